@@ -21,25 +21,35 @@ import { ownApi } from './watches/own-api.ts';
 import { Watches } from './watches/watches.ts';
 
 export interface Agent {
-  /** Leaves the cluster where `leave_on_terminate` is set, then stops everything. After a `failure` it announces that instead. */
+  /**
+   * Stops the agent, after leaving the cluster if `leave_on_terminate` is set. If `failure` is given, the agent
+   * announces that failure instead of leaving.
+   */
   stop(failure?: Error | null): Promise<void>;
   /**
    * Reads the configuration again. Rejects with its errors, and then nothing changes. Settings that need a restart keep
    * their value and are listed in the result.
    */
   reload(): Promise<ConfigDifference>;
-  /** `rollcall leave`: a server gives up its vote first. Rejects with QUORUM. */
+  /**
+   * Leaves the cluster for good (`rollcall leave`). A server first leaves Raft, and rejects with QUORUM if that would
+   * lose the quorum.
+   */
   leave(): Promise<void>;
 }
 
-/** Rejects with an error of one line when the agent cannot run on this host, after stopping what was started. */
+/**
+ * Starts an agent. If it cannot run on this host, stops the parts that were already started and rejects with a one-line
+ * error.
+ */
 export async function startAgent(options: AgentOptions): Promise<Agent> {
   const context = agentContext(options);
   const { config, host, configSignature, running } = context;
   const autoReload = new AutoReload({
     clock: host.clock,
     signature: configSignature,
-    // A file may change during the start. The reloader logs errors.
+    // Wait for the start to finish, because a file may change during it. Errors are ignored here because the reloader
+    // logs them.
     onChange: () => void starting.then((agent) => agent.reload()).catch(() => {}),
   });
   running.onStop(() => autoReload.stop());
@@ -55,7 +65,8 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
 
 async function startParts(context: AgentContext, autoReload: AutoReload): Promise<Agent> {
   const { config, current, host, logger, running } = context;
-  // Servers ask this agent for the outputs of its checks, and some checks ask the servers when they run.
+  // The local checks and the server connection depend on each other: servers ask this agent for check outputs, and some
+  // checks query the servers. `connection` does not exist yet, so it is passed as a function.
   const local = await openLocal(context, () => connection);
   const cluster = await startCluster(context, local);
   const connection: ServerConnection = connectToServers(context, { ...local, ...cluster });
@@ -79,7 +90,8 @@ async function startParts(context: AgentContext, autoReload: AutoReload): Promis
     },
     reload: () => reloader.reload(),
     leave: async () => {
-      // First, because a server that has left Raft knows no leader.
+      // First tell the leader to stop expecting this node back. That must come first, because a server that has left
+      // Raft no longer knows the leader.
       if (!cluster.nodeId.check.isInUse) await announceRetirement(context, connection.rpc);
       await cluster.server?.leave();
       await leaveGossip(true);

@@ -1,4 +1,4 @@
-/** The log, on standard error, because commands write their results to standard output. */
+/** The agent's logger. It writes to standard error, because commands write their results to standard output. */
 
 import { pino } from 'pino';
 import type { Logger } from '../proto/logger.ts';
@@ -9,20 +9,23 @@ import type { AgentConfig, LogLevel } from './config/agent-config.ts';
 /** One message, with its additional fields. */
 export interface LogRecord {
   readonly level: string;
-  /** RFC 3339. */
+  /** Time of the message, in RFC 3339 format. */
   readonly time: string;
   readonly msg: string;
   readonly [field: string]: unknown;
 }
 
 export interface AgentLogger extends Logger {
-  /** Takes effect at once. */
+  /** Changes the log level, with immediate effect. */
   setLevel(level: LogLevel): void;
-  /** Calls back for each message of this level and above, whatever the level of the log is. Returns the function that ends it. */
+  /**
+   * Calls `listener` for each message at `level` or above, regardless of the configured log level. Returns a function
+   * that removes the listener.
+   */
   follow(level: LogLevel, listener: (record: LogRecord) => void): () => void;
 }
 
-/** The least important one first. */
+/** The log levels, from least to most important. */
 const levels: readonly LogLevel[] = ['trace', 'debug', 'info', 'warn', 'error'];
 
 interface Output {
@@ -55,7 +58,7 @@ export function makeLogger(
     },
     destination,
   );
-  /** pino creates only messages that an output needs. */
+  /** Sets pino's level to the lowest level that any output needs, so that pino creates no unused messages. */
   const updateLevel = () => {
     logger.level = levels[Math.min(...[...outputs].map(({ level }) => levels.indexOf(level)))]!;
   };
@@ -84,14 +87,20 @@ export function makeLogger(
   };
 }
 
-/** Changes each string by itself, so that the line stays valid JSON. */
+/**
+ * Hides secrets that rollcall itself issues, such as join tokens, in a JSON log line. Each string value is redacted
+ * separately, so that the line stays valid JSON.
+ */
 function withoutOwnSecrets(json: string): string {
   if (hideOwnSecrets(json) === json) return json;
   const hide = (_key: string, value: unknown) => (typeof value === 'string' ? hideOwnSecrets(value) : value);
   return `${JSON.stringify(JSON.parse(json), hide)}\n`;
 }
 
-/** `2026-11-22T03:12:00.000Z warn cannot join … key=value`, with control characters replaced. */
+/**
+ * Formats a JSON log line as text, like `2026-11-22T03:12:00.000Z warn cannot join … key=value`. Control characters
+ * become spaces.
+ */
 function textLine(json: string): string {
   const { level, time, node: _node, msg, ...fields } = JSON.parse(json) as Record<string, unknown>;
   const rest = Object.entries(fields).map(([key, value]) => ` ${key}=${JSON.stringify(value)}`);

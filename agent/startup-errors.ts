@@ -1,9 +1,9 @@
-/** Error messages of one line with advice, for errors that prevent the start. */
+/** One-line error messages with advice, for errors that keep the agent from starting. */
 import { ExpectedError, isExpected, messageOf } from '../proto/errors.ts';
 import type { Endpoint } from '../proto/host.ts';
 import { formatAddress } from '../proto/text/address.ts';
 
-/** Explains errors of Node.js by their code. */
+/** Advice for each Node.js error code that opening a port can cause. */
 export const listenAdvice: Readonly<Record<string, string>> = {
   EADDRINUSE: 'the port is in use by another program: stop it, or choose another port',
   EADDRNOTAVAIL: 'this host does not have the address: choose another one',
@@ -11,7 +11,10 @@ export const listenAdvice: Readonly<Record<string, string>> = {
   EINVAL: 'invalid address; an IPv6 link-local address needs its interface, for example fe80::1%eth0',
 };
 
-/** `key` is the configuration key of the port. Returns other errors unchanged. */
+/**
+ * Converts a known error from opening a port into a one-line error with advice. `key` is the port's configuration key.
+ * Other errors are returned unchanged.
+ */
 export function listenError(what: string, key: string, at: Endpoint, error: unknown): unknown {
   const code = (error as { code?: unknown } | null)?.code;
   const known = typeof code === 'string' ? listenAdvice[code] : undefined;
@@ -20,15 +23,18 @@ export function listenError(what: string, key: string, at: Endpoint, error: unkn
   return new ExpectedError('CANNOT_LISTEN', text, { cause: error });
 }
 
-/** Another agent has the node name of this one. */
+/** The error with which an agent stops when another agent already has its node name. */
 export class NameTakenError extends Error {}
 
-/** Then the name or the id belongs to an agent that has not failed. */
+/**
+ * Whether the agent stops because another agent has its node name or id. Such an exit must not be reported as a
+ * failure, because that name or id belongs to a healthy agent.
+ */
 export function isIdentityConflict(failure: unknown): boolean {
   return failure instanceof NameTakenError || isExpected(failure, 'NODE_ID_IN_USE');
 }
 
-/** False for bugs, which need a stack trace. */
+/** Whether a one-line message is enough for this error. It is false for bugs, which need a stack trace. */
 export function isUserError(error: unknown): error is Error {
   return error instanceof ExpectedError || (error instanceof Error && error.name === 'ListenError');
 }

@@ -1,6 +1,7 @@
 /**
- * Limits how many checks run at the same time, in total and per class. A class stands for the resource that a run mostly uses.
- * Runs start in the order in which they were requested, but runs of a full class do not delay other classes.
+ * Limits how many checks run at the same time, in total and per run class. A run's class names the resource that the
+ * run mostly uses. Runs start in the order in which they were requested, but a class that has reached its limit does
+ * not delay the runs of other classes.
  */
 import type { LightAbortSignal } from '../proto/light-abort.ts';
 
@@ -16,7 +17,10 @@ interface Waiter {
   readonly start: () => void;
 }
 
-/** The queue needs no bound: each check has at most one run in it. */
+/**
+ * Hands out the slots in which checks run. The queue of waiting runs needs no size limit, because each check has at
+ * most one run in it.
+ */
 export class ConcurrencyLimiter {
   readonly #limits: ConcurrencyLimits;
   readonly #running: Record<RunClass, number> = { process: 0, network: 0, host: 0 };
@@ -39,16 +43,19 @@ export class ConcurrencyLimiter {
     return this.#waiting.process.size + this.#waiting.network.size + this.#waiting.host.size;
   }
 
-  /** Takes a slot if one is free; otherwise null. The caller must call the returned function once: it frees the slot. */
+  /**
+   * Takes a free slot and returns a function that releases it, which the caller must call exactly once. Returns null if
+   * no slot is free.
+   */
   tryAcquire(runClass: RunClass): (() => void) | null {
-    // No waiting run is overtaken: a run only waits while it has no free slot.
+    // This cannot overtake a waiting run, because waiting runs start as soon as a slot is free for them.
     const isFree = this.running < this.#limits.runsMax && this.#hasRoom(runClass);
     return isFree ? this.#take(runClass) : null;
   }
 
   /**
-   * Resolves when a run may start, or when the signal aborts before that. The caller must call the returned function once, in
-   * both cases: it frees the slot.
+   * Waits until a run may start, or until the AbortSignal fires. In both cases, resolves with a function that releases
+   * the slot, which the caller must call exactly once.
    */
   acquire(runClass: RunClass, signal: LightAbortSignal): Promise<() => void> {
     return new Promise((resolve) => {
@@ -83,7 +90,10 @@ export class ConcurrencyLimiter {
     }
   }
 
-  /** The class, among those below their limit, whose first run has waited longest. */
+  /**
+   * Picks the class that may start a run next: among the classes below their limit, the class with the longest-waiting
+   * run.
+   */
   #nextClass(): RunClass | undefined {
     const firstOrder = (runClass: RunClass) => this.#waiting[runClass].values().next().value!.order;
     return (['process', 'network', 'host'] as const)

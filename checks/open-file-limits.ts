@@ -4,7 +4,7 @@ export const openFileErrors = {
   ENFILE: 'this host has too many open files: its limit (sysctl fs.file-max) is reached',
 } as const;
 
-/** Looks for such an error, also among the causes of the given one. */
+/** Returns the explanation from `openFileErrors` if the error, or one of its causes, is EMFILE or ENFILE. */
 export function findOpenFileError(error: unknown): string | undefined {
   for (let found = error, depth = 0; found instanceof Error && depth < 5; found = found.cause, depth++) {
     const { code } = found as NodeJS.ErrnoException;
@@ -13,7 +13,10 @@ export function findOpenFileError(error: unknown): string | undefined {
   return undefined;
 }
 
-/** For `catch` after reading a file that may be missing. A file that cannot be opened because of the limit is not missing. */
+/**
+ * Returns a `catch` handler for reading a file that may be missing. The handler returns `fallback`, but rethrows "too
+ * many open files" errors, because the file may well exist.
+ */
 export function unlessOutOfFiles<T>(fallback: T): (error: unknown) => T {
   return (error) => {
     if (findOpenFileError(error) !== undefined) throw error;

@@ -5,11 +5,17 @@ import { assert } from '../proto/assert.ts';
 const decoder = new TextDecoder('utf-8');
 const noBytes = new Uint8Array();
 
-/** Keeps the first and the last bytes of an output, at most `bytesMax` together. The line that marks the cut is extra. */
+/**
+ * Keeps the first and the last bytes of an output, at most `bytesMax` in total. The line that marks the cut does not
+ * count toward this limit.
+ */
 export class OutputBuffer {
   readonly #headBytesMax: number;
   readonly #tailBytesMax: number;
-  /** Both grow with the output, which is usually far below the limit. */
+  /**
+   * The first and the last bytes of the output. Memory is only allocated as needed, because most outputs are far below
+   * the limit.
+   */
   #head = noBytes;
   #tail = noBytes;
   #total = 0;
@@ -42,7 +48,7 @@ export class OutputBuffer {
     this.#head.set(chunk, this.#total);
   }
 
-  /** The tail is a ring buffer. */
+  /** Appends to the tail, a ring buffer in which new bytes overwrite the oldest. */
   #pushTail(chunk: Uint8Array): void {
     if (this.#tail === noBytes) this.#tail = new Uint8Array(this.#tailBytesMax);
     const size = this.#tail.length;
@@ -56,8 +62,9 @@ export class OutputBuffer {
   }
 
   /**
-   * The kept bytes, with a line in place of the missing ones. Characters are not split. `totalBytes` is the number in that line, for
-   * an output that was already truncated before.
+   * Returns the kept bytes, with a line such as `... cut 900 of 5000 bytes ...` in place of the dropped bytes. UTF-8
+   * characters are not split. Pass `totalBytes` if the output had already been truncated before it was pushed, so that
+   * the line shows the original size.
    */
   bytes(totalBytes = this.#total): Uint8Array {
     const size = this.#tail.length;
@@ -72,10 +79,13 @@ export class OutputBuffer {
   }
 }
 
-/** Matches the lines that mark a cut. */
+/** Matches the line that replaces the middle of a truncated output, such as `... cut 900 of 5000 bytes ...`. */
 export const cutLine = /\n\.\.\. cut \d+ of \d+ bytes \.\.\.\n/g;
 
-/** Removes the line that marks a cut, and the incomplete words before and after it. */
+/**
+ * Removes the `... cut N of M bytes ...` line from a truncated output, along with the incomplete words before and after
+ * that line.
+ */
 export function removeCut(text: string): string {
   const [head = '', tail] = text.split(cutLine, 2);
   if (tail === undefined) return text;
@@ -103,7 +113,7 @@ export function firstBytes(bytes: Uint8Array, bytesMax: number): Uint8Array {
   return bytes.length <= bytesMax ? bytes : withoutPartEnd(bytes.subarray(0, bytesMax));
 }
 
-/** Truncates the output of a TTL update, with Consul's text. */
+/** Truncates the output that an API client sent for a TTL check, and appends the same note as Consul does. */
 export function truncateTtlOutput(output: string, bytesMax: number): string {
   const size = Buffer.byteLength(output);
   if (size <= bytesMax) return output;
@@ -115,7 +125,7 @@ function withoutPartEnd(bytes: Uint8Array): Uint8Array {
   for (let back = 1; back <= Math.min(4, bytes.length); back++) {
     const byte = bytes[bytes.length - back]!;
     if (byte < 0x80) return bytes;
-    // The first byte of a character contains its length.
+    // The first byte of a UTF-8 character tells how many bytes the character has.
     if (byte >= 0xc0) {
       const length = byte >= 0xf0 ? 4 : byte >= 0xe0 ? 3 : 2;
       return back < length ? bytes.subarray(0, bytes.length - back) : bytes;

@@ -16,20 +16,32 @@ export interface Metric {
   readonly max: number | null;
 }
 
-/** Number of output bytes that are parsed. Some plugins print far more than the check keeps. */
+/**
+ * Maximum number of output bytes that are searched for metrics. Some plugins print far more than the check keeps as its
+ * output.
+ */
 export const perfdataBytesMax = 65_536;
 const metricsMax = 250;
 const nameLengthMax = 200;
 
 const label = /(?:'((?:[^']|'')*)'|([^'=|\s][^=|\s]*))=/;
 const value = /([-+]?(?:\d+(?:[.,]\d+)*|[.,]\d+)(?:e[-+]?\d+)?)([A-Zµ°%/]*)/;
-/** Up to four fields. Text with a `=` is the next label. */
+/**
+ * Matches up to four fields after a metric's value: `;warn;crit;min;max`. Text that contains `=` is not such a field,
+ * but the start of the next metric.
+ */
 const thresholds = /((?:;(?:[^=;,|\s]|,(?=\d))*(?=[;,|\s]|$)){0,4})/;
-/** The value must end with the word or before the next label, so that `2026-12-17` is not a number. */
+/**
+ * Matches the end of a metric: the end of the word, or separators before the next label. Without it, `2026-12-17` would
+ * be read as the number 2026.
+ */
 const end = /(?:[;,]*(?=[|\s]|$)|[;,]+(?=[^=;,\s]+=))/;
 const item = new RegExp([label, value, thresholds, end].map(({ source }) => source).join(''), 'giy');
 
-/** Returns at most 250 metrics in the order of the output. Of more, it keeps the first in alphabetical order, so that every run has the same ones. */
+/**
+ * Returns the metrics in the order of the output. If there are more than 250, it keeps the first 250 in alphabetical
+ * order, so that every run reports the same metrics.
+ */
 export function parsePerfdata(output: string): Metric[] {
   const metrics = new Map<string, Metric>();
   for (const part of perfdataParts(removeCut(truncateOutput(output, perfdataBytesMax)))) {
@@ -47,7 +59,10 @@ export function parsePerfdata(output: string): Metric[] {
   return all.toSorted((a, b) => (a.name < b.name ? -1 : 1)).slice(0, metricsMax);
 }
 
-/** The performance data in the first line, and that in the rest of the output. */
+/**
+ * Returns the parts of the output that contain performance data: the text after `|` in the first line, and the text
+ * after the first `|` in the remaining lines.
+ */
 function perfdataParts(output: string): string[] {
   const lineEnd = output.indexOf('\n');
   const firstLine = lineEnd === -1 ? output : output.slice(0, lineEnd);
@@ -75,7 +90,10 @@ function toMetric(found: RegExpExecArray): Metric | null {
   };
 }
 
-/** `1234.5`, `1234,5` and, with thousands separators, `1,234.5`, `1.234,5` and `1,234,567`; null for other texts. */
+/**
+ * Parses a number with a decimal point or comma and optional thousands separators: `1234.5`, `1234,5`, `1,234.5`,
+ * `1.234,5` or `1,234,567`. Returns null for any other text.
+ */
 function parseNumber(text: string): number | null {
   const [, sign = '', digits = '', exponent = ''] = /^([-+]?)([\d.,]+)(e.*)?$/i.exec(text) ?? [];
   const separators: readonly string[] = digits.match(/[.,]/g) ?? [];
@@ -92,7 +110,7 @@ function splitAtLast(text: string, separator: string): string[] {
   return at === -1 ? [text] : [text.slice(0, at), text.slice(at + 1)];
 }
 
-/** Replaces decimal commas in a range, such as `@0,5:1,5`. */
+/** Replaces decimal commas with dots in a Nagios threshold range, such as `@0,5:1,5`. */
 function withDots(range: string): string {
   return range.replaceAll(/(\d),(\d)/g, '$1.$2');
 }

@@ -12,9 +12,12 @@ export interface StatusChange {
   readonly to: CheckStatus;
   readonly output: string;
   readonly cause: ChangeCause;
-  /** Time since the agent started, if the check had its status from before and has not passed since. */
+  /**
+   * Time since the agent restarted. Only set if the check's status was restored from before the restart and the check
+   * has not passed since.
+   */
   readonly sinceRestartMs?: number;
-  /** Unix milliseconds. */
+  /** Time of the change, in Unix milliseconds. */
   readonly wallMs: number;
 }
 
@@ -29,10 +32,10 @@ export interface RunReport {
 /** The current state of a check. Times are Unix milliseconds. */
 export interface CheckView extends CheckRecord {
   readonly definition: CheckDefinition;
-  /** The newest result is from before the start of the agent. */
+  /** Whether the newest result was restored from before the agent's restart. */
   readonly restored: boolean;
   /** Newest result of a run, with its metrics; null before the first run. */
   readonly lastResult: CheckResult | null;
-  /** Of the newest run; null before the first. */
+  /** Duration of the newest run; null before the first run. */
   readonly durationMs: number | null;
 }

@@ -11,7 +11,7 @@ import type { SharedTimers } from './shared-timers.ts';
 import type { CheckState } from './status-machine.ts';
 import type { CheckResult, CheckTypes } from './types/check-type.ts';
 
-/** The next time of a cron check is computed again this often, because the wall clock may have been set. */
+/** How often the next start of a cron check is recomputed, in case the wall clock has been changed. */
 const cronRefreshMs = 60_000;
 
 export interface RunLoopOptions {
@@ -22,17 +22,20 @@ export interface RunLoopOptions {
   readonly limiter: ConcurrencyLimiter;
   readonly timers: SharedTimers;
   outputBytesMax(): number;
-  /** Returns the new state of the check, on which the time of the next run depends. */
+  /** Called with the result of each run. Returns the check's new state, which determines when the next run starts. */
   onResult(report: RunReport): CheckState;
   /** Called after `onResult`, when the next run is scheduled. */
   onScheduled(): void;
-  /** Called when a run that was due at this time must wait for the limiter. */
+  /**
+   * Called when a run has to wait for a free slot in the limiter. `dueMs` is the time at which the run should have
+   * started.
+   */
   onWaiting(dueMs: number): void;
 }
 
 interface Run {
   readonly abort: LightAbortController;
-  /** It does not wait for the limiter any more. */
+  /** Whether the run has started, as opposed to waiting for a slot in the limiter. */
   hasStarted: boolean;
   result: Promise<CheckResult | null>;
 }
@@ -48,7 +51,7 @@ export class RunLoop {
     this.#options = options;
   }
 
-  /** False while a run waits for the limiter. */
+  /** Whether the check is running. A run that still waits for a slot in the limiter does not count. */
   get isRunning(): boolean {
     return this.#run?.hasStarted ?? false;
   }
@@ -70,7 +73,10 @@ export class RunLoop {
     await this.#run?.result;
   }
 
-  /** Starts a run, or waits for the active one. Resolves with null when the loop is stopped. */
+  /**
+   * Runs the check now and resolves with the result. If the check is already running, waits for that run instead.
+   * Resolves with null if the loop is stopped.
+   */
   runNow(): Promise<CheckResult | null> {
     if (this.#stopped) return Promise.resolve(null);
     this.#timer?.cancel();

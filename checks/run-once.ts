@@ -8,9 +8,12 @@ import type { CheckDefinition, CheckSpec } from '../proto/schema/definitions.ts'
 import { findOpenFileError } from './open-file-limits.ts';
 import { type CheckResult, type CheckTypes, critical, type RunContext } from './types/check-type.ts';
 
-/** Time after the timeout in which a check type may end what it started. Longer than the longest `kill_after`. */
+/**
+ * Extra time after the check's timeout in which the check type may clean up what it started. It exceeds the longest
+ * allowed `kill_after`, the time between SIGTERM and SIGKILL for a script.
+ */
 const overtimeMs = 75_000;
-/** Time in which an aborted run should end. */
+/** How long to wait for an aborted run to end before giving up on it. */
 const abortTimeoutMs = 3_000;
 
 export function runOnce(

@@ -10,7 +10,10 @@ import { SharedTimers } from './shared-timers.ts';
 import type { ResultStatus } from './status-machine.ts';
 import type { CheckResult, CheckTypes } from './types/check-type.ts';
 
-/** Checks that read facts of the host need threads, of which there are few. */
+/**
+ * Default limits for concurrent check runs. The `host` class (disk, memory …) has a low limit, because these checks use
+ * Node's small thread pool.
+ */
 export const defaultConcurrencyLimits: ConcurrencyLimits = {
   runsMax: 300,
   runsMaxByClass: { process: 50, network: 250, host: 16 },
@@ -34,9 +37,11 @@ export interface CheckRunnerOptions {
 export class CheckRunner {
   readonly #host: ScheduledCheckHost;
   readonly #checks = new Map<string, ScheduledCheck>();
-  /** Saved states of checks that were not added yet. */
+  /**
+   * Check states that were saved before the agent restarted, keyed by check id. Each is kept until its check is added.
+   */
   #saved = new Map<string, SavedCheck>();
-  /** Removed and replaced checks whose run has not ended yet. */
+  /** Promises that resolve when the last run of a removed or replaced check has ended. */
   readonly #stopping = new Set<Promise<void>>();
   #outputLimits: OutputLimits;
   #stopped = false;
@@ -49,12 +54,12 @@ export class CheckRunner {
     this.#host = { ...options, onRun, limiter, timers, outputLimits: () => this.#outputLimits };
   }
 
-  /** Applies from the next result on. */
+  /** Changes the limits for check output. They apply from the next result on. */
   setOutputLimits(limits: OutputLimits): void {
     this.#outputLimits = limits;
   }
 
-  /** Sets the states from before a restart. Call it before checks are added. */
+  /** Sets the check states that were saved before the agent restarted. Call it before checks are added. */
   restore(saved: readonly SavedCheck[]): void {
     this.#saved = new Map(saved.map((check) => [check.id, check]));
   }
@@ -63,7 +68,10 @@ export class CheckRunner {
     return [...this.#checks.values()].map((check) => check.save());
   }
 
-  /** Adds a check, or replaces the one with the same id. An unchanged definition changes nothing. `firstRunMs`: see `CheckSchedule`. */
+  /**
+   * Adds a check, or replaces the check with the same id. Does nothing if the definition is unchanged. `firstRunMs` is
+   * the longest delay before the first run.
+   */
   put(definition: CheckDefinition, firstRunMs?: number): 'added' | 'replaced' | 'unchanged' {
     const { id } = definition;
     const before = this.#checks.get(id);
@@ -82,7 +90,7 @@ export class CheckRunner {
     return before === undefined ? 'added' : 'replaced';
   }
 
-  /** False when there is no such check. */
+  /** Removes a check. Returns false if there is no such check. */
   remove(id: string): boolean {
     const check = this.#checks.get(id);
     if (check !== undefined) this.#stop(check);
@@ -97,12 +105,15 @@ export class CheckRunner {
     while (this.#stopping.size > 0) await Promise.all(this.#stopping);
   }
 
-  /** Runs a check now, or waits for its active run. Null when it cannot be run. */
+  /**
+   * Runs a check now and resolves with the result. If the check is already running, waits for that run instead.
+   * Resolves with null if the check does not exist or cannot be run, such as a TTL check.
+   */
   async runNow(id: string): Promise<CheckResult | null> {
     return this.#checks.get(id)?.runNow() ?? null;
   }
 
-  /** Sets a status from outside. False when there is no such check. */
+  /** Sets a check's status without running it, for example on a TTL update. Returns false if there is no such check. */
   setStatus(id: string, status: ResultStatus, output: string, cause: ChangeCause): boolean {
     const check = this.#checks.get(id);
     check?.setStatus(status, output, cause);
@@ -125,7 +136,10 @@ export class CheckRunner {
     this.#stopping.add(stopped);
   }
 
-  /** TTL checks are updated by clients. The agent itself knows the status of what an alias of this node follows. */
+  /**
+   * Whether the check's status is set from outside instead of by runs. API clients update TTL checks, and the agent
+   * itself updates aliases that follow checks on this node.
+   */
   #isExternal({ spec }: CheckDefinition): boolean {
     if (spec.type === 'alias') return spec.node === '' || spec.node === this.#host.node;
     return spec.type === 'ttl';

@@ -5,7 +5,7 @@ import type { CheckState, Now } from './status-machine.ts';
 
 /** A check's state without times of the monotonic clock, which mean nothing to other processes. */
 export interface CheckRecord extends Omit<CheckState, 'resultAtMs' | 'changedAtMs'> {
-  /** Time for which the check has had this status while the agent was running. */
+  /** How long the check has been in this status, not counting time in which the agent was not running. */
   readonly statusForMs: number;
 }
 
@@ -20,7 +20,10 @@ export function recordOf(state: CheckState, nowMs: number): CheckRecord {
   return { status, result, successes, failures, output, resultWallMs, changedWallMs, statusForMs };
 }
 
-/** When the definition has changed, only the status stays, until the next result. */
+/**
+ * Rebuilds a check's state from its saved form. If the definition has changed, the check keeps its status until the
+ * next result, but its counts of successes and failures start over.
+ */
 export function restoreState(
   { id, fingerprint, statusForMs, ...record }: SavedCheck,
   isSameDefinition: boolean,
@@ -28,14 +31,15 @@ export function restoreState(
 ): CheckState {
   const state = { ...record, resultAtMs: null, changedAtMs: nowMs - statusForMs };
   if (!isSameDefinition) return { ...state, result: null, successes: 0, failures: 0 };
-  // The wall clock may have been set back in the meantime.
+  // The age of the result is clamped to 0, because the wall clock may have been set back since the state was saved.
   const resultAtMs = record.resultWallMs === null ? null : nowMs - Math.max(0, wallMs - record.resultWallMs);
   return { ...state, resultAtMs };
 }
 
 /**
- * Equal definitions have equal fingerprints, because their keys are always in the same order. Fingerprints are written to disk
- * and definitions may hold secrets, therefore it is a digest.
+ * Returns a hash that shows whether a definition has changed. Equal definitions have equal hashes, because their keys
+ * are always in the same order. A hash is used because fingerprints are written to disk, and definitions may contain
+ * secrets.
  */
 export function fingerprintOf(definition: CheckDefinition): string {
   return createHash('sha256').update(JSON.stringify(definition)).digest('hex');

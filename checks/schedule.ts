@@ -9,28 +9,40 @@ import type { CheckDefinition } from '../proto/schema/definitions.ts';
 import { parseCron } from '../proto/text/cron.ts';
 import type { CheckState, Now } from './status-machine.ts';
 
-/** Offsets are multiples of this, so that one wake-up of the process starts many checks. */
+/**
+ * Granularity of the offsets that spread the start times of checks over their interval. Checks with the same offset
+ * start together, so that the process wakes up less often.
+ */
 const slotMs = 100;
-/** The default of `firstRunMs`. */
+/** Default for the longest delay before a check's first run. */
 export const firstRunMsDefault = 2_000;
-/** The recovery interval doubles each time after this many failures. */
+/**
+ * Number of failures in a row after which the interval of a critical check doubles: after 10 failures, again after 20,
+ * and so on, up to `recoveryIntervalMaxMs`.
+ */
 const failuresBeforeBackOff = 10;
-/** Bound of the computation that finds out when the result of a cron check is stale. */
+/**
+ * Maximum number of scheduled runs of a cron check that `staleAtMs` looks ahead to find out when the check becomes
+ * stale.
+ */
 const cronTimesMax = 100;
 
 export interface CheckSchedule {
   readonly intervalMs: number;
-  /** From 0 to less than the interval. */
+  /** Shift of this check's start times within the interval: at least 0, and less than `intervalMs`. */
   readonly offsetMs: number;
-  /** The first run starts within this time, or within the interval if that is shorter. */
+  /** Longest delay before the first run. If the interval is shorter, the first run starts within the interval. */
   readonly firstRunMs: number;
   readonly retryIntervalMs: number;
   readonly recoveryIntervalMs: number;
   readonly recoveryIntervalMaxMs: number;
-  /** Number of intervals without a result after which the check is stale; 0: never. */
+  /** Number of intervals without a result after which the check becomes stale. 0 means never. */
   readonly staleAfterIntervals: number;
   readonly timeoutMs: number;
-  /** Next time of a cron expression, Unix milliseconds; null: the check has an interval. */
+  /**
+   * Returns the next time of the check's cron expression, in Unix milliseconds. The field is null for a check with an
+   * interval.
+   */
   readonly nextCronWallMs: ((afterWallMs: number) => number | null) | null;
 }
 
@@ -72,7 +84,10 @@ export function firstStartMs(schedule: CheckSchedule, now: Now): number {
   return now.nowMs + (schedule.offsetMs / schedule.intervalMs) * withinMs;
 }
 
-/** Time of the start after a run that started at `startedAtMs` and has just ended. */
+/**
+ * Returns when the next run starts, on the monotonic clock. Call it right after the end of the run that started at
+ * `startedAtMs`.
+ */
 export function nextStartMs(
   schedule: CheckSchedule,
   state: CheckState,
@@ -83,7 +98,7 @@ export function nextStartMs(
   const { intervalMs, offsetMs } = schedule;
   const currentMs = currentIntervalMs(schedule, state);
   if (currentMs !== intervalMs) return Math.max(now.nowMs, startedAtMs + currentMs);
-  // After a long run, or a run outside the schedule, two starts are at least half an interval apart.
+  // Keep two starts at least half an interval apart, even after a long run or a run outside the schedule.
   const earliestMs = Math.max(now.nowMs, startedAtMs + intervalMs / 2);
   return offsetMs + Math.ceil((earliestMs - offsetMs) / intervalMs) * intervalMs;
 }
@@ -97,7 +112,7 @@ function currentIntervalMs(schedule: CheckSchedule, state: CheckState): number {
   return isUnconfirmed ? schedule.retryIntervalMs : schedule.intervalMs;
 }
 
-/** Time on the monotonic clock at which the newest result is too old; Infinity: never. */
+/** Returns when the newest result becomes stale, on the monotonic clock, or Infinity if it never does. */
 export function staleAtMs(schedule: CheckSchedule, state: CheckState, now: Now): number {
   const { intervalMs, staleAfterIntervals, timeoutMs, nextCronWallMs } = schedule;
   if (state.resultAtMs === null || staleAfterIntervals === 0) return Number.POSITIVE_INFINITY;

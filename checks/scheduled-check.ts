@@ -1,6 +1,6 @@
 /**
- * One check of the runner: its state, and the loop that runs it. TTL checks and aliases of this node have no loop; their status
- * is set from outside.
+ * One check of the runner: its state, and the loop that runs it. TTL checks, and alias checks that follow checks on
+ * this node, have no loop; their status is set with `setStatus`.
  */
 
 import type { Clock, Timer } from '../proto/host.ts';
@@ -26,7 +26,10 @@ import {
 } from './status-machine.ts';
 import type { CheckResult, CheckTypes } from './types/check-type.ts';
 
-/** Check types limit the output of the checked program, and may add a sentence of this length. */
+/**
+ * Number of bytes by which a result may exceed the output limit. Check types truncate the output of the checked program
+ * to the limit, and may then add a sentence of their own.
+ */
 const sentenceBytesMax = 2_048;
 
 export interface OutputLimits {
@@ -55,14 +58,17 @@ export class ScheduledCheck {
   readonly #loop: RunLoop | null;
   #state: CheckState;
   #restored = false;
-  /** It has not passed since the agent restarted. */
+  /** Whether the check was restored after an agent restart and has not passed since. */
   #isRestarting = false;
   #lastRun: RunReport | null = null;
   #expiryTimer: Timer | null = null;
   #startedAtMs = 0;
   #stopped = false;
 
-  /** `isExternal`: the status is set from outside. `firstRunMs`: see `CheckSchedule`. */
+  /**
+   * `isExternal` means that the check is never run and its status is set with `setStatus`, as for a TTL check.
+   * `firstRunMs` is the longest delay before the first run.
+   */
   constructor(
     host: ScheduledCheckHost,
     definition: CheckDefinition,
@@ -109,7 +115,10 @@ export class ScheduledCheck {
     await this.#loop?.stop();
   }
 
-  /** Starts a run, or waits for the active one. Null: the check cannot be run, or was stopped. */
+  /**
+   * Runs the check now, or waits for the run that is already in progress. Resolves with null if the check cannot be run
+   * or was stopped.
+   */
   async runNow(): Promise<CheckResult | null> {
     return this.#loop?.runNow() ?? null;
   }
@@ -136,7 +145,8 @@ export class ScheduledCheck {
   #onResult(report: RunReport): CheckState {
     const { status, output, isInconclusive } = report.result;
     this.#lastRun = report;
-    // A check that stayed pending would keep its services out of discovery for an interval.
+    // An inconclusive result, such as the first reading of a rate, must not make a failing check pass. A pending check
+    // does accept such a result. Otherwise its service would stay out of service discovery for a whole interval.
     if (!isInconclusive || ['pending', 'passing'].includes(this.#state.status)) {
       this.#apply(
         this.definition,
@@ -167,10 +177,11 @@ export class ScheduledCheck {
     this.#host.onChange({ definition: this.definition, from, to, output, cause, wallMs, ...restart });
   }
 
-  /** Sets the timer for the moment at which the newest result is too old. */
+  /** Sets the timer that marks the check as stale, or expires its TTL, when the newest result becomes too old. */
   #scheduleExpiry(): void {
     const atMs = this.#expiresAtMs();
-    // Usually the next run comes first. A timer is then needed only if that run must wait.
+    // Usually the next run starts before the result expires, so no expiry timer is needed. If that run has to wait for
+    // the concurrency limiter, `onWaiting` starts the timer.
     const runsBefore = this.#schedule.nextCronWallMs === null && (this.#loop?.nextStartMs ?? atMs) < atMs;
     this.#startExpiryTimer(runsBefore ? Number.POSITIVE_INFINITY : atMs - this.#host.clock.nowMs());
   }
@@ -180,7 +191,7 @@ export class ScheduledCheck {
     this.#expiryTimer = null;
     if (this.#stopped || delayMs === Number.POSITIVE_INFINITY) return;
     this.#expiryTimer = afterRunning(this.#host.clock, Math.max(0, delayMs), () => {
-      // The times of a cron check move when the wall clock is set.
+      // Compute the expiry again, because it moves for a cron check when the wall clock is changed.
       const leftMs = this.#expiresAtMs() - this.#host.clock.nowMs();
       if (leftMs > 0) this.#startExpiryTimer(leftMs);
       else this.#expire();
@@ -189,10 +200,12 @@ export class ScheduledCheck {
 
   #expiresAtMs(): number {
     const { spec, timeoutMs } = this.definition;
-    // Clients could not update a TTL check while this agent was down.
+    // The TTL starts over when the agent starts, because API clients could not update the check while the agent was
+    // down.
     if (spec.type === 'ttl') return Math.max(this.#state.resultAtMs ?? 0, this.#startedAtMs) + spec.ttlMs;
     if (this.#loop === null || this.#state.status === 'stale') return Number.POSITIVE_INFINITY;
-    // After a restart the first run must have had time to end.
+    // After a restart, a restored result may already be too old. Give the first run time to finish before the check
+    // becomes stale.
     const firstResultMs = this.#startedAtMs + this.#schedule.firstRunMs + timeoutMs;
     return Math.max(firstResultMs, staleAtMs(this.#schedule, this.#state, this.#now()));
   }
@@ -201,7 +214,7 @@ export class ScheduledCheck {
     if (this.definition.spec.type === 'ttl') {
       this.#apply(immediate, 'critical', expiredOutput(this.#state.output), 'ttl');
     } else if (!this.#loop?.isRunning) {
-      // The result of an active run sets a new timer.
+      // A running check is not marked as stale. Its result will set a new timer.
       this.#setState(markStale(this.#state, this.#now()), 'stale');
     }
   }
@@ -218,7 +231,7 @@ export class ScheduledCheck {
 
 const expired = 'TTL expired';
 
-/** Consul's text. It keeps the output from before, once. */
+/** Returns Consul's output for an expired TTL. It includes the previous output, but does not add the prefix twice. */
 function expiredOutput(output: string): string {
   if (output === '' || output.startsWith(expired)) return output || expired;
   return `${expired} (last output before timeout follows): ${output}`;

@@ -1,4 +1,4 @@
-/** One timer of the clock for all checks that start at the same time, so that the process wakes up once for them. */
+/** Lets all checks that start at the same time share one timer, so that the process wakes up only once for them. */
 import type { Clock, Timer } from '../proto/host.ts';
 
 interface Slot {
@@ -8,14 +8,17 @@ interface Slot {
 
 export class SharedTimers {
   readonly #clock: Clock;
-  /** By time. Each check is in at most one. */
+  /** The pending timers, keyed by their due time. Each check is in at most one slot. */
   readonly #slots = new Map<number, Slot>();
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
-  /** Calls `run` at `atMs` on the monotonic clock, never within this call. A function can be pending only once. */
+  /**
+   * Calls `run` at `atMs` on the monotonic clock, always asynchronously. Do not schedule a function again while it is
+   * still pending.
+   */
   at(atMs: number, run: () => void): Timer {
     const { timer, callbacks } = this.#slots.get(atMs) ?? this.#add(atMs);
     callbacks.add(run);

@@ -19,14 +19,14 @@ import type { CheckStatus } from '../proto/schema/status.ts';
 /** Status of one result. */
 export type ResultStatus = 'passing' | 'warning' | 'critical';
 
-/** Number of results in a row, at least 1, that change the status. */
+/** How many results in a row, at least 1, are needed to change a check's status. */
 export interface StatusThresholds {
   readonly successBeforePassing: number;
   readonly failuresBeforeWarning: number;
   readonly failuresBeforeCritical: number;
 }
 
-/** The status is always that of the newest result, as for TTL checks. */
+/** Thresholds with which every result changes the status at once, as for TTL checks. */
 export const immediate: StatusThresholds = {
   successBeforePassing: 1,
   failuresBeforeWarning: 1,
@@ -51,7 +51,10 @@ export interface CheckState {
   /** Time of the newest result on both clocks; null before the first. */
   readonly resultAtMs: number | null;
   readonly resultWallMs: number | null;
-  /** Time of the last change of the status. On the monotonic clock, time in which the agent did not run is left out. */
+  /**
+   * Time of the last status change, on both clocks. `changedAtMs` is adjusted after a restart, so that the agent's
+   * downtime does not count as time in this status.
+   */
   readonly changedAtMs: number;
   readonly changedWallMs: number;
 }
@@ -101,7 +104,7 @@ function nextStatus({ status, result, successes, failures }: CheckState, thresho
   return status === 'passing' && failures >= thresholds.failuresBeforeWarning ? 'warning' : status;
 }
 
-/** The newest result is too old. A check without any result stays pending. */
+/** Marks a check as stale because its newest result is too old. A check without any result stays pending. */
 export function markStale(state: CheckState, now: Now): CheckState {
   if (state.status === 'pending' || state.status === 'stale') return state;
   return withStatus({ ...state, successes: 0, failures: 0 }, 'stale', now);

@@ -1,4 +1,7 @@
-/** Interfaces of checks to the host and the network. `checks/host/` implements them; tests pass their own. */
+/**
+ * The interfaces through which checks reach the host and the network. `checks/host/` implements them, and tests pass
+ * fakes.
+ */
 
 import type { Endpoint } from './host.ts';
 import type { LightAbortSignal } from './light-abort.ts';
@@ -8,8 +11,8 @@ import type { StarttlsProtocol, TlsSettings } from './schema/definitions.ts';
 export class NetworkError extends Error {
   override readonly name = 'NetworkError';
   /**
-   * Error code of Node.js: `ECONNREFUSED`, `ENOTFOUND`, `CERT_HAS_EXPIRED` …; `ETIMEDOUT` for the timeout of
-   * the check.
+   * The Node.js error code, such as `ECONNREFUSED`, `ENOTFOUND` or `CERT_HAS_EXPIRED`. It is `ETIMEDOUT` if the check's
+   * timeout expired.
    */
   readonly code: string;
 
@@ -19,10 +22,10 @@ export class NetworkError extends Error {
   }
 }
 
-/** The certificate in the server's chain that expires first. */
+/** Describes the certificate that expires first in the chain of the checked server. */
 export interface CertificateFacts {
   readonly subject: string;
-  /** Unix milliseconds. */
+  /** When the certificate expires, in Unix milliseconds. */
   readonly validToWallMs: number;
   /** True if it is an intermediate certificate, not the server's own. Default: false. */
   readonly isAuthority?: boolean;
@@ -39,13 +42,21 @@ export interface HttpRequest {
   readonly bodyBytesMax: number;
   /** Maximum number of redirects to follow; with 0 the redirect is the result. */
   readonly redirectsMax: number;
-  /** For https; by default the certificate must be valid for the host of the URL. */
+  /** TLS settings for https URLs. By default the certificate must be valid for the host of the URL. */
   readonly tls?: TlsSettings;
-  /** Whether the response must have `certificate`, which is expensive to read. It is verified in any case. Default: false. */
+  /**
+   * Whether to fill in `certificate` in the response, which is expensive. This does not affect the verification of the
+   * certificate. Default: false.
+   */
   readonly needsCertificate?: boolean;
-  /** URL of the proxy, for redirects too; null: none. Default: that of the environment. */
+  /**
+   * URL of the proxy for the request and its redirects, or null for no proxy. Default: the proxy from the environment
+   * variables.
+   */
   readonly proxy?: string | null | undefined;
-  /** Name server for all host names of the request. Default: the sources of this host. */
+  /**
+   * Name server that resolves all host names of the request. By default, names are resolved as configured on this host.
+   */
   readonly nameServer?: Endpoint | undefined;
   /** Unix socket to connect to instead of the URL's host. */
   readonly socketPath?: string;
@@ -58,14 +69,17 @@ export interface HttpResponse {
   readonly statusText: string;
   /** Header names in lower case. Values of repeated headers are joined with `, `. */
   readonly headers: Readonly<Record<string, string>>;
-  /** Decompressed if the Content-Encoding is gzip, deflate or br. */
+  /** The response body, decompressed if the Content-Encoding is gzip, deflate or br. */
   readonly body: Uint8Array;
   /**
    * Why the body is incomplete, for example because the connection was closed early; null or missing if it is
    * complete.
    */
   readonly bodyError?: NetworkError | null;
-  /** Null without TLS, and without `needsCertificate`. */
+  /**
+   * The certificate in the server's chain that expires first. Null unless the request used TLS and set
+   * `needsCertificate`.
+   */
   readonly certificate: CertificateFacts | null;
 }
 
@@ -77,9 +91,9 @@ export interface HttpClient {
 export interface DialRequest {
   readonly target: Endpoint;
   readonly timeoutMs: number;
-  /** Null: no TLS. */
+  /** TLS settings, or null to connect without TLS. */
   readonly tls: TlsSettings | null;
-  /** Protocol in which to ask for TLS before the handshake. Default: none. */
+  /** Plain-text protocol in which to request TLS (STARTTLS) before the handshake. Default: none. */
   readonly starttls?: StarttlsProtocol | undefined;
   readonly signal?: LightAbortSignal;
 }
@@ -102,7 +116,10 @@ export interface Dialer {
   ): Promise<{ readonly certificate: CertificateFacts | null }>;
   /** Sends a datagram and waits for a response; false if none arrives. */
   udp(request: Omit<DialRequest, 'tls'>): Promise<boolean>;
-  /** Runs `exchange` with the addresses of the target, until it succeeds with one. A closed port and the timeout end it. */
+  /**
+   * Runs `exchange` on each IP address that the request's host resolves to, until one attempt succeeds. An exchange is
+   * aborted if the port is closed or the timeout expires.
+   */
   exchangeDatagrams<Result>(
     request: Omit<DialRequest, 'tls'>,
     exchange: DatagramExchange<Result>,
@@ -125,7 +142,7 @@ export interface Http2Response {
 
 /** HTTP/2 with prior knowledge, one connection per call. Expected failures reject with a NetworkError. */
 export interface Http2Client {
-  /** Round trip of a PING frame, in milliseconds. */
+  /** Sends a PING frame and returns the round-trip time in milliseconds. */
   ping(request: DialRequest): Promise<number>;
   /** Sends one POST request. */
   post(request: Http2Request): Promise<Http2Response>;
@@ -136,7 +153,8 @@ export type RecordType = 'A' | 'AAAA' | 'CNAME' | 'MX' | 'NS' | 'PTR' | 'SRV' | 
 /** DNS queries. Expected failures reject with a NetworkError. */
 export interface Resolver {
   /**
-   * Returns each record as text (`10 mail.example.test` for MX). `server` null: the name servers of the host.
+   * Looks up `name` and returns each record as text (`10 mail.example.test` for MX). If `server` is null, the host's
+   * name servers are asked.
    */
   resolve(
     name: string,
@@ -160,7 +178,7 @@ export interface FileFacts {
 
 export interface ProcessFacts {
   readonly pid: number;
-  /** Clock ticks from boot to its start. Together with the pid this identifies a process uniquely. */
+  /** Start time of the process, in clock ticks since boot. Together with the pid, it identifies a process uniquely. */
   readonly startTicks: number;
   readonly parentPid: number;
   /** Program name, at most 15 bytes. */
@@ -170,60 +188,82 @@ export interface ProcessFacts {
 }
 
 export interface RunningProcess extends ProcessFacts {
-  /** Path with all symbolic links resolved, even if the file was replaced since; null without permission. */
+  /**
+   * Path of the program file, with symbolic links resolved, even if the file was replaced after the start. Null if the
+   * agent may not read the path.
+   */
   readonly executable: string | null;
-  /** Working directory; null without permission. */
+  /** Working directory of the process, or null if the agent may not read it. */
   readonly folder: string | null;
 }
 
 /** Facts about this host. Failures reject with a Node.js error that has a `code`. */
 export interface HostFacts {
-  /** Space and inodes of the file system that holds the path. A second question waits for the first. */
+  /**
+   * Returns the space and inodes of the file system that holds the path. Concurrent calls for the same path share one
+   * result.
+   */
   disk(path: string): Promise<{
     readonly totalBytes: number;
     readonly freeBytes: number;
-    /** 0 if the file system does not report inodes. */
+    /** Total number of inodes, or 0 if the file system does not report inodes. */
     readonly totalInodes: number;
     readonly freeInodes: number;
-    /** Why the path is not on the expected file system, or why that one has become read-only; null: no problem. */
+    /**
+     * Describes a problem with the mount: the path is not on the expected file system, or the file system has become
+     * read-only. Null if there is no problem.
+     */
     readonly mountProblem: string | null;
   }>;
   memory(): Promise<{ readonly totalBytes: number; readonly availableBytes: number }>;
   load(): { readonly averages: readonly [one: number, five: number, fifteen: number]; readonly cpus: number };
   file(path: string): Promise<FileFacts>;
-  /**
-   * Processes of other users are missing if `/proc` is mounted with `hidepid`; then process 1 is missing too.
-   */
+  /** Returns the SHA-256 hash of a file's content. */
   sha256(path: string): Promise<string>;
-  /** Without the newline, at most 256 bytes. Rejects if the file cannot be read. */
+  /** Returns the first line of a file, without the newline and cut to 256 bytes. Rejects if the file cannot be read. */
   firstLine(path: string): Promise<string>;
-  /** Null if the user or group does not exist. Numbers are returned unchanged. */
+  /**
+   * Lists the running processes. If `/proc` is mounted with `hidepid`, the processes of other users are missing,
+   * including process 1.
+   */
   processes(): Promise<readonly RunningProcess[]>;
-  /** Null when there is no such user or group. Numbers are taken as they are. */
+  /**
+   * Looks up a user; null if there is no such user. `group` does the same for groups. A numeric name is taken as the
+   * id.
+   */
   user(name: string): Promise<{ readonly uid: number; readonly gid: number; readonly home: string } | null>;
   group(name: string): Promise<number | null>;
 }
 
-/** The agent's cgroup v2 control group. A process cannot leave it without rights that scripts do not have. */
+/** The agent's control group (cgroup v2). Scripts cannot escape from it, because they lack the rights to do so. */
 export interface ControlGroup {
-  /** Moves this process into the group; all processes that it starts afterwards are members. False when that is not possible. */
+  /**
+   * Moves this process into the control group, so that all processes that it starts afterwards belong to the group too.
+   * Returns false if that is not possible.
+   */
   enter(): Promise<boolean>;
-  /** Process ids of the members except this process; before `enter`, those left from before a restart. */
+  /**
+   * Returns the pids of all processes in the control group, except this process. Before `enter`, these are the
+   * processes left over from the agent's previous run.
+   */
   members(): Promise<ReadonlySet<number>>;
-  /** Moves this process back and removes the group. */
+  /** Moves this process back to its original control group and removes the group. */
   leave(): Promise<void>;
 }
 
 /** A process that was started by a run of a script. */
 export interface ScriptProcess extends ProcessFacts {
-  /** Value of the environment variable that names the run; null when the process has removed the variable. */
+  /**
+   * Value of the environment variable that identifies the script run that started the process. Null if the process has
+   * removed the variable.
+   */
   readonly run: string | null;
 }
 
 export interface ScriptProcesses {
   /**
-   * Processes whose environment has an entry (`NAME=value`) that starts with `prefix`, and those `members` of the agent's
-   * control group that have none.
+   * Finds the processes that have an environment entry (`NAME=value`) starting with `prefix`. Also returns the
+   * processes in `members` (the pids in the agent's control group) that have no such entry.
    */
   find(prefix: string, members: ReadonlySet<number>): Promise<readonly ScriptProcess[]>;
   /** Sends SIGKILL. False when the process has ended, or may not be killed by this user. */

@@ -12,12 +12,15 @@ import { ExpectedError, messageOf } from './errors.ts';
 export const valueBytesMax = 64 * 1024 * 1024;
 
 export interface CodecLimit {
-  /** Default `valueBytesMax`. */
+  /** Size limit of the encoded value, in bytes. Default: `valueBytesMax`. */
   readonly bytesMax?: number;
 }
 
-/** What msgpackr can read beyond plain data (big integers, errors, references, sets, typed arrays, regular expressions,
- * bundled strings, dates). rollcall never writes these types, so they are rejected in input. */
+/**
+ * MessagePack extension types that msgpackr can decode but that are not plain data: big integers, errors, references,
+ * sets, typed arrays, regular expressions, bundled strings and dates. rollcall never writes these types, so it rejects
+ * them in input.
+ */
 const foreignExtensions = [0x42, 0x62, 0x65, 0x69, 0x70, 0x73, 0x74, 0x78, 0xff];
 for (const type of foreignExtensions) {
   addExtension({
@@ -32,7 +35,10 @@ const packr = new Packr({ useRecords: false, int64AsType: 'number', copyBuffers:
 
 const byteOrderMark = Buffer.from('\ufeff');
 
-/** Throws TOO_LARGE beyond the limit. The returned bytes are not reused. */
+/**
+ * Encodes a value, or throws TOO_LARGE if the result exceeds the limit. Later calls do not overwrite the returned
+ * bytes.
+ */
 export function encode(value: unknown, limit?: CodecLimit): Uint8Array {
   let bytes = packr.pack(value);
   if (bytes.includes(byteOrderMark)) bytes = packr.pack(withDoubledMarks(value));
@@ -41,8 +47,9 @@ export function encode(value: unknown, limit?: CodecLimit): Uint8Array {
 }
 
 /**
- * Throws TOO_LARGE beyond the limit, and PROTOCOL if `bytes` is not exactly one value. Byte fields of the
- * result are views of `bytes`: copy a small one before keeping it for long.
+ * Decodes a value. Throws TOO_LARGE if `bytes` exceeds the limit, and PROTOCOL if `bytes` is not exactly one value.
+ * Byte fields of the result are views into `bytes`, so copy a small field before keeping it, or it keeps all of `bytes`
+ * in memory.
  */
 export function decode(bytes: Uint8Array, limit?: CodecLimit): unknown {
   refuseOversize(bytes.length, limit, 'value to decode');
@@ -54,8 +61,9 @@ export function decode(bytes: Uint8Array, limit?: CodecLimit): unknown {
 }
 
 /**
- * msgpackr drops a byte order mark at the start of a string of more than 64 bytes when it decodes. The Raft log would then have another
- * name than the one whose rule was checked, and a snapshot another one again.
+ * Doubles the byte order mark at the start of strings longer than 64 bytes, because msgpackr's decoder drops one such
+ * mark. Without this workaround, a name could change after its ACL check: once when it is read from the Raft log, and
+ * again when it is read from a snapshot.
  */
 function withDoubledMarks(value: unknown): unknown {
   if (typeof value === 'string') {

@@ -3,7 +3,7 @@
 const errors = {
   NO_LEADER: { status: 500, text: 'No cluster leader' },
   NO_SERVERS: { status: 500, text: 'No known Consul servers' },
-  /** This server is not the leader. `forwardToLeader` handles it. */
+  /** This server is not the leader. `forwardToLeader` catches this error and sends the request to the leader. */
   NOT_LEADER: { status: 500, text: 'node is not the leader' },
   /** The write may or may not have been applied. Retry with the same idempotency key. */
   OUTCOME_UNKNOWN: { status: 500, text: 'leadership lost while committing log' },
@@ -13,14 +13,14 @@ const errors = {
   TOO_LARGE: { status: 413, text: 'Request body too large' },
   STORE_FULL: { status: 507, text: 'the key/value store is full' },
   BUSY: { status: 503, text: 'too many requests are waiting' },
-  /** Reads have waited too long for time or memory. Writes are not affected. */
+  /** A read was rejected because it waited too long for CPU time or memory. Writes are not affected. */
   TOO_MANY_READS: { status: 429, text: 'too many large reads are waiting: try again later' },
-  /** Nothing was written. `data.retryAfterMs` says when the next write can succeed. */
+  /** A write exceeded a rate limit and was not applied. `data.retryAfterMs` says when the next write can succeed. */
   RATE_LIMITED: { status: 429, text: 'too many writes for this node, token or cron job' },
   NODE_FULL: { status: 507, text: 'the node has reached its limit for services and checks' },
   BAD_REQUEST: { status: 400, text: 'Bad request' },
   PERMISSION_DENIED: { status: 403, text: 'Permission denied' },
-  /** No token has this secret, or it has expired. */
+  /** No ACL token has this secret, or the token has expired. */
   TOKEN_UNKNOWN: { status: 403, text: 'ACL not found' },
   NOT_FOUND: { status: 404, text: 'not found' },
   NAME_TAKEN: { status: 500, text: 'the node name is in use by another agent' },
@@ -35,7 +35,7 @@ const errors = {
   DISK_DAMAGED: { status: 500, text: 'data folder is damaged' },
   DISK_FOREIGN: { status: 500, text: 'data folder belongs to another cluster or node' },
   DISK_IN_USE: { status: 500, text: 'data folder is in use by another process' },
-  /** A bug on the other side, which has logged it. The request may or may not have been executed. */
+  /** The remote side hit a bug and has logged it. The request may or may not have been executed. */
   INTERNAL: { status: 500, text: 'internal error' },
   CANNOT_LISTEN: { status: 500, text: 'cannot listen' },
   STOPPING: { status: 500, text: 'agent is stopping' },
@@ -51,7 +51,7 @@ export class ExpectedError extends Error {
   readonly code: ErrorCode;
   /** Status of the HTTP response. */
   readonly status: number;
-  /** For NOT_LEADER: the address of the leader, if known. */
+  /** Extra data that depends on the code. For example, NOT_LEADER carries the address of the leader, if known. */
   readonly data: unknown;
 
   constructor(

@@ -1,11 +1,11 @@
 /**
- * 32-bit hashes (FNV-1a) for digests and for an even distribution. Not for security. All agents and servers must compute the
- * same values, so the functions never change.
+ * 32-bit hashes (FNV-1a) for digests and for spreading values evenly. They are not secure. All agents and servers must
+ * compute the same values, so never change these functions.
  */
 const fnvOffset = 0x811c9dc5;
 const fnvPrime = 0x01000193;
 
-/** Adds a 32-bit value and mixes the bits, so that each bit of the value changes about half of the result. */
+/** Mixes a 32-bit value into `hash`, so that each bit of the value affects about half of the bits of the result. */
 export function fnvMix(hash: number, value: number): number {
   let mixed = Math.imul(hash ^ value, fnvPrime);
   mixed ^= mixed >>> 15;

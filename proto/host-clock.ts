@@ -1,7 +1,7 @@
 /** Clocks and timers of the host. The monotonic clock starts at boot, so that the schedules of checks survive a restart of the agent. */
 import type { Clock, Timer } from './host.ts';
 
-/** Longest delay of a Node timer. It fires immediately for longer ones. */
+/** Longest delay that `setTimeout` supports. With a longer delay, Node.js fires the timer immediately. */
 const delayMsMax = 2 ** 31 - 1;
 
 export interface HostClockOptions {
@@ -17,7 +17,10 @@ export function hostClock({ keepAlive = false }: HostClockOptions = {}): Clock {
   };
 }
 
-/** Time between boot and the start of this process. `performance.now()` is much faster than `hrtime`. */
+/**
+ * Milliseconds from boot to the start of this process. `nowMs` adds `performance.now()` to it, which is much faster
+ * than calling `hrtime` each time.
+ */
 const startedAtMs = Number(process.hrtime.bigint()) / 1e6 - performance.now();
 
 function nowMs(): number {
@@ -36,7 +39,10 @@ class HostTimer implements Timer {
     this.#timeout = null;
   }
 
-  /** Node's timers may fire a millisecond early. This one never does. */
+  /**
+   * Schedules `run` for `dueMs`. A Node.js timer may fire a millisecond early, so this starts another timer if the time
+   * has not come yet.
+   */
   #start(dueMs: number, run: () => void, keepAlive: boolean): void {
     const delayMs = Math.min(delayMsMax, Math.max(0, Math.ceil(dueMs - nowMs())));
     const timeout = setTimeout(() => {

@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import type { Random } from './host.ts';
 
-/** Precision of a float. */
+/** Number of significant bits in a JavaScript number. */
 const floatBits = 53;
 
 export function hostRandom(): Random {

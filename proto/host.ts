@@ -1,7 +1,7 @@
 /**
- * Interfaces to the operating system. The cores and everything that the simulator runs get these through
- * their constructors: in production the real host (`agent/daemon/real-host.ts`), in the simulator virtual time, a seeded
- * network and a disk that loses unsynced writes.
+ * Interfaces to the operating system. All code that the simulator runs receives them through its constructors.
+ * Production passes the real host (`agent/daemon/real-host.ts`). The simulator passes virtual time, a seeded network,
+ * and a disk that loses unsynced writes.
  */
 import type { LightAbortSignal } from './light-abort.ts';
 
@@ -10,13 +10,13 @@ export interface Timer {
   cancel(): void;
 }
 
-/** `nowMs` is for measuring and timeouts, `wallMs` only for times that people read. */
+/** Clocks and timers. Use `nowMs` for durations and timeouts, and `wallMs` only for times that people read. */
 export interface Clock {
   /** Monotonic time in milliseconds, with fractions. */
   nowMs(): number;
   /** Unix time in milliseconds. It may jump, so it must not decide about order or timeouts. */
   wallMs(): number;
-  /** Runs the callback once, `delayMs` (>= 0) from now, never within this call. */
+  /** Runs the callback once, after `delayMs` (>= 0). The callback never runs synchronously within this call. */
   after(delayMs: number, run: () => void): Timer;
 }
 
@@ -51,31 +51,34 @@ export interface Disk {
   readFile(path: string): Promise<Uint8Array | undefined>;
   /** Creates the folder and its parents. No error if it exists. */
   makeFolder(folder: string): Promise<void>;
-  /** Atomic within a file system; durable only after `syncFolder` of the parent. */
+  /** Renames a file. This is atomic within a file system, but durable only after `syncFolder` of the parent folder. */
   rename(from: string, to: string): Promise<void>;
   /** Removes a file. No error if it does not exist. Durable only after `syncFolder` of the parent. */
   remove(path: string): Promise<void>;
   /** Makes creations, renames and removals in this folder durable. */
   syncFolder(folder: string): Promise<void>;
-  /** Of the file system that has this folder. Missing for a disk without a size. */
+  /**
+   * Returns the free and total space of the file system that holds the folder. Optional: implementations without a size
+   * limit leave this method out.
+   */
   space?(folder: string): Promise<DiskSpace>;
 }
 
 export interface DiskSpace {
-  /** Without the blocks that are reserved for root. */
+  /** Free space in bytes, excluding the blocks that are reserved for root. */
   readonly freeBytes: number;
   readonly totalBytes: number;
 }
 
 export interface OpenOptions {
   readonly create?: boolean;
-  /** With `create`: fails with EEXIST if the file exists. */
+  /** Makes `create` fail with EEXIST if the file already exists. */
   readonly exclusive?: boolean;
-  /** With `create`: permissions of the file, whatever the umask is. Default: 0o600. */
+  /** Permissions of a newly created file, regardless of the umask. Default: 0o600. */
   readonly mode?: number;
   /**
-   * Each `write` is durable when it resolves. Takes one device operation instead of two for `write` and
-   * `sync`.
+   * Makes each `write` durable by the time it resolves. This takes one device operation, whereas `write` followed by
+   * `sync` takes two.
    */
   readonly durable?: boolean;
 }
@@ -94,12 +97,15 @@ export interface DiskFile {
   truncate(length: number): Promise<void>;
   /** Extends the file with allocated zeros, so that later writes change no metadata. */
   preallocate(length: number): Promise<void>;
-  /** fdatasync. A rejection is final: the kernel may have dropped the data (docs/raft.md, Durability). */
+  /**
+   * Flushes the file to disk with fdatasync. Do not retry after a failure, because the kernel may have dropped the data
+   * (docs/raft.md, Durability).
+   */
   sync(): Promise<void>;
   close(): Promise<void>;
 }
 
-/** Result of a child process. If several things ended it, the first one is reported. */
+/** Result of running a child process. If the process was stopped for several reasons, the first reason is reported. */
 export interface SpawnResult {
   /** Exit code; null if a signal ended the process or it did not start. */
   readonly exitCode: number | null;
@@ -115,16 +121,16 @@ export interface SpawnResult {
    * Total number of bytes that the process wrote; larger than `output.length` if the output was truncated.
    */
   readonly outputBytes: number;
-  /** A child of the process was still running when it ended, or kept its output open. */
+  /** True if, when the process ended, one of its children was still running or kept its output open. */
   readonly leftProcesses?: boolean;
 }
 
 /** Resource limits of a process and its children; null: no limit. */
 export interface SpawnLimits {
-  /** Address space, in bytes. */
+  /** Maximum size of the address space, in bytes. */
   readonly memoryBytes: number | null;
   readonly openFiles: number | null;
-  /** Maximum size of a file that it writes, in bytes. */
+  /** Maximum size of a file that the process writes, in bytes. */
   readonly fileBytes: number | null;
   readonly cpuSeconds: number | null;
 }
@@ -136,7 +142,7 @@ export interface SpawnRequest {
   /** Text for standard input; default: none. */
   readonly input?: string;
   readonly timeoutMs: number;
-  /** Time between TERM and KILL, in milliseconds. */
+  /** How long to wait after SIGTERM before sending SIGKILL, in milliseconds. */
   readonly killAfterMs: number;
   /** Maximum output to keep, in bytes. The start and the end are kept. */
   readonly outputBytesMax: number;
@@ -144,7 +150,7 @@ export interface SpawnRequest {
   readonly gid?: number;
   readonly nice?: number;
   readonly limits?: SpawnLimits;
-  /** Aborting ends the process like a timeout. */
+  /** AbortSignal that stops the process, in the same way as a timeout does. */
   readonly signal?: LightAbortSignal;
 }
 

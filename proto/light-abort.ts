@@ -1,12 +1,13 @@
 /**
- * An AbortController for code that makes hundreds a second. In Node.js 20 an AbortSignal is expensive to create and to collect, and `abort`
- * makes a DOMException with a stack trace. Functions of Node.js do not accept this signal.
+ * A cheap replacement for AbortController, for code that creates hundreds per second. In Node.js 20, an AbortSignal is
+ * expensive to create and to garbage-collect, and `abort` creates a DOMException with a stack trace. Node.js's own
+ * functions do not accept the light signal.
  */
 
-/** The part of AbortSignal that both kinds have. Listeners are called at most once. */
+/** The subset of AbortSignal that both the native and the light signal implement. Listeners are called at most once. */
 export interface LightAbortSignal {
   readonly aborted: boolean;
-  /** Undefined until it has aborted. */
+  /** Why the signal was aborted, or undefined if it has not been aborted. */
   readonly reason: unknown;
   addEventListener(type: 'abort', listener: () => void, options?: { readonly once: true }): void;
   removeEventListener(type: 'abort', listener: () => void): void;
@@ -33,7 +34,7 @@ export class LightAbortController implements LightAbortSignal {
   /** Only the first call has an effect. */
   abort(reason = defaultReason): void {
     this.#reason ??= reason;
-    // A listener may remove a later one.
+    // Take the listeners from the live list one at a time, because a listener may remove a later listener.
     while (this.#listeners.length > 0) this.#listeners.shift()!();
   }
 

@@ -1,4 +1,4 @@
-/** Waiting for an event, with a time limit and an abort signal. */
+/** Helpers for waiting until something happens, with a timeout and an AbortSignal. */
 
 import type { Clock } from './host.ts';
 import type { LightAbortSignal } from './light-abort.ts';
@@ -25,8 +25,8 @@ export async function sleep(
 }
 
 /**
- * Wakes all waiters at once. There is no queue: a waiter reads the current state, waits, and reads it again. It misses nothing
- * if it does not await anything between reading and waiting.
+ * Wakes all waiters at once, like a condition variable. Notifications are not queued: a waiter reads the current state,
+ * waits, and reads the state again. To avoid missing a change, it must not await anything between reading and waiting.
  */
 export class Notifier {
   readonly #clock: Clock;

@@ -1,9 +1,12 @@
-/** How problems are counted and described, by the servers and by `rollcall problems` alike. */
+/** Counts problems and describes them in text. The servers and `rollcall problems` share this code. */
 import { stoppingMs } from './schema/constants.ts';
 import type { ProblemCounts } from './schema/lists.ts';
 import type { ListedProblem } from './schema/rpc/problems.ts';
 
-/** Nobody needs to act on such a problem now. */
+/**
+ * Whether a problem needs no action right now, because the affected node, service or check is starting, stopping,
+ * silenced or in maintenance.
+ */
 export function isExpectedProblem({
   isStarting,
   withheld,
@@ -25,7 +28,7 @@ export interface CountedProblem {
 }
 
 export interface CountedList {
-  /** Critical before warning. */
+  /** The problems, sorted with critical problems before warnings. */
   readonly Problems: readonly CountedProblem[];
   readonly Nodes: ProblemCounts['Nodes'];
   readonly Services: ReadonlyArray<{ readonly Healthy: number; readonly Expected: number }>;
@@ -45,7 +48,10 @@ export function countProblems({ Problems, Nodes, Services }: CountedList): Probl
   };
 }
 
-/** A service is not counted in addition to a problem that causes its failure. */
+/**
+ * Counts the problems that are not caused by another problem in the list. For example, a failed node and the service
+ * that failed because of it count as one.
+ */
 function countUncaused(problems: readonly CountedProblem[]): number {
   const ids = new Set(problems.map(({ ID }) => ID));
   return problems.filter(({ Causes }) => !Causes.some((id) => ids.has(id))).length;
@@ -65,7 +71,7 @@ export function notificationsJson({ notified, withheld, acknowledgedBy }: Listed
   };
 }
 
-/** Who was notified, or why not. */
+/** Returns a sentence that says who was notified of a problem, or why nobody was. */
 export function notifiedText({ Notified, Withheld, AcknowledgedBy }: Notifications): string {
   const reason = Withheld === null || Withheld.Reason === 'acknowledged' ? '' : Withheld.Text;
   const parts =

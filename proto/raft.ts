@@ -17,7 +17,7 @@ export interface Entry {
   readonly index: number;
   readonly term: number;
   readonly kind: EntryKind;
-  /** Encoded with `proto/codec.ts`; empty for a noop. */
+  /** The payload, encoded with `proto/codec.ts`. Empty for a noop. */
   readonly data: Uint8Array;
 }
 
@@ -25,11 +25,14 @@ export interface Entry {
 export interface HardState {
   readonly term: number;
   readonly vote: ServerId | null;
-  /** May be lower than the real commit index, never higher. */
+  /** The last saved commit index. It may be lower than the real commit index, but never higher. */
   readonly commit: number;
 }
 
-/** The voters. While `outgoing` is not null, a change is in progress and needs both majorities (4.3). */
+/**
+ * The Raft configuration. During a membership change (joint consensus, thesis 4.3), `outgoing` holds the old voters,
+ * and decisions need a majority of both `voters` and `outgoing`.
+ */
 export interface Membership {
   readonly voters: readonly ServerId[];
   readonly outgoing: readonly ServerId[] | null;
@@ -49,14 +52,17 @@ export interface SnapshotMeta {
 /** A committed entry that an operator has told the servers not to apply; see `server/consensus/skipped-entries.ts`. */
 export interface SkippedEntry {
   readonly index: number;
-  /** Offset of the last event before the entry. */
+  /** Offset of the last event that was added to the event log before the skipped entry. */
   readonly offset: number;
-  /** Identifies the commands that may repeat it; see `repetitionKey`. */
+  /** Identifies later commands that may be repetitions of the skipped entry; see `repetitionKey`. */
   readonly key: string;
 }
 
 interface Addressed {
-  /** The entries that the sender skips; missing if there are none. The Raft core does not use it. */
+  /**
+   * The log entries that the sending server skips on an operator's instruction. Missing if there are none. The Raft
+   * core ignores this field.
+   */
   readonly skipped?: readonly SkippedEntry[];
   readonly from: ServerId;
   readonly to: ServerId;
@@ -66,7 +72,10 @@ interface Addressed {
 export interface VoteRequest extends Addressed {
   readonly type: 'vote';
   readonly pre: boolean;
-  /** Set in an election after a leadership transfer: the lease of the old leader does not prevent it. */
+  /**
+   * True if a leadership transfer started this election. The receiver then votes even if the old leader's lease has not
+   * expired.
+   */
   readonly transfer: boolean;
   readonly lastIndex: number;
   readonly lastTerm: number;
@@ -84,34 +93,54 @@ export interface AppendRequest extends Addressed {
   readonly prevTerm: number;
   readonly entries: readonly Entry[];
   readonly commit: number;
-  /** The receiver's membership session that the leader refers to. The response repeats it. */
+  /**
+   * Identifies the period since the receiver was last added to the Raft configuration. The value changes if the
+   * receiver is removed and added again. The response echoes it, so that the leader can ignore responses from before
+   * the removal.
+   */
   readonly session?: number | undefined;
 }
 
 export interface AppendResponse extends Addressed {
   readonly type: 'appendResponse';
   readonly rejected: boolean;
-  /** Accepted: last index that this message verified. Rejected: the `prevIndex` of the request. */
+  /**
+   * If the request was accepted, the last index known to match the leader's log. If it was rejected, the `prevIndex` of
+   * the request.
+   */
   readonly index: number;
-  /** Rejected only: the last index <= prevIndex whose term is <= prevTerm, and its term. */
+  /**
+   * After a rejection, tells the leader where to retry: the follower's last index <= prevIndex whose term is <=
+   * prevTerm. `hintTerm` is the term of that entry.
+   */
   readonly hintIndex: number;
   readonly hintTerm: number;
-  /** As in the request. A response from an older session is ignored. */
+  /**
+   * Echoes `AppendRequest.session`. The leader uses it to ignore responses that the follower sent before it was removed
+   * from the Raft configuration and added again.
+   */
   readonly session?: number | undefined;
 }
 
 export interface Heartbeat extends Addressed {
   readonly type: 'heartbeat';
-  /** min(match of the receiver, commit), so it never exceeds the receiver's log. */
+  /**
+   * The leader's commit index, capped at the receiver's match index so that it never points beyond the receiver's log.
+   */
   readonly commit: number;
-  /** Number of this heartbeat round. A response confirms the reads that were registered before the round. */
+  /**
+   * Sequence number of this heartbeat, which the response echoes. The response confirms the leadership for the reads
+   * that the leader received before it sent this heartbeat (read index).
+   */
   readonly round: number;
 }
 
 export interface HeartbeatResponse extends Addressed {
   readonly type: 'heartbeatResponse';
   readonly round: number;
-  /** End of the sender's log. Only set if it has lost entries that it had acknowledged. */
+  /**
+   * The last index in the sender's log. It is set only if the sender has lost entries that it had already acknowledged.
+   */
   readonly lostAfter?: number;
 }
 
@@ -119,11 +148,11 @@ export interface HeartbeatResponse extends Addressed {
 export interface SnapshotOffer extends Addressed {
   readonly type: 'snapshot';
   readonly meta: SnapshotMeta;
-  /** As in `AppendRequest`. */
+  /** See `AppendRequest.session`. */
   readonly session?: number | undefined;
 }
 
-/** The receiver answers an installed snapshot with an `appendResponse` at its index. */
+/** Tells the receiver to start an election immediately, in order to transfer the leadership to it. */
 export interface TransferOrder extends Addressed {
   readonly type: 'timeoutNow';
 }

@@ -20,12 +20,12 @@ export type CallMethod = MethodOf<'calls'>;
 export type MessageMethod = MethodOf<'messages'>;
 export type StreamMethod = MethodOf<'streams'>;
 
-/** Parameters after validation. */
+/** The parameters of a method, after validation. */
 export type ParamsOf<M extends RpcMethod> = z.output<Wire[M]['params']>;
 /** The answer of a call, or an item of a stream. */
 export type ResultOf<M extends RpcMethod> = NonNullable<Wire[M]['result']>;
 
-/** Callers may pass read-only lists. */
+/** The parameters as a caller passes them, where arrays may be read-only. */
 type Sent<Params> = {
   [Key in keyof Params]: Params[Key] extends unknown[] ? Readonly<Params[Key]> : Params[Key];
 };
@@ -35,45 +35,56 @@ export type RpcMessages = { [M in MessageMethod]: Sent<ParamsOf<M>> };
 export type RpcStreams = { [M in StreamMethod]: { params: Sent<ParamsOf<M>>; item: ResultOf<M> } };
 
 export interface CallOptions {
-  /** Only for a handler that returns the answer to another connection unread: a large one stays encoded (`LargeAnswer`). Default: false. */
+  /**
+   * Returns a large answer still encoded, as a `LargeAnswer`. Set this only in a handler that forwards the answer to
+   * another connection without reading it. Default: false.
+   */
   readonly relay?: boolean;
-  /** Until the answer begins. Default 10,000. */
+  /** How long to wait for the answer to begin, in milliseconds. Default: 10,000. */
   readonly timeoutMs?: number;
   readonly signal?: AbortSignal;
-  /** Secret of the token with whose rights a server runs the call. Default: that of the agent. */
+  /** Secret of the ACL token with which the server authorizes the call. Default: the agent's own token. */
   readonly token?: string;
 }
 
-/** The client side of a connection, of the server pool, or of this process. */
+/**
+ * Interface for making RPC calls. It is implemented for a single connection, for the pool of servers, and for the
+ * server in this process.
+ */
 export interface Rpc {
-  /** Rejects with an `ExpectedError`; TIMEOUT after `timeoutMs` (default 10,000). */
+  /**
+   * Calls a method and returns its answer. Rejects with an `ExpectedError`, for example TIMEOUT after `timeoutMs`
+   * (default 10,000).
+   */
   call<M extends CallMethod>(
     method: M,
     params: RpcCalls[M]['params'],
     options?: CallOptions,
   ): Promise<RpcCalls[M]['answer']>;
-  /** Ends when the server ends the stream; throws an `ExpectedError` if the connection is lost. */
+  /**
+   * Opens a stream and yields its items until the server ends it. Throws an `ExpectedError` if the connection is lost.
+   */
   stream<M extends StreamMethod>(
     method: M,
     params: RpcStreams[M]['params'],
     options?: Pick<CallOptions, 'signal' | 'token'>,
   ): AsyncIterable<RpcStreams[M]['item']>;
-  /** Best effort: dropped if there is no connection. */
+  /** Sends a message that gets no response. The message is dropped if there is no connection. */
   send<M extends MessageMethod>(method: M, params: RpcMessages[M]): void;
 }
 
-/** What the other side of a connection says about itself. `server/rpc/caller.ts` decides how much of it counts. */
+/** The identity that the other side of a connection claims. `server/rpc/caller.ts` decides how far to trust it. */
 export interface RpcPeer {
   readonly nodeId: string;
   readonly node: string;
   readonly kind: 'agent' | 'server';
-  /** '' if it has no cluster yet. */
+  /** The cluster ID of the other side, or '' if it does not know its cluster yet. */
   readonly clusterId: string;
-  /** See `ClusterIdentity`; only servers send it. */
+  /** Earlier IDs of the cluster (see `ClusterIdentity`). Only servers send them. */
   readonly formerly?: readonly string[];
-  /** The agent in the process of the server. */
+  /** True if the caller is the server's own agent, in the same process. */
   readonly inProcess?: boolean;
-  /** Of one call; see `CallOptions`. */
+  /** Secret of the ACL token that came with the current call; see `CallOptions`. */
   readonly token?: string;
 }
 

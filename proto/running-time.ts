@@ -5,17 +5,23 @@
  */
 import type { Clock, Timer } from './host.ts';
 
-/** The delay is divided into at most this many parts. After a pause, the current part starts again. */
+/**
+ * Maximum number of parts into which the delay is divided, each with its own timer. If the process was paused, only the
+ * part in which the pause happened is repeated, not the whole delay.
+ */
 const partsMax = 10;
 const partMsMin = 100;
-/** A timer that fires this late indicates a pause. */
+/** If a timer fires at least this many milliseconds late, the process is assumed to have been paused. */
 const pauseMsMin = 50;
-/** Minimum time left after a pause, for reading what has arrived. */
+/**
+ * Minimum time to keep waiting after the process was paused, so that the process can read the data that arrived in the
+ * meantime.
+ */
 const restMsMin = 100;
 
 /**
- * Calls `run` after this process has run for `delayMs`. After a pause it may take up to a tenth longer; on a
- * host where every timer is late, at most twice as long.
+ * Calls `run` after this process has been running for `delayMs`. A pause may add up to a tenth of the delay. On a host
+ * where every timer fires late, the wait is at most twice as long.
  */
 export function afterRunning(clock: Pick<Clock, 'nowMs' | 'after'>, delayMs: number, run: () => void): Timer {
   const parts = Math.min(partsMax, Math.max(1, Math.floor(delayMs / partMsMin)));

@@ -1,17 +1,20 @@
-/** Loops for background tasks. A task is an async function that ends when its signal aborts. */
+/** Loops for background tasks. A task is an async function that ends when its AbortSignal aborts. */
 import { type ExpectedError, isExpected } from './errors.ts';
 import type { Clock, Random } from './host.ts';
 import { sleep } from './notifier.ts';
 
 export interface LoopOptions {
   readonly clock: Clock;
-  /** Ends the loop. A run that has begun is awaited. */
+  /** AbortSignal that ends the loop. A run that has already begun is allowed to finish. */
   readonly signal: AbortSignal;
   /** Time from the end of one run to the start of the next, so runs never overlap. */
   readonly intervalMs: number;
   /** Time until the first run. Default: `intervalMs`. */
   readonly firstMs?: number;
-  /** Gets the `ExpectedError` of a run, such as a lost leader. Default: it is ignored. */
+  /**
+   * Called when a run throws an `ExpectedError`, for example because there is no leader. By default, the error is
+   * ignored.
+   */
   readonly onError?: (error: ExpectedError) => void;
 }
 
@@ -30,7 +33,10 @@ export async function retryUntilDone(options: LoopOptions, attempt: () => Promis
   }
 }
 
-/** Repeats `run` until the signal aborts. Errors are handled as in `retryUntilDone`. */
+/**
+ * Repeats `run` until `options.signal` aborts. After an `ExpectedError` the loop continues; any other error is a bug
+ * and rejects.
+ */
 export function every(options: LoopOptions, run: () => void | Promise<void>): Promise<void> {
   return retryUntilDone(options, async () => {
     await run();
@@ -89,7 +95,7 @@ export function onAbort(signal: AbortSignal, cleanUp: () => void): void {
   else signal.addEventListener('abort', cleanUp, { once: true });
 }
 
-/** Starts a task with a signal of its own. The returned function aborts it and waits for its end. */
+/** Starts a task with a new AbortSignal. The returned function aborts that signal and waits for the task to end. */
 export function startTask(task: (signal: AbortSignal) => Promise<void>): () => Promise<void> {
   const controller = new AbortController();
   const ended = task(controller.signal);

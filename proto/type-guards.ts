@@ -3,12 +3,12 @@
  * is loaded only when needed.
  */
 
-/** An object, as JSON and MessagePack return it. */
+/** Whether the value is an object other than null or an array, such as a decoded JSON or MessagePack map. */
 export function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
-/** Limits are in UTF-16 code units. */
+/** Whether the value is a string whose length, in UTF-16 code units, is within the limits. */
 export function isStringOfLength(value: unknown, lengthMin: number, lengthMax: number): value is string {
   return typeof value === 'string' && value.length >= lengthMin && value.length <= lengthMax;
 }
@@ -22,7 +22,10 @@ export function isOneOf<Word extends string>(value: unknown, words: readonly Wor
   return (words as readonly unknown[]).includes(value);
 }
 
-/** Looks up a key that a user has chosen. `map[key]` would find a function of `Object` for a key such as `constructor`. */
+/**
+ * Looks up a user-chosen key among the map's own properties. A plain `map[key]` would return an inherited function for
+ * a key such as `constructor`.
+ */
 export function ownValue<Value>(map: Readonly<Record<string, Value>>, key: string): Value | undefined {
   return Object.hasOwn(map, key) ? map[key] : undefined;
 }

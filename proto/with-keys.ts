@@ -1,7 +1,8 @@
 /**
- * The same as `{ ...base, ...added }`, for objects that are stored or made often. In Node.js 20, a literal that begins with a spread and
- * adds a key gives each result its own hidden class. Such objects are many times slower to read, and their classes fill the old
- * generation of the heap. Node.js 24 does not need this. Not for keys that users choose: `__proto__` would be assigned.
+ * A faster `{ ...base, ...added }` for objects that are stored or created often. In Node.js 20, V8 creates a new hidden
+ * class for every object from a literal that begins with a spread and adds a key. Such objects are many times slower to
+ * read, and their hidden classes fill the old generation of the heap. Node.js 24 does not have this problem. Do not use
+ * this function with user-chosen keys, because a key `__proto__` would set the prototype.
  */
 export function withKeys<Base extends object, const Added extends object>(
   base: Base,

@@ -25,7 +25,10 @@ export interface BootstrapIdentity {
   readonly nodeId: ServerId;
   readonly name: string;
   readonly datacenter: string;
-  /** `bootstrap_expect`. 0: this server never creates a cluster, it waits until one adds it. */
+  /**
+   * The `bootstrap_expect` setting. With 0, this server never creates a cluster, and waits until an existing cluster
+   * adds it.
+   */
   readonly expect: number;
 }
 
@@ -37,21 +40,27 @@ export interface BootstrapPorts {
   readonly logger: Logger;
   /** RPC address of this server. */
   address(): Endpoint;
-  /** Whether the first attempt to join is complete. Before that, this server may not yet see an existing cluster. */
+  /**
+   * Whether the agent's first attempt to join the gossip pool has finished. Before that, this server may not yet see an
+   * existing cluster.
+   */
   hasTriedToJoin(): boolean;
-  /** The stored identity, or null. */
+  /**
+   * Returns the stored cluster identity (cluster ID, event log ID and first voters), or null while this server is in no
+   * cluster.
+   */
   clusterIdentity(): ClusterIdentity | null;
-  /** Durable when it resolves; then the server belongs to the cluster. Called once. */
+  /** Stores the cluster identity durably, which makes this server a part of the cluster. It is called only once. */
   store(identity: ClusterIdentity): Promise<void>;
   rpc(server: ServerId): Rpc;
 }
 
 /** Milliseconds between two attempts to create a cluster. */
 const lookMs = 200;
-/** Milliseconds between two attempts to send the identity to a server that does not respond. */
+/** Milliseconds between two attempts to send the identity of the new cluster to a server that does not respond. */
 const offerMs = 500;
 const callTimeoutMs = 2_000;
-/** The same reason for waiting is logged at most this often. */
+/** Minimum time between two log lines with the same reason for waiting. */
 const sayMs = 10_000;
 
 export class Bootstrap {
@@ -68,13 +77,16 @@ export class Bootstrap {
     void this.#run(this.#stopping.signal);
   }
 
-  /** Resolves when nothing more is written. An error of the last write is already in the log. */
+  /**
+   * Stops bootstrapping, and waits until a pending write of the cluster identity has finished. An error of that write
+   * is ignored here, because it has already been logged.
+   */
   async stop(): Promise<void> {
     this.#stopping.abort();
     await this.#storing?.catch(() => {});
   }
 
-  /** The fields of `bootstrap.status` that are known here. */
+  /** Returns this server's answer to `bootstrap.status`, except the fields that `Server` adds. */
   status(): Omit<BootstrapStatus, 'damaged' | 'joins' | 'level'> {
     const { nodeId, name, datacenter, expect } = this.#ports.identity;
     return {
@@ -88,7 +100,10 @@ export class Bootstrap {
     };
   }
 
-  /** Handles `bootstrap.take`: stores the first identity it gets and returns the cluster id of this server. */
+  /**
+   * Handles `bootstrap.take`, with which another server offers the identity of a new cluster. Stores that identity
+   * unless this server already has one, and returns this server's cluster ID.
+   */
   async acceptIdentity(identity: ClusterIdentity): Promise<{ clusterId: string }> {
     if (this.#stopping.signal.aborted) throw new ExpectedError('STOPPING');
     if (this.#ports.clusterIdentity() === null) await (this.#storing ?? this.#store(identity));
@@ -125,7 +140,8 @@ export class Bootstrap {
     const reason =
       statuses === null ? 'not all visible servers respond' : this.#reasonToWait(statuses, first);
     if (reason !== null) return this.#logReason(`not bootstrapping yet: ${reason}`);
-    // Another server may have sent an identity in the meantime.
+    // While this server waited for the answers, another server may have sent it a cluster identity. Do not create a
+    // second cluster then.
     if (this.#ports.clusterIdentity() !== null || this.#storing !== null || this.#stopping.signal.aborted)
       return;
     await this.#store({
@@ -135,7 +151,10 @@ export class Bootstrap {
     });
   }
 
-  /** Status of all other visible servers. Null when one does not respond, because it may belong to a cluster. */
+  /**
+   * Asks all other visible servers for their bootstrap status. Returns null if any of them does not respond, because
+   * that server may already belong to a cluster.
+   */
   async #askAll(): Promise<Map<ServerId, BootstrapStatus> | null> {
     const others = this.#servers().filter((member) => member.id !== this.#ports.identity.nodeId);
     try {
@@ -169,7 +188,10 @@ export class Bootstrap {
     return null;
   }
 
-  /** Sends the identity to the first voters. Returns true when each has it or belongs to another cluster. */
+  /**
+   * Sends the cluster identity to the other initial voters. Returns true once each of them has stored it or turns out
+   * to belong to another cluster.
+   */
   async #distribute(identity: ClusterIdentity): Promise<boolean> {
     const { nodeId } = this.#ports.identity;
     const others = identity.voters.filter(({ id }) => id !== nodeId);
@@ -178,7 +200,7 @@ export class Bootstrap {
   }
 
   async #offer(id: ServerId, identity: ClusterIdentity): Promise<boolean> {
-    // Not visible in gossip: try again later.
+    // The server is not visible in gossip yet, so try again later.
     if (!this.#servers().some((member) => member.id === id)) return false;
     try {
       const { clusterId } = await this.#ports
@@ -228,13 +250,16 @@ export class Bootstrap {
     return [...others.map((member) => member.id), nodeId].sort();
   }
 
-  /** Explains for each other visible server why it is not counted. */
+  /**
+   * Returns a message for each visible server that does not count toward `bootstrap_expect`, because it has another
+   * datacenter or expects another number of servers.
+   */
   #incompatibleServers(): string[] {
     const { expect, datacenter } = this.#ports.identity;
     return this.#servers().flatMap((member) => {
       if (member.datacenter !== datacenter) return [`${member.name} is in datacenter ${member.datacenter}`];
       const theirs = member.server?.expect ?? 0;
-      // Servers without `bootstrap_expect` wait until a cluster adds them.
+      // Do not report servers without `bootstrap_expect` (0). They are meant to wait until a cluster adds them.
       return theirs === expect || theirs === 0 ? [] : [`${member.name} expects ${theirs} servers`];
     });
   }

@@ -8,11 +8,14 @@ import { isReachable, type MemberState, type PingResult } from '../proto/schema/
 export interface ServerTags {
   /** RPC address. */
   readonly rpc: Endpoint;
-  /** `bootstrap_expect`; 0: it never creates a cluster. */
+  /** The server's `bootstrap_expect` setting. With 0, it never creates a cluster. */
   readonly expect: number;
 }
 
-/** A status change that was sent by gossip. Every member can send one about any node. */
+/**
+ * A change of a check's status that arrived by gossip. It is only a hint, because any member can send one about any
+ * node.
+ */
 export interface CheckHint {
   readonly check: string;
   readonly to: string;
@@ -22,23 +25,26 @@ export interface GossipMember {
   readonly name: string;
   /** Node id; '' for members that announce none, such as Serf agents. */
   readonly id: string;
-  /** Agents of Consul and Serf take part in gossip only. Default: false. */
+  /** Whether the member is a rollcall agent. Consul and Serf agents take part only in gossip. Default: false. */
   readonly isRollcall?: boolean;
-  /** Node id from which the data directory was copied. Default: none. */
+  /** ID of the node from which this member's data directory was copied, if it is a copy. */
   readonly copyOf?: string | undefined;
   readonly host: string;
   /** Gossip port. */
   readonly port: number;
   readonly datacenter: string;
   readonly state: MemberState;
-  /** The error with which its agent exits. Such a member is `failed` at once. Default: none. */
+  /** The error because of which the member's agent is exiting, if any. Such a member counts as `failed` immediately. */
   readonly exitReason?: string | undefined;
-  /** The last one about this member; only in `members()`. Default: none. */
+  /**
+   * The most recent change of a check's status on this member that arrived by gossip, if any. It is not verified. Only
+   * `members()` fills it in.
+   */
   readonly checkHint?: CheckHint | undefined;
   readonly incarnation: number;
-  /** When the member got this state, in Unix milliseconds. */
+  /** When the member entered its current state, in Unix milliseconds. */
   readonly sinceWallMs: number;
-  /** Null for a client agent. */
+  /** The member's server tags, or null if it is a client agent. */
   readonly server: ServerTags | null;
 }
 
@@ -52,26 +58,32 @@ export interface GossipView {
   /** All members, including this agent and failed ones. */
   members(): readonly GossipMember[];
   member(name: string): GossipMember | undefined;
-  /** Asks a few reachable members for their reports on these nodes. Never rejects; missing responses are left out. */
+  /**
+   * Asks a few reachable members what they have observed about the state of these nodes. Never rejects; missing
+   * responses are left out.
+   */
   ask(names: readonly string[]): Promise<readonly Observation[]>;
   /** Pings a member directly, over UDP and TCP. Port 0 is the default port. Rejects with BUSY or STOPPING. */
   ping(name: string, address: Endpoint): Promise<PingResult>;
-  /** Gossip checks at once whether the process of this member has ended. */
+  /** Makes gossip check immediately whether the process of this member has ended. */
   probe(name: string): void;
-  /** Also called when a member becomes suspect. Returns a function that unsubscribes. */
+  /** Subscribes to changes of members, including a member becoming suspect. Returns a function that unsubscribes. */
   onChange(listener: (change: GossipChange) => void): () => void;
-  /** An unverified event says that the main thread of this node is blocked. Returns a function that unsubscribes. */
+  /**
+   * Subscribes to unverified gossip events that report that the main thread of a node is blocked. Returns a function
+   * that unsubscribes.
+   */
   onStallHint(listener: (node: string) => void): () => void;
 }
 
-/** Whether the agent runs. A leaving member still runs, and may even stay. */
+/** Whether the member's agent is running. A leaving member is still running, and may even stay in the cluster. */
 export function isUp(member: Pick<GossipMember, 'state'>): boolean {
   return isReachable(member) || member.state === 'leaving';
 }
 
 /**
- * The member with this node id. After a rename gossip has two members with this id; the one that runs is returned. Any member can
- * announce any id, so if both run, it is the one whose name the catalog has for the id.
+ * Finds the member with this node ID. After a rename, gossip has two members with the ID, and the running member is
+ * returned. If both are running, the member named `catalogName` wins, because any member can announce any ID.
  */
 export function memberWithId(
   gossip: Pick<GossipView, 'members'>,
@@ -80,6 +92,6 @@ export function memberWithId(
 ): GossipMember | undefined {
   const members = gossip.members().filter((member) => member.id === id);
   const known = members.find((member) => member.name === catalogName && isReachable(member));
-  // Newer names come later in the list.
+  // Prefer later members in the list, because after a rename the newer name comes later.
   return known ?? members.findLast(isReachable) ?? members.findLast(isUp) ?? members.at(-1);
 }

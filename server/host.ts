@@ -13,9 +13,9 @@ export interface ServerLinks {
   rpc(to: ServerId): Rpc;
 }
 
-/** A connection of an agent. Use it only after `verifyAgent`: a caller can state any node id. */
+/** A connection from an agent. Use it only after `verifyAgent`, because a caller can claim any node ID. */
 export interface AgentConnection extends Pick<Rpc, 'call'> {
-  /** The agent in this process. */
+  /** True if this is the agent in the server's own process. */
   readonly isLocal?: true;
 }
 
@@ -24,9 +24,14 @@ export interface ServerTransport {
   readonly peerConnections: ServerLinks;
   /** Starts to listen. Resolves with the address. */
   start(): Promise<Endpoint>;
-  /** Connections that state this node id, the newest first. Includes the agent in this process. */
+  /**
+   * Returns the connections of agents that claim this node ID, newest first. This includes the agent in this process.
+   */
   agents(nodeId: string): readonly AgentConnection[];
-  /** How much of the limits of the listener is used. A transport without a listener has none. */
+  /**
+   * Returns how many connections and streams are in use on the RPC port, with their limits. A transport that does not
+   * listen on a port does not have this method.
+   */
   usages?(): ServerUsages;
   /** Called when this server has joined a cluster. */
   announceCluster(clusterId: string): void;
@@ -36,9 +41,12 @@ export interface ServerTransport {
 /** What the transport needs from the server. */
 export interface TransportHost {
   readonly handlers: RpcHandlers;
-  /** Called for each connection, because the cluster id can change. */
+  /**
+   * Returns this server's identity for the handshake. It is called for each connection, because the cluster ID can
+   * change.
+   */
   identity(): RpcPeer;
-  /** A connection of an agent or a server has closed. */
+  /** Called when the connection of an agent or a server has closed. */
   onClosed(peer: RpcPeer): void;
 }
 
@@ -46,6 +54,6 @@ export interface TransportHost {
 export interface ServerFolder {
   readonly meta: { readonly nodeId: string; readonly [key: string]: unknown };
   part(name: 'raft' | 'events' | 'snapshots'): string;
-  /** Durable when it resolves. */
+  /** Changes fields of `meta.json`. The change is durable when the promise resolves. */
   update(change: Record<string, unknown>): Promise<void>;
 }

@@ -40,13 +40,13 @@ export interface LeaderTasksLimits {
   /** Size limit of the key/value store in bytes. Default 128 MiB. */
   readonly storeBytesMax?: number;
   readonly nodeLimits?: Partial<NodeLimits>;
-  /** Null or missing: access control is off. */
+  /** The ACL configuration. If it is null or missing, access control is off. */
   readonly acl?: ServerAclConfig | null;
 }
 
 export interface ServerAclConfig {
   readonly defaultPolicy: DefaultPolicy;
-  /** Secret of the first management token; null: created with `rollcall acl bootstrap`. */
+  /** Secret of the initial management token, or null if that token is to be created with `rollcall acl bootstrap`. */
   readonly initialManagement: string | null;
 }
 
@@ -71,7 +71,7 @@ export interface LeaderTasksOptions
   readonly localRpc: Rpc;
 }
 
-/** A new task is one more function in this list. */
+/** The leader tasks that are plain functions. To add a task, add its function to this list. */
 const tasks: readonly LeaderTask[] = [
   raiseCommandLevel,
   trimEvents,
@@ -83,7 +83,10 @@ const tasks: readonly LeaderTask[] = [
   writeInitialEnrollment,
 ];
 
-/** Starts the tasks in each term as leader. Those that RPC methods call are objects, and are the public fields. */
+/**
+ * Starts the leader's tasks in each term in which this server is the leader. The tasks that RPC handlers need to call
+ * are exposed as public fields.
+ */
 export class LeaderTasks {
   readonly agentWatch: AgentWatch;
   readonly autopilot: Autopilot;
@@ -92,20 +95,30 @@ export class LeaderTasks {
   readonly rateLimits: RateLimits;
   readonly sizeLimit: SizeLimit;
   readonly storeBytesMax: number;
-  /** These two are null until this server leads and has applied all entries of earlier leaders. */
+  /**
+   * `targets` decides the status of nodes without an agent from the results of the agents that check them. `sessions`
+   * ends sessions whose TTL has expired. Both are null until this server is the leader and has applied all entries of
+   * earlier leaders.
+   */
   targets: TargetMonitor | null = null;
   sessions: SessionExpiry | null = null;
   readonly #options: LeaderTasksOptions;
   readonly #leader: LeaderContext;
   readonly #livenessContext: LivenessContext;
   #liveness: Liveness | null = null;
-  /** Null while this server is not the leader. */
+  /**
+   * The term in which this server leads, and the controller that stops that term's tasks. Null while this server is not
+   * the leader.
+   */
   #leading: { readonly term: number; readonly controller: AbortController } | null = null;
-  /** Null while this server knows no leader. */
+  /** Term of the current leader, or null while this server knows no leader. */
   #leaderTerm: number | null = null;
   /** When this server lost the last leader, in Unix milliseconds; null when it has seen none since its start. */
   #leaderLostWallMs: number | null = null;
-  /** When it last had one before its start. */
+  /**
+   * The last time at which this server had a leader before the current process started, in Unix milliseconds, as saved
+   * on disk.
+   */
   readonly #savedLeaderWallMs: number;
 
   constructor(options: LeaderTasksOptions, limits: LeaderTasksLimits) {
@@ -162,19 +175,26 @@ export class LeaderTasks {
     this.notify = new NotifyTask(leader, options.notify);
   }
 
-  /** Throws NO_LEADER until this server leads and has applied all entries of earlier leaders. */
+  /**
+   * Returns the leader's task that tracks which nodes are alive. Throws NO_LEADER until this server is the leader and
+   * has applied all entries of earlier leaders.
+   */
   liveness(): Liveness {
     if (this.#liveness === null) throw new ExpectedError('NO_LEADER');
     return this.#liveness;
   }
 
-  /** The snapshot may have nodes that no longer run. */
+  /**
+   * Compares the catalog with gossip after a snapshot was restored, because the snapshot may list nodes that have
+   * stopped since.
+   */
   onRestored(): void {
     this.#liveness?.compare();
   }
 
   onSoftState({ leader, role, term }: SoftState): void {
-    // A leader that could not even commit its election has not ended the time without one.
+    // Record the time of losing a leader only if that leader had committed its `leader.elected` command. Otherwise it
+    // never really led, and the period without a leader that began earlier is still going on.
     const hasLed = this.#leaderTerm !== null && this.#leaderTerm === this.#leader.state().electedTerm;
     if (hasLed && leader === null) this.#leaderLostWallMs = this.#options.clock.wallMs();
     this.#leaderTerm = leader === null ? null : term;
@@ -202,7 +222,9 @@ export class LeaderTasks {
     try {
       await confirmLeader();
       if (signal.aborted) return;
-      // After a restart, the saved time or the newest command is the last proof of a leader. 0 when there is none.
+      // Find when the period without a leader began, or 0 if that is unknown. If this server has restarted since then,
+      // use the latest time at which a leader is known to have existed: the time saved on disk, or the time of the
+      // newest Raft command.
       const lostWallMs = Math.round(
         this.#leaderLostWallMs ?? Math.max(this.#savedLeaderWallMs, state().events.wallMs),
       );

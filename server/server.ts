@@ -45,12 +45,15 @@ export type { ServerFolder, ServerLinks, ServerTransport, TransportHost } from '
 export interface ServerConfig extends LeaderTasksLimits {
   readonly name: string;
   readonly datacenter: string;
-  /** `bootstrap_expect`; 0: never creates a cluster. */
+  /** The `bootstrap_expect` setting. With 0, this server never creates a cluster. */
   readonly expect: number;
-  /** RPC address for other servers. Default: the address on which it listens. */
+  /** RPC address to advertise to other servers. Default: the address on which this server listens. */
   readonly advertise?: Endpoint;
   readonly consensus?: Partial<ConsensusLimits>;
-  /** Command level that this server announces. Default: the highest that it supports. */
+  /**
+   * The command level (version of the set of Raft commands) that this server announces to the others. Default: the
+   * highest that it supports.
+   */
   readonly commandLevel?: number;
   /** How long a request waits for a leader, in milliseconds. Default 7,000. */
   readonly holdMs?: number;
@@ -63,31 +66,40 @@ export interface ServerPorts {
   readonly clock: Clock;
   readonly random: Random;
   readonly gossip: GossipView;
-  /** Whether the first attempt to join is complete. Default: nothing to join. */
+  /**
+   * Whether the agent's first attempt to join the gossip pool has finished. Default: always true, as if there were
+   * nobody to join.
+   */
   readonly hasTriedToJoin?: () => boolean;
-  /** See `agent/server-client/embedded-server.ts`. Default: no confirmation needed. */
+  /**
+   * Waits until it is confirmed that no other running server has this node ID; see
+   * `agent/server-client/embedded-server.ts`. By default, no confirmation is needed.
+   */
   readonly confirmId?: (others: number) => Promise<void>;
   readonly logger: Logger;
   readonly transport: (host: TransportHost) => ServerTransport;
-  /** Default: no notifications. */
+  /** The configuration and receivers for notifications. By default, the server sends no notifications. */
   readonly notify?: NotifyPorts;
-  /** For the `JWKSURL` of auth methods. Default: every request fails. */
+  /** HTTP client for fetching the `JWKSURL` of auth methods. By default, every request fails. */
   readonly request?: HttpRequester;
-  /** Default: this server enrolls no hosts. */
+  /** The certificate authority for enrolling hosts. Without it, this server enrolls no hosts. */
   readonly authority?: Authority | undefined;
-  /** See the RPC method `node.testPorts`. Default: it fails. */
+  /** Implements the RPC method `node.testPorts`. By default, that method fails. */
   readonly testPorts?: PortTester;
   /** Runs the function at the end of this turn of the event loop, like `setImmediate`. */
   defer(run: () => void): void;
   /** Called when the server cannot continue: the agent should log the error and stop. */
   onHalt(error: Error): void;
-  /** For metrics and tests. */
+  /** Called after each applied Raft entry. Metrics and tests use it. */
   onApplied?(entry: Entry, applied: Applied, fsm: Fsm): void;
 }
 
-/** A server that left the cluster should stop. If it still runs after this time, it is added again. */
+/**
+ * How long a server that has left the cluster is kept from being added again. It should stop within this time. If it is
+ * still running afterwards, it rejoins.
+ */
 const leaveMs = 60_000;
-/** Port of server addresses without one. */
+/** RPC port to use for a server address that has no port. */
 const defaultPort = 8300;
 
 const noNotifications: NotifyPorts = {
@@ -117,7 +129,9 @@ export class Server {
   #leaderTasks: LeaderTasks | null = null;
   #stopEventTasks = async (): Promise<void> => {};
   #monitor: ServerMonitor | null = null;
-  /** An entry has thrown, so the state may be half changed. New requests must not read it. */
+  /**
+   * True after applying a Raft entry has thrown. The state may then be half changed, so new requests must not read it.
+   */
   #hasFailedEntry = false;
   #leftMs = Number.NEGATIVE_INFINITY;
   #stopGossip: () => void = () => {};
@@ -183,12 +197,12 @@ export class Server {
     return this.#ports.folder.meta.nodeId;
   }
 
-  /** '' while this server is in no cluster. */
+  /** ID of this server's cluster, or '' while it is in no cluster. */
   get clusterId(): string {
     return this.clusterIdentity()?.clusterId ?? '';
   }
 
-  /** Null while this server is in no cluster. */
+  /** This server's Raft node with its storage and state machine, or null while it is in no cluster. */
   get consensus(): Consensus | null {
     return this.#consensus;
   }
@@ -209,7 +223,10 @@ export class Server {
     );
   }
 
-  /** Rejects when the server cannot start: the port is in use, or the disk is unwritable, damaged or of another cluster. */
+  /**
+   * Starts the server. Rejects if the port is in use, or if the data directory is unwritable, damaged or belongs to
+   * another cluster.
+   */
   async start(): Promise<void> {
     if (isRecovering(this.#ports.folder)) {
       throw new ExpectedError(
@@ -227,18 +244,21 @@ export class Server {
     this.#bootstrap.start();
   }
 
-  /** Calls back once, when this server belongs to a cluster. */
+  /** Calls `listener` once, as soon as this server belongs to a cluster. */
   onCluster(listener: (consensus: Consensus) => void): void {
     if (this.#consensus !== null) listener(this.#consensus);
     else this.#onCluster.add(listener);
   }
 
-  /** The configuration of the agent has changed. */
+  /** Applies the notification settings after the agent's configuration has been reloaded. */
   async reload(): Promise<void> {
     await this.#leaderTasks?.notify.reload();
   }
 
-  /** The agent exits because of an error, and has announced that by gossip. */
+  /**
+   * Sends the notification that the quorum is lost, if this server reaches no other voter. Called when the agent exits
+   * because of an error, after the agent has announced its exit by gossip.
+   */
   async reportExit(): Promise<void> {
     await this.#monitor?.alarm.beforeExit();
   }
@@ -314,7 +334,7 @@ export class Server {
     };
   }
 
-  /** Null while this server is in no cluster. */
+  /** Returns the stored cluster identity, or null while this server is in no cluster. */
   clusterIdentity(): ClusterIdentity | null {
     return (this.#ports.folder.meta[identityKey] as ClusterIdentity | undefined) ?? null;
   }
@@ -351,14 +371,16 @@ export class Server {
         onApplied: (entry, applied, fsm) => {
           if (entry.index >= (this.#skipped.failed?.index ?? Number.POSITIVE_INFINITY))
             this.#skipped.forgetFailure().catch((error: unknown) => this.#halt(error));
-          // Deferred, because the tasks may propose commands.
+          // Notify the leader's tasks of the restore later, because they may propose commands, and this callback runs
+          // while Raft is applying an entry.
           if (applied.result?.kind === 'restore.finish') defer(() => this.#leaderTasks?.onRestored());
           this.#ports.onApplied?.(entry, applied, fsm);
         },
       },
       config.consensus,
     );
-    // First, because a server that returns alone after a power cut waits for the others, and must say that there is no quorum.
+    // Start monitoring the quorum before confirming the node ID. After a power cut, a server that comes back alone
+    // waits in `#confirmId` for the other servers, and must still report that there is no quorum.
     const monitor = this.#startMonitor(consensus, rpc);
     await this.#confirmId(consensus);
     this.#consensus = consensus;
@@ -424,7 +446,10 @@ export class Server {
     return this.#monitor;
   }
 
-  /** The data directory may be a copy, so this server does not vote or respond before its node id is confirmed. */
+  /**
+   * Waits until it is confirmed that no other running server has this server's node ID. The data directory may be a
+   * copy of another server's, so this server must not vote or respond before that.
+   */
   async #confirmId(consensus: Consensus): Promise<void> {
     const { voters } = consensus.raftNode.status().membership;
     // Smallest number of other voters that, together with this server, is a majority.
@@ -447,7 +472,10 @@ export class Server {
     };
   }
 
-  /** Deletes the damaged log and joins as a new server. The cluster must have removed this server before. */
+  /**
+   * Deletes the damaged Raft log and joins as a new server. The cluster must already have removed this server from the
+   * Raft configuration.
+   */
   async #replaceDamagedLog(identity: ClusterIdentity): Promise<void> {
     const consensus = this.#consensus;
     if (!consensus?.isDamaged || identity.clusterId !== this.clusterId) {
@@ -489,7 +517,10 @@ export class Server {
     }
   }
 
-  /** Uses the addresses from gossip; for servers that gossip does not know, those from the Raft configuration. */
+  /**
+   * Updates the addresses at which the other servers are dialed. Addresses from gossip take precedence over those in
+   * the Raft configuration.
+   */
   #followAddresses(): void {
     const addresses = new Map<ServerId, Endpoint>();
     const { membership } = this.#consensus?.raftNode.status() ?? {};
@@ -524,7 +555,10 @@ export class Server {
     else this.#ports.onHalt(error instanceof Error ? error : new Error(messageOf(error)));
   }
 
-  /** Tells the operator before the process ends, because the other servers probably stop at the same entry. */
+  /**
+   * Logs and notifies that a Raft entry could not be applied. This must happen before the process ends, because the
+   * other servers will probably stop at the same entry.
+   */
   async #report(failure: EntryFailure): Promise<void> {
     const { logger, folder } = this.#ports;
     const { entry, body, cause } = failure;

@@ -1,6 +1,6 @@
 /**
- * Finds out what a token may do. The servers have the tokens; their answers are used for `acl.token_ttl`, and longer while no server
- * can be reached, if `acl.down_policy` says so.
+ * Resolves ACL tokens to their permissions by asking the servers. An answer is cached for `acl.token_ttl`. While no
+ * server can be reached, it is used for longer if `acl.down_policy` allows that.
  */
 
 import { LRUCache } from 'lru-cache';
@@ -13,7 +13,7 @@ import type { ResolvedToken, Rpc } from '../../proto/rpc.ts';
 import type { PolicyRule } from '../../proto/schema/acl.ts';
 import type { AclConfig, AclTokens } from '../config/agent-config.ts';
 
-/** Tokens with known rights. The one that was used least recently is forgotten first. */
+/** Maximum number of cached tokens. The least recently used token is evicted first. */
 const knownMax = 10_000;
 
 interface Known {
@@ -29,15 +29,21 @@ export interface AccessControlPorts {
   readonly config: AclConfig;
   /** Name of this node, for the recovery token. */
   readonly node: string;
-  /** A server looks into its own state each time, so that a deleted token is useless at once. */
+  /**
+   * Whether this agent is a server. A server resolves each token from its own state every time, so that a deleted token
+   * stops working at once.
+   */
   readonly isServer: boolean;
-  /** A reload may change them. */
+  /** Returns the agent's own tokens, which a reload may change. */
   tokens(): AclTokens;
 }
 
 export class AccessControl {
   readonly #ports: AccessControlPorts;
-  /** By the hash of the secret; `max` would allocate memory for all of them at once. */
+  /**
+   * Cached permissions, keyed by the hash of the token's secret. It uses `maxSize` because `max` would allocate memory
+   * for all entries up front.
+   */
   readonly #known = new LRUCache<string, Known>({ maxSize: knownMax, sizeCalculation: () => 1 });
   readonly #asked = new Map<string, Promise<Access>>();
 
@@ -46,8 +52,8 @@ export class AccessControl {
   }
 
   /**
-   * '' stands for a request without a token. Rejects with TOKEN_UNKNOWN, or with the error of the servers if they cannot answer and no
-   * earlier answer may be used.
+   * Returns the permissions of a token, where '' stands for a request without a token. Rejects with TOKEN_UNKNOWN, or
+   * with the servers' error if they cannot answer and no cached answer may be used.
    */
   accessOf(given: string): Promise<Access> | Access {
     const { clock, tokens, isServer } = this.#ports;
@@ -72,12 +78,12 @@ export class AccessControl {
     return asked;
   }
 
-  /** The secret of the token that a request has, or of the one for requests without a token. */
+  /** Returns the secret to use for a request: the request's own token, or the default token if it has none. */
   secretFor(given: string): string {
     return given === '' ? this.#ports.tokens().default : given;
   }
 
-  /** The next request with this secret asks the servers. */
+  /** Drops a token from the cache, so that the next request with this secret asks the servers. */
   forget(secret: string): void {
     this.#known.delete(hashSecret(secret));
   }
@@ -92,7 +98,8 @@ export class AccessControl {
       return access;
     } catch (error) {
       if (isExpected(error, 'TOKEN_UNKNOWN')) this.#known.delete(key);
-      // The servers have answered: they are not down.
+      // `acl.down_policy` only applies when the servers are unavailable, which shows as an error with status 500. Any
+      // other error means that the servers have answered.
       if (!isExpected(error) || error.status !== 500) throw error;
       if (config.downPolicy === 'allow') return fullAccess;
       const isUsable =
@@ -107,7 +114,7 @@ export class AccessControl {
     before: Access | undefined,
   ): Access {
     if (before?.rightsKey === rightsKey && before.accessorId === accessorId) return before;
-    // Agents may have different defaults: the stricter one counts.
+    // This agent and the servers may have different default policies. The stricter policy wins.
     const isDenied = defaultPolicy === 'deny' || this.#ports.config.defaultPolicy === 'deny';
     return new Access(new Authorizer(rules, isDenied ? 'deny' : 'allow'), accessorId, rightsKey);
   }

@@ -1,11 +1,11 @@
 /**
- * The tokens that the agent uses itself: from its configuration, or set later over the HTTP API, as `consul acl set-agent-token` does. Those
- * are kept on disk with `acl.enable_token_persistence`.
+ * The ACL tokens that the agent itself uses. They come from its configuration, or are set later through the HTTP API,
+ * as `consul acl set-agent-token` does. Tokens from the API are saved on disk if `acl.enable_token_persistence` is set.
  */
 import type { AclTokens } from '../config/agent-config.ts';
 import type { StoredValue } from '../local/registrations.ts';
 
-/** Names in the HTTP API, with Consul's older ones. */
+/** Maps the token names of the HTTP API, including Consul's older names, to the keys of `AclTokens`. */
 const kinds: ReadonlyMap<string, keyof AclTokens> = new Map([
   ['agent', 'agent'],
   ['acl_agent_token', 'agent'],
@@ -23,7 +23,7 @@ export class AgentTokens {
   readonly #saved: StoredValue<Partial<AclTokens>> | null;
   #set: Partial<AclTokens>;
 
-  /** `saved` null: tokens are forgotten when the agent stops. */
+  /** If `saved` is null, tokens that are set through the API are lost when the agent stops. */
   constructor(configured: () => AclTokens, saved: StoredValue<Partial<AclTokens>> | null) {
     this.#configured = configured;
     this.#saved = saved;
@@ -42,7 +42,7 @@ export class AgentTokens {
     return Object.values(this.#set);
   }
 
-  /** Resolves when the token is stored. Returns false for an unknown kind. */
+  /** Sets the token with this API name, and resolves when it is saved. Resolves with false if the name is unknown. */
   async set(name: string, secret: string): Promise<boolean> {
     const kind = kinds.get(name);
     if (kind === undefined) return false;

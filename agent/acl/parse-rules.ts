@@ -7,7 +7,7 @@ import { Problems } from '../config/problems.ts';
 import { parseConfigText } from '../config/sources/parse.ts';
 import { type Place, type SourceNode, type SourceObject, toPlain } from '../config/sources/source-tree.ts';
 
-/** Resources of later versions of Consul that do not exist here. Their rules have no effect. */
+/** Resources that later versions of Consul have but rollcall does not. Rules for them are accepted and ignored. */
 const ignored = new Set(['identity', 'identity_prefix', 'mesh', 'peering']);
 const keys = resources.flatMap((resource) =>
   unnamedResources.has(resource) ? [resource] : [resource, `${resource}_prefix`],
@@ -16,12 +16,15 @@ const keys = resources.flatMap((resource) =>
 const levels: ReadonlyMap<unknown, PolicyRule['access']> = new Map([
   ['deny', 'deny'],
   ['read', 'read'],
-  // Of keys only: they may also be listed.
+  // Consul's `list` level, which only applies to keys, is treated as `read`.
   ['list', 'read'],
   ['write', 'write'],
 ]);
 
-/** Throws BAD_REQUEST with line and column. Unlike Consul, also for an unknown resource: its rule would protect nothing. */
+/**
+ * Parses a policy's rules. Throws BAD_REQUEST with the line and column of an error. Unlike Consul, it also rejects an
+ * unknown resource, because a rule with a misspelled resource would protect nothing.
+ */
 export function parseRules(text: string): PolicyRule[] {
   const problems = new Problems();
   const tree = parseConfigText('rules.hcl', text, problems);
@@ -61,7 +64,7 @@ function wrong({ line, column }: Place, message: string): ExpectedError {
   return new ExpectedError('BAD_REQUEST', text, { status: 500 });
 }
 
-/** Repeated blocks are a list of maps. */
+/** Returns the blocks under a key. The parser represents repeated blocks as a list of maps. */
 function mapsOf(key: string, value: SourceNode): readonly SourceObject[] {
   if (value.kind === 'map') return [value];
   if (value.kind === 'list') return value.items.flatMap((item) => mapsOf(key, item));

@@ -1,4 +1,7 @@
-/** The catalog and the members as one token may read them, for DNS, whose clients send no token. The servers filter the catalog. */
+/**
+ * Restricts the catalog and the member list to what one token may read. DNS uses this, because its clients send no
+ * token. The catalog is filtered by the servers, and the member list is filtered here.
+ */
 import { Access } from '../../proto/acl/access.ts';
 import { Authorizer } from '../../proto/acl/authorizer.ts';
 import { isExpected } from '../../proto/errors.ts';
@@ -18,7 +21,10 @@ export function readable(
   accessControl: Pick<AccessControl, 'accessOf'>,
   secret: () => string,
 ): Readable {
-  /** Members are read without waiting, so they use the rights of the last query. */
+  /**
+   * The token's permissions as of the last RPC call. The member list is read synchronously, so it cannot wait for the
+   * token to be resolved.
+   */
   let access = noAccess;
   const isReadable = ({ name }: { readonly name: string }) => access.allows('node:read', name);
   return {

@@ -1,7 +1,10 @@
-/** Servers need no token, so access control holds only if their certificates are verified. */
+/**
+ * Warns when ACLs are enabled but server certificates are not verified. Servers need no token, so any member could then
+ * pose as a server.
+ */
 import type { AgentConfig } from '../config/agent-config.ts';
 
-/** The warning for the start and for `rollcall doctor`; null if there is nothing to warn about. */
+/** Returns the warning that is shown at startup and by `rollcall doctor`, or null if the configuration is safe. */
 export function unverifiedServers({
   acl,
   tls,

@@ -1,6 +1,9 @@
 import type { Rpc } from '../../proto/rpc.ts';
 
-/** Calls and streams that the servers authorize and filter by this secret. '' is the anonymous token, undefined that of the agent. */
+/**
+ * Wraps `rpc` so that all calls and streams carry this token, by which the servers authorize and filter them. '' is the
+ * anonymous token, and undefined is the agent's own token.
+ */
 export function withToken(rpc: Rpc, token: string | undefined): Rpc {
   if (token === undefined) return rpc;
   return {

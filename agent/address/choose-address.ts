@@ -1,14 +1,13 @@
 /**
- * Chooses the address that this host advertises to the other members, if the configuration names none. `agent`, `validate`, `init`
- * and `enroll` all use this rule. The first of these that exists is taken:
- *
+ * Chooses the address that this host advertises to the other members if none is configured. `agent`, `validate`, `init`
+ * and `enroll` all use this rule. The first of these addresses that exists is taken:
  * 1. the source address of the route to the servers, unless that is just the default route
  * 2. the address that the host has advertised before, or the new address of the same interface
  * 3. the source address of the default route
  * 4. an address of any interface, network cards first
  *
- * Step 2 is the reason why a VPN that takes over the default route changes nothing. The address of a bridge that only local containers
- * or virtual machines use is left out in every step. docs/networks.md explains the rule to operators.
+ * Step 2 keeps the address stable when a VPN takes over the default route. Every step skips the address of a bridge
+ * that only local containers or virtual machines use. docs/networks.md explains the rule to operators.
  */
 import { BlockList, isIPv6 } from 'node:net';
 import { isLoopback, parseAddress } from '../../proto/text/address.ts';
@@ -20,12 +19,12 @@ export type Family = 4 | 6;
 export interface SavedAddress {
   readonly address: string;
   readonly interface: string;
-  /** The `servers` of the request at that time. */
+  /** The servers for which this address was chosen. */
   readonly servers: readonly string[];
 }
 
 export interface AddressRequest {
-  /** Host names or IP addresses, without ports. Empty on the first server. */
+  /** The servers' host names or IP addresses, without ports. Empty on the first server. */
   readonly servers: readonly string[];
   /** The IP versions on which the agent can listen, the preferred one first. */
   readonly families: readonly Family[];
@@ -35,15 +34,21 @@ export interface AddressRequest {
 export interface AddressChoice {
   readonly address: string;
   readonly interface: string;
-  /** No route leads to the address, and the host has not advertised it before, or does not have it now. */
+  /**
+   * Whether the address is only a guess. That is the case if it is neither the source address of a route to a server or
+   * of the default route, nor an address that the host has advertised before and still has.
+   */
   readonly isGuess: boolean;
-  /** Continues the sentence "This host advertises 10.0.0.5 (eth0), because …". */
+  /** Why the address was chosen. It continues the sentence "This host advertises 10.0.0.5 (eth0), because …". */
   readonly reason: string;
   /** What the operator should correct; empty if all is well. */
   readonly warnings: readonly string[];
-  /** Whether a server has no IP address or no route now, as happens during a boot. The choice may then change soon. */
+  /** Whether no usable route to a server exists yet, as happens during a boot. The choice may then change soon. */
   readonly isProvisional: boolean;
-  /** The interface of the saved address is down, as a VPN may be. The host returns to that interface when it is up again. */
+  /**
+   * Whether this address only stands in for the previously advertised address, whose interface (such as a VPN) is down.
+   * The host returns to that interface when it is up again.
+   */
   readonly isSubstitute: boolean;
   readonly request: AddressRequest;
 }
@@ -53,20 +58,26 @@ interface Candidate extends LocalAddress {
 }
 
 interface Route {
-  /** As in the request. */
+  /** The server's host name or address, as given in the request. */
   readonly server: string;
   readonly destination: string;
   readonly source: string;
 }
 
-/** Addresses that are assigned to nobody (RFC 7526, RFC 7343), so that only a default route leads to them. */
+/**
+ * IP addresses that are not assigned to anyone (RFC 7526, RFC 7343). Only a default route leads to them, so looking up
+ * the route to them reveals the default route.
+ */
 const beyondDefaultRoute: Readonly<Record<Family, string>> = { 4: '192.88.99.1', 6: '2001:20::1' };
-/** More servers would not change the result. */
+/** Maximum number of servers whose routes are looked up. More would not change the result. */
 const serversMax = 16;
 
 export const howToChooseAnother = 'set advertise_addr (--advertise)';
 
-/** Null if the host has no address that other hosts could use, and has never advertised one. Never rejects. */
+/**
+ * Chooses the address to advertise. Returns null if the host has no address that other hosts could use, and has never
+ * advertised one. Never rejects.
+ */
 export async function chooseAddress(
   request: AddressRequest,
   network: HostNetwork,
@@ -81,7 +92,8 @@ export async function chooseAddress(
     routes.filter(({ source }) => usableAt(source)),
     families,
   );
-  // With other servers the host may have moved to another network, and the old address says nothing.
+  // Ignore the saved address if it was chosen for entirely different servers, because the host may have moved to
+  // another network.
   const isForTheseServers = servers.length === 0 || servers.some((s) => request.saved?.servers.includes(s));
   const saved = route === undefined || isForTheseServers ? request.saved : null;
 
@@ -128,23 +140,25 @@ export async function chooseAddress(
     );
     return choice(guess, noRoute);
   }
-  // A container whose only interface is a bridge, in a network without a gateway: one of the veth ports must be the uplink.
+  // Last resort: this host may be a container whose only interface is a bridge, in a network without a gateway. The
+  // bridge then looks local, but one of its veth ports must be the uplink, so use its address.
   const bridge = all.find(({ address }) => routes.some((each) => each.source === address));
   if (bridge !== undefined) {
     const reason = 'its route to the servers starts there, and it has no other interface';
     return { ...choice(bridge, reason), warnings: [] };
   }
-  // The checks can run while the network is down. The agent changes the address if it gets another one.
+  // The network is down, so use the saved address, which lets the agent start and run its checks. It switches later if
+  // the host gets a different address.
   if (saved === null || !families.includes(familyOf(saved.address))) return null;
   return choice(saved, 'it has no address now, and has advertised that one before');
 }
 
-/** `10.0.0.5 (eth0), because its default route starts there` */
+/** Describes a choice for the operator, such as `10.0.0.5 (eth0), because its default route starts there`. */
 export function describeChoice(choice: AddressChoice): string {
   return `${choice.address} (${choice.interface}), because ${choice.reason}`;
 }
 
-/** The `servers` of a request, from valid HOST[:PORT] texts. */
+/** Extracts the hosts from valid HOST[:PORT] addresses, for `AddressRequest.servers`. */
 export function serverHostsOf(addresses: readonly string[]): string[] {
   return [...new Set(addresses.map((each) => parseAddress(each, 1).host))];
 }
@@ -153,7 +167,10 @@ function familyOf(address: string): Family {
   return isIPv6(address) ? 6 : 4;
 }
 
-/** Without loopback addresses, and without the link-local ones that a host gives itself when DHCP fails. */
+/**
+ * Lists the host's addresses that could be advertised. It skips loopback addresses, and the link-local addresses that a
+ * host gives itself when DHCP fails.
+ */
 async function candidatesOf(network: HostNetwork, families: readonly Family[]): Promise<Candidate[]> {
   const addresses = (await network.addresses()).filter(
     ({ address }) =>
@@ -173,7 +190,7 @@ async function routesToServers(
     const destinations = await network.resolve(server);
     const routes: Route[] = [];
     for (const family of families) {
-      // Debian resolves the name of the host itself to 127.0.1.1.
+      // Skip loopback addresses, because Debian resolves the host's own name to 127.0.1.1.
       const destination = destinations.find((each) => familyOf(each) === family && !isLoopback(each));
       const source = destination === undefined ? null : await network.sourceFor(destination);
       if (source !== null) routes.push({ server, destination: destination!, source });
@@ -183,11 +200,12 @@ async function routesToServers(
   return (await Promise.all(servers.slice(0, serversMax).map(routesTo))).flat();
 }
 
-/** A route of the preferred IP version, from the address that leads to most servers. */
+/** Picks the best route: the preferred IP version first, and then the source address that leads to the most servers. */
 function mostCommonRoute(routes: readonly Route[], families: readonly Family[]): Route | undefined {
   const preference = ({ source }: Route) => families.indexOf(familyOf(source));
   const count = ({ source }: Route) => routes.filter((each) => each.source === source).length;
-  // The last comparison makes the result independent of the order of the servers, which differs between a token and `retry_join`.
+  // The last comparison makes the result independent of the order of the servers, which differs between a join token
+  // and `retry_join`.
   return routes.toSorted(
     (a, b) => preference(a) - preference(b) || count(b) - count(a) || a.source.localeCompare(b.source),
   )[0];
@@ -227,8 +245,9 @@ function savedOrSuccessor(
 }
 
 /**
- * IPv6 has no primary address. Within one subnet the kernel prefers temporary addresses, which change every day, and then the newest
- * one, which may be a floating address. Other members need one that stays.
+ * If `source` is an IPv6 address, returns a long-lived address from the same subnet in its place, because other members
+ * need an address that does not change. IPv6 has no primary address: as the source address, the kernel prefers
+ * temporary addresses, which change every day, and then the newest address, which may be a floating address.
  */
 function lastingAddress(
   source: Candidate,
@@ -249,7 +268,10 @@ function lastingAddress(
   );
 }
 
-/** Lower is better. An address on `lo` is usually that of a load balancer, which several hosts have. */
+/**
+ * Ranks an address for guessing; lower is better. Addresses on `lo` rank last, because they usually belong to a load
+ * balancer and are shared by several hosts.
+ */
 function rankOf(
   { address, interface: name, kind, isShortLived }: Candidate,
   families: readonly Family[],

@@ -1,4 +1,7 @@
-/** What the choice of the advertised address needs to know about the network of this host. Nothing here sends a packet, except for DNS. */
+/**
+ * Reads the facts about this host's network that are needed to choose the advertised address. Nothing here sends
+ * packets, except for DNS queries.
+ */
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { createReadStream } from 'node:fs';
@@ -9,11 +12,11 @@ import { text } from 'node:stream/consumers';
 
 export interface LocalAddress {
   readonly address: string;
-  /** Such as 24 for `10.0.0.5/24`. */
+  /** Length of the network prefix, such as 24 for `10.0.0.5/24`. */
   readonly prefixLength: number;
-  /** Without the label of an alias: `eth0` for `eth0:1`. */
+  /** Name of the interface without an alias label: `eth0` for `eth0:1`. */
   readonly interface: string;
-  /** An IPv6 address that will soon be removed: a temporary one (RFC 8981), or a deprecated one. */
+  /** Whether this is an IPv6 address that will soon be removed, because it is temporary (RFC 8981) or deprecated. */
   readonly isShortLived: boolean;
 }
 
@@ -25,7 +28,10 @@ export interface LocalAddress {
 export type InterfaceKind = 'hardware' | 'virtual' | 'local-bridge';
 
 export interface HostNetwork {
-  /** Of the interfaces that are up and have a link, without IPv6 link-local ones. The primary address of an interface comes first. */
+  /**
+   * Lists the addresses of all interfaces that are up and have a link, except IPv6 link-local addresses. An interface's
+   * primary address comes first.
+   */
   addresses(): Promise<readonly LocalAddress[]>;
   kindOf(name: string): Promise<InterfaceKind>;
   /** The source address that the kernel would use for a packet to this IP address. Null if there is no route. */
@@ -37,12 +43,18 @@ export interface HostNetwork {
 }
 
 const lookupTimeoutMs = 2_000;
-/** A router may have a million routes. The default route is listed first. */
+/**
+ * Maximum number of bytes read from a table in /proc. A router may have a million routes. Cutting that table short does
+ * no harm, because the default route is listed first.
+ */
 const fileBytesMax = 1024 * 1024;
 /** IFA_F_TEMPORARY and IFA_F_DEPRECATED of Linux. */
 const shortLivedFlags = 0x01 | 0x20;
 
-/** `root` is the folder with `sys` and `proc`. Without them, as on macOS, every interface is `virtual`. No method rejects. */
+/**
+ * Reads the network of this host. `root` is the folder that contains `sys` and `proc`. Where those are missing, as on
+ * macOS, every interface counts as `virtual`. No method rejects.
+ */
 export function hostNetwork(root = ''): HostNetwork {
   const devices = `${root}/sys/class/net`;
   const entriesOf = (path: string) => readdir(`${devices}/${path}`).catch((): string[] => []);
@@ -54,12 +66,18 @@ export function hostNetwork(root = ''): HostNetwork {
     return (await Promise.all(below.map(hasHardware))).includes(true);
   }
 
-  /** The ports for containers (veth) and virtual machines (tap) have no DEVTYPE. A VLAN or a tunnel such as VXLAN has one. */
+  /**
+   * Whether a bridge port leads to other hosts. VLANs and tunnels such as VXLAN have a DEVTYPE, while the ports of
+   * containers (veth) and virtual machines (tap) do not.
+   */
   async function leadsToOtherHosts(port: string): Promise<boolean> {
     return /^DEVTYPE=/m.test(await readFile(`${devices}/${port}/uevent`, 'latin1').catch(() => ''));
   }
 
-  /** Inside a container the uplink is a veth too, so only the default route shows that a bridge carries it. */
+  /**
+   * Whether a default route uses this interface. Inside a container the uplink is a veth too, so only the default route
+   * shows that a bridge leads to other hosts.
+   */
   async function hasDefaultRoute(name: string): Promise<boolean> {
     if ((await ipv4Routes(root)).some((route) => route.name === name && route.mask === 0)) return true;
     // The columns: destination, its prefix length, …, interface.
@@ -117,7 +135,10 @@ function canonicalIPv6(address: string): string {
   return new URL(`http://[${address}]`).hostname;
 }
 
-/** Connecting a UDP socket sends nothing. It makes the kernel choose a route, also by the rules that VPNs add (`ip rule`). */
+/**
+ * Returns the source address for a destination by connecting a UDP socket. This sends nothing, but makes the kernel
+ * choose a route, including by the rules that VPNs add (`ip rule`).
+ */
 async function sourceFor(destination: string): Promise<string | null> {
   const socket = createSocket(isIPv6(destination) ? 'udp6' : 'udp4');
   try {
@@ -134,7 +155,8 @@ async function sourceFor(destination: string): Promise<string | null> {
 async function resolve(host: string): Promise<string[]> {
   if (isIP(host) !== 0) return [host];
   try {
-    // Unlike `dns.lookup` it can be cancelled, so a name server that does not answer cannot delay the start for long.
+    // Unlike `dns.lookup`, this lookup can be cancelled, so that an unresponsive name server cannot delay the start for
+    // long.
     const { hostLookup } = await import('../../checks/host/dns/lookup.ts');
     return (await hostLookup()(host, AbortSignal.timeout(lookupTimeoutMs))).map(({ address }) => address);
   } catch {
@@ -142,7 +164,7 @@ async function resolve(host: string): Promise<string[]> {
   }
 }
 
-/** The main routing table. The numbers are in the byte order of this machine. */
+/** Reads the main IPv4 routing table. The addresses are numbers in this machine's byte order. */
 async function ipv4Routes(root: string) {
   const number = (hex = '') => Number.parseInt(hex, 16) | 0;
   return (await tableOf(`${root}/proc/net/route`)).slice(1).map((columns) => ({

@@ -9,7 +9,7 @@ export function savedAddressPath(dataDir: string): string {
   return join(dataDir, savedAddressFile);
 }
 
-/** Null if the file does not exist, cannot be read or is damaged. */
+/** Reads the saved address. Returns null if the file is missing, unreadable or damaged. */
 export async function readSavedAddress(dataDir: string): Promise<SavedAddress | null> {
   try {
     const {
@@ -24,7 +24,11 @@ export async function readSavedAddress(dataDir: string): Promise<SavedAddress | 
   }
 }
 
-/** What the file should contain after this choice. Null: nothing yet. */
+/**
+ * Returns what the file with the saved address should contain after this choice, or null if there is nothing to save
+ * yet. The previous content is kept if the choice is temporary: no route to a server exists yet, or the saved address's
+ * interface is down.
+ */
 export function addressToSave(choice: AddressChoice): SavedAddress | null {
   const { saved, servers } = choice.request;
   if (choice.isProvisional || choice.isSubstitute) return saved;

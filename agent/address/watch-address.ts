@@ -18,22 +18,29 @@ export interface WatchPorts {
 export interface ChoicePorts extends WatchPorts {
   /** The hosts of `retry_join` and `start_join`, which a reload may change. */
   servers(): readonly string[];
-  /** Must not reject. */
+  /** Saves the chosen address in the data directory. It must not reject. */
   save(address: SavedAddress): Promise<void>;
 }
 
 const intervalMs = 3_000;
-/** Routes can change while the addresses stay. They are examined less often, because that may need DNS queries. */
+/**
+ * How often the routes are examined, because they can change while the addresses stay the same. This happens less often
+ * than the address check, because it may need DNS queries.
+ */
 const routesIntervalMs = 60_000;
 /** For this long after the start, a missing route or a name that cannot be resolved probably means that the network is still coming up. */
 const bootMs = 120_000;
 
-/** A VPN that restarts, or a cable that is moved, should not make the agent change to another interface and back. */
+/**
+ * How long the interface of the advertised address must be down before the agent switches to another interface. A
+ * restarting VPN or a replugged cable should not make the agent switch and then switch back.
+ */
 const substituteAfterMs = 60_000;
 
 /**
- * Repeats the choice, keeps the saved address up to date, and logs new warnings. Resolves with the new choice when two in a row have
- * the same other address, so that an interface that is just being configured causes no change. Resolves with null after the signal.
+ * Repeats the choice of the advertised address at intervals, updates the saved address, and logs new warnings. Resolves
+ * with the new choice once the same new address has been chosen twice in a row, so that an interface that is still
+ * being configured causes no change. Resolves with null when the AbortSignal fires.
  */
 export async function watchChosenAddress(
   first: AddressChoice,
@@ -62,7 +69,8 @@ export async function watchChosenAddress(
     lastAddresses = addresses;
     lastMs = clock.nowMs();
     const choice = await chooseAddress({ ...first.request, servers: servers(), saved }, network);
-    // While the network is down, any interface that remains would be the guess. The agent waits for the network instead.
+    // Do not replace a good choice with a guess. While the network is down, any remaining interface would be guessed,
+    // so wait for the network instead.
     if (choice === null || (choice.isGuess && !first.isGuess)) {
       last = first;
       return false;
@@ -79,13 +87,16 @@ export async function watchChosenAddress(
   return signal.aborted ? null : last;
 }
 
-/** For an address that the configuration names: logs what to do when the host loses it. Resolves after the signal. */
+/**
+ * Watches an explicitly configured address, and logs advice if the host loses it. Resolves when the AbortSignal fires.
+ */
 export async function watchConfiguredAddress(
   address: string,
   { clock, logger, network, signal }: WatchPorts,
 ): Promise<void> {
   if (isLoopback(address)) return;
-  // An address that the host has never had may be forwarded to it, as the public address of a cloud host is.
+  // Only warn about an address that the host had before. An address that it never had may be forwarded to it, like the
+  // public address of a cloud host.
   let hadIt = false;
   await every({ clock, signal, intervalMs, firstMs: 0 }, async () => {
     const hasIt = (await network.addresses()).some((each) => each.address === address);

@@ -29,28 +29,29 @@ export interface CommandModule {
   command(io: Io): Command;
 }
 
-/** `--format table|json` */
+/** Adds the option `--format table|json`. */
 export function withFormat(command: Command): Command {
   return command.addOption(
     new Option('--format <form>', 'output format').choices(['table', 'json']).default('table'),
   );
 }
 
-/** `--http-addr`, `--format`, and the options for access control and HTTPS. */
+/** Adds `--format` and the connection options: `--http-addr`, and those for ACL tokens and HTTPS. */
 export function withAgent(command: Command): Command {
   return withConnection(withFormat(command));
 }
 
-/** Heading in the help, below the command's own options. */
+/** Heading under which the help lists the connection options, below the command's own options. */
 export const connectionGroup = 'Connection options:';
 
-/** As `withAgent`, without `--format`. */
+/** Adds the connection options: `--http-addr`, and those for ACL tokens and HTTPS. */
 export function withConnection(command: Command): Command {
   const address = new Option(
     '--http-addr <address>',
     `address of the agent's HTTP API (default: ROLLCALL_HTTP_ADDR or ${defaultHttpAddress})`,
   );
-  // `apiOf` reads the variable: commander's own `.env()` would make tests depend on the process environment.
+  // Do not use commander's `.env()` for ROLLCALL_HTTP_ADDR: it reads `process.env`, which would make tests depend on
+  // the real environment. `apiOf` reads the variable instead.
   return command
     .optionsGroup(connectionGroup)
     .addOption(address)
@@ -63,12 +64,16 @@ export function withConnection(command: Command): Command {
     .optionsGroup('Options:');
 }
 
-/** An environment variable, without its prefix. Those of Consul's command line work, too. '' if it is not set. */
+/** Returns the environment variable `ROLLCALL_NAME`, or else `CONSUL_NAME`, or '' if neither is set. */
 export function variable({ env }: Io, name: string): string {
   return env[`ROLLCALL_${name}`] || env[`CONSUL_${name}`] || '';
 }
 
-/** Without a token in the options or the environment, it uses `localToken` of an enrolled host, if this user may read it. */
+/**
+ * Creates the HTTP client for a command. If neither the options nor the environment give an ACL token, the client uses
+ * a token file that enrollment has left on this host, provided that the user may read it. `localToken` selects which of
+ * those files.
+ */
 export function apiOf(options: AgentOptions, io: Io, localToken: LocalToken = 'admin'): Api {
   const tls = {
     caFile: options.caFile ?? variable(io, 'CACERT'),
@@ -89,7 +94,7 @@ export function apiOf(options: AgentOptions, io: Io, localToken: LocalToken = 'a
   });
 }
 
-/** '' for none. */
+/** Returns the ACL token from the options or the environment, or '' if there is none. */
 function tokenOf({ token = '', tokenFile = '' }: AgentOptions, io: Io): string {
   const file = tokenFile || (token === '' ? variable(io, 'HTTP_TOKEN_FILE') : '');
   if (file === '') return token || variable(io, 'HTTP_TOKEN');
@@ -106,7 +111,7 @@ function isFalse(value: string): boolean {
   return falseWords.includes(value.toLowerCase());
 }
 
-/** Of the person who runs the command, also with sudo. */
+/** Returns the name of the person who runs the command, even under sudo. */
 export function userName({ env }: Io): string {
   return env.SUDO_USER || env.USER || env.LOGNAME || 'unknown';
 }
@@ -120,7 +125,7 @@ export function collect(value: string, before: readonly string[] = []): readonly
   return [...before, value];
 }
 
-/** Parser of an option that is a number from 0. */
+/** Parser of an option that is a whole number, 0 or greater. */
 export function wholeNumber(text: string): number {
   if (!/^\d{1,15}$/.test(text)) throw new InvalidArgumentError('It must be a whole number.');
   return Number(text);

@@ -14,7 +14,10 @@ import { Exit, exitFailed, exitUsage, type Io, stripControlChars } from './termi
 export const defaultHttpAddress = 'http://127.0.0.1:8500';
 const defaultPort = 8500;
 const defaultTlsPort = 8501;
-/** A server may hold a request for about 7 s while there is no leader. */
+/**
+ * How long a command waits for a response. It must exceed the 7 s or so that a server may hold a request while there is
+ * no leader.
+ */
 const responseTimeoutMs = 30_000;
 
 type Method = 'GET' | 'PUT' | 'POST' | 'DELETE';
@@ -38,10 +41,13 @@ export class HttpError extends Exit {
 export interface ApiOptions {
   /** Secret of an ACL token. */
   readonly token?: string;
-  /** Requests are sent only on connections on which the other side has proved to be this agent. Default: to whoever listens. */
+  /**
+   * If set, a request is sent only after the program at the address has proved that it is this host's agent. By default
+   * requests go to whatever listens at the address.
+   */
   readonly ownAgent?: OwnAgent | undefined;
   readonly tls?: TlsSettings;
-  /** Cancels all requests. */
+  /** An AbortSignal that cancels all requests. */
   readonly signal?: AbortSignal;
   readonly progress?: Io['progress'];
 }
@@ -66,7 +72,7 @@ async function openConnections(base: string, tls: TlsSettings): Promise<Connecti
 
 export class Api {
   readonly base: string;
-  /** Of every request. */
+  /** Headers that are sent with every request. */
   readonly headers: Readonly<Record<string, string>>;
   readonly #tls: TlsSettings;
   readonly #signal: AbortSignal | undefined;
@@ -88,27 +94,31 @@ export class Api {
     this.#progress = progress;
   }
 
-  /** Whether a response has said that it omits rows that the token may not read. The anonymous token is never told. */
+  /**
+   * Whether any response so far has reported that ACLs hid some rows. The agent never reports that to the anonymous
+   * token.
+   */
   get wasFiltered(): boolean {
     return this.#wasFiltered;
   }
 
   /** Sends one request, and returns the response whatever its status is. Rejects with the error of undici, or with `Exit` for wrong TLS files. */
   async send(url: string, options: SendOptions): Promise<Dispatcher.ResponseData> {
-    // Loaded late, because an agent imports this file too and should not need memory for undici.
+    // Import undici on demand, because the agent also imports this file and should not spend memory on undici.
     const { Client, request } = await import('undici');
     this.#connections ??= openConnections(this.base, this.#tls);
     const { connect, pool } = await this.#connections;
     if (this.#ownAgent === undefined) return request(url, { ...options, dispatcher: pool });
-    // Each request has its own connection here, because undici does not cancel a request while it waits for a connection. The wait
-    // for the proof must end with `signal`, or `rollcall lock` would notice too late that its agent is frozen.
+    // Use a new connection for each request, so that the request's AbortSignal can also end the wait for the agent's
+    // proof of identity. undici does not cancel a request that is still waiting for a pooled connection, so `rollcall
+    // lock` would notice too late that its agent is frozen.
     const limits = { signal: options.signal, timeoutMs: responseTimeoutMs };
     const client = new Client(this.base, { connect: withProof(connect, this.#ownAgent, limits) });
-    // Closing waits for the end of the response.
+    // `close` lets the response finish before it closes the connection.
     return request(url, { ...options, dispatcher: client }).finally(() => void client.close());
   }
 
-  /** The same agent and connections, without a progress line. `signal` cancels its requests. */
+  /** Returns a client for the same agent and connections that shows no progress line. `signal` cancels its requests. */
   inBackground(signal = this.#signal): Api {
     const api = new Api(this.base, {
       token: this.headers['X-Consul-Token'] ?? '',
@@ -124,7 +134,10 @@ export class Api {
     return this.#requestText('GET', path, query);
   }
 
-  /** A stream may have any size. `timeoutMs` limits the time until the response starts; 0 means no limit. */
+  /**
+   * Sends a PUT request and returns the response body. A streamed body may have any size. `timeoutMs` limits the time
+   * until the response starts, and 0 means no limit.
+   */
   put(path: string, query: Query = {}, body: Body = '', timeoutMs = responseTimeoutMs): Promise<string> {
     return this.#requestText('PUT', path, query, body, timeoutMs);
   }
@@ -159,7 +172,7 @@ export class Api {
     });
   }
 
-  /** Rejects with `HttpError` for an error status. */
+  /** Sends a request. Rejects with `HttpError` for a status of 400 or higher. */
   async #request(
     method: Method,
     path: string,
@@ -184,13 +197,13 @@ export class Api {
   }
 }
 
-/** Message for an error of the HTTP client. */
+/** Converts a connection error of the HTTP client to an `Exit` with the reason and advice. */
 export function unreachable(base: string, error: unknown): Exit {
   const { reason, advice } = problemOf(error, base.startsWith('https:'));
   return new Exit(exitFailed, `cannot connect to the agent at ${base} (${reason}): ${advice}`);
 }
 
-/** Throws `Exit` if the text is not JSON. */
+/** Parses a response from the address `from` as JSON. Throws `Exit` if the text is not JSON. */
 export function parseJson<T>(text: string, from: string): T {
   try {
     return JSON.parse(text) as T;
@@ -205,7 +218,9 @@ export function pathSegment(text: string): string {
   return encodeURIComponent(text);
 }
 
-/** Also accepts the address of the web page. */
+/**
+ * Converts an agent's address to a URL with scheme, host and port. The URL of the web page (`…/ui`) is accepted too.
+ */
 export function baseUrl(address: string): string {
   const [, scheme = 'http', plain = ''] = /^(?:(https?):\/\/)?(.*?)(?:\/ui\b.*|\/*)$/i.exec(address) ?? [];
   const isTls = scheme.toLowerCase() === 'https';
@@ -259,7 +274,8 @@ function problemOf(error: unknown, isTls: boolean): { readonly reason: string; r
       advice: 'check that the agent runs and that this is its HTTP port; a port with TLS needs https://',
     };
   }
-  // The error of a host name with several addresses has a list of errors; `fetch` has a cause.
+  // Look for the real error inside: a host name with several addresses gives a list of `errors`, and `fetch` gives a
+  // `cause`.
   const inner = errors?.[0] ?? cause;
   if (reasons[code] === undefined && inner !== undefined) return problemOf(inner, isTls);
   return {

@@ -12,7 +12,10 @@ export const defaultTls: TlsSettings = {
   skipVerify: false,
 };
 
-/** Without a CA file, the authorities that this host trusts are used. Throws `Exit` if a file cannot be read. */
+/**
+ * Returns the TLS options for connecting to `host`. Without a CA file, the authorities that this host trusts are used.
+ * Throws `Exit` if a file cannot be read.
+ */
 export async function tlsConnectOptions(
   tls: TlsSettings,
   host: string,
@@ -51,11 +54,11 @@ const problems: Readonly<Record<string, { readonly reason: string; readonly advi
   },
   ERR_SSL_TLSV13_ALERT_CERTIFICATE_REQUIRED: closed,
   ERR_SSL_TLSV1_ALERT_UNKNOWN_CA: closed,
-  // Node.js closes the connection after the handshake, without an alert.
+  // Node.js can also reject a client certificate by closing the connection after the handshake, without a TLS alert.
   UND_ERR_SOCKET: closed,
 };
 
-/** For an address with https://. Null if TLS is not the problem. */
+/** Explains a failed connection to an https:// address. Returns null if TLS is not the cause. */
 export function tlsProblem(
   code: string,
   message: string,

@@ -3,5 +3,5 @@
 import { run } from './program.ts';
 import { processIo } from './terminal.ts';
 
-// `process.exit()` could cut off output that a slow pipe has not taken yet.
+// Set the exit code instead of calling `process.exit()`, which could cut off output that a slow pipe has not read yet.
 process.exitCode = await run(process.argv.slice(2), processIo());

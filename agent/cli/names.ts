@@ -1,4 +1,7 @@
-/** Names that people type. A misspelled one is an error with a suggestion, and the name of a service stands for its checks. */
+/**
+ * Resolves the node, service and check names that users type. A misspelled name is an error with a suggestion. A
+ * service's name stands for all its checks.
+ */
 import type { NameQuery } from '../../proto/rpc.ts';
 import { serfHealth } from '../../proto/schema/constants.ts';
 import { suggest } from '../../proto/text/suggest.ts';
@@ -12,12 +15,13 @@ export const nodesHidden =
 export type CheckNames = Pick<ApiCheck, 'Node' | 'CheckID'> & Partial<ApiCheck>;
 export type NameField = NameQuery['fields'][number];
 
-/** The fields of `namesOf`. */
+/** The fields by which a user can name a check. `namesOf` returns their values. */
 export const checkNameFields: readonly NameField[] = ['CheckID', 'ServiceID', 'ServiceName'];
 
 /**
- * Throws `Exit` if there is no such node. Members are used while no server responds. Without any names, every node is accepted, and the result
- * is false.
+ * Throws `Exit` if there is no node with this name. While no server responds, the gossip members are used instead of
+ * the catalog. Returns true if the node exists. Returns false if the name cannot be verified, because no node names can
+ * be read at all.
  */
 export async function requireNode(api: Api, name: string): Promise<boolean> {
   if ((await findMember(api, name)) !== undefined) return true;
@@ -32,13 +36,16 @@ export async function requireNode(api: Api, name: string): Promise<boolean> {
   throw unknownName('node', name, known);
 }
 
-/** Call it for an empty result, which must not look like a healthy cluster. An agent always knows itself as a member. */
+/**
+ * Warns if ACLs hide all nodes from the token. Call it for an empty result, which could otherwise look like a healthy
+ * cluster. An agent always knows itself, so an empty member list means that nodes are hidden.
+ */
 export async function warnIfHidden(api: Api, io: Io): Promise<void> {
   const gossip = await unlessFailed(api.json('/v1/status/gossip'));
   if (gossip?.Members.length === 0) await io.printError(`rollcall: ${nodesHidden}\n`);
 }
 
-/** Undefined also if the agent cannot answer. */
+/** Returns the gossip member with this name. Returns undefined if there is none, or if the request fails. */
 async function findMember(api: Api, name: string): Promise<ApiMember | undefined> {
   const members = await list<ApiMember>(api, '/v1/agent/members', { filter: anyEquals(['Name'], name) });
   return members?.find(({ Name }) => Name === name);
@@ -48,12 +55,15 @@ export async function memberNames(api: Api): Promise<string[] | undefined> {
   return (await list<ApiMember>(api, '/v1/agent/members'))?.map(({ Name }) => Name);
 }
 
-/** A filter for rows that have the value in one of these fields. */
+/** Builds a filter expression that matches rows in which any of `fields` equals `value`. */
 export function anyEquals(fields: readonly string[], value: string): string {
   return fields.map((field) => `${field} == ${JSON.stringify(value)}`).join(' or ');
 }
 
-/** The name if the catalog has it, or else the most similar one, or none. Undefined if no names can be read. */
+/**
+ * Looks up `near` among the catalog's names. Returns a list with that name if it exists, otherwise with the most
+ * similar name, if any. Returns undefined if no names can be read.
+ */
 export async function similarNames(
   api: Api,
   field: readonly NameField[],
@@ -71,22 +81,22 @@ export function namesOf({ CheckID, ServiceID = '', ServiceName = '' }: CheckName
   return [CheckID, ServiceID, ServiceName].filter((name) => name !== '');
 }
 
-/** The checks with this id; without any, those of the service with this id or name. */
+/** Returns the checks whose id is `name`. If there are none, returns the checks of the service with that id or name. */
 export function checksNamed<Check extends CheckNames>(checks: readonly Check[], name: string): Check[] {
   const exact = checks.filter(({ CheckID }) => CheckID === name);
   return exact.length > 0 ? exact : checks.filter((check) => namesOf(check).includes(name));
 }
 
-/** Empty if the catalog cannot be read. */
+/** Returns the checks of a node, or an empty list if the catalog cannot be read. */
 export async function checksOfNode(api: Api, node: string): Promise<CheckNames[]> {
   const checks = await list<CheckNames>(api, `/v1/health/node/${encodeURIComponent(node)}`, { stale: '' });
-  // The API also takes an id, and ignores case.
+  // Keep only exact matches, because the API also accepts a node id and ignores case.
   return checks?.filter(({ Node }) => Node === node) ?? [];
 }
 
 /**
- * What `NODE`, `NODE/CHECK` or `NODE/SERVICE` names; `CheckID` is '' for the node itself. Check ids may contain slashes, names of nodes do not.
- * Throws `Exit` for an unknown name.
+ * Resolves `NODE`, `NODE/CHECK` or `NODE/SERVICE` to a list of checks. For the node itself, `CheckID` is ''. The text
+ * is split at its first slash, because only check ids may contain slashes. Throws `Exit` for an unknown name.
  */
 export async function findTargets(api: Api, text: string): Promise<CheckNames[]> {
   const [, Node = '', name] = /^([^/]*)(?:\/(.*))?$/s.exec(text)!;
@@ -99,18 +109,21 @@ export async function findTargets(api: Api, text: string): Promise<CheckNames[]>
   return named;
 }
 
-/** Undefined if the agent cannot answer, or may not. */
+/** Fetches the items at an API path. Returns undefined if the request fails or is denied. */
 export async function list<Item>(
   api: Api,
   path: string,
   query: Query = {},
 ): Promise<readonly Item[] | undefined> {
-  // Consul's API has lists, maps by id, and null for an empty list.
+  // Consul's API returns some lists as arrays, some as maps by id, and some empty lists as null.
   const parse = (body: string) => Object.values(parseJson<Record<string, Item> | null>(body, api.base) ?? {});
   return unlessFailed(api.get(path, query).then(parse));
 }
 
-/** A suggestion is not worth another error. */
+/**
+ * Returns the result of a request, or undefined if it fails. It is for optional lookups, such as suggestions, that
+ * should not fail the command.
+ */
 export async function unlessFailed<Value>(request: Promise<Value>): Promise<Value | undefined> {
   try {
     return await request;
@@ -120,7 +133,7 @@ export async function unlessFailed<Value>(request: Promise<Value>): Promise<Valu
   }
 }
 
-/** `unknown node "wbe-1": did you mean "web-1"?` */
+/** Builds an error such as `unknown node "wbe-1": did you mean "web-1"?`. */
 export function unknownName(what: string, name: string, known: Iterable<string>): Exit {
   const near = suggest(name, known);
   const hint = near === undefined ? '' : `: did you mean "${near}"?`;

@@ -93,7 +93,10 @@ async function completeWords(words: readonly string[], io: Io): Promise<void> {
   await complete(await buildProgram(io, (name) => name === words[0]), words, io);
 }
 
-/** Commands that are not loaded have only their name and summary. */
+/**
+ * Builds the command tree. Only commands for which `isLoaded` is true are imported. The rest get just their name and
+ * summary.
+ */
 export async function buildProgram(io: Io, isLoaded: (name: string) => boolean): Promise<Command> {
   const program = withIo(new Command('rollcall'), io)
     .description('Gossip-based health checks with a durable, numbered event log.')
@@ -130,7 +133,7 @@ async function exitCodeOf(error: unknown, io: Io): Promise<number> {
     if (advice !== '') await io.printError(`${advice}\n`);
     return error.code;
   }
-  // Every other error is a bug: the stack trace belongs into the report.
+  // An unexpected error is a bug, so print its stack trace for the bug report.
   const trace = error instanceof Error ? (error.stack ?? error.message) : String(error);
   await io.printError(`rollcall: ${isExpected(error) ? error.message : trace}\n`);
   return exitFailed;

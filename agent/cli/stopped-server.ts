@@ -8,7 +8,10 @@ import { RealDisk } from '../host/disk.ts';
 import { folderLock } from '../host/folder-lock.ts';
 import { Exit, exitFailed, exitUsage } from './terminal.ts';
 
-/** The caller releases the folder. Throws an `Exit` if it is no data directory, is in use, or belongs to another user. */
+/**
+ * Opens and locks the data directory, which the caller must release. Throws `Exit` if the path is not a data directory,
+ * is in use, or belongs to another user.
+ */
 export async function openStoppedServer(dataDir: string): Promise<DataFolder> {
   const { uid } = await stat(`${dataDir}/meta.json`).catch((error: NodeJS.ErrnoException) => {
     if (error.code !== 'ENOENT' && error.code !== 'ENOTDIR') throw new Exit(exitFailed, messageOf(error));

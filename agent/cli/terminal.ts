@@ -5,21 +5,27 @@ import { ProgressLine, type ProgressText, withoutProgress } from './output/progr
 
 export interface Io {
   readonly env: Readonly<Record<string, string | undefined>>;
-  /** Of standard output, now. */
+  /** The current size and color support of standard output. */
   readonly display: Display;
-  /** Cancels the requests of the command. */
+  /** An AbortSignal that cancels the HTTP requests of the command. */
   readonly signal?: AbortSignal;
   /** Writes to standard output and resolves when the text is written. Rejects with `OutputClosedError`. See `withPrintableOutput`. */
   print(text: string | Buffer): Promise<void>;
   /** Writes to standard error. */
   printError(text: string): Promise<void>;
-  /** Shows `text` on standard error while long work runs. Shows nothing in a pipe or a file. */
+  /**
+   * Shows `text` as a progress line on standard error while a slow operation runs. Shows nothing if the output is a
+   * pipe or a file.
+   */
   progress<T>(text: ProgressText, work: () => Promise<T>): Promise<T>;
-  /** SIGINT and SIGTERM abort the returned signal, so that the command can finish its work. A second one exits at once. */
+  /**
+   * Returns an AbortSignal that aborts on SIGINT or SIGTERM, so that the command can finish cleanly. A second SIGINT or
+   * SIGTERM exits at once.
+   */
   stopSignal(): AbortSignal;
 }
 
-/** How a person sees the output. A pipe or a file has no limits and no colors. */
+/** The size and color support of the output. A pipe or a file has unlimited size and no colors. */
 export interface Display {
   readonly columns: number;
   readonly rows: number;
@@ -36,7 +42,10 @@ export function isTerminal({ columns }: Display): boolean {
   return Number.isFinite(columns);
 }
 
-/** The reader has closed the pipe, as in `rollcall events --follow | head -1`. The command ends with exit code 0. */
+/**
+ * Thrown when the reader has closed the pipe, as in `rollcall events --follow | head -1`. The command then ends with
+ * exit code 0.
+ */
 export class OutputClosedError extends Error {
   override readonly name = 'OutputClosed';
 }
@@ -53,16 +62,17 @@ export class Exit extends Error {
 }
 
 export const exitFailed = 1;
-/** Wrong usage, such as an unknown flag or a missing argument. */
+/** Exit code for wrong usage, such as an unknown flag or a missing argument. */
 export const exitUsage = 2;
-/** Ended by a signal: 128 plus its number, as in shells. */
+/** A process that ends because of a signal exits with this value plus the signal's number, as in shells. */
 const exitBySignal = 128;
 
 export function processIo(): Io {
   // Without a handler, a closed pipe would end the process with a stack trace.
   process.stdout.on('error', () => {});
   process.stderr.on('error', () => {});
-  // A program behind a pipe, such as a pager, may write to the same terminal.
+  // Show progress only if standard output is a terminal too. A program at the end of a pipe, such as a pager, may write
+  // to the same terminal.
   const hasProgress = process.stdout.isTTY && process.stderr.isTTY && process.env.TERM !== 'dumb';
   const line = new ProgressLine(process.stderr);
   const print = (stream: NodeJS.WriteStream, text: string | Buffer) => {
@@ -81,7 +91,10 @@ export function processIo(): Io {
   };
 }
 
-/** Some terminals report a size of 0. Node.js knows the terminals with colors, and `NO_COLOR`. */
+/**
+ * Returns a stream's size and color support. Some terminals report a size of 0, which becomes 80 by 24. `hasColors`
+ * honors `NO_COLOR`.
+ */
 function displayOf(stream: NodeJS.WriteStream): Display {
   if (!stream.isTTY) return plainDisplay;
   return { columns: stream.columns || 80, rows: stream.rows || 24, colors: stream.hasColors() };
@@ -104,8 +117,9 @@ function write(stream: NodeJS.WriteStream, text: string | Buffer): Promise<void>
 }
 
 /**
- * The same `Io`, which escapes control characters in all output, so that text from other hosts cannot send commands to the terminal.
- * It does so for a pipe too, which often ends on a terminal. Only a `Buffer` that does not go to a terminal is written unchanged.
+ * Wraps an `Io` so that it escapes control characters in all output. Text from other hosts then cannot send commands to
+ * the terminal. Output to a pipe is escaped too, because it often ends up on a terminal. The only exception is a
+ * `Buffer` written to a pipe or file.
  */
 export function withPrintableOutput(io: Io): Io {
   return {
@@ -122,7 +136,10 @@ export function withPrintableOutput(io: Io): Io {
   };
 }
 
-/** Makes one line of a text, with one column for each control character, so that it can be measured and put into a table. */
+/**
+ * Replaces tabs and newlines with spaces, and other control characters with U+FFFD. The result is a single line whose
+ * width can be measured for a table.
+ */
 export function stripControlChars(text: string): string {
   return replaceControlChars(text, (character) =>
     character === '\t' || character === '\n' ? ' ' : '\u{fffd}',

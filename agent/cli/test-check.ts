@@ -11,7 +11,7 @@ import { checkResultLines } from './output/format-check-result.ts';
 import { plainDisplay } from './terminal.ts';
 
 export interface TestRun {
-  /** From 1. */
+  /** Number of this run, starting at 1. */
   readonly run: number;
   readonly result: CheckResult;
   readonly durationMs: number;
@@ -53,7 +53,7 @@ export async function* testCheck(
   }
 }
 
-/** Ends with a newline. */
+/** Formats the result of one run and its effect on the status. The text ends with a newline. */
 export function formatTestRun(run: TestRun, definition: CheckDefinition, display = plainDisplay): string {
   const { result, from, to, durationMs } = run;
   const { status, output, metrics = [], details = {} } = result;
@@ -66,7 +66,10 @@ export function formatTestRun(run: TestRun, definition: CheckDefinition, display
   return `${lines.join('\n')}\n`;
 }
 
-/** Why a result did not change the status. */
+/**
+ * Explains why a result did not change the check's status, such as " (1 of 3 bad results in a row)". Returns '' if the
+ * result equals the status.
+ */
 function reason({ result, to, successes, failures }: TestRun, definition: CheckDefinition): string {
   if (result.status === to) return '';
   if (result.status === 'critical') {

@@ -12,12 +12,15 @@ import { wrap } from './output/width.ts';
 import { Exit, type Io, isTerminal } from './terminal.ts';
 
 export interface WatchOptions {
-  /** Milliseconds between two times; true for the default. */
+  /** Milliseconds between refreshes, or true for the default interval. */
   readonly watch?: number | true;
 }
 
 const watchMs = 2_000;
-/** A request to a frozen agent fails only after 30 s. */
+/**
+ * Time after which the screen says that it is waiting for a response. A request to a frozen agent would fail only after
+ * 30 s.
+ */
 const lateMs = 4_000;
 
 export function withWatch(command: Command): Command {
@@ -25,8 +28,8 @@ export function withWatch(command: Command): Command {
 }
 
 /**
- * Runs `show` once, or with `--watch` until a signal. On a terminal each output replaces the one before, and an error is shown above
- * the last output. In a pipe the outputs follow each other.
+ * Runs `show` once, or with `--watch` repeatedly until a signal arrives. On a terminal each output replaces the
+ * previous one, and an error is shown above the last successful output. In a pipe the outputs follow each other.
  */
 export async function watch(
   options: WatchOptions & Pick<SharedOptions, 'format'>,

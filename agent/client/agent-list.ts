@@ -1,10 +1,10 @@
-/** Sends requests to one of several agents, and to the next one when it fails. */
+/** Sends requests to one of several agents, and switches to the next agent when the current one fails. */
 import { ConnectionError, RequestError, reasonOf } from './errors.ts';
 import { type LineResponse, requestLines } from './line-response.ts';
 import type { Query } from './query.ts';
 
 export interface ConnectOptions {
-  /** Default: the global `fetch`. */
+  /** The `fetch` function to use. Default: the global `fetch`. */
   readonly fetch?: typeof fetch;
   /** Headers of every request, such as a token. */
   readonly headers?: Readonly<Record<string, string>>;
@@ -16,10 +16,13 @@ export interface ConnectOptions {
   readonly onOpen?: (agent: string) => void;
 }
 
-/** A server may hold a write for several seconds while there is no leader. */
+/**
+ * Timeout of a write request. It is long because a server may hold a write for several seconds while there is no
+ * leader.
+ */
 const putTimeoutMs = 20_000;
 
-/** The servers have a new event log, to which the client's offsets do not apply. */
+/** Thrown when the servers have a new event log, in which the client's offsets mean nothing. */
 export class LogChangedError extends Error {}
 
 export class AgentList {
@@ -74,7 +77,10 @@ export class AgentList {
     this.#options.onOpen?.(this.#urls[this.#current]!);
   }
 
-  /** Rejects with `RequestError` for an error status, and with `ConnectionError` if the current agent does not respond. */
+  /**
+   * Sends a PUT request to the current agent. Rejects with `RequestError` for an error status, and with
+   * `ConnectionError` if the agent does not respond.
+   */
   async put(path: string, body: unknown): Promise<void> {
     const { fetch: request = fetch, headers = {} } = this.#options;
     const connection = new AbortController();

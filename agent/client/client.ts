@@ -9,14 +9,14 @@ import { ReadPosition, type StartPosition } from './position.ts';
 import { type EventSelection, type Query, selectionQuery } from './query.ts';
 import { type GapRecord, type LogRecord, parseRecord } from './records.ts';
 
-/** Without `after` and `cursor`, reading starts with the next new event. */
+/** Options for following the event log. Without `after` and `cursor`, reading starts with the next new event. */
 export interface ListenOptions extends StartPosition {
-  /** Stops reading: the loop ends without an error. */
+  /** An AbortSignal that stops reading. The `for await` loop then ends without an error. */
   readonly signal?: AbortSignal;
 }
 
 export interface ReadOptions extends Omit<ListenOptions, 'cursor'> {
-  /** Instead of `after`: the number of newest events to read. */
+  /** Number of newest events to read. Use it instead of `after`. */
   readonly last?: number;
 }
 
@@ -40,14 +40,14 @@ export class Client {
   }
 
   /**
-   * Yields events in order, and a gap where events are missing. Reconnects until `signal` is aborted. Throws `RequestError` if
-   * the request is invalid.
+   * Yields events in order, and a `Gap` record where events are missing. Reconnects until the AbortSignal in the
+   * options aborts. Throws `RequestError` if the request is invalid.
    */
   async *events(options: ListenOptions = {}): AsyncGenerator<HealthEvent | GapRecord, void, undefined> {
     for await (const record of this.records(options)) if (!('Position' in record)) yield record;
   }
 
-  /** Like `events`, but also yields positions, which show the progress of a filtered stream. */
+  /** Yields the same as `events`, plus `Position` records, which say up to which offset a filtered stream has read. */
   async *records(options: ListenOptions = {}): AsyncGenerator<LogRecord, void, undefined> {
     const { signal } = options;
     const position = new ReadPosition(options, this.#log);
@@ -81,8 +81,9 @@ export class Client {
   }
 
   /**
-   * Yields all events up to the current end of the log; without `after` and `last` from the oldest one. Throws `RequestError`,
-   * also if the agents reach no server, and `ConnectionError` if no agent responds.
+   * Yields the events up to the current end of the log. Without `after` and `last`, it starts at the oldest event.
+   * Throws `RequestError` for an invalid request or if the agents reach no server, and `ConnectionError` if no agent
+   * responds.
    */
   async *read(options: ReadOptions = {}): AsyncGenerator<HealthEvent | GapRecord, void, undefined> {
     const { last, signal } = options;
@@ -141,7 +142,10 @@ export class Client {
     this.#log = position.log;
   }
 
-  /** Returns all records of one page; the last one is a position. Tries the next agent if a response is incomplete. */
+  /**
+   * Fetches one page of `/v1/events`. Its last record is a `Position` record with the offset to continue from. Tries
+   * the next agent if a response is incomplete.
+   */
   async #page(query: Query, position: ReadPosition, signal: AbortSignal | undefined): Promise<LogRecord[]> {
     for (let attempt = 1; ; attempt++) {
       const { headers, lines } = await this.#agents.open('/v1/events', query, signal);
@@ -159,8 +163,9 @@ export class Client {
 }
 
 /**
- * Yields records to the consumer and acknowledges each one when the consumer asks for the next. Ends early if the process was
- * paused so long that another subscriber may have received the remaining records: they must be requested again.
+ * Yields records to the consumer, and acknowledges each record when the consumer asks for the next. It ends early if
+ * the process was paused so long that another subscriber may have taken over the cursor. The caller must then request
+ * the remaining records again.
  */
 async function* deliver(
   records: AsyncIterable<LogRecord>,

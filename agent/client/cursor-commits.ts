@@ -1,16 +1,22 @@
 /**
- * Acknowledges the events of a cursor. The servers give the cursor to the next subscriber after 10 s without a request, so the
- * offset is repeated while the consumer works on one event.
+ * Acknowledges events for a cursor, which is a subscriber's position in the event log that the servers store. The
+ * servers hand the cursor to another subscriber after 10 s without a request, so this class keeps resending the last
+ * offset while the consumer works on an event.
  */
 import { withTimeout } from './lines.ts';
 
-/** Time between two requests. They may overlap, since the servers write offsets only once a second. */
+/**
+ * Minimum time between two acknowledgements. A new request may start before the previous one is answered, because the
+ * servers write offsets only once a second.
+ */
 const sendIntervalMs = 100;
-/** Time after which an offset is sent again. */
+/**
+ * Interval at which the last offset is sent again while the consumer is busy or the servers have not acknowledged it.
+ */
 const repeatMs = 2_000;
-/** A process that was paused this long may have lost the cursor. */
+/** If this process was paused for this long, the servers may have handed its cursor to another subscriber. */
 const pausedMs = 8_000;
-/** Attempts to send the last offset, and the timeout of each. */
+/** Number of attempts to send the final offset when reading ends, followed by the timeout of each attempt. */
 const attemptsAtEnd = 2;
 const endTimeoutMs = 5_000;
 
@@ -20,7 +26,7 @@ export class CursorCommits {
   /** The consumer has handled everything up to this offset. */
   #handled = 0;
   #acknowledged = 0;
-  /** The consumer is working on an event. */
+  /** Whether the consumer is working on an event. */
   #isBusy = false;
   #sentAtMs = 0;
   #sending: ReturnType<typeof setTimeout> | undefined;
@@ -28,17 +34,20 @@ export class CursorCommits {
   #repeatedAtMs = 0;
   #wasPaused = false;
   #failure = '';
-  /** Number of the event log: a response for an earlier log does not count. */
+  /**
+   * Counts how often the servers have replaced their event log with a new one, so that a late response about an earlier
+   * log is ignored.
+   */
   #log = 0;
   #isNew = true;
 
-  /** `send` resolves when the servers have stored the offset. */
+  /** `send` sends an offset to the servers, and resolves when they have stored it. */
   constructor(send: (offset: number) => Promise<unknown>, onError: (message: string) => void) {
     this.#send = send;
     this.#onError = onError;
   }
 
-  /** Call it for each new connection. With the first one, `offset` is the stored offset of the cursor. */
+  /** Call this for each new connection. On the first connection, `offset` is the cursor's stored offset. */
   begin(offset: number): void {
     if (this.#isNew) this.#handled = this.#acknowledged = offset;
     this.#isNew = false;
@@ -47,27 +56,31 @@ export class CursorCommits {
     if (this.#acknowledged < this.#handled) this.#sendSoon();
   }
 
-  /** Starts again for a new event log. */
+  /** Forgets all offsets, because the servers have started a new event log. */
   reset(): void {
     this.#log += 1;
     this.#isNew = true;
     this.#handled = this.#acknowledged = 0;
   }
 
-  /** The process was paused so long that another subscriber may have received the same events. */
+  /**
+   * Whether this process was paused so long that another subscriber may have taken over the cursor and received the
+   * same events.
+   */
   get wasPaused(): boolean {
     return this.#wasPaused || Date.now() - this.#repeatedAtMs > pausedMs;
   }
 
   /**
-   * The consumer gets this record. A subscriber that waits for the cursor receives only its current position, and must not
-   * repeat it: that would keep the cursor from the active subscriber.
+   * Call this before passing a record to the consumer. While the consumer is busy, its last offset is resent to keep
+   * the cursor. Only a record with a new offset counts as work. A standby subscriber that waits for the cursor receives
+   * only its current position, and resending that offset would keep the cursor away from the active subscriber.
    */
   deliver(offset: number): void {
     this.#isBusy = offset > this.#handled;
   }
 
-  /** The consumer has handled everything up to this offset. */
+  /** Records that the consumer has handled everything up to this offset, and acknowledges it soon. */
   markHandled(offset: number): void {
     this.#isBusy = false;
     if (offset <= this.#handled) return;

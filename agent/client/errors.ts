@@ -9,7 +9,7 @@ export class RequestError extends Error {
     this.status = status;
   }
 
-  /** Another attempt would fail too. */
+  /** Whether the error is permanent, so that a retry would fail too. */
   get isFinal(): boolean {
     return this.status < 500 && this.status !== 429;
   }
@@ -20,7 +20,7 @@ export class ConnectionError extends Error {
   override readonly name = 'ConnectionError';
 }
 
-/** The message of `fetch` is only "fetch failed"; the reason is in the cause. */
+/** Returns an error's message, preferring that of its cause. The message of a `fetch` error is only "fetch failed". */
 export function reasonOf(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
   return error.cause instanceof Error && error.cause.message !== '' ? error.cause.message : error.message;

@@ -4,7 +4,7 @@ import { RequestError } from './errors.ts';
 import type { Query } from './query.ts';
 import { parseRecord } from './records.ts';
 
-/** Time before the first retry; it doubles with each one up to the maximum. */
+/** Time before the first retry. The time doubles with each further retry, up to the maximum. */
 const retryMsMin = 100;
 const retryMsMaxDefault = 5_000;
 
@@ -15,7 +15,10 @@ export interface FollowOptions {
   readonly onOpen: (headers: Headers) => void;
 }
 
-/** `query` is called for each attempt. Throws `LogChangedError`, and `RequestError` if the request is invalid. */
+/**
+ * Yields the records of a stream, reconnecting until `signal` aborts. `query` is called for each connection attempt.
+ * Throws `LogChangedError` if the event log was replaced, and `RequestError` if the request is invalid.
+ */
 export async function* follow<Item extends object>(
   agents: AgentList,
   path: string,
@@ -44,7 +47,7 @@ export async function* follow<Item extends object>(
       }
     } catch (error) {
       if (signal?.aborted) return;
-      // `agents.open` has reported the errors of each agent.
+      // Other errors need no report here, because `agents.open` has already reported them.
       if (error instanceof LogChangedError || (error instanceof RequestError && error.isFinal)) throw error;
     }
     if (retryAtOnce) continue;

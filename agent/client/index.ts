@@ -27,7 +27,7 @@ export type { Gap, GapRecord, PositionRecord } from './records.ts';
 import type { ConnectOptions } from './agent-list.ts';
 import { Client } from './client.ts';
 
-/** `agents` are URLs or `HOST:PORT`. Connects when reading starts. */
+/** Creates a client for one or more agents, given as URLs or as `HOST:PORT`. It connects only when reading starts. */
 export function connect(agents: string | readonly string[], options: ConnectOptions = {}): Client {
   return new Client([agents].flat(), options);
 }

@@ -2,9 +2,9 @@
 import { ConnectionError, RequestError, reasonOf } from './errors.ts';
 import { readLines } from './lines.ts';
 
-/** An agent may need about 7 s while there is no leader. */
+/** How long to wait for the response headers. An agent may need about 7 s while there is no leader. */
 const headersTimeoutMs = 30_000;
-/** An idle stream sends its position every 15 s. */
+/** How long a stream may be silent before it counts as lost. An idle stream sends its position every 15 s. */
 const idleTimeoutMs = 45_000;
 
 export interface RequestOptions {
@@ -15,16 +15,19 @@ export interface RequestOptions {
 
 export interface LineResponse {
   readonly headers: Headers;
-  /** Read it to the end, or call `return()` to close the connection. */
+  /** The lines of the response body. Read them to the end, or call `return()` to close the connection. */
   readonly lines: AsyncGenerator<string, void, undefined>;
 }
 
-/** Rejects with `RequestError` for an error status, and with `ConnectionError` if there is no response. */
+/**
+ * Sends a GET request and returns the response as lines. Rejects with `RequestError` for an error status, and with
+ * `ConnectionError` if there is no response.
+ */
 export async function requestLines(
   url: string,
   { fetch, headers, signal }: RequestOptions,
 ): Promise<LineResponse> {
-  // Not `AbortSignal.any`: older versions of Node leak the joined signals.
+  // Avoid `AbortSignal.any`: older versions of Node.js leak the signals that it combines.
   const connection = new AbortController();
   const abort = () => connection.abort();
   if (signal?.aborted) abort();

@@ -1,4 +1,6 @@
-/** A record has a few kilobytes. A longer line is not from an agent. */
+/**
+ * Maximum length of a line in a response. An event is only a few kilobytes, so a longer line cannot come from an agent.
+ */
 const lineLengthMax = 16 * 1024 * 1024;
 
 /** Splits a response body into lines. Throws if no data arrives for `idleTimeoutMs`. */

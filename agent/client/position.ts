@@ -3,11 +3,17 @@ import { type EventSelection, type Query, selectionQuery } from './query.ts';
 import { type GapRecord, type LogRecord, logChangedGap } from './records.ts';
 
 export interface StartPosition extends EventSelection {
-  /** Start after this offset; 0: with the oldest event. */
+  /** Offset after which reading starts. With 0, it starts at the oldest event. */
   readonly after?: number;
-  /** Id of the event log to which `after` belongs (`client.log`). If the servers have a new log, a gap is yielded first. */
+  /**
+   * Id of the event log to which `after` belongs (`client.log`). If the servers have started a new event log since, a
+   * `Gap` record is yielded first.
+   */
   readonly log?: string;
-  /** Name of a cursor: the servers store the acknowledged offset. A new cursor starts at `after`, or with the next event. */
+  /**
+   * Name of a cursor, under which the servers store the offset that this subscriber has acknowledged. A new cursor
+   * starts at `after`, or with the next event.
+   */
   readonly cursor?: string;
 }
 
@@ -32,7 +38,7 @@ export class ReadPosition {
     return [['after', String(this.offset)], ...log, ...this.#selection];
   }
 
-  /** Returns false if the record was already delivered. */
+  /** Moves the position past `record`. Returns false if the record was already delivered. */
   advance(record: LogRecord): boolean {
     const before = this.offset ?? 0;
     const next = 'Position' in record ? record.Position : 'Offset' in record ? record.Offset : record.Gap.To;

@@ -1,14 +1,17 @@
-/** Records of the event log. */
+/** The types of records in an event stream: events, gaps and positions. */
 import type { HealthEvent, StreamNotice } from '../../proto/schema/event.ts';
 
-/** Events that are no longer stored or were never written. Read the current state from `/v1/events/snapshot`. */
+/**
+ * Stands for events that are no longer stored or were never written. After a gap, read the current state from
+ * `/v1/events/snapshot`.
+ */
 export type GapRecord = Extract<StreamNotice, { Gap: unknown }>;
 export type Gap = GapRecord['Gap'];
-/** Everything up to this offset was sent or did not match the filter. */
+/** A record that says that every event up to this offset was either sent or did not match the filter. */
 export type PositionRecord = Extract<StreamNotice, { Position: unknown }>;
 export type LogRecord = HealthEvent | GapRecord | PositionRecord;
 
-/** For a new event log, whose offsets start at 1 again. */
+/** Builds the gap record that tells the consumer about a new event log, whose offsets start at 1 again. */
 export function logChangedGap(log: string): GapRecord {
   const Reason = `the servers have a new event log instead of ${log}; its events follow from the oldest one`;
   return { Gap: { From: 0, To: 0, Reason } };

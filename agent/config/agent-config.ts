@@ -10,17 +10,20 @@ export type { StatusPageConfig } from './settings/status-page.ts';
 export type { HttpsConfig, TlsConfig } from './settings/tls.ts';
 export type { WatchConfig, WatchHandler } from './settings/watches.ts';
 
-/** Has a field for each setting in `settings/`. */
+/** The agent's configuration. It has one field for each setting in `settings/`, plus the fields below. */
 export interface AgentConfig extends ValuesOf<typeof settings> {
-  /** Values of secret settings, `${env:…}` and `${file:…}`. They must not appear in any output. */
+  /** The values of secret settings and of `${env:…}` and `${file:…}` references. They must not appear in any output. */
   readonly secrets: readonly string[];
   /** Files and folders to read again on reload, in order. */
   readonly configPaths: readonly string[];
-  /** How `advertise` was chosen. Null if `advertise_addr` or `bind_addr` names the address. */
+  /**
+   * How the agent chose its advertised address automatically. Null if `advertise_addr` or `bind_addr` names the
+   * address.
+   */
   readonly addressChoice: AddressChoice | null;
   /** The warnings about the files, one line each. */
   readonly warnings: readonly string[];
-  /** Which fields are secret, and which need a restart. */
+  /** Describes each setting: whether it is secret, and whether a change needs a restart. */
   readonly settingTable: readonly SettingInfo[];
 }
 

@@ -1,4 +1,7 @@
-/** Converts configuration files, also those written for Consul, to YAML with the same meaning; and those of Gatus to targets. */
+/**
+ * Converts configuration files, including Consul's, to YAML with the same meaning. The endpoints in files of the
+ * monitoring tool Gatus become rollcall targets, that is, nodes without an agent that other agents check.
+ */
 import { basename, extname } from 'node:path';
 import { Document } from 'yaml';
 import { isDuration, nameOf, unwrap } from '../../proto/schema/definitions/decode.ts';
@@ -21,13 +24,14 @@ export interface ConvertedFile {
 export interface Conversion {
   readonly files: readonly ConvertedFile[];
   readonly problems: readonly Problem[];
-  /** For files of Gatus: sentences about the whole conversion. */
+  /** Sentences that summarize the conversion. Only present for files of Gatus. */
   readonly summary?: readonly string[];
 }
 
 /**
- * Converts a file or each file of a folder. YAML stays as it is. Reports only what prevents the conversion, such
- * as syntax errors; unknown keys are kept, and `rollcall validate` finds them. A folder of Gatus becomes one file.
+ * Converts a file, or each file of a folder, to YAML. A file that is already YAML stays as it is. Only errors that
+ * prevent the conversion are reported, such as syntax errors. Unknown keys are kept, and `rollcall validate` finds
+ * them. A folder of Gatus files becomes a single file.
  */
 export async function convertFiles(path: string): Promise<Conversion> {
   const problems = new Problems();
@@ -54,7 +58,11 @@ function yamlName({ path }: ConfigFile): string {
   return `${basename(path, extname(path))}.yaml`;
 }
 
-/** Later files override earlier ones, so the new names must have the same order. */
+/**
+ * Checks the new file name `name` against the new name of the preceding file `previous`, and returns the conflict as
+ * text, or null. The new names must be unique and sort in the same order as the old names, because later files override
+ * earlier ones.
+ */
 function nameConflict(previous: ConfigFile, name: string): string | null {
   const other = basename(previous.path);
   if (name === yamlName(previous)) return `this file and ${other} would both become ${name}`;
@@ -72,12 +80,15 @@ function convert(file: ConfigFile, problems: Problems): string | undefined {
   return Object.keys(plain).length === 0 ? '' : toYaml(plain);
 }
 
-/** Long values stay on one line. */
+/** Formats a value as YAML, without wrapping long values. */
 export function toYaml(value: unknown): string {
   return yamlText(new Document(value));
 }
 
-/** Writes the keys as the schema does, and durations with a unit: in JSON they may be numbers of nanoseconds. */
+/**
+ * Rewrites keys in the schema's spelling, and durations as text with a unit. In JSON, a duration may be a number of
+ * nanoseconds.
+ */
 function inYamlForm(schema: unknown, value: unknown): unknown {
   if (typeof value === 'number' && isDuration(schema)) return formatDuration(durationFromNanoseconds(value));
   if (typeof value !== 'object' || value === null) return value;
@@ -86,7 +97,7 @@ function inYamlForm(schema: unknown, value: unknown): unknown {
   const converted = new Map<string, unknown>();
   for (const [key, item] of Object.entries(value)) {
     const name = (shape && nameOf(shape, key)) ?? key;
-    // A key in two spellings keeps both, so that `rollcall validate` reports it.
+    // If a key appears in two spellings, keep both, so that `rollcall validate` reports the duplicate.
     const isTaken = converted.has(name) || Object.hasOwn(value, name);
     converted.set(isTaken ? key : name, inYamlForm(shape?.[name] ?? valueType, item));
   }

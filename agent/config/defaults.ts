@@ -10,7 +10,7 @@ export function defaultLayer(): SourceObject {
   return layerOf('default', defaultPlace);
 }
 
-/** A cluster of one server on this machine, for trying things out. */
+/** The defaults of `--dev`: a cluster of one server on this host, for trying things out. */
 export function devLayer(): SourceObject {
   return layerOf('devDefault', devPlace);
 }

@@ -1,4 +1,7 @@
-/** `enrollment.yaml`, the configuration file that `rollcall init` and `rollcall enroll` write. Values that were added by hand stay. */
+/**
+ * Builds `enrollment.yaml`, the configuration file that `rollcall init` and `rollcall enroll` write. Values that an
+ * operator has added to the file are kept.
+ */
 import { readdir } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
@@ -22,7 +25,10 @@ const heading = `# Written by \`rollcall init\` or \`rollcall enroll\`. Put chec
 # If the files that it names are lost, run \`rollcall force-leave NODE\` and \`rollcall join-token create\` on a server, and enroll again.
 `;
 
-/** Keys that other files must not have, or the host would not be what it enrolled as. */
+/**
+ * Keys that the other configuration files must not set, because they would override the identity and keys that the host
+ * gets by enrolling.
+ */
 const reservedKeys = [
   ...['encrypt', 'bootstrap', 'bootstrap_expect', 'tls.internal_rpc', 'enrollment.directory'],
   ...['agent', 'dns', 'agent_recovery', 'agent_master'].map((name) => `acl.tokens.${name}`),
@@ -31,32 +37,41 @@ const reservedKeys = [
 type Settings = Readonly<Record<string, unknown>>;
 
 export interface EnrollmentPlan {
-  /** What the agent will use, except for keys and tokens. */
+  /** The configuration that the agent will run with, except for keys and tokens. */
   readonly config: AgentConfig & { readonly dataDir: string };
   readonly certificateTtlMs: number;
-  /** Whether the file exists. */
+  /** Whether `enrollment.yaml` already exists. */
   readonly exists: boolean;
-  /** The new text of the file; null if it has these settings already. */
+  /** Returns the new text of the file, or null if the file already has these settings. */
   textWith(cluster: ClusterSettings): string | null;
 }
 
 export interface ClusterSettings {
-  /** Gossip addresses of servers. Null for the first server, which creates the cluster. Undefined: as before. */
+  /**
+   * Gossip addresses of the servers to join. Null for the first server, which creates the cluster. If undefined, the
+   * addresses that are already in `enrollment.yaml` are kept.
+   */
   readonly join: readonly string[] | null | undefined;
-  /** Of the certificates that a server signs, such as `2160h`. Default: as before. */
+  /** Lifetime of the certificates that a server signs, such as `2160h`. By default the file's current value is kept. */
   readonly certificateTtl?: string | undefined;
 }
 
 export interface PlanRequest {
   readonly configDir: string;
-  /** They replace those of an earlier run. `server` must be given. */
+  /** The command's flags, which override those saved by an earlier run. `server` must be given. */
   readonly flags: AgentFlags;
-  /** HOST[:PORT] of the servers, whose route decides which address this host advertises. None for the first server. */
+  /**
+   * HOST[:PORT] of the servers. This host advertises the local address through which it reaches them. The first server
+   * of a cluster has no such list.
+   */
   readonly servers?: readonly string[] | undefined;
   readonly certificateTtl?: string | undefined;
 }
 
-/** Writes nothing. Rejects with BAD_REQUEST if the agent would not start with the other files of the folder and these flags. */
+/**
+ * Works out what `enrollment.yaml` should contain, without writing anything. Rejects with BAD_REQUEST if the agent
+ * would not start with these flags and the other files in the folder.
+ */
 export async function planEnrollment(request: PlanRequest): Promise<EnrollmentPlan> {
   const { own, others, paths } = await readFolder(request.configDir);
   const flags = { ...(own && flagsIn(own)), ...request.flags };
@@ -71,7 +86,8 @@ export async function planEnrollment(request: PlanRequest): Promise<EnrollmentPl
   if (config === null) throw errorOf(problems);
   const dataDir = config.dataDir!;
   const before = own && (toPlain(own) as Settings);
-  // The certificate and the tokens are for this name, whatever the host is called later.
+  // Always write the node name. The certificate and the tokens are issued for that name, so it must not change with the
+  // host name.
   const ofFlags = toPlain(flagLayer({ ...flags, node: config.nodeName })) as Settings;
   return {
     config: { ...config, dataDir },
@@ -102,7 +118,8 @@ async function readFolder(folder: string) {
   const trees = files.map((file) => ({ path: file.path, tree: readTree(file, problems) }));
   if (problems.failed) throw errorOf(problems.sorted([]));
   const ownPath = join(folder, enrollmentFileName);
-  // Files of other programs are skipped in a folder, but would be errors if they were named.
+  // Leave out files of other programs. The loader skips such files when it reads a folder, but here it is given each
+  // file by name and would reject them.
   const others = trees.filter(({ path, tree }) => path !== ownPath && tree!.entries.size > 0);
   return {
     own: trees.find(({ path }) => path === ownPath)?.tree,
@@ -111,7 +128,11 @@ async function readFolder(folder: string) {
   };
 }
 
-/** Of two files the later name wins, which nobody expects here. After the first run, an operator may override what was written. */
+/**
+ * Throws if another file in the folder contradicts the flags. That file could otherwise silently override
+ * `enrollment.yaml`, because files are merged in the order of their names. The ACL defaults and `reservedKeys` are
+ * checked only on the first run of the command, because an operator may override them later.
+ */
 function requireAgreement(others: SourceObject, flags: AgentFlags, isFirstRun: boolean): void {
   const refuse = (key: string, reason: string) => {
     const place = formatPlace(valueAt(others, key.split('.'))!.at);
@@ -166,7 +187,7 @@ function ttlLayer(ttl: string): SourceObject {
   return fromPlain({ enrollment: { certificate_ttl: ttl } }, at) as SourceObject;
 }
 
-/** Unlike in `mergeLayers`, a list replaces the earlier one. */
+/** Merges two settings objects recursively. Unlike in `mergeLayers`, a later list replaces an earlier list. */
 function merged(earlier: Settings, later: Settings): Settings {
   const result = { ...earlier };
   for (const [key, value] of Object.entries(later)) {

@@ -13,16 +13,19 @@ import {
 import { checkDefaults, unsetKeys } from './unset-keys.ts';
 
 export interface Explained {
-  /** `ports.http`, `checks[0].interval` */
+  /** Path of the value, such as `ports.http` or `checks[0].interval`. */
   readonly key: string;
   readonly value: Scalar;
-  /** `web.yaml:3:9`, `--http-port`, `default` … */
+  /** Where the value came from, such as `web.yaml:3:9`, `--http-port` or `default`. */
   readonly from: string;
 }
 
-/** Secrets are masked: a person who may read the configuration may not be allowed to read them. */
+/**
+ * Maps each configuration key to whether its value is wholly or partly secret. Secrets are masked, because a person who
+ * may see the configuration may not be allowed to see its secrets.
+ */
 const marks = new Map(allKeys.map(({ key, secret }) => [key, secret]));
-/** Keys, headers and variables that are hidden inside a setting of which only parts are secret. */
+/** Names of keys, headers and variables whose values are hidden inside a setting that is only partly secret. */
 const credentialName =
   /^(authorization|encrypt|password|routing_key|secret|snmp_?(community|(auth|priv)_?password)|tokens?|x-consul-token)$/i;
 const hidden = '(hidden)';
@@ -30,7 +33,10 @@ const hidden = '(hidden)';
 /** Keys that were expanded into the definitions and have no effect themselves. */
 const expandedKeys = new Set(['defaults', 'templates']);
 
-/** Sorted by key; lists keep their order. Includes defaults. */
+/**
+ * Lists every value of the configuration, including defaults. The result is sorted by key, but list items keep their
+ * order.
+ */
 export function explain(tree: SourceObject): readonly Explained[] {
   const given = rows(tree, [], undefined).filter(({ key }) => !expandedKeys.has(topOf(key)));
   const unset = unsetKeys(tree).map(({ path, value, from }) => ({ key: formatPath(path), value, from }));
@@ -68,13 +74,18 @@ function rows(located: SourceNode, path: Path, secret: FileKey['secret']): Expla
   }
 }
 
-/** `outer` is the mark of the map that contains the key. */
+/**
+ * Returns whether the value at `path` is wholly secret, partly secret or not secret. `outer` is the same answer for the
+ * map that contains the value.
+ */
 function markOf(path: Path, outer: FileKey['secret']): FileKey['secret'] {
   if (outer === undefined) return marks.get(formatPath(path));
   return credentialName.test(String(path.at(-1))) ? 'all' : outer;
 }
 
-/** Receivers of notifications often have a token in the path of their URL. */
+/**
+ * Hides passwords in URLs. In the URLs of notification receivers it hides the whole path, which often contains a token.
+ */
 function withoutSecrets(text: string, [top, ...path]: Path): string {
   if (top === 'notify' && /^urls?$/.test(String(path.findLast((step) => typeof step === 'string')))) {
     return text.replace(/^(https?:\/\/)(?:[^/]*@)?([^/]*)\/.+$/i, `$1$2/${hidden}`);
@@ -82,7 +93,7 @@ function withoutSecrets(text: string, [top, ...path]: Path): string {
   return hideUrlPasswords(text);
 }
 
-/** `checks[0]`, `services[0].check`, `services[0].checks[1]` */
+/** Whether `path` points to a check definition, such as `checks[0]`, `services[0].check` or `services[0].checks[1]`. */
 function isCheck(path: Path): boolean {
   const names = path.filter((step) => typeof step === 'string').map((step) => step.toLowerCase());
   const last = path.at(-1);

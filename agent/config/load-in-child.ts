@@ -12,7 +12,7 @@ import { programVersion } from '../../proto/version.ts';
 import { deepFreeze } from './deep-freeze.ts';
 import type { LoadRequest, LoadResult } from './load.ts';
 
-/** The part of the result that the agent uses. */
+/** The part of the configuration loader's result that the agent uses. */
 export type LoadedConfig = Pick<LoadResult, 'config' | 'problems'>;
 
 /** Output of the child process. */
@@ -20,23 +20,28 @@ export interface ChildResult extends LoadedConfig {
   readonly version: string;
 }
 
-/** The child runs too briefly to gain from garbage collection. */
+/**
+ * Node.js flags for the child process. A large young generation of the V8 heap avoids garbage collection, which would
+ * only slow down the short-lived process.
+ */
 const childFlags = ['--min-semi-space-size=16'];
 
-/** Larger than the result for any configuration within the file size limits. */
+/**
+ * Maximum size of the child's output. It is larger than the result for any configuration within the file size limits.
+ */
 const answerBytesMax = 1024 * 1024 * 1024;
 
 /**
- * The compiled program is needed for the child process. Without it, as in tests, the configuration is loaded
- * in this process.
+ * Path of the child's program, which exists only in a compiled build. When rollcall runs from its sources, as in tests,
+ * the configuration is loaded in this process.
  */
 const child = fileURLToPath(new URL('../config/child-main.js', import.meta.url));
 const canRunChild = import.meta.url.endsWith('.js');
 
 /**
- * Same result as `loadConfig`. If no child process can be started (process limit, no memory, Node.js replaced
- * on disk), the configuration is loaded in this process, which only costs memory. Rejects if the program on
- * disk has another version than this process, because its configuration may differ.
+ * Runs `loadConfig` in a child process. If no child can be started (process limit, no memory, Node.js replaced on
+ * disk), it loads the configuration in this process, which only costs memory. Rejects if the program on disk has a
+ * different version than this process, because that version's configuration may differ.
  */
 export async function loadConfigInChild(request: LoadRequest, program = child): Promise<LoadedConfig> {
   const answer = canRunChild || program !== child ? await ask(program, request) : undefined;
@@ -53,8 +58,8 @@ function checked({ version, config, problems }: ChildResult): LoadedConfig {
 }
 
 /**
- * Undefined if the child failed for any reason. Loading in this process then returns the right result or the
- * right error.
+ * Runs the child process and returns its result, or undefined if it failed for any reason. The caller then loads the
+ * configuration itself, and so gets the right result or the right error.
  */
 function ask(program: string, request: LoadRequest): Promise<ChildResult | undefined> {
   return new Promise((resolve) => {

@@ -1,6 +1,7 @@
 /**
- * Loads a configuration from files and flags. Layers in order of precedence, lowest first: defaults, host
- * facts, `--dev`, files in the given order, flags. One pass reports the problems of all layers.
+ * Loads a configuration from files and flags. Each source is one layer, and later layers override earlier ones:
+ * defaults, the host name, `--dev`, the files in the given order, flags. Loading does not stop at the first error, but
+ * reports the errors and warnings of all layers.
  */
 import { type HostNetwork, hostNetwork } from '../address/host-network.ts';
 import type { AgentConfig } from './agent-config.ts';
@@ -32,22 +33,26 @@ export interface LoadRequest {
   /** Files and folders; later ones override earlier ones. */
   readonly paths: readonly string[];
   readonly flags: AgentFlags;
-  /** Settings of a command that have no flag of the agent; they have the highest precedence. */
+  /**
+   * Extra settings that a CLI command supplies and for which the agent has no flag. They override all other sources.
+   */
   readonly extra?: SourceObject | undefined;
-  /** HOST[:PORT] of the servers, for the choice of the advertised address. Default: `retry_join` and `start_join`. */
+  /** HOST[:PORT] of the servers, used to choose the advertised address. Default: `retry_join` and `start_join`. */
   readonly servers?: readonly string[] | undefined;
   /** True to validate only a part of a configuration; the result then has no `config`. */
   readonly partial?: boolean;
 }
 
 export interface LoadResult {
-  /** Null if there are errors, or if only a part was validated. */
+  /** The resulting configuration. Null if there are errors, or if only a part was validated. */
   readonly config: AgentConfig | null;
-  /** Valid definitions, even if other parts have errors. */
+  /**
+   * The valid check and service definitions. They are returned even if other parts of the configuration have errors.
+   */
   readonly definitions: Definitions;
-  /** Ordered by file, line and column. */
+  /** Errors and warnings, ordered by file, line and column. */
   readonly problems: readonly Problem[];
-  /** All layers merged, with the source of each value. */
+  /** The merged settings of all sources (defaults, files and flags), with the source of each value. */
   readonly tree: SourceObject;
   /** Files that were read. */
   readonly files: readonly string[];
@@ -85,7 +90,7 @@ export async function loadConfig(
   );
   const definitions = readDefinitions(expanded, { complete }, problems);
   const { folder } = host;
-  // A part of a configuration may be meant for another host.
+  // Choose no address for a partial configuration, which may be meant for another host.
   const advertised = complete
     ? await deriveAdvertise(expanded, { network, folder, servers: request.servers }, problems)
     : { tree: expanded, choice: null };
@@ -108,7 +113,10 @@ export async function loadConfig(
   };
 }
 
-/** Returns undefined if the file cannot be used. The other files are still checked, but no agent starts. */
+/**
+ * Parses one configuration file. Returns undefined if the file has errors. The other files are then still validated,
+ * but the agent does not start.
+ */
 export function readTree(
   { path, text, isInFolder }: ConfigFile,
   problems: Problems,
@@ -135,8 +143,9 @@ export function readTree(
 const topKeys = new Set([...(keysAt([]) ?? []), ...consulKeysOf(''), ...oldTlsKeys]);
 
 /**
- * References in definitions are resolved after templates are expanded, so that `${` in a secret is not taken
- * for a parameter.
+ * Top-level keys that hold check and service definitions rather than settings. Their `${env:…}` and `${file:…}`
+ * references are resolved only after templates are expanded, so that a `${` inside a secret is not mistaken for a
+ * template parameter.
  */
 const definitionKeys = new Set(['checks', 'services', 'templates', 'defaults']);
 

@@ -2,7 +2,7 @@
 import { formatPath, formatPlace, type Path, type Place } from './sources/source-tree.ts';
 
 export interface Problem {
-  /** The agent does not start with an error; a warning does not stop it. */
+  /** An error keeps the agent from starting. A warning does not. */
   readonly level: 'error' | 'warning';
   readonly at: Place;
   /** Path of the key (`services[0].port`); '' for the whole file. */
@@ -32,8 +32,8 @@ export class Problems {
   }
 
   /**
-   * Ordered by file, line and column. A problem in a default or template that affects many definitions is
-   * reported once.
+   * Returns the problems ordered by file, line and column. A problem in a default or template is listed once, even if
+   * it affects many definitions.
    */
   sorted(files: readonly string[]): readonly Problem[] {
     const rank = (place: Place) => {
@@ -47,11 +47,15 @@ export class Problems {
 }
 
 function identityOf({ at, key, level, message }: Problem): string {
-  // Without a line, the position does not distinguish two problems.
+  // Errors without a line number, such as those about flags or defaults, can have the same position. Include the
+  // configuration key to tell them apart.
   return JSON.stringify([at.line === 0 ? key : '', level, formatPlace(at), message]);
 }
 
-/** `web.yaml:3:7: error: services[0].prot: is not a known key (did you mean "port"?)` */
+/**
+ * Formats a problem as one line, such as `web.yaml:3:7: error: services[0].prot: is not a known key (did you mean
+ * "port"?)`.
+ */
 export function formatProblem(problem: Problem): string {
   const key = problem.key === '' ? '' : `${problem.key}: `;
   const hint = problem.suggestion === '' ? '' : ` (did you mean "${problem.suggestion}"?)`;

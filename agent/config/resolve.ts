@@ -16,9 +16,9 @@ export interface ResolveOptions {
   /** Base folder for a relative `data_dir`. */
   readonly folder: string;
   readonly configPaths: readonly string[];
-  /** Default: none. */
+  /** Warnings about the files, one line each. Default: none. */
   readonly warnings?: readonly string[];
-  /** Default: null. */
+  /** How the advertised address was chosen. Default: null. */
   readonly addressChoice?: AddressChoice | null;
 }
 

@@ -1,6 +1,6 @@
 /**
- * Rules that involve several keys, and settings derived from others. Works on the merged tree, so
- * each problem names the file that set the value.
+ * Validates the rules that involve several configuration keys, and derives settings from other settings. It works on
+ * the merged tree of all files, which keeps the source of each value, so each error names the file that set the value.
  */
 import { isIPv6 } from 'node:net';
 import { isLoopback, isUnspecified } from '../../proto/text/address.ts';
@@ -31,7 +31,10 @@ export interface RuleContext {
   readonly complete: boolean;
 }
 
-/** Settings taken from the host; only the defaults have lower precedence. */
+/**
+ * Returns the settings that come from the host itself: the host name as `node_name`. Configuration files and flags
+ * override it.
+ */
 export function hostLayer(host: HostFacts): SourceObject {
   const name = host.hostname.replaceAll(/[^A-Za-z0-9._-]/g, '-').slice(0, 128);
   if (name === '') return map([], defaultPlace);
@@ -59,7 +62,7 @@ export function applyRules(merged: SourceObject, context: RuleContext, problems:
   return tree;
 }
 
-/** `bootstrap: true` is Consul's older form of `bootstrap_expect: 1`. */
+/** Converts `bootstrap: true`, which is Consul's older form, to `bootstrap_expect: 1`. */
 function deriveExpect(tree: SourceObject, problems: Problems): SourceObject {
   const bootstrap = valueAt(tree, ['bootstrap']);
   if (read(tree, ['bootstrap']) !== true || !bootstrap) return tree;
@@ -107,7 +110,10 @@ function checkDataDir(tree: SourceObject, context: RuleContext, problems: Proble
   }
 }
 
-/** Keys that Consul does not have are errors where they have no effect. */
+/**
+ * Reports keys that are set but have no effect on this agent. These keys do not exist in Consul, so they can be errors
+ * instead of warnings without breaking a file that was copied from Consul.
+ */
 function checkUnusedKeys(tree: SourceObject, problems: Problems): void {
   const refuse = (path: Path, reason: string) => {
     const at = valueAt(tree, path)?.at;
@@ -119,13 +125,13 @@ function checkUnusedKeys(tree: SourceObject, problems: Problems): void {
       refuse(['event_log', key], 'on a client agent: set it on the servers');
   }
   for (const listener of ['read_only', 'status_page']) {
-    // An explicit -1 turns a configured listener off.
+    // An explicit port of -1 counts as set, so that an operator can turn a listener off and keep its address.
     const hasPort = placeOfValue(tree, ['ports', listener]).file !== defaultPlace.file;
     if (!hasPort) refuse(['addresses', listener], `without a port: set ports.${listener}`);
   }
 }
 
-/** Two TCP listeners of one agent cannot share a port of one address. */
+/** Reports an error if two TCP listeners of the agent would use the same port on the same address. */
 function checkHost(tree: SourceObject, problems: Problems): void {
   const bind = [String(read(tree, ['bind_addr']))];
   const client = (listener: string) =>
@@ -162,7 +168,10 @@ function overlap(some: readonly string[], others: readonly string[]): boolean {
   );
 }
 
-/** A listener on `::` also takes the port on IPv4; one on `0.0.0.0` takes only IPv4. */
+/**
+ * Whether `wide` is a wildcard address that includes `host`. A listener on `::` also occupies the port on IPv4, whereas
+ * `0.0.0.0` covers only IPv4.
+ */
 function coversAll(wide: string, host: string): boolean {
   return isUnspecified(wide) && (isIPv6(wide) || !isIPv6(host));
 }

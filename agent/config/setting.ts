@@ -8,7 +8,7 @@ import type { Definitions } from './definitions/definitions.ts';
 import { type SourceObject, toPlain, valueAt } from './sources/source-tree.ts';
 
 export interface ReadContext {
-  /** All layers merged, including the defaults. Each layer is valid. */
+  /** The merged settings of all sources: defaults, files and flags. Each source has already been validated. */
   readonly tree: SourceObject;
   readonly definitions: Definitions;
   readonly dev: boolean;
@@ -20,34 +20,43 @@ export interface ReadContext {
 export interface FileKey {
   /** Full path, such as `ports.http`. */
   readonly key: string;
-  /** For the reference and for editors. */
+  /** Text for the configuration reference and for the JSON Schema that editors use. */
   readonly description: string;
-  /** Missing for a block, whose keys are defined separately. */
+  /**
+   * Schema of the value. A key that only groups other keys, such as `ports`, has no schema, because its inner keys are
+   * defined separately.
+   */
   readonly schema?: z.ZodType;
-  /** As it would be written in a file. */
+  /** The default value, in the form in which it would be written in a file. */
   readonly default?: unknown;
-  /** Replaces the default with `--dev`. */
+  /** The default that applies instead when the agent runs with `--dev`. */
   readonly devDefault?: unknown;
-  /** `parts`: a list or map with credentials among other values. */
+  /**
+   * Marks the key as secret: `all` for the whole value, `parts` for a list or map that has credentials among other
+   * values.
+   */
   readonly secret?: 'all' | 'parts';
 }
 
-/** A value that is read from any number of keys. */
+/** A configuration value that is computed from any number of keys in the files. */
 export interface Value<T = unknown> {
   readonly keys: readonly FileKey[];
   read(context: ReadContext): T;
-  /** Strings that must not appear in any output. */
+  /** Returns the secret strings in this value, which must not appear in any output. */
   secrets(context: ReadContext): readonly string[];
 }
 
 export interface ReloadRule {
   /** The key that a reload reports when the value has changed. */
   readonly key: string;
-  /** `live`: a reload applies it. `restart`: it keeps its old value. `items`: live, and reported by `diffDefinitions`. */
+  /**
+   * What a reload does with a changed value. `live`: applies it. `restart`: keeps the old value until a restart.
+   * `items`: applies it, and `diffDefinitions` reports each changed check or service.
+   */
   readonly reload: 'live' | 'restart' | 'items';
 }
 
-/** A field of `AgentConfig`. */
+/** The definition of one field of `AgentConfig`. */
 export interface Setting<T = unknown> extends Value<T>, ReloadRule {}
 
 type Values = Readonly<Record<string, Value>>;
@@ -56,24 +65,31 @@ export type ValuesOf<V extends Values> = {
   readonly [Name in keyof V]: Frozen<ReturnType<V[Name]['read']>>;
 };
 
-/** Undefined if the key is not set and has no default. */
+/** The type of a key's value in the merged files. It includes undefined if the key has no default. */
 type Given<Schema, Default> = z.output<Schema> | (undefined extends Default ? undefined : never);
 
 interface ValueOptions<Schema, Default, T> extends Pick<FileKey, 'key' | 'description'> {
-  /** Only validates: zod's own defaults and transforms have no effect. */
+  /**
+   * The zod schema that validates the value. It does not change the value: zod's own defaults and transforms have no
+   * effect.
+   */
   readonly schema: Schema;
   readonly default?: Default;
   readonly devDefault?: z.output<Schema>;
-  /** Default: the value as it is in the file. The result must be plain data, because it is sent to another process. */
+  /**
+   * Converts the value from the file to its form in `AgentConfig`. By default the value is used unchanged. The result
+   * must be plain data, because a child process loads the configuration and sends it to the agent.
+   */
   readonly convert?: (given: Given<Schema, Default>, context: ReadContext) => T;
   /**
-   * Hides the value in `/v1/agent/self` and `config explain`, and adds its strings to `AgentConfig.secrets`. If only
-   * parts are secret, a function returns them; `config explain` then hides the inner keys that are named like credentials.
+   * Marks the value as secret. It is then hidden in `/v1/agent/self` and `config explain`, and its strings are added to
+   * `AgentConfig.secrets`. If only parts are secret, pass a function that returns those parts. `config explain` then
+   * hides the inner keys that are named like credentials.
    */
   readonly secret?: true | ((converted: T) => readonly string[]);
 }
 
-/** A field of `AgentConfig` that is read from one key. */
+/** Defines a field of `AgentConfig` that is read from one configuration key. */
 export function setting<
   Schema extends z.ZodType,
   const Default extends z.output<Schema> | undefined = undefined,
@@ -82,7 +98,7 @@ export function setting<
   return { ...value<Schema, Default, T>(options), key: options.key, reload: options.reload };
 }
 
-/** One of the keys of a `combined` setting. */
+/** Defines one of the configuration keys from which `combined` builds a setting. */
 export function value<
   Schema extends z.ZodType,
   const Default extends z.output<Schema> | undefined = undefined,
@@ -90,7 +106,8 @@ export function value<
 >({ convert, secret, ...fileKey }: ValueOptions<Schema, Default, T>): NoInfer<Value<T>> {
   const given = ({ tree }: ReadContext) => {
     const found = valueAt(tree, fileKey.key.split('.'));
-    // The limits of lists and maps apply to each file, so that the merged value may exceed them.
+    // Validate only scalars again. Size limits of lists and maps apply to each file, so the merged value may exceed
+    // them.
     const isUsable = found?.kind !== 'scalar' || fileKey.schema.safeParse(found.value).success;
     assert(isUsable, `the configuration has no usable ${fileKey.key}`);
     return (found && toPlain(found)) as Given<Schema, Default>;
@@ -103,7 +120,10 @@ export function value<
   };
 }
 
-/** A field of `AgentConfig` that is made from several values. Without `convert`, it is an object with these values. */
+/**
+ * Defines a field of `AgentConfig` that is built from the several values in `from`. Without `convert`, the field is an
+ * object with these values.
+ */
 export function combined<From extends Values, T = ValuesOf<From>>({
   key,
   reload,
@@ -122,7 +142,10 @@ export function combined<From extends Values, T = ValuesOf<From>>({
   };
 }
 
-/** Defines the map that contains the keys of these settings or values, and returns them. */
+/**
+ * Declares a configuration block, such as `ports`, that contains the keys of `values`. Returns the same values, each
+ * with the block added to its list of keys.
+ */
 export function block<V extends Values>(key: string, description: string, values: V): V {
   const entries = Object.entries(values).map(([name, each]) => [
     name,

@@ -13,10 +13,13 @@ export interface UnsetKeys {
   readonly from: string;
 }
 
-/** Lists of definitions, and keys that were expanded into them. */
+/**
+ * Top-level keys that `config explain` never lists as unset: the checks and services, and the defaults and templates
+ * for them.
+ */
 const listed = new Set(['check', 'checks', 'service', 'services', 'defaults', 'templates']);
 
-/** Keys of the agent that no layer sets. */
+/** Lists the configuration keys that no default, file or flag sets. */
 export function unsetKeys(tree: SourceObject): readonly UnsetKeys[] {
   const chosen = valueAt(tree, ['gossip_profile']);
   const profile = chosen === undefined ? 'lan' : (toPlain(chosen) as GossipProfileName);
@@ -33,7 +36,10 @@ export function unsetKeys(tree: SourceObject): readonly UnsetKeys[] {
   return visit([]);
 }
 
-/** Default values of a check; empty if its definition is invalid. */
+/**
+ * Returns the keys that a check does not set, with their default values. The list is empty if the definition is
+ * invalid.
+ */
 export function checkDefaults(check: SourceObject): ReadonlyArray<readonly [key: string, value: Scalar]> {
   const parsed = parseCheckDefinition({ name: 'unnamed', ...(toPlain(check) as object) });
   if (!parsed.ok) return [];

@@ -1,4 +1,7 @@
-/** Validates the settings of one layer and turns schema issues into problems with a position. */
+/**
+ * Validates the settings of one source, such as a file or the flags, and converts zod's issues to errors with a file
+ * position.
+ */
 import type { z } from 'zod';
 import { suggest } from '../../proto/text/suggest.ts';
 import type { Problems } from './problems.ts';
@@ -19,8 +22,8 @@ import {
 } from './sources/source-tree.ts';
 
 /**
- * Returns the valid settings, so that later rules can be checked in the same pass. Skips keys that only
- * Consul has; `reportConsulKeys` handles them.
+ * Reports invalid settings and returns the tree without them, so that later rules can be checked in the same pass. Keys
+ * that only Consul has are removed silently, because `reportConsulKeys` reports them.
  */
 export function validateSettings(settings: SourceObject, problems: Problems): SourceObject {
   const result = fileSchema.safeParse(toPlain(settings));
@@ -49,7 +52,8 @@ function reportUnknownKey(path: Path, settings: SourceObject, problems: Problems
   const group = formatPath(block);
   if (isConsulKey(group, key)) return;
   const old = block.length === 0 ? oldTlsKeys : [];
-  // A receiver of another type may have this key.
+  // Never suggest the unknown key itself. It can be among the known keys, because the list for a notification receiver
+  // contains the keys of all receiver types.
   const own = (keysAt(block) ?? []).filter((name) => name !== key);
   const known = [...own, ...consulKeysOf(group), ...old];
   problems.error(placeOfKey(settings, path), path, 'is not a known key', suggest(key, known) ?? '');
@@ -65,7 +69,7 @@ const typeNames: Readonly<Record<string, string>> = {
   record: 'a map',
 };
 
-/** A message without the key that starts with the requirement ("must be …"). */
+/** Converts a zod issue to a message that starts with the requirement ("must be …") and does not name the key. */
 export function describe(issue: z.core.$ZodIssue): string {
   switch (issue.code) {
     case 'invalid_type':
@@ -83,7 +87,10 @@ export function describe(issue: z.core.$ZodIssue): string {
   }
 }
 
-/** The type that was found. Zod only has it in its message. */
+/**
+ * Returns a suffix such as ", not a number" for the type that was found. Zod reports that type only in its message
+ * text.
+ */
 function received(issue: z.core.$ZodIssue): string {
   const found = /received (\w+)$/.exec(issue.message)?.[1];
   if (found === undefined) return '';

@@ -1,4 +1,6 @@
-/** The CA on a server that was set up with `rollcall init` or `rollcall enroll`. */
+/**
+ * Loads the cluster's certificate authority (CA) on a server that was set up with `rollcall init` or `rollcall enroll`.
+ */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { hashSecret } from '../../proto/acl/secret.ts';
@@ -15,14 +17,20 @@ export interface InitFile {
   readonly host: EnrollingHost;
   readonly datacenter: string;
   readonly joinSecrets: Readonly<Record<Role, string>>;
-  /** Unix milliseconds. */
+  /** When the first join tokens expire, in Unix milliseconds. */
   readonly expiresWallMs: number;
 }
 
-/** Enough for a cluster of five servers. */
+/**
+ * Number of hosts that can use the join token for servers that `rollcall init` prints. It is enough for a cluster of
+ * five servers.
+ */
 export const initialServerUses = 4;
 
-/** `config.enrollment` must be set. Rejects with BAD_REQUEST, which names the file. */
+/**
+ * Loads the CA from the enrollment directory. `config.enrollment` must be set. Rejects with BAD_REQUEST, naming the
+ * file that cannot be used.
+ */
 export async function loadAuthority(
   config: Pick<AgentConfig, 'enrollment' | 'datacenter'>,
 ): Promise<Authority> {

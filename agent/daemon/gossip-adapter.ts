@@ -1,4 +1,7 @@
-/** The gossip members in the form that the server needs. Empty until gossip starts: the server listens before that. */
+/**
+ * Presents the gossip members in the form that the server needs. The server starts listening before gossip starts, so
+ * the view is empty until `attach` is called.
+ */
 
 import { ExpectedError } from '../../proto/errors.ts';
 import type { Endpoint, Random } from '../../proto/host.ts';
@@ -17,9 +20,9 @@ export class DeferredGossipView implements GossipView {
   #membership: GossipMembership | null = null;
   readonly #listeners = new Set<(change: GossipChange) => void>();
   readonly #stallListeners = new Set<(node: string) => void>();
-  /** By the name of a member. */
+  /** The latest check change that each member has announced by gossip, keyed by member name. */
   readonly #checkHints = new Map<string, CheckHint>();
-  /** The leader asks many times a second. */
+  /** Cache of the converted member list, which the leader asks for many times a second. */
   #list: { readonly from: readonly Member[]; readonly list: readonly GossipMember[] } | null = null;
 
   constructor(random: Pick<Random, 'unit'>) {
@@ -70,7 +73,7 @@ export class DeferredGossipView implements GossipView {
   }
 
   probe(name: string): void {
-    // This fails only while the agent stops.
+    // Errors are ignored, because the call fails only while the agent is stopping.
     this.#membership?.probe(name).catch(() => {});
   }
 
@@ -87,7 +90,8 @@ export class DeferredGossipView implements GossipView {
 
 function seen(member: Member, checkHint?: CheckHint): GossipMember {
   const { name, tags, address, state, incarnation, sinceWallMs } = member;
-  // A service manager may restart the agent before any probe has failed.
+  // An agent that exits with an error announces that in the gossip tag `rc_exit`. Treat such a member as failed at
+  // once. Otherwise its service manager may restart it before any probe has failed, and nobody would notice.
   const isExiting = tags.rc_exit !== undefined && isReachable(member);
   return {
     name,
@@ -101,7 +105,7 @@ function seen(member: Member, checkHint?: CheckHint): GossipMember {
     exitReason: tags.rc_exit,
     checkHint,
     incarnation,
-    // Gossip has no time for a change of tags, so the exit counts as happening now.
+    // Gossip does not record when tags change, so the exit counts as happening now.
     sinceWallMs: isExiting ? Number.MAX_SAFE_INTEGER : sinceWallMs,
     server: serverAddressFromTags(member),
   };

@@ -1,4 +1,6 @@
-/** The advertised address of a running agent: logs it, saves it, and notices when it has to change. */
+/**
+ * Logs and saves the advertised address of a running agent, and detects when a network change requires another address.
+ */
 import { isIPv6 } from 'node:net';
 import { messageOf } from '../../proto/errors.ts';
 import type { Logger } from '../../proto/logger.ts';
@@ -17,8 +19,8 @@ import type { AgentConfig } from '../config/agent-config.ts';
 import type { AgentHost } from '../start/context.ts';
 
 /**
- * Resolves with the new choice when the agent has to restart with another address, and with null when it never will. `current`
- * returns the configuration after the last reload.
+ * Watches the network for a change of this host's address. Resolves with the new choice when the agent must restart
+ * with another address, or with null if it never will. `current` returns the configuration after the last reload.
  */
 export async function followAddress(
   current: () => AgentConfig,
@@ -46,7 +48,7 @@ export async function followAddress(
   return watchChosenAddress(addressChoice, { ...ports, servers, save });
 }
 
-/** The configuration as it would have been loaded with this choice. */
+/** Returns the configuration with its advertised and bind addresses set from `addressChoice`. */
 export function withAddress(config: AgentConfig, addressChoice: AddressChoice): AgentConfig {
   const { address, request } = addressChoice;
   const bindHost = isIPv6(address) || request.families[0] === 6 ? '::' : '0.0.0.0';

@@ -10,7 +10,7 @@ import { type OwnCertificate, validityOf } from '../enrollment/renewal.ts';
 import { RealDisk } from '../host/disk.ts';
 import type { TlsReloader } from './tls-reloader.ts';
 
-/** SubjectPublicKeyInfo in base64. */
+/** Returns the public key of a PEM private key, as SubjectPublicKeyInfo in base64. */
 export function publicKeyOf(privateKey: string): string {
   return createPublicKey(privateKey).export({ type: 'spki', format: 'der' }).toString('base64');
 }
@@ -22,9 +22,10 @@ export function isCertificateFor(certificate: string, { ca, key }: { ca: string;
 }
 
 /**
- * Call it before `tls` reads the files; undefined if the host is not enrolled. A server that was off for long signs a new
- * certificate. On a client agent that rejects with BAD_REQUEST, which says what to do. `store` gets each new
- * certificate as PEM; by default it replaces the file.
+ * Prepares the renewable certificate of a host that was enrolled with a join token, or returns undefined for other
+ * hosts. Call it before the `TlsReloader` reads the certificate files. If the certificate has expired, a server signs a
+ * new one for itself. On a client agent, the function rejects with BAD_REQUEST and advice. `store` receives each new
+ * certificate as PEM, and by default replaces the file.
  */
 export async function openOwnCertificate(
   config: AgentConfig,
@@ -38,7 +39,7 @@ export async function openOwnCertificate(
     const publicKey = publicKeyOf(await readFile(keyFile, 'utf8'));
     return authority.issue({ node: config.nodeName, role: 'server', publicKey });
   };
-  // `tls` reports a file that cannot be read.
+  // Ignore an unreadable certificate here, because the `TlsReloader` reports it later.
   const validity = await readFile(certFile, 'utf8')
     .then(validityOf)
     .catch(() => null);
@@ -61,7 +62,8 @@ export async function openOwnCertificate(
     validity: () => validityOf(tls.material!.cert),
     sign: config.server ? sign : null,
     async install(certificate) {
-      // `rollcall enroll` may have replaced the key while this agent runs.
+      // Compare the new certificate with both the key in use and the key file, because `rollcall enroll` may have
+      // replaced that file while this agent runs.
       const keys = [tls.material!.key, await readFile(keyFile, 'utf8')];
       if (!keys.every((key) => isCertificateFor(certificate, { ca: tls.material!.ca, key })))
         throw new Error('the new one is not for the key and the CA that this agent uses; restart the agent');
@@ -71,7 +73,10 @@ export async function openOwnCertificate(
   };
 }
 
-/** Not on the disk of the agent, which continues in memory when it is full: the next start needs this file. */
+/**
+ * Writes the certificate to the real disk. The agent's usual disk wrapper falls back to memory when the disk is full,
+ * but the next start needs this file.
+ */
 function storeCertificate(path: string, certificate: string): Promise<void> {
   return writeFileAtomically(new RealDisk(), path, Buffer.from(certificate)).catch((error) => {
     throw writeError(path, error);

@@ -1,4 +1,7 @@
-/** Clock, randomness, disk, network and check types of this host. With `--dev` the disk is in memory. */
+/**
+ * Creates the real clock, random source, disk, network and check types that an agent runs with. With `--dev` the disk
+ * is in memory.
+ */
 
 import { createHash } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
@@ -37,7 +40,7 @@ export async function openHost(
   const random = hostRandom();
   const previousKill = await askSystemd(config);
   const { disk, lock, onDiskProblem } = openDisk(config, clock);
-  // Registered before the first write.
+  // Register the listener now, so that it also hears about a failure of the very first write.
   onDiskProblem?.((problem) => {
     if (problem === null) logger.info('data_dir is writable again');
     else logger.error(`${problem}; the agent keeps its state in memory and retries every 10 seconds`);
@@ -49,7 +52,7 @@ export async function openHost(
     ...(lock === undefined ? {} : { lock }),
     ...(config.nodeId === null ? {} : { nodeId: config.nodeId }),
   });
-  // After `open`, which refuses a directory that has the files of somebody else.
+  // Change the permissions only after `open`, which refuses a directory that contains somebody else's files.
   const warning = config.dataDir === null ? null : await makeDataDirPrivate(config.dataDir);
   if (warning !== null) logger.warn(warning);
   const checkHost = openCheckHost(folder, logger);
@@ -92,7 +95,10 @@ async function readBootId(): Promise<string | null> {
   return text.trim().replaceAll('-', '') || null;
 }
 
-/** What checks need to run programs and connect. Depends on the node id, so a new one is made when that changes. */
+/**
+ * Creates what checks need to run programs and open connections. Child processes are tagged with an id that is derived
+ * from the node id, so call this again when the node id changes.
+ */
 export function openCheckHost(folder: DataFolder, logger: Logger): AgentHost['checkHost'] {
   return realCheckHost(processOwnerId(folder), ({ pid, name }, killed) => {
     const text = killed
@@ -103,8 +109,9 @@ export function openCheckHost(folder: DataFolder, logger: Logger): AgentHost['ch
 }
 
 /**
- * Marks the processes that this agent starts, also across its restarts. The path is part of it: an agent with a copied data
- * directory has the same node id, and its processes must not be killed.
+ * Returns the id with which this agent tags its child processes, so that it can kill leftover ones after a restart. The
+ * id stays the same across restarts. It includes the data directory's path, because an agent with a copied directory
+ * has the same node id, and that agent's processes must not be killed.
  */
 export function processOwnerId({ path, meta }: Pick<DataFolder, 'path' | 'meta'>): string {
   return createHash('sha256')
@@ -115,7 +122,10 @@ export function processOwnerId({ path, meta }: Pick<DataFolder, 'path' | 'meta'>
 
 type HostDisk = Pick<AgentHost, 'disk' | 'onDiskProblem'> & { readonly lock?: FolderLock };
 
-/** A server must stop without its disk, or it would lose acknowledged writes. A client agent continues in memory. */
+/**
+ * Chooses the disk implementation. A server must stop when its disk fails, or it would lose acknowledged writes. A
+ * client agent continues in memory instead.
+ */
 function openDisk({ dataDir, server }: AgentConfig, clock: Clock): HostDisk {
   if (dataDir === null) return { disk: new MemoryDisk() };
   if (server) return { disk: new RealDisk(), lock: folderLock };
@@ -123,7 +133,7 @@ function openDisk({ dataDir, server }: AgentConfig, clock: Clock): HostDisk {
   const lock: FolderLock = {
     acquire: async (folder) => {
       const release = await folderLock.acquire(folder).catch((error: unknown) => {
-        // The folder could not be created, so no other process uses it.
+        // Continue without a lock if the folder could not be created, because then no other process can be using it.
         if (disk.problem !== null && isExpected(error, 'CANNOT_WRITE')) return async () => {};
         throw error;
       });

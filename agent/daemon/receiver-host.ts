@@ -1,4 +1,7 @@
-/** What receivers of notifications need from this host. */
+/**
+ * Creates what notification receivers (such as email or webhooks) need from this host: network connections, child
+ * processes and the clock.
+ */
 
 import { hostname } from 'node:os';
 import { hostLookup } from '../../checks/host/dns/lookup.ts';

@@ -1,6 +1,8 @@
 /**
- * HTTP/1.1 requests of receivers, the heartbeat and auth methods, with undici. The connection is opened as for checks, so that all have the same
- * proxies and CAs, and a name server that hangs cannot block the threads that write the Raft log.
+ * Sends the HTTP/1.1 requests of notification receivers, of the servers' heartbeat to an external monitor, and of ACL
+ * auth methods, with undici. Connections are opened the same way as for checks, so they use the same proxies and CAs.
+ * They also use the checks' DNS resolver instead of `getaddrinfo`, so a hanging name server cannot block the thread
+ * pool that writes the Raft log.
  */
 
 import type { Socket } from 'node:net';
@@ -15,11 +17,14 @@ import { NetworkError } from '../../proto/check-host.ts';
 import type { LightAbortSignal } from '../../proto/light-abort.ts';
 import type { ReceiverHost, ReceiverRequest, ReceiverResponse } from '../../server/notify/receivers/host.ts';
 
-/** Enough for an error message, and for the alerts that Alertmanager returns. */
+/**
+ * Maximum size of a response body that is read. It is enough for an error message, or for the alerts that Alertmanager
+ * returns.
+ */
 const bodyBytesMax = 1_048_576;
-/** Login proxies send large cookies. */
+/** Maximum size of the response headers. It is high because login proxies send large cookies. */
 const headerBytesMax = 262_144;
-/** undici sets these itself, or refuses them. */
+/** Headers that are removed from a request, because undici sets them itself or refuses them. */
 const connectionHeader = /^(?:connection|content-length|expect|keep-alive|transfer-encoding|upgrade)$/i;
 
 export function receiverHttp(lookup: Lookup, proxyFor: ProxyFor): ReceiverHost['request'] {
@@ -57,7 +62,7 @@ async function exchange(
         socket.destroyed ? done(new Error('other side closed'), null) : done(null, socket),
       ),
     maxHeaderSize: headerBytesMax,
-    // The signal has one timeout for all steps.
+    // Turn undici's timeouts off, because the AbortSignal enforces one deadline for the whole request.
     headersTimeout: 0,
     bodyTimeout: 0,
   });
@@ -71,7 +76,7 @@ async function exchange(
       highWaterMark: 2 * bodyBytesMax,
     });
     const response = await unlessAborted(signal, sent);
-    // Closing the connection is an error for a body that was not read to its end.
+    // Ignore the error that the body emits if the connection is closed before it was read to the end.
     response.body.on('error', () => {});
     const headers = Object.fromEntries(
       Object.entries(response.headers).map(([name, value]) => [name, String(value)]),
@@ -84,7 +89,10 @@ async function exchange(
   }
 }
 
-/** Names and values in turn. Of names that differ only in case, the last one counts. Values are sent as UTF-8. */
+/**
+ * Returns the request headers as a flat list of alternating names and values. If names differ only in case, the last
+ * one wins. Values are sent as UTF-8.
+ */
 function headersOf({ headers }: ReceiverRequest, url: URL, proxy: URL | null): string[] {
   const credentials = basicAuthorization(url);
   const all = Object.entries({

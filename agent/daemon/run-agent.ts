@@ -1,4 +1,4 @@
-/** Runs an agent, and on a server host its server, until it ends. */
+/** Runs an agent until it ends, including the embedded server if the agent is a server. */
 
 import { findOpenFileError } from '../../checks/open-file-limits.ts';
 import { ExpectedError, isExpected } from '../../proto/errors.ts';
@@ -26,9 +26,15 @@ import { type ServiceManager, serviceManager } from './service-manager.ts';
 import { Signals } from './signals.ts';
 import { TlsReloader } from './tls-reloader.ts';
 
-/** The process exits if stopping the agent takes longer. Everything on disk is valid at any time. */
+/**
+ * If stopping the agent takes longer than this, the process exits anyway. That is safe because the files on disk are
+ * valid at all times.
+ */
 const stopTimeoutMs = 5_000;
-/** The same for a restart with a new address. Nobody waits for it, and no member answers the old address, so each step takes its full time. */
+/**
+ * Time limit for stopping the agent before it restarts with a new address. It is longer than `stopTimeoutMs` because no
+ * member answers the old address, so each step of the shutdown runs into its own timeout. Nobody waits for this stop.
+ */
 const restartTimeoutMs = 30_000;
 
 /** Resolves after a normal stop. Throws an `Exit` with a one-line message if the agent cannot start or has to stop. */
@@ -63,13 +69,14 @@ export async function runAgent(config: AgentConfig, reload: () => Promise<Loaded
 }
 
 interface UncaughtErrors {
-  /** Stops the agent; null while it starts or stops. */
+  /** Function that stops the agent because of an uncaught error. Null while the agent is starting or stopping. */
   end: ((error: Error) => void) | null;
 }
 
 /**
- * Without free file descriptors a library may throw an error that nothing catches. The agent logs it and continues, since it
- * retries what it could not open. Every other uncaught error ends the process; a running agent first announces the reason.
+ * Installs the handler for uncaught errors. When the process has no free file descriptors, a library may throw an error
+ * that nothing catches. The agent logs that error and continues, because it retries whatever it could not open. Every
+ * other uncaught error ends the process, and a running agent first announces the reason to the cluster.
  */
 function handleUncaughtErrors(logger: Logger): UncaughtErrors {
   const uncaught: UncaughtErrors = { end: null };
@@ -98,8 +105,9 @@ interface Run {
 }
 
 /**
- * Returns the error that stopped the agent, or null after a signal or `rollcall leave`. If the address of the host has changed, it
- * returns the configuration with which the agent must start again: gossip, Raft and the catalog learn a new address only from a start.
+ * Starts the agent and waits until it ends. Returns the error that stopped it, or null after SIGTERM, SIGINT or
+ * `rollcall leave`. If the host's address has changed, returns the configuration with which to start again, because
+ * gossip, Raft and the catalog learn a new address only when the agent starts.
  */
 async function runOnce({
   host,
@@ -125,14 +133,15 @@ async function runOnce({
       host,
       folder,
       logger,
-      // Loaded only by servers: a client agent would need more memory for it.
+      // Only servers import the server code, which saves memory on client agents.
       startServer: config.server ? (await import('./start-server.ts')).startServer : null,
       keys: config.encrypt === null ? [] : [config.encrypt],
       certificate,
       readConfig: async () => {
         const loaded = configOrThrow(await reload(), logger);
         await tls.use(loaded);
-        // A chosen address follows the network by itself, so a reload must not ask for a restart because of it.
+        // Keep an automatically chosen address during a reload. The agent follows network changes by itself, so the
+        // reload must not report that a restart is needed.
         const choice = loaded.addressChoice && config.addressChoice;
         const next = choice === null ? loaded : withAddress(loaded, choice);
         current = { ...applyReloadable(current, next), addressChoice: config.addressChoice };
@@ -177,8 +186,8 @@ async function runOnce({
 }
 
 /**
- * The data directory is a copy of another running agent's: this agent takes a new node id. Throws an `Exit` if the other agent
- * also has the same node name, or if the configuration sets `node_id`.
+ * Gives this agent a new node id, because its data directory is a copy of another running agent's. Throws `Exit` if the
+ * other agent also has the same node name, or if the configuration sets `node_id`.
  */
 async function takeNewNodeId(
   folder: DataFolder,
@@ -203,7 +212,7 @@ async function takeNewNodeId(
   throw new Exit(exitFailed, text);
 }
 
-/** Returns the function that ends the handling. */
+/** Stops or reloads the agent when the process receives a Unix signal. Returns a function that removes the handlers. */
 function handleSignals(
   { signals, logger, manager }: Pick<Run, 'signals' | 'logger' | 'manager'>,
   agent: Agent,
@@ -216,7 +225,8 @@ function handleSignals(
     },
     onReload() {
       manager.reloading();
-      // The agent logs what is wrong with the configuration, and continues with the old one.
+      // Report readiness to systemd even if the reload fails. The agent then logs the errors and continues with its old
+      // configuration.
       agent.reload().then(
         () => manager.ready(),
         () => manager.ready(),
@@ -225,7 +235,7 @@ function handleSignals(
   });
 }
 
-/** Logs warnings. Throws BAD_REQUEST with all errors, one per line. */
+/** Returns the loaded configuration and logs its warnings. Throws BAD_REQUEST with all errors, one per line. */
 export function configOrThrow({ config, problems }: LoadedConfig, logger: Logger): AgentConfig {
   if (config !== null) {
     for (const problem of problems) logger.warn(formatProblem(problem));

@@ -1,18 +1,21 @@
 /**
- * Tells systemd what the agent does, for a unit with `Type=notify` and `WatchdogSec=`.
- *
- * systemd listens on a Unix datagram socket, which Node.js cannot open. Its own program `systemd-notify` sends the messages, so the
- * unit needs `NotifyAccess=all`. One process every half minute costs less memory than a helper that runs all the time.
+ * Reports the agent's state to systemd, for a unit with `Type=notify` and `WatchdogSec=`. systemd listens on a Unix
+ * datagram socket, which Node.js cannot open. The agent therefore runs the program `systemd-notify` for each message,
+ * and the unit needs `NotifyAccess=all`. Starting one process every half minute costs less memory than a helper that
+ * runs all the time.
  */
 import { execFile } from 'node:child_process';
 import type { Logger } from '../../proto/logger.ts';
 
-/** Messages for each watchdog timeout: one may be lost, or late on a busy host. */
+/** Number of watchdog messages sent per watchdog timeout, so that one may be lost or late on a busy host. */
 const messagesPerTimeout = 4;
 const sendTimeoutMs = 10_000;
 
 export interface ServiceManager {
-  /** The agent has started, or has reloaded its configuration. From now on the watchdog expects messages. */
+  /**
+   * Tells systemd that the agent has started or has reloaded its configuration. It also starts the regular watchdog
+   * messages, which systemd expects from then on.
+   */
   ready(): void;
   reloading(): void;
   stopping(): void;
@@ -20,7 +23,10 @@ export interface ServiceManager {
 
 export type Environment = Record<string, string | undefined>;
 
-/** Removes the variables of systemd from `env`, so that scripts of checks cannot send messages by accident. */
+/**
+ * Creates the notifier, which does nothing if the agent does not run under systemd. It removes systemd's variables from
+ * `env`, so that check scripts cannot notify systemd by accident.
+ */
 export function serviceManager(logger: Logger, env: Environment = process.env): ServiceManager {
   const { NOTIFY_SOCKET: socket, WATCHDOG_USEC: watchdogUs, WATCHDOG_PID: watchdogPid } = env;
   for (const name of ['NOTIFY_SOCKET', 'WATCHDOG_USEC', 'WATCHDOG_PID']) delete env[name];
@@ -29,7 +35,7 @@ export function serviceManager(logger: Logger, env: Environment = process.env): 
   let watchdog: NodeJS.Timeout | undefined;
   let last = Promise.resolve();
   const send = (...message: readonly string[]) => {
-    // In the order of the calls.
+    // Chain the messages, so that they are sent in the order of the calls.
     last = last
       .then(() => run(message, { ...env, NOTIFY_SOCKET: socket }))
       .catch((error: Error) => {
@@ -42,7 +48,8 @@ export function serviceManager(logger: Logger, env: Environment = process.env): 
     ready: () => {
       send('READY=1');
       if (!(timeoutMs > 0)) return;
-      // The timer runs in the main thread. Gossip has its own, and would still answer pings when checks no longer run.
+      // The timer runs in the main thread, so that systemd notices when that thread hangs. Gossip has its own thread,
+      // and would keep answering pings while no checks run.
       watchdog ??= setInterval(() => send('WATCHDOG=1'), timeoutMs / messagesPerTimeout).unref();
     },
     reloading: () => send('RELOADING=1'),

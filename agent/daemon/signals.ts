@@ -1,8 +1,9 @@
 /**
- * The signals of the agent's process. SIGTERM and SIGINT stop the agent, and a second one exits at once. SIGHUP reloads the configuration.
- *
- * The agent can restart within its process, for example with a new address. A signal that arrives in that time waits for the new agent.
- * Without a handler it would kill the process, and the other members would report a failure.
+ * Handles the signals of the agent's process. SIGTERM and SIGINT stop the agent, and a second such signal exits at
+ * once. SIGHUP reloads the configuration.
+ * The agent can restart within its process, for example with a new address. A signal that arrives during the restart is
+ * kept for the new agent. Without a handler, that signal would kill the process, and the other members would report a
+ * failure.
  */
 import { exitFailed } from '../cli/terminal.ts';
 
@@ -16,7 +17,10 @@ export class Signals {
   #stopSignal: NodeJS.Signals | null = null;
   #isReloadWaiting = false;
 
-  /** Returns the function that ends the handling. Before the first call, signals have their default effect. */
+  /**
+   * Passes Unix signals to `handlers`, and returns a function that stops doing so. Before the first call, the signals
+   * have their default effect.
+   */
   handle(handlers: SignalHandlers): () => void {
     if (!process.listeners('SIGHUP').includes(this.#onReload))
       process.on('SIGTERM', this.#onStop).on('SIGINT', this.#onStop).on('SIGHUP', this.#onReload);

@@ -19,7 +19,7 @@ import { DeferredGossipView } from './gossip-adapter.ts';
 const tickMs = 100;
 const loadPortTest = lazyImport(() => import('../doctor/test-ports.ts'));
 
-/** The code of the receivers, with undici, is only loaded by servers that use it. */
+/** Imports the receivers' code, including undici, on demand, so that only servers that use it load it. */
 async function loadHost(context: ServerContext) {
   return (await import('./receiver-host.ts')).realReceiverHost(() => context.secrets());
 }
@@ -37,13 +37,17 @@ function realReceivers(context: ServerContext): Pick<NotifyPorts, 'makeReceiver'
   };
 }
 
-/** The simulator has its own receivers. */
+/**
+ * Creates the server and opens its RPC port. The second parameter lets the simulator supply its own notification
+ * receivers.
+ */
 export async function startServer(
   context: ServerContext,
   { makeReceiver, ping } = realReceivers(context),
 ): Promise<ListeningServer> {
   const { config, folder, disk, clock, random, logger, identity } = context;
-  // Before gossip starts: otherwise each round of a restart loop would be notified as a recovery.
+  // Check the disk space before gossip starts. Otherwise a server in a restart loop would cause a recovery notification
+  // on every start.
   await requireFreeSpace(disk, folder.path);
   const gossip = new DeferredGossipView(random);
   const bind = { host: config.bind.host, port: config.ports.server };
@@ -53,7 +57,7 @@ export async function startServer(
   const authority = config.enrollment === null ? undefined : await loadAuthority(config);
   const state = () => server.consensus?.fsm.state ?? null;
   const keysText = () => context.keyring().keys.map(keyToBase64).join();
-  /** The gossip keys at the last time that this server had a leader. */
+  /** The gossip keys that this server used when it last knew a Raft leader. */
   let keysUnderLeader = '';
   const enrollment =
     authority &&
@@ -144,7 +148,8 @@ export async function startServer(
     address,
     join: async (membership) => {
       gossip.attach(membership);
-      // Finds corrupt segments now, so that they are fetched from another server before a subscriber reads them.
+      // Verify the event log's segment files now, so that a corrupt one is fetched from another server before a
+      // subscriber needs it.
       server.onCluster(({ events }) => {
         events
           .verify()
@@ -152,7 +157,8 @@ export async function startServer(
             logger.warn(`cannot check the event log for corruption: ${messageOf(error)}`),
           );
       });
-      // The agent continues to start meanwhile, since gossip may have to find the other servers first.
+      // While the server waits for the other servers to confirm its node id, let the agent continue to start, because
+      // gossip may first have to find those servers.
       const waiting = new Promise<'waiting'>((resolve) => {
         onWait = () => resolve('waiting');
       });
@@ -189,7 +195,10 @@ function embeddedServer(server: Server, address: Endpoint): EmbeddedServer {
   };
 }
 
-/** Also part of `/v1/agent/self`, so the keys have Consul's names where Consul has the value. */
+/**
+ * Returns the state of Raft. It also appears in `/v1/agent/self`, so values that exist in Consul use Consul's key
+ * names.
+ */
 function raftStatus(server: Server): Readonly<Record<string, unknown>> {
   const { consensus } = server;
   if (consensus === null) return { state: 'None' };

@@ -11,7 +11,7 @@ import { readCertificates, readTlsMaterial } from '../config/sources/certificate
 import { type ReadText, readText } from '../config/sources/files.ts';
 
 export class TlsReloader {
-  /** TCP, with TLS if the configuration has a `tls` block. */
+  /** The network for RPC connections. It uses TLS if the configuration has a `tls` block, and plain TCP otherwise. */
   readonly network: StreamNetwork = tlsNetwork(() => this.#material);
   #material: TlsMaterial | null = null;
   #https: HttpsCertificates | null = null;
@@ -21,10 +21,12 @@ export class TlsReloader {
     this.#read = read;
   }
 
-  /** Certificates of the HTTP API; another object after each reload. Null without an HTTPS listener. */
+  /**
+   * Returns the certificates of the HTTP API, or null if there is no HTTPS listener. Each reload creates a new object.
+   */
   readonly https = (): HttpsCertificates | null => this.#https;
 
-  /** Of RPC; null without TLS. */
+  /** The certificates and TLS options for server RPC, or null if RPC uses no TLS. */
   get material(): TlsMaterial | null {
     return this.#material;
   }
@@ -34,7 +36,10 @@ export class TlsReloader {
     this.#material &&= { ...this.#material, cert };
   }
 
-  /** Rejects with BAD_REQUEST, which names the file and the problem, and changes nothing. */
+  /**
+   * Reads the configured certificate files and starts using them. If a file is invalid, it changes nothing and rejects
+   * with BAD_REQUEST, naming the file and the problem.
+   */
   async use(config: Pick<AgentConfig, 'tls' | 'https' | 'datacenter'>): Promise<void> {
     const material =
       config.tls === null ? null : await readTlsMaterial(config.tls, config.datacenter, this.#read);

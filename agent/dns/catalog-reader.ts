@@ -17,10 +17,10 @@ export interface Instance {
   readonly id: string;
   readonly node: string;
   readonly nodeAddress: string;
-  /** '' if the service has the address of its node. */
+  /** The service's own address; '' if it uses the address of its node. */
   readonly address: string;
   readonly port: number;
-  /** In lower case. */
+  /** The service's tags, in lower case. */
   readonly tags: readonly string[];
   readonly weight: number;
   readonly passing: boolean;
@@ -30,14 +30,19 @@ export interface CatalogReaderOptions extends ResultCacheOptions {
   pendingStatus(): PendingStatus;
 }
 
-/** The list of all nodes is not read again for this time if that failed, or if it is too long to keep. */
+/**
+ * How long to wait before reading the list of all nodes again, after a read failed or the list was too long to cache.
+ */
 const nodeListPauseMs = { failed: 5_000, tooLong: 600_000 };
 
 export class CatalogReader {
   readonly #options: CatalogReaderOptions;
   readonly #cache: ResultCache;
   readonly #unknownNodes: QueryRate;
-  /** Names in lower case and ids of all nodes, while queries for unknown nodes are frequent. */
+  /**
+   * The lower-case names and the ids of all nodes. The list is loaded when queries for unknown nodes are frequent, so
+   * that those can be answered without asking a server.
+   */
   #nodeList: { readonly keys: ReadonlySet<string>; readonly lease: Lease } | null = null;
   #nodeListPausedUntilMs = 0;
 
@@ -47,12 +52,15 @@ export class CatalogReader {
     this.#unknownNodes = new QueryRate(options.clock);
   }
 
-  /** Whether an answer that was made from the read with this lease may be given again. */
+  /**
+   * Whether a cached DNS answer may be sent again. `lease` says until when the catalog data behind the answer counts as
+   * up to date.
+   */
   reuse(lease: Lease): boolean {
     return this.#cache.reuse(lease);
   }
 
-  /** Instances with any status but critical, in the order of the catalog. */
+  /** Returns the instances of a service that are not critical, in catalog order. */
   service(name: string): Promise<Read<Instance>> {
     const pending = this.#options.pendingStatus();
     return this.#cache.read(`service ${pending} ${name}`, { of: 'service', name }, (rows) =>
@@ -60,7 +68,7 @@ export class CatalogReader {
     );
   }
 
-  /** The node, or nothing. `node` is a name or id in lower case. */
+  /** Looks up a node by its lower-case name or id. The result has one item, or none for an unknown node. */
   async node(node: string): Promise<Read<NodeRecord>> {
     const { allowStale } = this.#options.settings();
     const list = this.#nodeList;
@@ -75,7 +83,10 @@ export class CatalogReader {
     return read;
   }
 
-  /** Names without the domain of the nodes and services with this address: `web-1.node.dc1`. */
+  /**
+   * Returns the DNS names of the nodes and services that have this address, without the domain, such as
+   * `web-1.node.dc1`.
+   */
   namesOf(address: string, datacenter: string): Promise<Read<string>> {
     return this.#cache.read(`address ${address}`, { of: 'address', address }, ({ nodes, services }) => [
       ...nodes.map(({ name }) => `${name}.node.${datacenter}`),
@@ -83,7 +94,7 @@ export class CatalogReader {
     ]);
   }
 
-  /** No query waits for this. */
+  /** Loads the list of all nodes in the background. No DNS query waits for it. */
   async #readNodeList(): Promise<void> {
     const { clock } = this.#options;
     if (clock.nowMs() < this.#nodeListPausedUntilMs) return;

@@ -1,14 +1,17 @@
-/** What a name below the agent's domain asks for. */
+/** Parses a DNS name in the agent's domain into what it asks for, such as a node or a service. */
 
 export type Lookup =
   | { readonly of: 'node'; readonly node: string }
-  /** `tag` is '' for all instances. */
+  /** The instances of a service. `tag` is '' if they are not filtered by tag. */
   | { readonly of: 'service'; readonly service: string; readonly tag: string }
-  /** An address in hexadecimal, the target of an SRV record: `cb00715c.addr.dc1.consul`. */
+  /**
+   * A name that encodes an IP address in hexadecimal, such as `cb00715c.addr.dc1.consul`. SRV records use such names as
+   * their targets.
+   */
   | { readonly of: 'address'; readonly hex: string }
   /** The domain itself, which has SOA and NS records. */
   | { readonly of: 'domain' }
-  /** A name between the domain and the names of the catalog, such as `service.consul`. It exists and has no records. */
+  /** An intermediate name such as `service.consul`, which exists but has no records. */
   | { readonly of: 'nothing' }
   | { readonly of: 'unknown' };
 
@@ -17,8 +20,9 @@ const nothing: Lookup = { of: 'nothing' };
 const kinds = new Set(['service', 'node', 'addr', 'query', 'connect', 'ingress', 'virtual']);
 
 /**
- * `labels` are in lower case and without the domain. Resolvers that hide parts of a name (QNAME minimisation) ask for
- * `dc1.consul` and `service.dc1.consul` first, and would stop at NXDOMAIN.
+ * Parses the labels of a name, which must be in lower case and without the domain. Intermediate names are reported as
+ * `nothing` instead of `unknown`, because resolvers with QNAME minimisation first ask for `dc1.consul` and
+ * `service.dc1.consul`, and would give up on NXDOMAIN.
  */
 export function parseLookup(labels: readonly string[], datacenter: string): Lookup {
   if (labels.length === 0) return { of: 'domain' };
@@ -36,7 +40,9 @@ function withoutKind(labels: readonly string[], datacenter: string): Lookup {
   return end > 0 && isLocal(labels.slice(end), datacenter) ? serviceOf(labels.slice(0, end)) : unknown;
 }
 
-/** `[]`, `['dc1']`, or in the long form `['dc1', 'dc']`. */
+/**
+ * Whether the labels before the domain select the local datacenter: `[]`, `['dc1']`, or the long form `['dc1', 'dc']`.
+ */
 function isLocal(suffix: readonly string[], datacenter: string): boolean {
   const [name, kind = 'dc'] = suffix;
   return suffix.length === 0 || (suffix.length <= 2 && name === datacenter && kind === 'dc');
@@ -50,7 +56,7 @@ function lookupOf(kind: string, parts: readonly string[]): Lookup {
   return isAddress ? { of: 'address', hex: parts[0]! } : unknown;
 }
 
-/** `web`, `TAG.web`, `_web._tcp` or `_web._TAG`. A tag may have dots. */
+/** Parses the labels of a service lookup: `web`, `TAG.web`, `_web._tcp` or `_web._TAG`. A tag may contain dots. */
 function serviceOf(parts: readonly string[]): Lookup {
   const [first = '', second = ''] = parts;
   if (parts.length === 2 && first.startsWith('_') && second.startsWith('_')) {
@@ -62,7 +68,10 @@ function serviceOf(parts: readonly string[]): Lookup {
   return { of: 'service', service, tag: parts.slice(0, -1).join('.') };
 }
 
-/** The address in a name of `in-addr.arpa` or `ip6.arpa`; null for any other name. */
+/**
+ * Returns the IP address that a reverse lookup name in `in-addr.arpa` or `ip6.arpa` stands for, or null for any other
+ * name.
+ */
 export function addressOfPointer(labels: readonly string[]): string | null {
   const digits = labels.slice(0, -2).reverse();
   if (labels.at(-1) !== 'arpa') return null;
@@ -74,7 +83,7 @@ export function addressOfPointer(labels: readonly string[]): string | null {
   return isIPv6 ? hexToAddress(digits.join('')) : null;
 }
 
-/** 8 digits are an IPv4 address, 32 an IPv6 address without abbreviations. */
+/** Converts 8 hex digits to an IPv4 address, or 32 hex digits to an unabbreviated IPv6 address. */
 export function hexToAddress(hex: string): string {
   if (hex.length === 8) return Buffer.from(hex, 'hex').join('.');
   return hex.match(/.{4}/g)!.join(':');

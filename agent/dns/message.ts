@@ -1,6 +1,7 @@
 /**
- * DNS messages (RFC 1035, EDNS of RFC 6891). `dns-packet` decodes queries and encodes records. It does not compress names, so
- * `ResponseWriter` does: twice as many records fit into 512 bytes.
+ * Reads DNS queries and writes responses (RFC 1035, with EDNS from RFC 6891). `dns-packet` decodes queries and encodes
+ * records, but does not compress names. `ResponseWriter` adds compression, so that twice as many records fit into 512
+ * bytes.
  */
 import dnsPacket, { type Answer } from 'dns-packet';
 
@@ -23,16 +24,19 @@ export interface DnsQuery {
   readonly id: number;
   /** Opcode and the RD flag, which a response repeats. */
   readonly repeatedFlags: number;
-  /** The question as it was sent: resolvers compare it byte by byte. Empty if it could not be read. */
+  /**
+   * The question section exactly as it was sent, because resolvers compare it with the response byte by byte. Empty if
+   * it could not be read.
+   */
   readonly question: Uint8Array;
-  /** Labels in lower case, without the root. */
+  /** The labels of the queried name, in lower case and without the root label. */
   readonly labels: readonly string[];
-  /** `A`, `SRV` …; `ANY` for all types. */
+  /** The requested record type: `A`, `SRV` …, or `ANY` for all types. */
   readonly type: string;
   readonly hasEdns: boolean;
   /** Maximum size of a UDP response, in bytes. */
   readonly udpBytesMax: number;
-  /** The response if the query itself is wrong; null otherwise. */
+  /** The error code to respond with if the query is invalid or unsupported; null for a valid query. */
   readonly rejected: Rcode | null;
 }
 
@@ -41,14 +45,14 @@ export const headerBytes = 12;
 const plainUdpBytes = 512;
 /** Maximum payload of a UDP packet. */
 const udpBytesMax = 65_507;
-/** A query has one question and at most a few options. */
+/** Maximum size of an accepted query. A real query has one question and at most a few options. */
 const queryBytesMax = 4_096;
 const isResponse = 0x8000;
 const opcodeMask = 0x7800;
 const recursionDesired = 0x0100;
 const noQuestion = new Uint8Array(0);
 
-/** Null for what must not be answered: responses, and packets without a header. */
+/** Parses a query. Returns null for packets that must not be answered: responses, and packets shorter than a header. */
 export function readQuery(bytes: Uint8Array): DnsQuery | null {
   const packet = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   if (packet.length < headerBytes) return null;
@@ -90,7 +94,10 @@ function isInternet(name: string | undefined): boolean {
   return name === 'IN' || name === 'ANY';
 }
 
-/** Throws if the name is compressed: there is nothing before it that it could refer to. */
+/**
+ * Returns the position after the question. Throws if its name is compressed, because no earlier name exists that it
+ * could point to.
+ */
 function endOfQuestion(packet: Buffer): number {
   const end = endOfName(packet, headerBytes) + 4;
   if (end > packet.length) throw new RangeError('the question is incomplete');
@@ -111,33 +118,36 @@ export interface ResponseOptions {
   readonly rcode: Rcode;
   readonly authoritative: boolean;
   readonly recursionAvailable: boolean;
-  /** Records were left out. */
+  /** Whether records were left out, which sets the TC flag. */
   readonly truncated?: boolean;
 }
 
-/** Size of our OPT record. */
+/** Size of the OPT record that EDNS responses carry. */
 const optionBytes = 11;
-/** The size of queries that we announce. */
+/** The maximum UDP payload size that this agent announces with EDNS. */
 const ednsBytes = 1_232;
-/** A compressed name refers to one of the first 16 KiB. */
+/** Largest offset that a compression pointer can hold. It can only point into the first 16 KiB of a message. */
 export const pointerMax = 0x3fff;
 
 export function hasAnswers(response: Uint8Array): boolean {
   return response[6] !== 0 || response[7] !== 0;
 }
 
-/** A response to an equal query, with the id and the question of this one. */
+/** Copies the response to an earlier, equal query, and gives the copy the id and question of this query. */
 export function repeatFor(response: Uint8Array, { id, question }: DnsQuery): Buffer {
   const own = Buffer.from(response);
   own.writeUInt16BE(id);
-  // A name server may answer with a header only.
+  // Only copy the question if the response has one. A name server may answer with just a header.
   if (own.length >= headerBytes + question.length) own.set(question, headerBytes);
   return own;
 }
 
 const keyBytes = Buffer.alloc(queryBytesMax + 1);
 
-/** Equal for queries that differ only in their id and in the case of their name. The packet need not be valid. */
+/**
+ * Returns a cache key that is equal for queries that differ only in their id and in the case of their name. The packet
+ * does not have to be valid.
+ */
 export function queryKey(packet: Uint8Array, transport: Transport): string {
   const length = Math.min(packet.length, keyBytes.length);
   keyBytes[1] = transport.charCodeAt(0);
@@ -145,7 +155,8 @@ export function queryKey(packet: Uint8Array, transport: Transport): string {
   for (let at = 2; at < length; at++) {
     const byte = packet[at]!;
     const isName: boolean = at >= headerBytes && !isAfterName;
-    // The length of a label is below 64, so it is no letter.
+    // Lower-case the name. The length bytes of labels are unaffected, because they are below 64 and so never look like
+    // letters.
     keyBytes[at] = isName && byte >= 0x41 && byte <= 0x5a ? byte + 0x20 : byte;
     if (isName && byte === 0) isAfterName = true;
   }
@@ -157,9 +168,11 @@ export class ResponseWriter {
   readonly #query: DnsQuery;
   readonly #bytesMax: number;
   readonly #sections = { answers: [] as Buffer[], authorities: [] as Buffer[], additionals: [] as Buffer[] };
-  /** Where a name begins in the response. */
+  /** The offset in the response of each name that later records can point to. */
   readonly #offsets = new Map<string, number>();
-  /** Records that the response already has; several instances may have the same address. */
+  /**
+   * The records that are already in the response, used to skip duplicates. Several instances may have the same address.
+   */
   readonly #present = new Set<string>();
   #answerEnd: number;
   #length: number;
@@ -173,18 +186,20 @@ export class ResponseWriter {
   }
 
   /**
-   * Adds an answer and the records that belong to it, or nothing and returns false if they do not fit. Leaves out a record that
-   * refers to an invalid name.
+   * Adds an answer together with its additional records. If they do not all fit, it adds nothing and returns false. An
+   * answer is skipped if the name that it points to, such as an SRV target, is not a valid DNS name.
    */
   addAnswer(answer: DnsRecord, additionals: readonly DnsRecord[] = []): boolean {
-    // It would make the whole response unreadable, and API clients can register such a name.
+    // API clients can register names that are invalid in DNS. A record that points to such a name would make the whole
+    // response unreadable.
     if (!hasValidTarget(answer)) return true;
     const key = keyOf(answer);
     if (this.#present.has(key)) return true;
     const encoded = this.#encode(answer);
     const target = targetOf(answer);
     const targetKey = target?.toLowerCase();
-    // The target is the last part of the record.
+    // The target name is at the end of the encoded record. Remember its offset, so that additional records can point to
+    // it.
     const targetAt = this.#answerEnd + encoded.length - nameBytes(target);
     const isNewTarget = targetKey !== undefined && !this.#offsets.has(targetKey) && targetAt <= pointerMax;
     if (isNewTarget) this.#offsets.set(targetKey, targetAt);
@@ -203,7 +218,7 @@ export class ResponseWriter {
     return true;
   }
 
-  /** Adds a record that clients do not need, if it fits. */
+  /** Adds an authority or additional record if it fits, and silently skips it otherwise. */
   addOptional(section: 'authorities' | 'additionals', record: DnsRecord): void {
     const encoded = this.#encode(record);
     if (this.#length + encoded.length > this.#bytesMax) return;
@@ -238,13 +253,13 @@ export class ResponseWriter {
     return Buffer.concat([header, question, ...answers, ...authorities, ...additionals, option]);
   }
 
-  /** The record with a compressed owner name. */
+  /** Encodes a record, replacing its owner name with a pointer if the response already contains that name. */
   #encode(record: DnsRecord): Buffer {
     const encoded = encodeRecord(record);
     const offset = this.#offsets.get(record.name.toLowerCase());
     if (offset === undefined) return encoded;
     const compressed = encoded.subarray(endOfName(encoded, 0) - 2);
-    // A copy: the name before the rest of the record is needed for other responses.
+    // Copy before writing the pointer, because the cached encoding with the full name is reused for other responses.
     const result = Buffer.from(compressed);
     result.writeUInt16BE(0xc000 | offset);
     return result;
@@ -253,7 +268,9 @@ export class ResponseWriter {
 
 const encodedRecords = new WeakMap<DnsRecord, Buffer>();
 
-/** Records that do not fit at first are encoded only once. */
+/**
+ * Encodes a DNS record and caches the bytes, because the same record is needed several times while a response is built.
+ */
 function encodeRecord(record: DnsRecord): Buffer {
   const known = encodedRecords.get(record);
   if (known !== undefined) return known;
@@ -262,7 +279,7 @@ function encodeRecord(record: DnsRecord): Buffer {
   return encoded;
 }
 
-/** The name at the end of these records. */
+/** Returns the target name of an SRV, NS or CNAME record, which comes last in the encoded record. */
 function targetOf(record: DnsRecord): string | undefined {
   if (record.type === 'SRV') return record.data.target;
   return record.type === 'NS' || record.type === 'CNAME' ? record.data : undefined;

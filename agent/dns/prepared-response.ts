@@ -6,7 +6,10 @@ import { shuffled } from './selection.ts';
 interface AnswerBytes {
   readonly start: number;
   readonly end: number;
-  /** Positions of the compressed names that refer to the target of this answer. */
+  /**
+   * Byte offsets of the DNS compression pointers that refer to a name inside this answer, such as its SRV target. They
+   * must be updated when the answer moves.
+   */
   readonly pointers: number[];
 }
 
@@ -15,19 +18,25 @@ export class PreparedResponse {
   readonly #questionEnd: number;
   readonly #answers: AnswerBytes[] = [];
 
-  /** `response` is from `ResponseWriter`. Null if its answers cannot be moved, or have different names as after a CNAME. */
+  /**
+   * Prepares a response that `ResponseWriter` has built. Returns null if its answers cannot be reordered, for example
+   * because they have different names after a CNAME.
+   */
   static from(response: Uint8Array): PreparedResponse | null {
     const prepared = new PreparedResponse(response);
     return prepared.#findAnswers() ? prepared : null;
   }
 
   private constructor(response: Uint8Array) {
-    // Not from the shared pool of Node.js, of which each response would keep 8 KiB.
+    // Allocate outside Node's shared buffer pool. A pooled buffer would keep 8 KiB alive for each cached response.
     this.#bytes = Buffer.alloc(response.length, response);
     this.#questionEnd = endOfName(response, headerBytes) + 4;
   }
 
-  /** With the id and the question of this query, which must have the same `queryKey` as the first one. */
+  /**
+   * Returns the response for `query`, with that query's id and question, and with the answers shuffled. `query` must
+   * have the same `queryKey` as the original query.
+   */
   for(query: Uint8Array, random: Random): Buffer {
     const bytes = this.#bytes;
     const response = Buffer.from(bytes);

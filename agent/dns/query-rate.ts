@@ -1,9 +1,12 @@
 import type { Clock } from '../../proto/host.ts';
 
-/** Queries in a second from which it is cheaper to keep results current than to ask a server each time. */
+/**
+ * Number of DNS queries per second at which the agent starts answering from its cache. At this rate, keeping the cached
+ * results up to date is cheaper than asking a server for each query.
+ */
 export const frequentMin = 100;
 
-/** Tells whether queries are frequent. */
+/** Measures whether DNS queries are frequent, that is, arrive at `frequentMin` or more per second. */
 export class QueryRate {
   readonly #clock: Clock;
   #count = 0;
@@ -14,7 +17,10 @@ export class QueryRate {
     this.#clock = clock;
   }
 
-  /** Counts a query. True for a second after `frequentMin` queries have arrived within a second. */
+  /**
+   * Counts a query and returns whether queries are frequent. They count as frequent for one second after `frequentMin`
+   * queries have arrived within a second.
+   */
   add(): boolean {
     const nowMs = this.#clock.nowMs();
     if (this.#count === 0) this.#sinceMs = nowMs;
@@ -25,7 +31,7 @@ export class QueryRate {
     return nowMs < this.#frequentUntilMs;
   }
 
-  /** As `add`, without counting. */
+  /** Whether queries are frequent. Unlike `add`, it does not count a query. */
   get isFrequent(): boolean {
     return this.#clock.nowMs() < this.#frequentUntilMs;
   }

@@ -12,16 +12,19 @@ export interface AnswerRecords {
 export interface RecordOptions {
   /** The name that was asked for. */
   readonly name: string;
-  /** `A`, `SRV` …, or `ANY`. */
+  /** The requested record type: `A`, `SRV` …, or `ANY`. */
   readonly type: string;
-  /** In seconds. */
+  /** The TTL of the records, in seconds. */
   readonly ttl: number;
 }
 
-/** The end of `fe80::1%eth0`, which means nothing to other hosts. */
+/** Matches the zone of an IPv6 address, such as `%eth0` in `fe80::1%eth0`, which means nothing to other hosts. */
 const zone = /%.*/;
 
-/** A record for an IP address, or a CNAME for a host name; none if the client asked for another type. */
+/**
+ * Returns an A or AAAA record for an IP address, or a CNAME for a host name. Returns no record if the client asked for
+ * another type.
+ */
 export function addressRecords(address: string, { name, type, ttl }: RecordOptions): DnsRecord[] {
   const own = isIPv4(address) ? 'A' : isIPv6(address) ? 'AAAA' : 'CNAME';
   const isAsked = type === own || type === 'ANY' || (own === 'CNAME' && (type === 'A' || type === 'AAAA'));
@@ -32,7 +35,10 @@ export function addressRecords(address: string, { name, type, ttl }: RecordOptio
 /** Maximum size of one string of a TXT record, in bytes. */
 const textBytesMax = 255;
 
-/** `KEY=VALUE`; only the value for keys that start with `rfc1035-`, as in Consul. */
+/**
+ * Returns one TXT record `KEY=VALUE` for each entry of the node's metadata. As in Consul, keys that start with
+ * `rfc1035-` yield only the value.
+ */
 export function metaRecords({ meta }: NodeRecord, { name, ttl }: RecordOptions): DnsRecord[] {
   return Object.entries(meta).map(([key, value]) => {
     const text = Buffer.from(key.toLowerCase().startsWith('rfc1035-') ? value : `${key}=${value}`);
@@ -44,14 +50,17 @@ export function metaRecords({ meta }: NodeRecord, { name, ttl }: RecordOptions):
 }
 
 export interface SrvOptions extends RecordOptions {
-  /** `dc1.consul`, the end of the names of targets. */
+  /** The suffix of SRV target names, such as `dc1.consul`. */
   readonly suffix: string;
   readonly weightFactor: number;
 }
 
 const weightMax = 65_535;
 
-/** The target is the node, or a name with the address of the service: see `Lookup`. */
+/**
+ * Builds the SRV record of an instance, and the address record of its target. The target is the node's name or, if the
+ * service has its own IP address, a name that encodes that address (see `Lookup`).
+ */
 export function srvRecords(instance: Instance, options: SrvOptions): AnswerRecords {
   const { name, ttl, suffix, weightFactor } = options;
   const address = instance.address || instance.nodeAddress;
@@ -68,8 +77,8 @@ export function srvRecords(instance: Instance, options: SrvOptions): AnswerRecor
 }
 
 /**
- * HAProxy divides weights by 256 and rounds up, so that 1 to 256 are equal for it. Multiplied weights have the same proportions for
- * other clients.
+ * Returns the factor by which SRV weights are multiplied. HAProxy divides weights by 256 and rounds up, so it would
+ * treat all weights from 1 to 256 as equal. For other clients, multiplying keeps the proportions.
  */
 export function weightFactorOf(instances: readonly Instance[]): number {
   return instances.every(({ weight }) => weight < 256) ? 256 : 1;
@@ -90,7 +99,7 @@ function addressToHex(address: string): string {
     .toLowerCase();
 }
 
-/** The IPv4 address at the end of `::ffff:10.0.0.1` as two groups. */
+/** Rewrites the IPv4 part of an address such as `::ffff:10.0.0.1` as two hexadecimal groups. */
 function embeddedToGroups(text: string): string {
   if (!isIPv4(text)) return text;
   return addressToHex(text).replace(/^(....)/, '$1:');

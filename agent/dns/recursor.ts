@@ -10,11 +10,11 @@ import { MessageReader, withLength } from './tcp-messages.ts';
 
 export interface RecursorSettings {
   readonly servers: readonly Endpoint[];
-  /** For each server. */
+  /** How long to wait for each server. */
   readonly timeoutMs: number;
 }
 
-/** Each forwarded query needs a socket. */
+/** Maximum number of queries that are forwarded at the same time, because each needs its own socket. */
 const queriesMax = 128;
 const idMax = 65_536;
 const responseFlag = 0x80;
@@ -31,13 +31,16 @@ export class Recursor {
     return this.#settings().servers.length > 0;
   }
 
-  /** The response of the first name server that answers, with a random id; null if none does, or if too many queries are waiting. */
+  /**
+   * Forwards a query and returns the response of the first name server that answers. The response has a random id, not
+   * the id of `packet`. Returns null if no server answers, or if too many queries are in progress.
+   */
   async forward(packet: Uint8Array, transport: Transport): Promise<Uint8Array | null> {
     const { servers, timeoutMs } = this.#settings();
     if (this.#queries >= queriesMax) return null;
     this.#queries++;
     try {
-      // A random id and a new port, so that an attacker cannot guess both and forge a response.
+      // Use a random id and a new source port, so that an attacker cannot guess both and forge a response.
       const query = Buffer.from(packet);
       query.writeUInt16BE(randomInt(idMax), 0);
       const ask = transport === 'udp' ? askByUdp : askByTcp;
@@ -52,7 +55,10 @@ export class Recursor {
     }
   }
 
-  /** The records of a name, including those of its aliases; none if no name server answers. */
+  /**
+   * Resolves a name through the recursors, and returns its A, AAAA and CNAME records. Returns no records if no name
+   * server answers.
+   */
   async resolve(name: string, type: string): Promise<DnsRecord[]> {
     if (!this.isUsed) return [];
     const questions = [{ name, type: type === 'ANY' ? 'A' : type }] as Question[];
@@ -68,7 +74,7 @@ export class Recursor {
   }
 }
 
-/** A connected socket gets packets from this server only. */
+/** Sends a query over UDP. The socket is connected, so that it only receives packets from this server. */
 async function askByUdp({ host, port }: Endpoint, query: Buffer, signal: AbortSignal): Promise<Buffer> {
   const socket = udpSocketFor(host);
   try {
@@ -81,7 +87,7 @@ async function askByUdp({ host, port }: Endpoint, query: Buffer, signal: AbortSi
     });
     // Rejections before the `await` below must not count as unhandled.
     response.catch(() => {});
-    // The event may come within `connect`.
+    // Subscribe first, because `connect` may emit the event synchronously.
     const connected = once(socket, 'connect', { signal });
     socket.connect(port, host);
     await connected;

@@ -1,4 +1,4 @@
-/** Answers DNS queries about the catalog. Everything that `dns/server.ts` loads with the first query. */
+/** Answers DNS queries from the catalog. `dns/server.ts` only loads this module when the first query arrives. */
 import { LRUCache } from 'lru-cache';
 import { ExpectedError, isExpected } from '../../proto/errors.ts';
 import type { Clock, Random } from '../../proto/host.ts';
@@ -45,17 +45,26 @@ export interface DnsContext {
 
 /** Maximum size of a message over TCP. */
 const tcpBytesMax = 65_535;
-/** Queries that wait for servers or recursors. Further ones get SERVFAIL, so that a flood needs no memory. */
+/**
+ * Maximum number of queries that wait for servers or recursors. Further queries get SERVFAIL, so that a flood cannot
+ * use up memory.
+ */
 const pendingMax = 1_000;
-/** Answers for this many instances are made in slices. */
+/**
+ * Number of service instances from which building an answer counts as slow. Such an answer is queued and built in a
+ * later time slice of the event loop, so that many of them together do not block the agent.
+ */
 const manyInstances = 100;
 const nameServersMax = 3;
-/** CNAME records in a row that are followed in the catalog. They may form a loop. */
+/** Maximum number of CNAME records in a row that are followed within the catalog, because they may form a loop. */
 const aliasesMax = 3;
-/** An answer is used again for this many times the time that it took. */
+/**
+ * Factor for how long an answer is reused for equal queries: this many times as long as it took to build, but at most
+ * `reuseMsMax`. An answer that took 10 ms is reused for 40 ms.
+ */
 const reuseFactor = 4;
 const reuseMsMax = 250;
-/** Limit for the memory of prepared responses. */
+/** Memory limit for the cache of encoded DNS responses, in bytes. */
 const preparedBytesMax = 16 * 1024 * 1024;
 
 interface Prepared {
@@ -71,11 +80,14 @@ interface LookupOptions extends RecordOptions {
 
 interface Reply {
   readonly rcode: Rcode;
-  /** If not all fit, the first ones are sent. */
+  /** The answers. If they do not all fit into the response, the first ones are sent. */
   readonly answers: readonly AnswerRecords[];
-  /** Sent if there is space. */
+  /** Additional records that are only sent if there is room. */
   readonly optional: readonly DnsRecord[];
-  /** Of the read from which the reply follows; absent if it also depends on anything else. */
+  /**
+   * Says until when the catalog data behind this reply counts as up to date, which allows caching the reply. It is
+   * absent if the reply also depends on anything else.
+   */
   readonly lease?: Lease | undefined;
 }
 
@@ -86,7 +98,7 @@ export class Responder {
   readonly #context: DnsContext;
   readonly #catalog: CatalogReader;
   readonly #recursor: Recursor;
-  /** In progress, or just given. */
+  /** Answers that are being built or were just sent, keyed by `queryKey`, so that equal queries can share them. */
   readonly #answers = new Map<string, Promise<Uint8Array>>();
   readonly #prepared = new LRUCache<string, Prepared>({ maxSize: preparedBytesMax });
   #lastSoa: { readonly record: DnsRecord; readonly serial: number; readonly soa: object } | null = null;
@@ -107,7 +119,7 @@ export class Responder {
     }));
   }
 
-  /** Null for packets that must not be answered. Never rejects. */
+  /** Returns the response to a query packet, or null if the packet must not be answered. Never rejects. */
   async answer(packet: Uint8Array, transport: Transport): Promise<Uint8Array | null> {
     const key = queryKey(packet, transport);
     const prepared = this.#prepared.get(key);
@@ -133,8 +145,8 @@ export class Responder {
   }
 
   /**
-   * Equal queries at the same time get the same answer, and so do those of the next milliseconds: a flood of queries for a large
-   * service takes only a part of the processor.
+   * Builds the answer to a query, and shares it with equal queries that arrive at the same time or in the next
+   * milliseconds. This keeps a flood of queries for a large service from using the whole CPU.
    */
   #answerOnce(key: string, query: DnsQuery, packet: Uint8Array, transport: Transport): Promise<Uint8Array> {
     const { clock } = this.#context;
@@ -169,12 +181,14 @@ export class Responder {
       try {
         reply = await this.#pointers(address, name);
       } catch (error) {
-        // Public addresses keep their names without servers. But only the catalog can tell that an address has none.
+        // The servers are unavailable, but a recursor can still resolve public addresses. Only its positive answers are
+        // used, because only the catalog can tell that an address has no name.
         const recursive = isExpected(error) ? await this.#recursor.forward(packet, transport) : null;
         if (recursive === null || !hasAnswers(recursive)) throw error;
         return recursive;
       }
-      // REFUSED would cost a client with musl five seconds if its resolver forwards these queries to the agent.
+      // Without recursors, answer NXDOMAIN instead of REFUSED. REFUSED would cost a musl client five seconds if its
+      // resolver forwards reverse lookups to the agent.
       const isFinal = reply !== nameError || !this.#recursor.isUsed;
       const zone = labels.slice(1).join('.');
       if (isFinal) return this.#prepare(packet, transport, reply, this.#write(query, transport, zone, reply));
@@ -184,7 +198,10 @@ export class Responder {
     return this.#failure(query, this.#recursor.isUsed ? 'SERVFAIL' : 'REFUSED');
   }
 
-  /** Keeps `bytes` for equal queries if the reply has a lease, and returns them. */
+  /**
+   * Caches the encoded response for equal queries, if the reply has a `lease` that says how long its catalog data stays
+   * valid. Returns `bytes` unchanged.
+   */
   #prepare(
     packet: Uint8Array,
     transport: Transport,
@@ -194,7 +211,7 @@ export class Responder {
     if (lease === undefined || answers.some(({ answer }) => answer.type === 'CNAME')) return bytes;
     const response = PreparedResponse.from(bytes);
     if (response === null) return bytes;
-    // The objects for the answers are larger than their bytes.
+    // Estimate the memory use. The objects that describe the answers are larger than the bytes themselves.
     const size = 500 + packet.length + 6 * bytes.length;
     this.#prepared.set(
       queryKey(packet, transport),
@@ -243,7 +260,11 @@ export class Responder {
     }
   }
 
-  /** Hundreds of queries can wait for the same read, and then continue in the same turn. Rejects with TOO_MANY_READS. */
+  /**
+   * Calls the function `work` at once for few items. For many items, queues it for a later time slice of the event
+   * loop. Otherwise hundreds of DNS queries that waited for the same catalog read would all continue in one turn of the
+   * event loop. Rejects with TOO_MANY_READS.
+   */
   #inSlice<Result>(items: readonly unknown[], work: () => Result): Result | Promise<Awaited<Result>> {
     return items.length < manyInstances ? work() : startRead(this.#context.clock, work);
   }
@@ -256,7 +277,8 @@ export class Responder {
   ): Promise<Reply> {
     const { dns, datacenter } = this.#context.config();
     const { lease } = read;
-    // As in Consul, an instance that has this name as its address gets the address of its node.
+    // As in Consul, an instance whose address is the queried name itself uses its node's address instead, which avoids
+    // a CNAME loop.
     const instances = this.#instances(read, tag).map((instance) =>
       instance.address === options.name ? { ...instance, address: '' } : instance,
     );
@@ -282,7 +304,11 @@ export class Responder {
     return this.#resolved(limited, options);
   }
 
-  /** Clients that do not resolve names themselves need the addresses behind a CNAME. A name can have only one CNAME. */
+  /**
+   * Decides what to answer for a name whose records may include CNAMEs. If the records include IP addresses, only those
+   * are returned. Otherwise it returns the first CNAME, because a name can have only one, along with the addresses that
+   * the CNAME leads to, which stub resolvers need.
+   */
   async #resolved(records: readonly DnsRecord[], options: LookupOptions): Promise<DnsRecord[]> {
     const alias = records.find((record) => record.type === 'CNAME');
     if (alias === undefined) return [...records];
@@ -292,7 +318,10 @@ export class Responder {
     return [alias, ...found.map((record) => ({ ...record, ttl: options.ttl }))];
   }
 
-  /** The records of the target of a CNAME. Recursors do not know the names of the catalog. */
+  /**
+   * Returns the records of a CNAME's target. A name in the agent's domain is looked up in the catalog, because the
+   * recursors do not know it.
+   */
   async #follow(target: string, { type, aliases }: LookupOptions): Promise<readonly DnsRecord[]> {
     const name = target.toLowerCase();
     const domain = this.#domainOf(name);
@@ -302,7 +331,7 @@ export class Responder {
     return answers.map(({ answer }) => answer);
   }
 
-  /** Without a server, gossip knows the address of a node too. */
+  /** Looks up a node in the catalog. If no server answers, it falls back to the node's address in gossip. */
   async #node(name: string): Promise<Read<NodeRecord>> {
     try {
       return await this.#catalog.node(name);
@@ -313,7 +342,10 @@ export class Responder {
     }
   }
 
-  /** In an order that is the same for each answer of this agent, but not the same for all agents. */
+  /**
+   * Selects the instances for an answer. Their order is the same in every answer of this agent, but differs between
+   * agents.
+   */
   #instances(read: Read<Instance>, tag: string): readonly Instance[] {
     const { dns, nodeName } = this.#context.config();
     const wanted = stableOrder(read, nodeName).filter(
@@ -322,7 +354,10 @@ export class Responder {
     return read.current ? wanted : this.#withoutFailedNodes(wanted);
   }
 
-  /** For instances that no leader keeps up to date. If all nodes seem to have failed, this agent is the one without a network. */
+  /**
+   * Removes instances whose node has failed or left according to gossip. Used when the catalog data may be outdated. If
+   * that would remove all instances, all are kept, because then this agent is probably the one that is cut off.
+   */
   #withoutFailedNodes(instances: readonly Instance[]): readonly Instance[] {
     const { membership } = this.#context;
     const running = instances.filter(({ node }) => {
@@ -334,7 +369,7 @@ export class Responder {
 
   async #pointers(address: string, name: string): Promise<Reply> {
     const { dnsDomains, dns } = this.#context.config();
-    // The catalog has IPv6 addresses in their short form.
+    // The catalog stores IPv6 addresses in their short form, which `URL` produces.
     const { items: names, lease } = await this.#namesOf(
       address.includes(':') ? new URL(`http://[${address}]`).hostname.slice(1, -1) : address,
     );
@@ -345,7 +380,10 @@ export class Responder {
     );
   }
 
-  /** Without an answer of a server, from gossip. That lacks services and external nodes, so it cannot show that an address has no name. */
+  /**
+   * Looks up the names of an address in the catalog, or in gossip if no server answers. Gossip lacks services and
+   * external nodes, so if it has no match, the error is rethrown instead of reporting no name.
+   */
   async #namesOf(address: string): Promise<Read<string>> {
     const { datacenter } = this.#context.config();
     try {
@@ -376,12 +414,16 @@ export class Responder {
     return type === 'ANY' ? { ...noRecords, answers: [soa, ...servers] } : noRecords;
   }
 
-  /** Answers without records have it too, because its `min_ttl` limits how long resolvers keep them. */
+  /**
+   * Returns the SOA record. It is also sent with empty answers, because its `min_ttl` limits how long resolvers cache
+   * them.
+   */
   #soa(domain: string): DnsRecord {
     const { soa } = this.#context.config().dns;
     const serial = Math.floor(this.#context.clock.wallMs() / 1000);
     const last = this.#lastSoa;
-    // The same object is encoded only once.
+    // Reuse the same SOA record object while it is current, because the encoded bytes of a record are cached per
+    // object.
     if (last?.serial === serial && last.soa === soa && last.record.name === domain) return last.record;
     const { refresh, retry, expire, minTtl } = soa;
     const data = {
@@ -406,7 +448,8 @@ export class Responder {
     const trial = new ResponseWriter(query, bytesMax);
     const firstLeftOut = most.findIndex(({ answer, additionals }) => !trial.addAnswer(answer, additionals));
     const sent = firstLeftOut === -1 ? most : most.slice(0, firstLeftOut);
-    // The selection is stable, the order is not: many clients use the first address.
+    // The same answers are selected every time, but they are sent in random order, because many clients just use the
+    // first address.
     const writer = new ResponseWriter(query, bytesMax);
     // glibc ignores addresses that come before their CNAME.
     const isAlias = ({ answer }: AnswerRecords) => answer.type === 'CNAME';
@@ -438,7 +481,10 @@ function replyWith(records: readonly DnsRecord[], lease?: Lease): Reply {
   return { ...noRecords, lease, answers: records.map((answer) => ({ answer, additionals: [] })) };
 }
 
-/** The exact name wins, then the longest prefix such as `web*`; 0 without one. */
+/**
+ * Returns the TTL for a service: the entry for its exact name, else the entry with the longest matching prefix such as
+ * `web*`, else 0.
+ */
 function serviceTtl(ttls: Readonly<Record<string, number>>, service: string): number {
   if (Object.hasOwn(ttls, service)) return ttls[service]!;
   const prefixes = Object.keys(ttls).filter(

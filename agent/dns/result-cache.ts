@@ -1,6 +1,8 @@
 /**
- * The results of catalog queries for DNS. Each query asks a server, unless queries are frequent: then one call confirms all results
- * in use. A result that was not confirmed recently is not current, whatever the reason, so no failure can go unnoticed.
+ * Caches the results of catalog queries for DNS. Normally every DNS query asks a server. While DNS queries are
+ * frequent, they are answered from the cache instead, and one periodic call to a server confirms that all cached
+ * results in use are unchanged. A result that has not been confirmed recently is never treated as current, so that no
+ * error in that call can leave outdated results in use unnoticed.
  */
 
 import { LRUCache } from 'lru-cache';
@@ -22,20 +24,28 @@ export interface ResultCacheOptions {
 
 export interface Read<Item> {
   readonly items: readonly Item[];
-  /** False if the server has no leader, or if none answered and the items are from an earlier read. */
+  /**
+   * Whether the items are up to date. False if the server has no leader, or if no server answered and the items come
+   * from an earlier read.
+   */
   readonly current: boolean;
-  /** No server answered, so what the items lack may exist. */
+  /** Set if no server answered. Something that is missing from the items may then still exist. */
   readonly isUnconfirmed?: boolean;
-  /** For `reuse`. Present while queries are frequent. */
+  /**
+   * Says until when the items count as up to date; pass it to `reuse`. It is only set while DNS queries are frequent.
+   */
   readonly lease?: Lease;
 }
 
-/** Permission to use one version of a result without asking a server. */
+/**
+ * Permission to answer DNS queries from one cached version of a catalog result, without asking a server, until
+ * `untilMs`.
+ */
 export interface Lease extends Pick<CatalogAnswer, 'epoch' | 'index' | 'rights'> {
   readonly query: CatalogQuery;
   untilMs: number;
   usedMs: number;
-  /** When the last call was sent that returned this version. */
+  /** When the agent sent the last call in which a server confirmed that this version of the result is current. */
   confirmedMs: number;
 }
 
@@ -43,22 +53,34 @@ interface Entry<Item = unknown> extends Read<Item>, Pick<CatalogAnswer, 'logId' 
   readonly lease: Lease;
 }
 
-/** Resolvers wait for 1 to 5 s. */
+/** Timeout of a call to a server. It is short because DNS resolvers only wait for 1 to 5 s. */
 const callTimeoutMs = 2_000;
-/** If the cache has an answer, it is used when no server has answered within this time. */
+/** How long to wait for a server before answering from the cache, if the cache has a result. */
 const cachedAfterMs = 250;
-/** Queries that this agent has at the servers at one time. A server handles all that arrive together in one turn. */
+/**
+ * Maximum number of this agent's catalog queries in progress. A server handles all queries that arrive together in one
+ * turn of its event loop.
+ */
 const callsMax = 64;
-/** A proxy that starts asks for hundreds of names at once. Further queries are answered from the cache, or fail. */
+/**
+ * Maximum number of catalog queries that wait for their turn; a starting proxy asks for hundreds of names at once.
+ * Further queries are answered from the cache, or fail.
+ */
 const waitingMax = 512;
-/** Limit for cached nodes and instances, of some hundred bytes each. */
+/** Maximum number of cached nodes and instances. Each takes a few hundred bytes. */
 export const itemsMax = 50_000;
 const emptyResultsMax = 2_000;
-/** Leases are renewed at this interval while they were used within `inUseMs`. Fifty renewals cost about as much as one read. */
+/**
+ * How often the agent asks a server to confirm the cached results that were used within the last `inUseMs`. Confirming
+ * fifty results costs about as much as reading one.
+ */
 const renewMs = 200;
 const inUseMs = 10_000;
 const renewedMax = 10_000;
-/** Counted from sending the call, so that a delayed answer cannot extend it. */
+/**
+ * How long a cached result may be used after a server has confirmed it. The time counts from when the call was sent, so
+ * that a delayed answer cannot extend it.
+ */
 const leaseMs = 500;
 
 export class ResultCache {
@@ -69,10 +91,14 @@ export class ResultCache {
   readonly #calls = new Map<string, Promise<Read<unknown>>>();
   readonly #results = new LRUCache<string, Entry>({
     maxSize: itemsMax,
-    // A larger answer replaces all others: it is the most expensive one to read again.
+    // Cap the counted size, so that an oversized result evicts all other results instead of being rejected. Keeping it
+    // is worth that, because it is the most expensive result to read again.
     sizeCalculation: ({ items }) => Math.min(itemsMax, items.length),
   });
-  /** Separate, so that queries for random names do not displace what the agent needs without servers. */
+  /**
+   * Empty results have their own cache, so that queries for random names do not evict the results that the agent needs
+   * when no server is available.
+   */
   readonly #emptyResults = new LRUCache<string, Entry>({ max: emptyResultsMax });
   readonly #inUse = new Set<Lease>();
   #isRenewing = false;
@@ -84,7 +110,10 @@ export class ResultCache {
     this.#rate = new QueryRate(options.clock);
   }
 
-  /** `key` is equal for equal `query` and `select`. Rejects with TOO_MANY_READS or the error of the servers if no earlier result may be used. */
+  /**
+   * Returns the result of a catalog query, from a server or from the cache. `key` must identify the combination of
+   * `query` and `select`. Rejects with TOO_MANY_READS or the servers' error if no cached result may be used.
+   */
   async read<Item>(
     key: string,
     query: CatalogQuery,
@@ -101,14 +130,17 @@ export class ResultCache {
     const cached = { items: entry.items, current: false, isUnconfirmed: true };
     return new Promise((resolve, reject) => {
       const timer = clock.after(cachedAfterMs, () => resolve(cached));
-      // The cache is for unreachable servers, not for a token that they have rejected.
+      // Fall back to the cache if the servers are unreachable, but not if they have rejected the token.
       const onError = (error: unknown) =>
         isExpected(error, 'TOKEN_UNKNOWN') ? reject(error) : resolve(cached);
       call.then(resolve, onError).finally(() => timer.cancel());
     });
   }
 
-  /** Counts a query, and returns whether the result of this lease may answer it. */
+  /**
+   * Counts a DNS query, and returns whether it may be answered from the cache. That is the case while queries are
+   * frequent and the cached result's `lease` has not expired.
+   */
   reuse(lease: Lease): boolean {
     const nowMs = this.#options.clock.nowMs();
     if (!this.#rate.add() || nowMs >= lease.untilMs) return false;
@@ -131,7 +163,7 @@ export class ResultCache {
     return allowStale ? { mode: 'stale', maxStaleMs } : { mode: 'default', maxStaleMs: null };
   }
 
-  /** Equal queries at the same time are sent once. */
+  /** Sends a catalog query to a server. Concurrent equal queries share one call. */
   #call<Item>(key: string, query: CatalogQuery, select: (rows: CatalogRows) => Item[]): Promise<Read<Item>> {
     const pending = this.#calls.get(key);
     if (pending !== undefined) return pending as Promise<Read<Item>>;
@@ -155,7 +187,8 @@ export class ResultCache {
     const { knownLeader: current, logId, offset, epoch, index, rights } = answer;
     const cached = this.#entry<Item>(key);
     if (cached !== undefined) cached.lease.untilMs = 0;
-    // A server that is cut off may know less than the one that this agent used before.
+    // Keep the cached result if it is newer. A server that is cut off may know less than the server that this agent
+    // used before.
     if (!current && cached?.logId === logId && cached.offset > offset)
       return { items: cached.items, current };
     const isSame = cached !== undefined && isSameVersion(cached.lease, answer);
@@ -166,7 +199,9 @@ export class ResultCache {
     const mayRepeat =
       items.length > 0 || (cached !== undefined && sentMs - cached.lease.confirmedMs <= inUseMs);
     this.#confirm(lease, sentMs, answer);
-    // Among thousands of names, the next query for this one may come after its lease has ended. Random names do not come again.
+    // Have the periodic call confirm this result from now on. With thousands of names, the result could otherwise
+    // expire before the next query for this name. An empty result is left out unless its name was queried before,
+    // because queries for random names are never repeated.
     if (mayRepeat && this.#rate.isFrequent && this.#options.settings().allowStale && lease.untilMs > sentMs)
       this.#keepRenewing(lease, sentMs);
     this.#results.delete(key);
@@ -201,7 +236,8 @@ export class ResultCache {
     const versions = await currentVersions(rpc, 'catalog', queries, this.#readOptions());
     for (const [at, lease] of leases.entries()) {
       const version = versions[at];
-      // A read in the meantime may have ended the lease.
+      // A catalog read during the call may have found a newer result and set `untilMs` to 0. The old result must not be
+      // made valid again.
       const isValid = lease.untilMs !== 0 && version !== undefined && isSameVersion(lease, version);
       if (isValid) this.#confirm(lease, sentMs, version);
       else lease.untilMs = 0;

@@ -7,8 +7,9 @@ import type { Read } from './result-cache.ts';
 const ordered = new WeakMap<readonly Instance[], { seed: string; result: readonly Instance[] }>();
 
 /**
- * Rendezvous hashing: if only a part fits into an answer, each agent selects the same instances every time, and different agents select
- * different ones. HAProxy would otherwise replace its servers every second. A new instance replaces at most one.
+ * Sorts instances by rendezvous hashing, with the agent's node name as `seed`. If only some instances fit into an
+ * answer, each agent then picks the same instances every time, while different agents pick different instances. With a
+ * random choice, HAProxy would replace its servers every second. A new instance displaces at most one other.
  */
 export function stableOrder({ items }: Read<Instance>, seed: string): readonly Instance[] {
   const known = ordered.get(items);

@@ -1,4 +1,7 @@
-/** Port 8600: the DNS server, over UDP and TCP. The code that answers is loaded with the first query. */
+/**
+ * The DNS server (port 8600 by default), over UDP and TCP. The code that answers queries is only loaded when the first
+ * query arrives.
+ */
 import type { Socket as UdpSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { createServer, type Socket } from 'node:net';
@@ -15,23 +18,26 @@ import type { Transport } from './message.ts';
 import type { DnsContext, Responder } from './responder.ts';
 import { MessageReader, withLength } from './tcp-messages.ts';
 
-/** For all TCP connections, because DNS has no authentication. */
+/** Limits for all TCP connections together, because DNS has no authentication. */
 const limits = { connectionsMax: 512, bytesMax: 8 * 1024 * 1024 };
-/** Memory of a query that waits for its answer, besides its bytes. */
+/** Estimated memory use of a waiting query, in addition to its own bytes. */
 const queryOverheadBytes = 128;
-/** Further answers over UDP are dropped while so many bytes wait for the network. */
+/** Maximum size of the UDP send queue. While it is this full, further answers are dropped. */
 const unsentBytesMax = 1024 * 1024;
 const idleTimeoutMs = 10_000;
-/** A longer message over TCP ends the connection. */
+/** Maximum size of a query over TCP. A longer query closes the connection. */
 const queryBytesMax = 4_096;
 
 export interface RunningDns {
-  /** With the real port if port 0 was requested. */
+  /** The address that is listened on, with the actual port if port 0 was requested. */
   readonly address: Endpoint;
   stop(): Promise<void>;
 }
 
-/** Rejects with the error of Node.js (`EADDRINUSE`, `EADDRNOTAVAIL` …) when it cannot listen on the address. */
+/**
+ * Starts the DNS server. Rejects with the Node.js error (`EADDRINUSE`, `EADDRNOTAVAIL` …) if it cannot listen on the
+ * address.
+ */
 export async function startDns(
   context: DnsContext,
   { host, port }: Endpoint,
@@ -74,7 +80,7 @@ function lazyAnswer(context: DnsContext): Answer {
 async function listenUdp({ host, port }: Endpoint, answer: Answer): Promise<UdpSocket> {
   const socket = udpSocketFor(host);
   try {
-    // The event may come within `bind`.
+    // Subscribe first, because `bind` may emit the event synchronously.
     const listening = once(socket, 'listening');
     socket.bind(port, host);
     await listening;
@@ -109,7 +115,7 @@ async function listenTcp(
   });
   server.listen({ host, port });
   await once(server, 'listening');
-  // A connection that could not be accepted, for example without free file descriptors.
+  // Ignore errors in accepting a connection, for example when the process is out of file descriptors.
   server.on('error', () => {});
   return {
     stop: async () => {
@@ -132,7 +138,8 @@ async function answerAll(socket: Socket, budgeted: BudgetedConnection, answer: A
       for (const query of queries) {
         const response = socket.destroyed ? null : await answer(query, 'tcp');
         if (response === null) return;
-        // The socket reads ahead while the client does not take the response.
+        // Also count the bytes that the socket has read ahead, because they stay in memory for as long as the client
+        // does not read the response.
         const waitingBytes = response.length + socket.readableLength;
         budgeted.hold(waitingBytes);
         await new Promise((resolve) => socket.write(withLength(response), resolve));
@@ -141,7 +148,7 @@ async function answerAll(socket: Socket, budgeted: BudgetedConnection, answer: A
       budgeted.hold(-queryBytes);
     }
   } catch {
-    // The client closed the connection, or sent something else than DNS.
+    // The client closed the connection, or sent something that is not DNS.
   } finally {
     socket.destroy();
   }

@@ -17,7 +17,10 @@ export class MessageReader {
     this.#bytesMax = bytesMax;
   }
 
-  /** The messages that this part completes. Throws if a message is longer than the maximum. */
+  /**
+   * Adds a chunk of the stream and returns the messages that are now complete. Throws if a message is longer than the
+   * maximum.
+   */
   add(chunk: Buffer): Buffer[] {
     const messages: Buffer[] = [];
     let bytes = this.#rest.length === 0 ? chunk : Buffer.concat([this.#rest, chunk]);

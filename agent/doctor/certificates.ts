@@ -1,4 +1,4 @@
-/** The certificate files, which the agent reads at its next start or reload. */
+/** Examines the certificate files that the agent will read at its next start or reload. */
 import { X509Certificate } from 'node:crypto';
 import { messageOf } from '../../proto/errors.ts';
 import { unverifiedServers } from '../acl/unverified-servers.ts';
@@ -19,10 +19,11 @@ export async function examineCertificates(config: AgentConfig, read = readText):
   const results = [
     ...(unverified === null ? [] : [warning(unverified.message, unverified.advice)]),
     ...(tls === null ? [] : await examineFiles(tls, read, true, config.enrollment && setupOf(config))),
-    // The CA of HTTPS verifies clients. A public CA may have signed the certificate.
+    // Do not require that the HTTPS certificate is signed by the configured CA. That CA verifies clients, and a public
+    // CA may have signed the certificate.
     ...(https === null ? [] : await examineFiles(https, read, false)),
   ];
-  // RPC and HTTPS often use the same files.
+  // Drop duplicate findings, because RPC and HTTPS often use the same files.
   const distinct = [...new Map(results.map((result) => [result.Message, result])).values()];
   return distinct.length === 0 ? [skipped('TLS is not configured.')] : distinct;
 }
@@ -57,7 +58,10 @@ function parseAll(pem: string): X509Certificate[] {
   return blocks.map((block) => new X509Certificate(block));
 }
 
-/** The agent renews it after a third of its lifetime. */
+/**
+ * Examines the certificate of a host that was enrolled with a join token. The agent renews the certificate after a
+ * third of its lifetime. If half of the lifetime has passed, renewal is failing, and the result is a warning.
+ */
 function renewal(path: string, certificate: X509Certificate): Result {
   const period = validityOf(certificate.toString());
   if (period.fromWallMs > Date.now()) return validity(path, certificate);

@@ -1,4 +1,7 @@
-/** What only a running agent can examine: its servers, its clock and the keys of all members. */
+/**
+ * The examinations of `rollcall doctor` that need a running agent: its connection to the servers, its clock, and the
+ * gossip keys of all members.
+ */
 import type { Admission } from '../../proto/enrollment/exchange.ts';
 import { messageOf } from '../../proto/errors.ts';
 import { keyToBase64 } from '../../proto/gossip/encryption.ts';
@@ -18,12 +21,18 @@ export interface RunningAgent {
   readonly clock: Clock;
   readonly rpc: Rpc;
   readonly gossip: GossipMembership;
-  /** Why the last connection to a server, or the last update of the catalog, has failed; '' if it has not. */
+  /**
+   * Why the last connection to a server failed, followed by why the last catalog update failed. Each is '' if there was
+   * no failure.
+   */
   readonly connectionError: string;
   readonly syncError: string;
   /** The secret of the agent's token; undefined without access control. */
   readonly token: string | undefined;
-  /** See `askToRejoin`. Null unless the host is enrolled. */
+  /**
+   * Asks the servers whether they still accept this host's certificate (see `askToRejoin`). Null unless the host was
+   * enrolled with a join token.
+   */
   readonly askToRejoin: (() => Promise<Admission | Lockout>) | null;
 }
 
@@ -31,7 +40,10 @@ const timeoutMs = 3_000;
 const offsetWarningMs = 1_000;
 const offsetCriticalMs = 30_000;
 
-/** On an enrolled host, `askToRejoin` knows the cause better than the errors of gossip and RPC do. */
+/**
+ * Examines the connection to the servers. A host that was enrolled with a join token also asks the servers whether they
+ * still accept it (`askToRejoin`). Their answer explains a failure better than the errors of gossip and RPC do.
+ */
 export async function examineServers(agent: RunningAgent): Promise<Result[]> {
   const [results, reply] = await Promise.all([examineConnection(agent), agent.askToRejoin?.()]);
   if (reply?.outcome !== 'lockedOut') return results;
@@ -67,7 +79,7 @@ async function examineConnection({
       : '';
     return [critical(`The last update of the catalog failed: ${syncError}.`, advice)];
   }
-  // Without `operator:read` the warnings are left out.
+  // This call fails if the token lacks `operator:read`. The warnings about servers are then left out.
   const listed = await rpc.call('server.list', { stale: true }, { timeoutMs }).catch(() => null);
   const warnings = listed?.servers.flatMap((server) => server.warnings ?? []) ?? [];
   const leader = `The leader is ${status.leaderName}`;
@@ -92,7 +104,8 @@ export async function examineClock({ rpc, clock }: RunningAgent): Promise<Result
   const startMs = clock.nowMs();
   const offsetMs = await leaderClock(rpc, clock).offsetMs(timeoutMs);
   if (offsetMs === null) return [skipped('There is no leader to compare with.')];
-  // The leader may have read its clock at any time during the request.
+  // Subtract half the round-trip time as uncertainty, because the leader may have read its clock at any time during the
+  // request.
   const certainMs = Math.abs(offsetMs) - (clock.nowMs() - startMs) / 2;
   if (certainMs < offsetWarningMs)
     return [passing(`The clock differs from the leader's by ${Math.abs(offsetMs).toFixed(0)} ms.`)];
@@ -101,7 +114,10 @@ export async function examineClock({ rpc, clock }: RunningAgent): Promise<Result
   return [(certainMs < offsetCriticalMs ? warning : critical)(message, advice)];
 }
 
-/** The results never contain a key. A member without any common key is found by `examineNetwork`. */
+/**
+ * Examines gossip encryption, and compares this agent's keys with those of the other members. The results never contain
+ * a key. A member that shares no key at all is found by `examineNetwork` instead.
+ */
 export async function examineKeys(
   { encrypt, bind }: AgentConfig,
   agent: RunningAgent | null,
@@ -134,7 +150,10 @@ export async function examineKeys(
   return [passing('All alive members have the same gossip keys.')];
 }
 
-/** An enrolled host may not list the keys of other hosts. */
+/**
+ * Compares this host's gossip keys with those of a server. A host that was enrolled with a join token does this because
+ * it is not allowed to list the keys of other hosts.
+ */
 function compareWithServer(gossip: GossipMembership, reply: Admission | Lockout): Result {
   if (reply.outcome === 'lockedOut') return passing('Gossip is encrypted.');
   if (ringText(reply.gossipKeys) === ringText(gossip.ring().keys.map(keyToBase64)))
@@ -145,7 +164,9 @@ function compareWithServer(gossip: GossipMembership, reply: Admission | Lockout)
   );
 }
 
-/** The same text for keyrings that differ only in the order of the keys after the primary one. */
+/**
+ * Converts a keyring to a text for comparison. The order of the keys after the primary key does not affect the text.
+ */
 function ringText([primary, ...others]: readonly string[] = []): string {
   return [primary, ...others.sort()].join();
 }

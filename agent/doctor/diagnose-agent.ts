@@ -1,4 +1,4 @@
-/** Loads the examinations on first use, so that an agent needs no memory for them. */
+/** Imports the code of `rollcall doctor` on first use, so that it uses no memory in an agent that is never examined. */
 import { findOpenFileError } from '../../checks/open-file-limits.ts';
 import { lazyImport } from '../../proto/lazy-import.ts';
 import type { AgentConfig } from '../config/agent-config.ts';
@@ -7,7 +7,10 @@ import { critical, type Diagnosis } from './finding.ts';
 
 const load = lazyImport(() => import('./diagnose.ts'));
 
-/** If there are too few file descriptors to load the code, that is the only finding. */
+/**
+ * Runs the doctor's examinations inside the agent. If there are too few file descriptors to load their code, that is
+ * the only finding.
+ */
 export async function diagnoseAgent(config: AgentConfig, agent: RunningAgent): Promise<Diagnosis> {
   try {
     return await (await load()).diagnose(config, agent);

@@ -17,12 +17,15 @@ import { examineReachability } from './reachability.ts';
 import { examineDescriptors, examineDisk } from './resources.ts';
 import { examineRights } from './rights.ts';
 
-/** A disk that hangs must not hide the other findings. Less than the 30 s that commands wait for a response. */
+/**
+ * Time limit for each examination, so that a hanging disk cannot hide the other findings. It is below the 30 s that
+ * commands wait for a response.
+ */
 const subjectTimeoutMs = 25_000;
 
-/** What the agent will have from systemd, and this process lacks. */
+/** Rights that systemd will give the agent, but that this process does not have. */
 export interface ServiceRights {
-  /** Also reads the credentials of the service. */
+  /** Reads files, including the systemd credentials of the service. */
   readonly read?: ReadText | undefined;
   readonly mayUseLowPorts?: boolean | undefined;
 }
@@ -34,7 +37,8 @@ export async function diagnose(
   { read = readText, mayUseLowPorts = false }: ServiceRights = {},
 ): Promise<Diagnosis> {
   const joins = resolveJoinAddresses(config);
-  // A running agent has asked the servers itself, and has their keys.
+  // On a host that was enrolled with a join token, ask the servers whether they still accept the host, and for the
+  // current gossip keys. Skip that inside a running agent, which asks the servers itself and already has the keys.
   const reply = agent === null && config.enrollment !== null ? askWithFiles(config) : null;
   const admission = reply?.then(
     (answer) => (answer.outcome === 'admitted' ? answer : null),
@@ -44,7 +48,8 @@ export async function diagnose(
     const ofServers = (await admission)?.gossipKeys;
     return agent?.gossip.ring().keys ?? (ofServers ? ringOf(ofServers).keys : await savedKeys(config));
   };
-  // The `retry_join` of an enrolled host has the servers of the day on which it enrolled, so newer knowledge replaces it.
+  // On an enrolled host, prefer the current list of servers to `retry_join`, which names the servers at the time of
+  // enrollment.
   const joinsToPing = async (): Promise<JoinAddress[]> => {
     if (agent !== null && config.enrollment !== null && otherServers(config, agent).length > 0) return [];
     const current = (await admission)?.servers.map(({ gossip }) => parseAddress(gossip, 0));
@@ -52,7 +57,8 @@ export async function diagnose(
   };
   const network = async () =>
     examineNetwork(config, await currentKeys(), agent?.gossip.members() ?? [], await joinsToPing());
-  // Without an agent, this process listens on its ports. If an agent has them, perhaps between two restarts, the test is skipped.
+  // If no agent is running, this process listens on the agent's ports for the test. If an agent holds those ports,
+  // perhaps between two restarts, the test is skipped.
   const reachability = async () => [
     await examineReachability({
       config,
@@ -70,7 +76,7 @@ export async function diagnose(
     ...(reply && { servers: reply.then(async (answer) => [await examineAdmission(config, answer)]) }),
     dns: joins.then(examineDns),
     network: network(),
-    // Both listen on the ports of the agent.
+    // Run this after the port check, because both listen on the agent's ports.
     reachability: Promise.resolve(ports).then(reachability),
     clock: agent === null ? Promise.resolve([skipped('Needs a running agent.')]) : examineClock(agent),
     keys: examineKeys(config, agent),
@@ -84,7 +90,10 @@ export async function diagnose(
   return { Node: config.nodeName, Findings: findings.flat() };
 }
 
-/** RPC addresses. Those that are failed in gossip are included, because gossip is wrong about them if it cannot reach this host. */
+/**
+ * Returns the RPC addresses of the other servers. Servers that gossip considers failed are included, because gossip is
+ * wrong about them if they cannot reach this host.
+ */
 function otherServers({ nodeName }: AgentConfig, { gossip }: RunningAgent): string[] {
   return gossip.members().flatMap((member) => {
     const server = member.name === nodeName || member.state === 'left' ? null : serverAddressFromTags(member);

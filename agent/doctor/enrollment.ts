@@ -1,4 +1,7 @@
-/** Whether the servers still admit an enrolled host, and what repairs it if they do not. */
+/**
+ * Examines whether the servers still accept a host that was enrolled with a join token, and gives advice if they do
+ * not.
+ */
 
 import { readFile } from 'node:fs/promises';
 import type { Admission } from '../../proto/enrollment/exchange.ts';
@@ -10,7 +13,10 @@ import { addressesToAsk, readServerList } from '../enrollment/server-list.ts';
 import { RealDisk } from '../host/disk.ts';
 import { critical, passing, type Result, warning } from './finding.ts';
 
-/** As `askToRejoin`, with the files of an agent that is not running. Rejects if they cannot be read. */
+/**
+ * Asks the servers whether they still accept this host, using the certificate files of an agent that is not running.
+ * Rejects if the files cannot be read.
+ */
 export async function askWithFiles(config: AgentConfig): Promise<Admission | Lockout> {
   const disk = new RealDisk();
   const { caFile, certFile, keyFile } = config.tls!;
@@ -30,21 +36,24 @@ export async function askWithFiles(config: AgentConfig): Promise<Admission | Loc
   return askToRejoin(addressesToAsk(config, await readServerList(disk, config)), host);
 }
 
-/** The finding about the servers for an agent that is not running. */
+/** Converts the servers' reply into the `servers` finding, for an agent that is not running. */
 export async function examineAdmission(config: AgentConfig, reply: Admission | Lockout): Promise<Result> {
   const meta = await inspectDataDir(new RealDisk(), config.dataDir!);
   if (reply.outcome === 'lockedOut') {
-    // The copy of the only server knows no server to ask.
+    // The data directory has been copied at some time. If this host is a copy of the cluster's only server, it knows no
+    // other server to ask, which would also explain why no server is reachable.
     if (meta?.copyOf !== undefined && reply.cause === 'unreachable') {
       const advice = `If the log says that the node name is in use, this host is the copy: ${enrollCopy(setupOf(config))}. Otherwise: ${reply.advice}`;
       return critical(`${reply.message} Another host has had a copy of this data directory.`, advice);
     }
-    // A server may be the only one.
+    // On a server, getting no answer from other servers is only a warning, because this server may be the only one in
+    // the cluster.
     const isMinor = config.server && !needsRepair(reply);
     return (isMinor ? warning : critical)(reply.message, reply.advice);
   }
   const { member, server } = reply;
-  // With the same node id it may be the agent of this host, also at another address. A copy takes a new id at its first start.
+  // A running member with this host's name and node id may be this host's own agent, even at another address. An agent
+  // on a copied data directory would have taken a new node id at its first start.
   if (member === null || member.nodeId === meta?.nodeId)
     return passing(`The server ${server} admits this host.`);
   return critical(

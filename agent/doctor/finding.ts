@@ -4,7 +4,7 @@ export interface Finding {
   readonly Subject: string;
   readonly Status: 'passing' | 'warning' | 'critical' | 'skipped';
   readonly Message: string;
-  /** What to do; '' if nothing. */
+  /** What the operator should do, or '' if there is no advice. */
   readonly Advice: string;
 }
 
@@ -24,7 +24,7 @@ export const critical = (Message: string, Advice: string): Result => ({
   Advice,
 });
 
-/** The problems, or one passing result if there is none. */
+/** Returns `problems`, or one passing result with `message` if that list is empty. */
 export function orPassing(problems: readonly Result[], message: string): readonly Result[] {
   return problems.length > 0 ? problems : [passing(message)];
 }

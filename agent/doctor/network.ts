@@ -1,4 +1,4 @@
-/** The paths to other members: TCP, UDP, packets of full size, and the RPC port of servers. */
+/** Tests the network paths to other members: TCP, UDP, full-size packets, and the RPC port of servers. */
 import { labelOf } from '../../proto/gossip/label.ts';
 import { packetBytesDefault } from '../../proto/gossip/packet.ts';
 import type { Endpoint } from '../../proto/host.ts';
@@ -19,7 +19,10 @@ const sameKey =
 const keyOfServers =
   'An enrolled host gets the current key from its servers by itself. If this lasts, run `rollcall doctor` on both hosts: the finding about the servers says why.';
 
-/** Message, which the names of the members follow, and advice. */
+/**
+ * The message and the advice for each kind of network fault. The names of the affected gossip members are appended to
+ * the message.
+ */
 const faults = {
   refused: ['Nothing listens on the gossip port of', 'Start the agent there, or correct the address.'],
   unreachable: [
@@ -48,7 +51,7 @@ const faults = {
 interface Target {
   readonly name: string;
   readonly gossip: Endpoint;
-  /** Only servers have it. */
+  /** The RPC address, which only servers have. */
   readonly rpc?: Endpoint | undefined;
 }
 
@@ -69,7 +72,8 @@ export async function examineNetwork(
     const names = tested
       .filter(({ fault }) => fault === kind)
       .map(({ name, gossip, rpc = gossip }) => `${name} (${formatAddress(kind === 'rpc' ? rpc : gossip)})`);
-    // In a large fleet, some host is always down.
+    // An unreachable member is only a warning if other members respond, because in a large fleet some host is always
+    // down.
     const isMinor = good > 0 && (kind === 'refused' || kind === 'unreachable');
     const help = advice === sameKey && config.enrollment !== null ? keyOfServers : advice;
     return names.length === 0
@@ -81,7 +85,7 @@ export async function examineNetwork(
   return good === 0 ? problems : [passing(summary), ...problems];
 }
 
-/** Servers first, then join addresses, then the other members in random order. */
+/** Lists the addresses to test: servers first, then join addresses, then the other members in random order. */
 function targetsOf(
   { advertise, bind }: AgentConfig,
   members: readonly Member[],

@@ -10,12 +10,13 @@ import type { AgentConfig } from '../config/agent-config.ts';
 import { udpSocketFor } from '../gossip-runtime/udp-socket.ts';
 import { type PingOptions, sealOf } from './ping.ts';
 
-/** A ping has less than 1 KiB. */
+/** Limits for incoming TCP connections. They are generous, because a ping is smaller than 1 KiB. */
 const limits = { connectionsMax: 64, bytesMax: 1024 * 1024 };
 
 /**
- * Runs `work` while the ports are open. Only pings with `options.name` get an ack, so the members never take this process for the
- * agent. Rejects with the error of Node.js, such as EADDRINUSE, if a port cannot be opened.
+ * Opens the agent's ports and answers pings on them while the callback runs. Only pings addressed to `options.name` get
+ * an ack, so that other gossip members never mistake this process for the agent. Rejects with the error of Node.js,
+ * such as EADDRINUSE, if a port cannot be opened.
  */
 export async function whileAnsweringPings<T>(
   { bind, server, ports }: Pick<AgentConfig, 'bind' | 'server' | 'ports'>,

@@ -1,4 +1,7 @@
-/** Gossip pings from sockets of their own. They change no member list, and Serf and Consul also answer them. */
+/**
+ * Sends gossip pings from separate sockets, outside of the gossip layer. These pings change no member list, and Serf
+ * and Consul agents answer them too.
+ */
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { connect, isIPv6, type Socket } from 'node:net';
@@ -12,7 +15,10 @@ import { udpSocketFor } from '../gossip-runtime/udp-socket.ts';
 import { codeOf } from './finding.ts';
 
 export interface PingOptions extends DecryptOptions {
-  /** The address that gossip binds; a firewall may accept only this one. */
+  /**
+   * The source address of UDP pings. It is the address that gossip binds, because a firewall may accept only that
+   * address.
+   */
   readonly localHost: string;
   /** Only the member with this name answers. Default: any member at the address. */
   readonly name?: string;
@@ -28,11 +34,14 @@ export type TcpResult =
   | 'no-ack';
 
 const timeoutMs = 3_000;
-/** A single lost packet is no finding. */
+/** Interval at which a UDP ping is resent, so that a single lost packet is not reported as a fault. */
 const resendMs = 500;
 const pingOf = ({ name = '' }: PingOptions) => ({ ...memberlistStructs.ping.zero, seqNo: 1, node: name });
 
-/** Whether an ack arrives. The packet is padded to `bytes`, unless that is only a few hundred. */
+/**
+ * Sends a UDP ping and returns whether an ack arrives. The packet is padded to the size `bytes`. For a size of only a
+ * few hundred bytes, the padding is not exact.
+ */
 export async function pingUdp(to: Endpoint, options: PingOptions, bytes = 0): Promise<boolean> {
   const encode = (sourceNode: string) =>
     encodePacket([encodeMessage({ ...pingOf(options), sourceNode })], {
@@ -41,7 +50,8 @@ export async function pingUdp(to: Endpoint, options: PingOptions, bytes = 0): Pr
       compress: false,
       seal: sealOf(options),
     });
-  // From 256 bytes on, the length of a text is always encoded with the same number of bytes.
+  // Pad the packet through the sender's name. To find the packet's size without padding, encode it once with 256
+  // characters: from that length on, the MessagePack length prefix of the name has its final size.
   const packet = encode('-'.repeat(Math.max(0, bytes - encode('-'.repeat(256)).length + 256)));
   const socket = udpSocketFor(to.host);
   const timers: NodeJS.Timeout[] = [];
@@ -62,7 +72,9 @@ export async function pingUdp(to: Endpoint, options: PingOptions, bytes = 0): Pr
   }
 }
 
-/** Unlike UDP, TCP gets a response to a wrong key. */
+/**
+ * Sends a TCP ping. Unlike over UDP, a member responds even to a wrong gossip key, so the result can name that fault.
+ */
 export function pingTcp(to: Endpoint, options: PingOptions): Promise<TcpResult> {
   return connectTcp(to, async (socket) => {
     socket.write(
@@ -85,7 +97,7 @@ export function pingTcp(to: Endpoint, options: PingOptions): Promise<TcpResult> 
   });
 }
 
-/** Without `exchange`, only tests that the port accepts a connection. */
+/** Opens a TCP connection and runs `exchange` on it. By default it only tests that the port accepts a connection. */
 export async function connectTcp(
   to: Endpoint,
   exchange: (socket: Socket) => Promise<TcpResult> = async () => 'ok',

@@ -1,6 +1,6 @@
 /**
- * Whether other hosts can reach this one, for `rollcall doctor` and `rollcall enroll`. Behind NAT or a firewall, everything that
- * this host starts itself works, so a server is asked to connect to it.
+ * Tests whether other hosts can reach this host, for `rollcall doctor` and `rollcall enroll`. Outgoing connections work
+ * even behind NAT or a firewall, so the test asks servers to connect to this host.
  */
 import { randomUUID } from 'node:crypto';
 import { isIP } from 'node:net';
@@ -30,15 +30,18 @@ export interface ReachabilityTest {
   readonly servers: readonly string[];
   /** Reads the certificate files. Default: from the disk. */
   readonly read?: ReadText;
-  /** Otherwise this process listens on the ports of the agent during the test. */
+  /** Whether the agent is running. If it is not, this process listens on the agent's ports during the test. */
   readonly isAgentRunning: boolean;
 }
 
-/** Each server may be in another network. */
+/**
+ * Maximum number of servers that are asked to run the test. Several are asked because each may be in a different
+ * network.
+ */
 const serversMax = 5;
 const timeoutMs = 8_000;
 
-/** Never rejects. The result is `skipped` if no server could run the test. */
+/** Runs the reachability test. Never rejects. The result is `skipped` if no server could run the test. */
 export async function examineReachability(test: ReachabilityTest): Promise<Result> {
   const { config, keys, isAgentRunning } = test;
   if (test.servers.length === 0) return skipped('There is no other server that could connect to this host.');
@@ -55,7 +58,7 @@ export async function examineReachability(test: ReachabilityTest): Promise<Resul
 
 type Answer = { readonly server: string; readonly address: string; readonly open: OpenPorts };
 
-/** Rejects if no server answers. */
+/** Asks the servers to test this host's ports, and returns their answers. Rejects if no server answers. */
 async function askServers({ config, keys, token, servers, read }: ReachabilityTest, name: string) {
   const { nodeName: node, advertise, bind, ports } = config;
   const material = config.tls && (await readTlsMaterial(config.tls, config.datacenter, read));
@@ -63,7 +66,7 @@ async function askServers({ config, keys, token, servers, read }: ReachabilityTe
     clock: hostClock(),
     random: hostRandom(),
     network: tlsNetwork(() => material),
-    // Without a node id, because a server would mistake this connection for the permanent one of the agent.
+    // Send no node id, because a server would mistake this connection for the agent's permanent connection.
     identity: () => ({ kind: 'agent', nodeId: '', node, clusterId: '' }),
     keys: () => keys,
     ownToken: () => token,
@@ -112,7 +115,10 @@ async function judge({ config }: ReachabilityTest, answers: readonly Answer[]): 
   );
 }
 
-/** The address from which the server sees this host, if this host neither has nor advertises it. Only enrolled servers tell it. */
+/**
+ * Detects NAT. Returns the source address that the server sees for this host, if the host neither has nor advertises
+ * that address. Only servers of a cluster that uses join tokens report the source address.
+ */
 async function addressBehindNat(
   { advertise, enrollment }: AgentConfig,
   server: string,

@@ -1,4 +1,4 @@
-/** Flush time and free space of the data directory, and file descriptors. */
+/** Examines the fsync time and the free space of the data directory, and the limit on file descriptors. */
 import { randomUUID } from 'node:crypto';
 import { readdirSync } from 'node:fs';
 import { open, rm } from 'node:fs/promises';
@@ -11,7 +11,7 @@ import { codeOf, critical, orPassing, passing, type Result, skipped, warning } f
 import { existingFolder } from './rights.ts';
 
 const flushes = 5;
-/** Every Raft commit waits for a flush. */
+/** A server gets a warning if one fsync takes at least this long, because every Raft commit waits for an fsync. */
 const flushWarningMs = 50;
 const flushCriticalMs = 500;
 
@@ -67,7 +67,7 @@ export async function examineDescriptors({ server }: AgentConfig): Promise<Resul
   const message = `${used} of ${limit} file descriptors are in use.`;
   const advice = 'Raise the limit: LimitNOFILE=65536 in the systemd unit, or ulimit -n.';
   if (used > limit * 0.8) return [critical(message, advice)];
-  // A server has a connection for each of its client agents.
+  // A server needs a higher limit, because it has a connection for each of its client agents.
   const limitMin = server ? 4_096 : 1_024;
   return [
     limit < limitMin

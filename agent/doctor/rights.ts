@@ -30,7 +30,10 @@ export async function existingFolder(path: string): Promise<string> {
   return (await access(path).catch(codeOf)) === 'ENOENT' ? existingFolder(dirname(path)) : path;
 }
 
-/** A single start as root leaves files that the agent's user cannot write. */
+/**
+ * Reports paths in the data directory that this user cannot write. A single start of the agent as root is enough to
+ * leave such files behind.
+ */
 async function examineDataDir(dataDir: string): Promise<Result[]> {
   const folder = await existingFolder(dataDir);
   const denied = await unwritable(folder, folder === dataDir ? 2 : 0);
@@ -41,7 +44,7 @@ async function examineDataDir(dataDir: string): Promise<Result[]> {
 
 async function unwritable(path: string, depth: number): Promise<string[]> {
   const code = await access(path, constants.W_OK).catch(codeOf);
-  // A running agent deletes files, and `lost+found` belongs to the file system.
+  // Ignore files that a running agent has just deleted, and `lost+found`, which belongs to the file system.
   if (code === 'ENOENT' || path.endsWith('/lost+found')) return [];
   if (code !== undefined) return [`${path} (${code})`];
   const names = depth === 0 ? [] : await readdir(path).catch(() => []);

@@ -1,17 +1,18 @@
-/** The side of the server in the RPC method `node.testPorts`; the side of the host is in `reachability.ts`. */
+/** The server's side of the RPC method `node.testPorts`. The tested host's side is in `reachability.ts`. */
 import { ExpectedError } from '../../proto/errors.ts';
 import { labelOf } from '../../proto/gossip/label.ts';
 import type { OpenPorts, PortTarget } from '../../proto/schema/rpc/liveness.ts';
 import type { AgentConfig } from '../config/agent-config.ts';
 import { connectTcp, pingTcp, pingUdp } from './ping.ts';
 
-/** Each test has up to three sockets, for up to 3 s. */
+/** Maximum number of concurrent tests. Each test holds up to three sockets for up to 3 s. */
 const testsMax = 64;
 let runningTests = 0;
 
 /**
- * Pings the host from new sockets. Those of gossip would not do: a firewall lets their packets in for a while after the host has
- * sent one to them. Rejects with BUSY.
+ * Tests a host's ports by pinging it from new sockets. Pinging from the server's gossip sockets could succeed wrongly:
+ * the host has sent packets to those sockets, and a stateful firewall lets replies in for a while. Rejects with BUSY if
+ * too many tests are running.
  */
 export async function testPorts(
   { name, host, gossipPort, rpcPort }: PortTarget,

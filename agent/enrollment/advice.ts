@@ -1,4 +1,7 @@
-/** The commands that repair an enrolled host. The log, `rollcall doctor` and `rollcall enroll` all use these sentences. */
+/**
+ * Advice texts with the commands that repair an enrolled host. The log, `rollcall doctor` and `rollcall enroll` all use
+ * them.
+ */
 import { dirname, join } from 'node:path';
 import type { Role } from '../../proto/enrollment/join-token.ts';
 import type { AgentConfig } from '../config/agent-config.ts';
@@ -11,7 +14,7 @@ export interface HostSetup {
   readonly role: Role;
 }
 
-/** Only for an enrolled host. */
+/** Derives the directories and the role from the configuration. The host must be enrolled. */
 export function setupOf(
   config: Pick<AgentConfig, 'configPaths' | 'dataDir' | 'server' | 'enrollment'>,
 ): HostSetup {
@@ -22,43 +25,50 @@ export function setupOf(
   return { configDir, dataDir, role: server ? 'server' : 'client' };
 }
 
-/** For a host that keeps its name and its data. */
+/** Advice for enrolling a host again with its current name and data. */
 export function enrollAgain({ role }: Pick<HostSetup, 'role'>): string {
   const create = `rollcall join-token create${role === 'server' ? ' --role server' : ''}`;
   return `run \`${create}\` on a server and \`rollcall enroll TOKEN\` on this host`;
 }
 
-/** For a host whose cluster no longer exists. Its node id, its keys and its journal are of no use in another cluster. */
+/**
+ * Advice for a host whose cluster no longer exists. The data directory must be emptied, because its node id, keys and
+ * unsent changes are useless in another cluster.
+ */
 export function moveToNewCluster({ dataDir }: Pick<HostSetup, 'dataDir'>): string {
   return `stop its agent, empty its data directory with \`${deleteCommand(dataDir)}\` as root, and run \`rollcall enroll TOKEN\` with a token of the new cluster`;
 }
 
-/** For a host that was cloned after it had enrolled, so that it has the name, the keys and the tokens of the original. */
+/** Advice for a host that was cloned from an enrolled host, and so has the original's name, keys and tokens. */
 export function enrollCopy({ configDir, dataDir, role }: HostSetup): string {
   const files = [enrollmentFileName, adminTokenNames[role]].map((name) => join(configDir, name));
   return `stop its agent, delete the copied identity with \`${deleteCommand(dataDir, ...files)}\` as root, and run \`rollcall enroll TOKEN --node NEW-NAME\``;
 }
 
-/** For a host that has the key of the enrolled node `owner`, but uses another name. */
+/** Advice for a host that has the key of the enrolled node `owner`, but uses another name. */
 export function otherNameAdvice(owner: string, setup: HostSetup): string {
   return `If it is a copy of ${owner}, ${enrollCopy(setup)}. If it is ${owner} itself, keep that name; to rename it, first stop its agent and run \`rollcall force-leave ${owner}\` on a server.`;
 }
 
-/** For a host whose node name another running agent has. The servers enroll only one host under a name, so one is a copy. */
+/**
+ * Advice for a host whose node name is used by another running agent. In an enrolled cluster, one of the two must be a
+ * copy, because the servers enroll only one host per name.
+ */
 export function nameConflictAdvice(config: Parameters<typeof setupOf>[0]): string {
   if (config.enrollment === null) return 'choose another node_name for one of them';
   return `one host is a copy of the other. On the copy, ${enrollCopy(setupOf(config))}`;
 }
 
 /**
- * A command that empties the data directory and deletes `files`. The directory itself stays, because it has the right owner and may
- * be a mount point. The shell is part of the command, because with `sudo` the shell of the user cannot list the directory.
+ * Returns a command that empties the data directory and deletes `files`. The directory itself is kept, because it has
+ * the right owner and may be a mount point. The command starts its own shell, because the user's shell could not expand
+ * `*` in that directory for `sudo`.
  */
 function deleteCommand(dataDir: string, ...files: string[]): string {
   return `sh -c ${quoted(['rm -rf', `${quoted(dataDir)}/*`, ...files.map(quoted)].join(' '))}`;
 }
 
-/** One word for a shell. */
+/** Quotes a word for the shell, if needed. */
 export function quoted(word: string): string {
   return /^[\w./:@+-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
 }

@@ -1,4 +1,7 @@
-/** Asks the servers for the current gossip keys and servers with the certificate of this host, and explains why that fails. */
+/**
+ * Asks the servers for the current gossip keys and the list of servers, authenticated by this host's certificate. If
+ * that fails, it explains why.
+ */
 import { setTimeout as pause } from 'node:timers/promises';
 import {
   type Admission,
@@ -16,37 +19,45 @@ import { type Credentials, nodeOf, validityOf } from './renewal.ts';
 export interface EnrolledHost extends HostSetup, Credentials {
   readonly node: string;
   readonly datacenter: string;
-  /** '' if the host has never reached a server. */
+  /** Id of the host's cluster; '' if the host has never reached a server. */
   readonly clusterId: string;
-  /** Only on a running server. */
+  /** This host's own RPC address. Only set on a running server. */
   readonly rpcAddress?: string | undefined;
-  /** Of the gossip keys that the host has. Default: 0. */
+  /** Version of the gossip keyring that this host has. Default: 0. */
   readonly keyringVersion?: number;
 }
 
-/** If the servers give different reasons, the earliest in this list is told. An old address may belong to another cluster by now. */
+/**
+ * The reasons for which a host may be unable to rejoin its cluster, by priority. If the servers give different reasons,
+ * the earliest in this list is reported. `otherCluster` ranks low, because an old server address may simply have been
+ * reused by another cluster.
+ */
 const causes = ['removed', 'clock', 'certificate', 'unavailable', 'otherCluster', 'unreachable'] as const;
 
-/** Why no server has admitted this host. */
+/** Explains why no server has let this host rejoin the cluster. */
 export interface Lockout {
   readonly outcome: 'lockedOut';
   readonly cause: (typeof causes)[number];
-  /** Whole sentences. */
+  /** What went wrong, in whole sentences. `advice` says how to fix it. */
   readonly message: string;
   readonly advice: string;
 }
 
-/** A server that is silent delays the question to the next one by this time. */
+/** How long to wait for a server's answer before also asking the next server. */
 const nextServerMs = 500;
 
-/** Whether the cause lies with this host, so that it matters even while the agent has a connection. */
+/**
+ * Whether the reason why the servers refuse this host lies with the host itself, so that it needs fixing even while the
+ * agent is still connected.
+ */
 export function needsRepair({ cause }: Lockout): boolean {
   return cause === 'removed' || cause === 'clock' || cause === 'certificate';
 }
 
 /**
- * Asks the servers at these RPC addresses in this order, until one answers that has a leader and no older keys than this host. Of
- * several answers, the one with the newest keys counts. Never rejects.
+ * Asks the servers at these RPC addresses, in order, to let this host rejoin. It stops asking when a server that has a
+ * leader answers with gossip keys at least as new as this host's. If several servers accept the host, the answer with
+ * the newest keys wins. Never rejects.
  */
 export async function askToRejoin(
   addresses: readonly string[],
@@ -82,7 +93,8 @@ export async function askToRejoin(
   if (best !== undefined) return best;
   const [worst] = [...lockouts].sort((a, b) => causes.indexOf(a.cause) - causes.indexOf(b.cause));
   const silent = lockouts.filter(({ cause }) => cause === 'unreachable');
-  // One address may have been given to another cluster while the own servers are only down.
+  // Also mention the servers that did not answer. This host's own servers may just be down, while one old address was
+  // given to another cluster.
   if (worst?.cause === 'otherCluster' && silent.length > 0) {
     const message = `${worst.message} No answer came from ${silent.map((each) => each.message).join(', ')}.`;
     return { ...worst, message, advice: `If those servers still exist, start them. ${worst.advice}` };
@@ -107,7 +119,8 @@ async function ask(address: string, host: EnrolledHost, signal: AbortSignal): Pr
   } catch (error) {
     const unreachable = lockout('unreachable', `${address} (${reasonOf(error)})`, '');
     if (isExpected(error)) return unreachable;
-    // TLS has failed. The greeting says why; it is not verified, so it is used for nothing but this explanation.
+    // The TLS handshake failed. Read the server's greeting without verification to find out why. The greeting cannot be
+    // trusted, so it is only used for this explanation.
     const greeting = await readGreeting(address, signal).catch(() => null);
     if (greeting === null) return unreachable;
     if (pinnedCa(greeting.ca, fingerprintOf(host.ca)) === null) return otherCluster(address, host);
@@ -123,7 +136,10 @@ async function ask(address: string, host: EnrolledHost, signal: AbortSignal): Pr
   }
 }
 
-/** Throws PROTOCOL for an answer that this version does not know. */
+/**
+ * Turns a server's refusal into an explanation with advice. Throws PROTOCOL for an answer that this version does not
+ * know.
+ */
 function explainRefusal(
   answer: Exclude<RejoinAnswer, Admission> | undefined,
   address: string,
@@ -171,7 +187,7 @@ function otherCluster(address: string, host: EnrolledHost): Lockout {
 
 function noServerAnswers(lockouts: readonly Lockout[], host: EnrolledHost): Lockout {
   const tried = lockouts.map(({ message }) => message).join(', ') || 'this host knows no address of one';
-  // Without a quorum nobody can create a join token, so a server gets only the advice that needs none.
+  // A server is not advised to enroll again. That needs a join token, which nobody can create without a quorum.
   const newAddresses = `If they have new addresses, put \`retry_join: [ADDRESS]\` into ${host.configDir}/servers.yaml and run \`rollcall reload\`.`;
   const replaced = ` If they were replaced, ${enrollAgain(host)}.`;
   return lockout(
@@ -190,7 +206,7 @@ function clockProblem(address: string, serverWallMs: number): Lockout | null {
   );
 }
 
-/** What this host can tell without a server. */
+/** Checks locally whether this host's certificate has expired or is not valid yet. Returns null if it is valid. */
 function ownCertificateProblem(host: EnrolledHost): Lockout | null {
   const { fromWallMs, untilWallMs } = validityOf(host.cert);
   const now = timeText(Date.now());

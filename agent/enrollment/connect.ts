@@ -1,4 +1,7 @@
-/** Opens the connection of `proto/enrollment/exchange.ts`, for `rollcall enroll` and for an agent that rejoins. */
+/**
+ * Opens the enrollment connection to a server (see `proto/enrollment/exchange.ts`), for `rollcall enroll` and for an
+ * agent that rejoins.
+ */
 import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import tls from 'node:tls';
@@ -13,9 +16,12 @@ import { parseAddress } from '../../proto/text/address.ts';
 import { isRecord } from '../../proto/type-guards.ts';
 
 const connectTimeoutMs = 5_000;
-/** A server waits up to 7 s for a leader. */
+/** How long to wait for a server's answer. It must cover the up to 7 s that a server waits for a leader. */
 const answerTimeoutMs = 15_000;
-/** The CA is valid from this long before `rollcall init`. */
+/**
+ * Largest tolerated difference between the clocks of a host and a server. It equals the time by which `rollcall init`
+ * backdates the CA certificate.
+ */
 export const clockDifferenceMsMax = 5 * 60_000;
 
 /** TLS options that accept only a server of this CA (PEM). */
@@ -23,12 +29,18 @@ export function verifying({ ca, datacenter }: { ca: string; datacenter: string }
   return { ca, servername: serverNameOf(datacenter), rejectUnauthorized: true };
 }
 
-/** Reads the greeting without verifying the server, so anybody may have sent it. Rejects as `withServer` does. */
+/**
+ * Reads a server's greeting without verifying its certificate, so the result cannot be trusted. Rejects like
+ * `withServer`.
+ */
 export function readGreeting(server: string, signal?: AbortSignal): Promise<Greeting> {
   return withServer(server, { rejectUnauthorized: false, signal }, async (_, greeting) => greeting);
 }
 
-/** The first certificate of `pem` if it has this fingerprint, otherwise null. Others in the same text must not become trusted. */
+/**
+ * Returns the first certificate in `pem` if it has this fingerprint, and null otherwise. Only that certificate is
+ * returned, so that further certificates in the text do not become trusted.
+ */
 export function pinnedCa(pem: string, fingerprint: string): string | null {
   try {
     const first = new X509Certificate(pem).toString();

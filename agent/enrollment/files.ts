@@ -3,7 +3,9 @@ import { join } from 'node:path';
 import type { Role } from '../../proto/enrollment/join-token.ts';
 import { enrollmentFolder } from '../../proto/store/data-dir.ts';
 
-/** These three are in the configuration directory. */
+/**
+ * Names of the files in the configuration directory: the enrollment settings, the admin token and the recovery token.
+ */
 export const enrollmentFileName = 'enrollment.yaml';
 export const adminTokenNames: Readonly<Record<Role, string>> = {
   server: 'operator.token',
@@ -21,7 +23,7 @@ export function filesIn(directory: string) {
   return {
     directory,
     ca: join(directory, 'ca.pem'),
-    /** Only on servers. */
+    /** The CA's private key, which only servers have. */
     caKey: join(directory, 'ca-key.pem'),
     certificate: join(directory, 'cert.pem'),
     key: join(directory, 'key.pem'),
@@ -31,7 +33,7 @@ export function filesIn(directory: string) {
     recoveryToken: join(directory, 'recovery.token'),
     /** The RPC addresses of the servers; see `server-list.ts`. */
     servers: join(directory, 'servers'),
-    /** Only on the first server. */
+    /** Written by `rollcall init`, so only the first server has it. */
     init: join(directory, 'init.json'),
   };
 }

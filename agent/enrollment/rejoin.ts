@@ -1,7 +1,8 @@
 /**
- * Brings an enrolled host back into its cluster when gossip cannot: the host was off during a key rotation, or the members that it
- * knew are gone. The agent asks the servers after its start, and again and again while it is cut off. It then takes their
- * gossip keys, stores their addresses and joins them. If no server admits it, it logs the cause and the command that repairs it.
+ * Brings an enrolled host back into its cluster when gossip cannot, because the host was off during a key rotation or
+ * the members that it knew are gone. The agent asks the servers after it starts, and repeatedly while it is cut off. It
+ * then adopts their gossip keys, saves their addresses and joins them. If no server admits the agent, it logs the cause
+ * and the command that fixes it.
  */
 
 import type { Admission } from '../../proto/enrollment/exchange.ts';
@@ -21,22 +22,31 @@ export interface RejoinPorts {
   readonly random: Random;
   readonly logger: Logger;
   readonly gossip: Pick<GossipMembership, 'ring' | 'replaceKeyring' | 'join' | 'members'>;
-  /** Whether gossip knows no server, or the agent has no connection to one. A server is also cut off without a leader. */
+  /**
+   * Whether this agent is cut off: gossip knows no server, or the agent has no connection to a server. A server also
+   * counts as cut off while it has no leader.
+   */
   isCutOff(): boolean;
   /** RPC addresses of the other servers that are alive in gossip. */
   serversInGossip(): readonly string[];
-  /** The file of `server-list.ts`. */
+  /** Reads the saved server addresses, see `server-list.ts`. */
   readServers(): Promise<readonly string[]>;
   writeServers(addresses: readonly string[]): Promise<void>;
-  /** See `askToRejoin`. */
+  /** Asks the servers for the current gossip keys and server addresses, see `askToRejoin`. */
   ask(signal: AbortSignal): Promise<Admission | Lockout>;
 }
 
-/** How often the agent looks whether it is cut off. It asks when that is so twice in a row, because most reconnections are faster. */
+/**
+ * How often the agent checks whether it is cut off from the servers. It only asks to rejoin when it is cut off at two
+ * checks in a row, because most reconnections are faster than that.
+ */
 const lookMs = 1_000;
-/** The time between two attempts doubles up to this, and is longer in a large cluster: 70 s with 5,000 members. */
+/**
+ * Maximum delay between attempts, which doubles up to this value. It is scaled with the cluster, for example to 70 s
+ * with 5,000 members.
+ */
 const retryMsMax = 10_000;
-/** The same cause is logged again after this time. */
+/** How long the agent waits before it logs the same reason for a failed rejoin again. */
 const logAgainMs = 60_000;
 
 export class Rejoin {
@@ -50,10 +60,11 @@ export class Rejoin {
     this.#ports = ports;
   }
 
-  /** Runs until the signal aborts. */
+  /** Keeps asking the servers to let this host rejoin whenever that is needed, until the AbortSignal fires. */
   async run(signal: AbortSignal): Promise<void> {
     const { clock, random, gossip, isCutOff, serversInGossip } = this.#ports;
-    // Also a host that is not cut off may have missed the last step of a rotation, and would keep accepting the old key.
+    // After a start, ask for the gossip keys until a server with a leader has answered, even if this host is not cut
+    // off. The host may have missed the last step of a key rotation, and would otherwise keep accepting the old key.
     const hasReason = () => isCutOff() || (!this.#isConfirmed && serversInGossip().length > 0);
     const backoff = new Backoff({ firstMs: lookMs, random });
     let isDue = true;
@@ -82,7 +93,8 @@ export class Rejoin {
       return;
     }
     try {
-      // A key operation that has arrived in the meantime is newer than the answer.
+      // Only take the keys if the keyring has not changed during the request. A key operation that arrived meanwhile is
+      // newer than the answer.
       if (gossip.ring() === before) {
         await this.#takeKeys(reply, before);
         this.#isConfirmed ||= reply.hasLeader;
@@ -103,7 +115,10 @@ export class Rejoin {
       this.#ports.logger.info(`got the current gossip key from the server ${server}`);
   }
 
-  /** The servers that this host has enrolled with may all be replaced before it asks again. */
+  /**
+   * Saves the addresses of servers that appear in gossip. By the time this host needs to ask again, all the servers
+   * that it enrolled with may have been replaced.
+   */
   async #rememberNewServers(): Promise<void> {
     const addresses = this.#ports.serversInGossip();
     if (addresses.join() === this.#lastSeenServers) return;
@@ -130,9 +145,10 @@ export class Rejoin {
 }
 
 /**
- * Whether the keys of the server should replace those of this host. The newer keys win, because a server may have missed a rotation
- * too. But a host that is cut off also takes older keys, if it cannot talk to a server that has a leader and no server has newer ones:
- * the servers were then restored from a backup.
+ * Whether the server's gossip keys should replace this host's keys. Normally the newer keyring wins, because the server
+ * may be the one that missed a rotation. As an exception, a host that is cut off accepts older keys from a server with
+ * a leader, if it cannot gossip with that server using its own keys. This happens after the servers were restored from
+ * a backup.
  */
 function hasCurrentKeys(
   { gossipKeys, keyringVersion, hasLeader }: Admission,

@@ -1,6 +1,7 @@
 /**
- * Renews the certificate of an enrolled host. The key stays the same, so one atomic write replaces it. Open connections are not
- * affected. By the part of its lifetime that is over:
+ * Renews the certificate of an enrolled host. The private key stays the same, so a single atomic write replaces the
+ * certificate. Open connections are not affected. What happens depends on how much of the certificate's lifetime has
+ * passed:
  *
  *     1/3 ──▶ renew, and retry    1/2 ──▶ `_agent_certificate` warns    9/10 ──▶ it is critical
  */
@@ -11,10 +12,13 @@ import type { Logger } from '../../proto/logger.ts';
 import { sleep } from '../../proto/notifier.ts';
 import { enrollAgain } from './advice.ts';
 
-/** Certificates are valid from this long before they are signed, so that a renewal does not lock out hosts whose clock is slow. */
+/**
+ * How far certificates are backdated when they are signed, so that hosts with a slow clock accept a renewed
+ * certificate.
+ */
 export const backdateMs = 24 * 3_600_000;
 
-/** Unix milliseconds. */
+/** The validity period of a certificate, in Unix milliseconds. */
 export interface Validity {
   readonly fromWallMs: number;
   readonly untilWallMs: number;
@@ -28,13 +32,18 @@ export interface Credentials {
 }
 
 export interface OwnCertificate {
-  /** Those that new connections use. */
+  /** Returns the credentials that new connections use. */
   credentials(): Credentials;
-  /** Of the certificate that new connections use. */
+  /** Returns the validity period of the current certificate. */
   validity(): Validity;
-  /** Resolves with a new certificate as PEM. Null on a client agent, which asks a server. */
+  /**
+   * Signs a new certificate and resolves with it as PEM. It is null on a client agent, which must ask a server instead.
+   */
   readonly sign: (() => Promise<string>) | null;
-  /** Stores it and uses it for new connections. Rejects and changes nothing if it is not for the key and the CA of this host. */
+  /**
+   * Stores a new certificate and uses it for new connections. Rejects without changing anything if the certificate does
+   * not match this host's key and CA.
+   */
   install(certificate: string): Promise<void>;
 }
 
@@ -43,12 +52,15 @@ export interface RenewalPorts {
   readonly logger: Logger;
   readonly certificate: Omit<OwnCertificate, 'credentials'>;
   askServer(): Promise<string>;
-  /** `problem` null: there is none. */
+  /** Sets the built-in check `_agent_certificate`. A null `problem` means that all is well. */
   report(problem: string | null, severity?: 'warning' | 'critical'): void;
 }
 
 const intervalMsMax = 60_000;
-/** A host that was off for long has no connection at its first attempts. */
+/**
+ * Number of failed renewals in a row before the problem is reported. The first attempts of a host that was off for a
+ * long time fail only because it has no connection yet.
+ */
 const failuresUntilReport = 4;
 const firstRetryMs = 3_000;
 
@@ -57,23 +69,26 @@ export function validityOf(pem: string): Validity {
   return { fromWallMs: Date.parse(validFrom), untilWallMs: Date.parse(validTo) };
 }
 
-/** The node that a certificate from enrollment is for. */
+/** Returns the node name in an enrolled host's certificate. */
 export function nodeOf(pem: string): string {
   return String(new X509Certificate(pem).toLegacyObject().subject.CN);
 }
 
-/** 0 when it is signed, 1 at its end. */
+/** Returns how much of a certificate's lifetime has passed: 0 when it is signed, 1 when it expires. */
 export function usedPart({ fromWallMs, untilWallMs }: Validity, nowWallMs: number): number {
   const signedWallMs = fromWallMs + backdateMs;
   return nowWallMs >= untilWallMs ? 1 : (nowWallMs - signedWallMs) / (untilWallMs - signedWallMs);
 }
 
-/** A certificate that is not valid yet was signed by a clock that was ahead. */
+/**
+ * Whether a certificate should be renewed: a third of its lifetime has passed, or it is not valid yet because the
+ * signer's clock was ahead.
+ */
 export function isDue(validity: Validity, nowWallMs: number): boolean {
   return nowWallMs < validity.fromWallMs || usedPart(validity, nowWallMs) >= 1 / 3;
 }
 
-/** Runs until the signal aborts. */
+/** Renews the certificate whenever it is due, until the AbortSignal fires. */
 export async function keepRenewed(ports: RenewalPorts, signal: AbortSignal): Promise<void> {
   const { clock, certificate } = ports;
   let failures = 0;
@@ -89,7 +104,7 @@ export async function keepRenewed(ports: RenewalPorts, signal: AbortSignal): Pro
   }
 }
 
-/** Returns why it failed, or null. */
+/** Tries to renew the certificate. Returns null on success, or the reason for the failure. */
 async function renew({ clock, logger, certificate, askServer }: RenewalPorts): Promise<string | null> {
   try {
     const next = await (certificate.sign ?? askServer)();
@@ -98,7 +113,8 @@ async function renew({ clock, logger, certificate, askServer }: RenewalPorts): P
     if (untilWallMs === before.untilWallMs && fromWallMs >= before.fromWallMs)
       return 'the CA expires at that time';
     const isOld = isDue({ fromWallMs, untilWallMs }, clock.wallMs());
-    // The servers judge it by their own clocks, so it is of use even if it seems old here.
+    // By this host's clock, the new certificate may already be due for renewal. Install it anyway if it lasts longer
+    // than the current certificate, because the servers judge it by their own clocks.
     if (fromWallMs <= clock.wallMs() && (!isOld || untilWallMs > before.untilWallMs))
       await certificate.install(next);
     if (isOld) return 'the clocks of this host and of its server differ, see `rollcall doctor`';

@@ -9,7 +9,10 @@ import { formatAddress, parseAddress } from '../../proto/text/address.ts';
 import type { AgentConfig } from '../config/agent-config.ts';
 import { filesIn } from './files.ts';
 
-/** A cluster has three or five servers. The rest of the list is for servers that were replaced. */
+/**
+ * Maximum number of saved addresses. A cluster has three or five servers, and the rest of the list holds servers that
+ * were replaced.
+ */
 const addressesMax = 16;
 const defaultRpcPort = 8300;
 
@@ -19,7 +22,10 @@ export function formatServerList(addresses: readonly string[]): string {
   return `${[...new Set(addresses)].slice(0, addressesMax).join('\n')}\n`;
 }
 
-/** Empty if the host is not enrolled, or the file is missing or unreadable. */
+/**
+ * Reads the saved server addresses. Returns an empty list if the host is not enrolled, or the file is missing or
+ * unreadable.
+ */
 export async function readServerList(
   disk: Pick<Disk, 'readFile'>,
   { enrollment }: Pick<AgentConfig, 'enrollment'>,
@@ -30,15 +36,16 @@ export async function readServerList(
   return (lines.match(/\S+/g) ?? []).slice(0, addressesMax);
 }
 
-/** Rejects with the error of the disk. */
+/** Saves the server addresses. Rejects if the file cannot be written. */
 export function writeServerList(disk: Disk, directory: string, addresses: readonly string[]): Promise<void> {
   const text = Buffer.from(formatServerList(addresses));
   return writeFileAtomically(disk, filesIn(directory).servers, text);
 }
 
 /**
- * Where to ask: the `known` RPC addresses, and the default RPC port of each other host in `retry_join`, where an operator may have
- * added a server. The address of this server itself is left out.
+ * Returns the RPC addresses at which this host asks to rejoin: the `known` addresses, plus the default RPC port of
+ * every other host in `retry_join`, because an operator may have added a server there. A server leaves out its own
+ * address.
  */
 export function addressesToAsk(config: ListConfig, known: readonly string[]): string[] {
   const hosts = new Set(known.map((address) => address.slice(0, address.lastIndexOf(':'))));

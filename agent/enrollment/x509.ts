@@ -15,9 +15,9 @@ import { enrolledUnit, serverNameOf } from '../../proto/rpc/tls.ts';
 import { backdateMs as nodeBackdateMs } from './renewal.ts';
 
 export interface KeyPair {
-  /** PEM */
+  /** The certificate as PEM. */
   readonly cert: string;
-  /** PEM, PKCS #8 */
+  /** The private key as PEM, in PKCS #8 format. */
   readonly key: string;
 }
 
@@ -33,7 +33,7 @@ export interface NodeCertificateOptions {
   readonly node: string;
   readonly role: Role;
   readonly datacenter: string;
-  /** SubjectPublicKeyInfo in base64. */
+  /** The host's public key, as a SubjectPublicKeyInfo in base64. */
   readonly publicKey: string;
   readonly ttlMs: number;
 }
@@ -45,14 +45,16 @@ interface Content extends Omit<CertificateOptions, 'commonName' | 'days'> {
   readonly earlierMs?: number;
 }
 
-/** The key must be a P-256 key. */
+/** A CA that can sign certificates. Its key must be a P-256 key. */
 export interface CertificateAuthority {
   readonly cert: X509Certificate;
   readonly key: KeyObject;
 }
 
 const algorithm = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
-/** Certificates are valid at once on hosts whose clock is up to five minutes slow. */
+/**
+ * How far certificates are backdated, so that they are valid at once on hosts whose clock is up to five minutes slow.
+ */
 const backdateMs = 5 * 60_000;
 const dayMs = 86_400_000;
 
@@ -82,7 +84,10 @@ export async function issueCertificate(
   return toPem(await sign(ca, { ...names, subject, publicKey: keys.publicKey, ttlMs: days * dayMs }), keys);
 }
 
-/** The certificate of an enrolled host, as PEM. The host chooses its node name, so that is never one of the DNS names, which say who is a server. */
+/**
+ * Issues the certificate of an enrolled host, as PEM. The node name is never added as a DNS name, because the host
+ * chooses that name itself, and the DNS names prove who is a server.
+ */
 export async function issueNodeCertificate(
   ca: CertificateAuthority,
   { node, role, datacenter, publicKey, ttlMs }: NodeCertificateOptions,
@@ -99,7 +104,10 @@ export async function issueNodeCertificate(
   return `${cert.toString('pem')}\n`;
 }
 
-/** With this certificate a host proves in TLS that it has the private key (PEM) that it enrolls. */
+/**
+ * Creates a self-signed certificate for a private key (PEM). An enrolling host presents it in TLS to prove that it owns
+ * the key.
+ */
 export async function selfSign(key: string): Promise<string> {
   const name = [{ CN: ['enrolling host'] }];
   const cert = await x509.X509CertificateGenerator.create({

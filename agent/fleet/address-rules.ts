@@ -1,7 +1,7 @@
 /**
- * Keeps applied checks away from addresses that would give their author more than a check result: the metadata service of a cloud,
- * which hands out credentials, and the API of this agent. The rules apply to each connection after its name was resolved, so that
- * neither a DNS record nor a redirect gets around them.
+ * Keeps checks that are distributed with `rollcall apply` away from addresses that would give their author more than a
+ * check result: a cloud's metadata service, which hands out credentials, and this agent's API. The rules are applied to
+ * every connection after the host name is resolved, so that neither a DNS record nor a redirect can bypass them.
  */
 import { BlockList, isIPv6 } from 'node:net';
 import { networkInterfaces } from 'node:os';
@@ -11,7 +11,7 @@ import { refusal } from '../../checks/types/refused.ts';
 import type { CheckSpec } from '../../proto/schema/definitions.ts';
 import { type FleetPolicy, type FleetRight, refusalOf } from '../../proto/schema/fleet-rights.ts';
 
-/** `BlockList` also finds an IPv4 address that is written as IPv6. */
+/** Builds a `BlockList` from networks in CIDR notation. It also matches an IPv4 address that is written as IPv6. */
 function listOf(networks: readonly string[]): BlockList {
   const list = new BlockList();
   for (const [address = '', bits] of networks.map((network) => network.split('/'))) {
@@ -24,7 +24,11 @@ function familyOf(address: string): 'ipv4' | 'ipv6' {
   return isIPv6(address) ? 'ipv6' : 'ipv4';
 }
 
-/** The last three are the metadata services of Alibaba Cloud, and of AWS and Google Cloud over IPv6. */
+/**
+ * Addresses that a check distributed with `rollcall apply` may only connect to if this host's configuration allows
+ * `link_local`. The last three entries are the metadata services of Alibaba Cloud, and of AWS and Google Cloud over
+ * IPv6.
+ */
 const linkLocal = listOf([
   '169.254.0.0/16',
   'fe80::/10',
@@ -32,10 +36,17 @@ const linkLocal = listOf([
   'fd00:ec2::/32',
   'fd20:ce::254/128',
 ]);
-/** A connection to an unspecified address goes to this host. */
+/**
+ * Loopback addresses, including the unspecified addresses `0.0.0.0` and `::`, because a connection to them also reaches
+ * this host.
+ */
 const loopback = listOf(['127.0.0.0/8', '0.0.0.0/8', '::1/128', '::/128']);
 
-/** The rights for a connection to this IP address. `apiPorts` are those of this agent. An unknown port may be one of them. */
+/**
+ * Returns the permissions that this host's configuration must grant before a check distributed with `rollcall apply`
+ * may connect to this IP address and port. `apiPorts` are this agent's API ports. An unknown port is treated as an API
+ * port.
+ */
 export function rightsFor(
   withZone: string,
   port: number | undefined,
@@ -52,7 +63,10 @@ function ownAddresses(): BlockList {
   return listOf(all.map(({ address }) => `${address}/${isIPv6(address) ? 128 : 32}`));
 }
 
-/** As `checkTypes(host)`. A run of an applied check that fails because an address was not allowed has a `refusal` as its result. */
+/**
+ * Returns the check types like `checkTypes(host)`, but keeps checks distributed with `rollcall apply` from connecting
+ * to forbidden addresses. If a run was denied a connection, its result is replaced by a warning that gives the reason.
+ */
 export function guardedCheckTypes(
   host: CheckHost,
   policy: FleetPolicy,
@@ -60,7 +74,10 @@ export function guardedCheckTypes(
 ): CheckTypes {
   const unguarded = checkTypes(host);
   const guardedTypes = new WeakMap<CheckSpec, CheckType<CheckSpec>>();
-  /** Each check has its own, to know what was refused in its run. Runs of one check do not overlap. */
+  /**
+   * Creates a separate instance of the check type for one check. The instance remembers why a connection was denied
+   * during the current run. One variable is enough for that, because runs of one check never overlap.
+   */
   const guarded = (): CheckType<CheckSpec> => {
     let reason: string | null = null;
     const clients = host.restrictedTo((addresses, port) => {

@@ -1,4 +1,7 @@
-/** Decides whether this host runs an applied check. It trusts nothing that the servers say about the check, only what the check is. */
+/**
+ * Decides whether this host runs a check that was distributed with `rollcall apply`. The decision rests only on the
+ * check's definition and this host's own policy, not on anything that the servers claim about the check.
+ */
 import { isKnownType } from '../../checks/types/index.ts';
 import { loadSafely } from '../../proto/open-files.ts';
 import type { FleetCheckDefinition } from '../../proto/schema/definitions/fleet.ts';
@@ -6,10 +9,16 @@ import type { CheckDefinition, CheckSpec } from '../../proto/schema/definitions.
 import { type FleetPolicy, refusalOf, rightsNeeded } from '../../proto/schema/fleet-rights.ts';
 import { parseCron } from '../../proto/text/cron.ts';
 
-/** A refusal has the same result each time. */
+/**
+ * Interval of the placeholder that stands in for a check that this host refuses to run. It is long because the
+ * placeholder's result never changes.
+ */
 const refusedIntervalMs = 3_600_000;
 
-/** The definition to run: the check with its references resolved, or one of the type `refused` that says why not. */
+/**
+ * Returns the definition to run: the check with its `${…}` references resolved, or a placeholder of type `refused` that
+ * gives the reason.
+ */
 export async function admit(
   { definition, source }: FleetCheckDefinition,
   policy: FleetPolicy,
@@ -17,7 +26,8 @@ export async function admit(
   const reason = refusalOf(policy, rightsNeeded(definition.spec, source ?? '')) ?? whyUnable(definition);
   if (reason !== null) return refused(definition, reason);
   if (source === undefined) return marked(definition, definition.spec, []);
-  // Loads the schemas, which take 12 MiB, so it is left to the hosts that allow references.
+  // Imported lazily, because the module loads the schemas, which take 12 MiB. Only hosts that allow `${env:…}` or
+  // `${file:…}` references in checks get here.
   const { resolveCheck } = await loadSafely(() => import('./resolve-check.ts'));
   const resolved = await resolveCheck(source, policy);
   return 'reason' in resolved

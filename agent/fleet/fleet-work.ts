@@ -1,6 +1,8 @@
 /**
- * Keeps the fleet checks and targets of this agent as the servers have them. A stream from its server says when they may have changed,
- * and the leader then sends them. They are stored, so that they also run without servers and after a restart.
+ * Keeps the checks that `rollcall apply` has assigned to this agent in sync with the servers. These are fleet checks,
+ * which check this host, and the checks of targets, which are hosts or URLs without an agent. An RPC stream from the
+ * agent's server announces when the checks may have changed, and the agent then fetches them from the leader. They are
+ * saved on disk, so that they keep running without servers and after a restart.
  */
 
 import type { RunReport } from '../../checks/reports.ts';
@@ -21,9 +23,15 @@ import type { StoredValue } from '../local/registrations.ts';
 import { admit } from './admit.ts';
 import { type TargetCheck, TargetChecks } from './target-checks.ts';
 
-/** The server of this agent may fall behind without the stream noticing. */
+/**
+ * How often the agent fetches its checks from the leader even if its server has announced no change, because that
+ * server may fall behind unnoticed.
+ */
 const refreshMs = 5 * 60_000;
-/** After an error; doubled each time. A new connection ends the wait. */
+/**
+ * Delay before retrying after an error, doubled each time up to the maximum. A new connection to a server ends the
+ * wait.
+ */
 const retryMsMin = 250;
 const retryMsMax = 5_000;
 
@@ -39,9 +47,9 @@ export interface FleetWorkPorts {
   readonly policy: FleetPolicy;
   readonly checkTypes: CheckTypes;
   readonly stored: StoredValue<StoredWork>;
-  /** Not called before `start`. */
+  /** Returns the connection to the servers. It is not called before `start`. */
   rpc(): Rpc;
-  /** For the runs of the checks of targets. */
+  /** Called after each run of a check of a target (a host or URL without an agent, which this agent checks). */
   onRun(report: RunReport): void;
   outputLimits(): OutputLimits;
   setFleetChecks(checks: readonly CheckDefinition[]): void;
@@ -60,9 +68,15 @@ export class FleetWork {
   readonly #stopping = new AbortController();
   readonly #wanted: Notifier;
   #admitted: Admitted;
-  /** Ends the current stream, or the wait for the next one. */
+  /**
+   * Aborts the RPC stream that announces changes to this agent's checks, or the wait before that stream is opened
+   * again.
+   */
   #stream = new AbortController();
-  /** Of the last answer of the leader. */
+  /**
+   * Version of this agent's assigned checks, as the leader last returned it from `fleet.work`. A higher index means
+   * that the checks may have changed.
+   */
   #index = 0;
   #mustFetch = false;
   #mustAdmit = false;
@@ -92,7 +106,10 @@ export class FleetWork {
     return new FleetWork(ports, await admitAll(ports.stored.read() ?? noWork, ports.policy));
   }
 
-  /** For the start of the local checks, which would otherwise remove these and their results. */
+  /**
+   * The checks that `rollcall apply` has defined for this host. `LocalServices` needs them at startup, or it would take
+   * their saved entries for obsolete and remove them along with their results.
+   */
   get fleetChecks(): readonly CheckDefinition[] {
     return this.#admitted.checks;
   }
@@ -105,12 +122,15 @@ export class FleetWork {
     void this.#update(signal);
   }
 
-  /** The stream moves to the new server. */
+  /**
+   * Reopens the RPC stream that announces changes, so that it uses the new server. Call it after connecting to a
+   * server.
+   */
   onConnected(): void {
     this.#stream.abort();
   }
 
-  /** Resolves the references again. */
+  /** Resolves the `${…}` references in the checks again, after a reload of the configuration. */
   reload(): void {
     this.#mustAdmit = true;
     this.#wanted.notify();
@@ -158,7 +178,7 @@ export class FleetWork {
           backoff.reset();
         } catch (error) {
           if (!isExpected(error)) throw error;
-          // Anti-entropy reports when the servers do not answer.
+          // Only warn about protocol errors. Anti-entropy already warns when the servers do not answer.
           const level = error.code === 'PROTOCOL' && backoff.failures === 0 ? 'warn' : 'debug';
           logger[level](`cannot get the fleet checks and targets of this agent: ${error.message}`);
           this.#mustFetch = true;

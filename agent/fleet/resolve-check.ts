@@ -1,4 +1,7 @@
-/** Resolves `${env:…}` and `${file:…}` in an applied check, as in a configuration file. */
+/**
+ * Resolves `${env:…}` and `${file:…}` in a check that was distributed with `rollcall apply`, in the same way as in a
+ * configuration file.
+ */
 
 import { parseResolvedCheck } from '../../proto/schema/definitions/fleet.ts';
 import type { CheckSpec } from '../../proto/schema/definitions.ts';
@@ -9,13 +12,17 @@ import { Problems } from '../config/problems.ts';
 import { collectSecrets, resolveRefs } from '../config/sources/env-and-file-refs.ts';
 import { fromPlain, type SourceObject, toPlain } from '../config/sources/source-tree.ts';
 
-/** `reason` is the end of a sentence, without the resolved values. */
+/**
+ * Resolves the `${…}` references in a check's JSON `source`. Returns the resulting spec and its secrets, or the reason
+ * why this host refuses to run the check. `reason` completes the sentence "This applied check is not run: …" and never
+ * contains the resolved values.
+ */
 export async function resolveCheck(
   source: string,
   policy: FleetPolicy,
 ): Promise<{ spec: CheckSpec; secrets: readonly string[] } | { reason: string }> {
   const given = Object(tryParseJson(source));
-  // In `source`, the escapes of JSON could hide a reference.
+  // Search the re-encoded JSON, because JSON escapes in `source` could hide a reference.
   const denied = refusalOf(policy, referencesIn(JSON.stringify(given)));
   if (denied !== null) return { reason: denied };
   const problems = new Problems();

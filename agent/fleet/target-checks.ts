@@ -1,4 +1,8 @@
-/** Runs the checks of the targets that this agent was assigned, and reports their statuses to the leader, which decides. */
+/**
+ * Runs the checks of the targets that the leader has assigned to this agent. A target is a host or URL without an agent
+ * of its own, which several agents check. Each agent reports its results to the leader, which decides the target's
+ * status.
+ */
 
 import type { RunReport } from '../../checks/reports.ts';
 import { CheckRunner } from '../../checks/runner.ts';
@@ -14,12 +18,18 @@ import { reportedLengthMax, targetCheckId } from '../../proto/schema/constants.t
 import type { CheckDefinition } from '../../proto/schema/definitions.ts';
 import type { TargetResult } from '../../proto/schema/rpc/fleet.ts';
 
-/** Also without a change. The leader replaces an agent after three missing reports. */
+/**
+ * How often the agent reports its check results to the leader, even if nothing has changed. After three missing
+ * reports, the leader assigns the checks to another agent.
+ */
 const reportMs = 3_000;
-/** Changes within this time are sent together. */
+/** How long the agent waits before a report to the leader, so that several status changes are sent together. */
 const gatherMs = 20;
 const retryMs = 500;
-/** Time for the first run of each new check. Thousands at once would run into timeouts, and keep the agent from reporting. */
+/**
+ * Time per new check over which the first runs are spread. Starting thousands of checks at once would cause timeouts
+ * and keep the agent from reporting.
+ */
 const firstRunMsEach = 10;
 
 export interface TargetCheck {
@@ -31,13 +41,16 @@ export interface TargetCheck {
 export interface TargetChecksPorts {
   readonly node: string;
   readonly nodeId: string;
-  /** Differs between two runs of the agent. */
+  /** Random id that changes with every start of the agent. */
   readonly runId: string;
   readonly clock: Clock;
   readonly checkTypes: CheckTypes;
   rpc(): Rpc;
   onRun(report: RunReport): void;
-  /** The leader has named this index of the work of the agent. */
+  /**
+   * Called with the version (`index`) of the checks assigned to this agent, which the leader returns for each report. A
+   * higher index means that the assigned checks have changed.
+   */
   onIndex(index: number): void;
 }
 
@@ -45,9 +58,9 @@ export class TargetChecks {
   readonly #ports: TargetChecksPorts;
   readonly runner: CheckRunner;
   readonly #changes: Notifier;
-  /** By `targetCheckId`, which is the id in the runner. */
+  /** The current result of each check, keyed by `targetCheckId`, which is also the check's id in the runner. */
   #results = new Map<string, TargetResult>();
-  /** Ids of the results that the leader lacks; null if it needs all. */
+  /** Ids of the results that must still be sent to the leader; null if all results must be sent. */
   #unsent: Set<string> | null = new Set();
   #isUrgent = false;
 
@@ -65,7 +78,10 @@ export class TargetChecks {
     this.runner = new CheckRunner({ node, clock, checkTypes, onChange, onRun });
   }
 
-  /** Replaces all checks. An unchanged one goes on with its status. */
+  /**
+   * Replaces the set of checks that this agent runs against targets (hosts or URLs without an agent). An unchanged
+   * check keeps running and keeps its status.
+   */
   set(checks: readonly TargetCheck[], limits: OutputLimits): void {
     const before = this.#results;
     if (before.size + checks.length === 0) return;
@@ -88,7 +104,9 @@ export class TargetChecks {
     this.#sendSoon();
   }
 
-  /** Reports until `signal` aborts. An agent without targets sends nothing. */
+  /**
+   * Keeps sending the check results to the leader until `signal` aborts. An agent without such checks sends nothing.
+   */
   async report(signal: AbortSignal): Promise<void> {
     const { node, nodeId, runId, clock, rpc, onIndex } = this.#ports;
     for (let sequence = 1; !signal.aborted; ) {
@@ -108,7 +126,8 @@ export class TargetChecks {
         onIndex(index);
       } catch (error) {
         if (!isExpected(error)) throw error;
-        // Nothing is left to say after the last target: the leader forgets a silent agent.
+        // Resend all results after an error, unless this agent has no checks of targets left. In that case no report is
+        // needed, because the leader forgets an agent that stops reporting.
         if (this.#results.size > 0) this.#unsent = null;
         await sleep(clock, retryMs, signal);
       }
@@ -125,11 +144,13 @@ export class TargetChecks {
       status === 'critical'
         ? failures >= definition.failuresBeforeCritical
         : successes >= definition.successBeforePassing;
-    // Only the status after a first result has not passed the thresholds.
+    // A status counts as confirmed once the check has had the required number of equal results in a row. Every status
+    // change implies that, except the change caused by a first result, which takes effect at once.
     const isFirst = ['pending', 'stale', 'refused'].includes(before.status);
     const isConfirmed = hasReachedThreshold || (!isFirst && (before.isConfirmed || status !== before.status));
     const isSame = status === before.status && isConfirmed === before.isConfirmed;
-    // A failure may change its reason. That waits for the next report, and the output of a passing check is not worth one.
+    // Update the output when the status changes or while the check is failing, because the reason may change. A new
+    // output alone waits for the next regular report. New outputs of a passing check are not sent.
     const isCurrent = status !== before.status || (status !== 'passing' && view.result !== 'passing');
     const output = isCurrent ? view.output.slice(0, reportedLengthMax) : before.output;
     if (isSame && output === before.output) return;

@@ -1,7 +1,8 @@
 /**
- * Sends each status change of a local check as a gossip event, so that all agents learn of it even when no server is running.
- * The first passing result of a check is not sent, because at the start of a fleet these would crowd out the failures. The rate
- * is limited to one event a second after a burst of five, so a host where everything fails does not overload the cluster.
+ * Sends each status change of a local check as a gossip user event, so that all agents learn of it even when no server
+ * is running. A change from pending to passing is not sent, because when a whole fleet starts, those events would crowd
+ * out the events about failures. After a burst of five, at most one event per second is sent, so that a host on which
+ * everything fails does not overload the cluster.
  */
 import type { Clock, Timer } from '../../proto/host.ts';
 import type { StatusTransition } from '../local/local-state.ts';
@@ -10,26 +11,31 @@ import { checkEventName, encodeCheckEvent } from './check-event.ts';
 export interface CheckEventSenderPorts {
   readonly node: string;
   readonly clock: Clock;
-  /** Sends a user event, without confirmation. */
+  /** Broadcasts a user event. Delivery is not confirmed. */
   fire(name: string, payload: Uint8Array): void;
 }
 
-/** Checks with an event in the queue. Events of a longer queue would be out of date when they are sent. */
+/**
+ * Maximum number of checks with a queued event. In a longer queue, events would be out of date by the time they are
+ * sent.
+ */
 const queueMax = 256;
-/** Events that may be sent at once after a pause, and the time between further ones. */
+/** Rate limit: up to `burst` events may be sent at once after a pause, and then one event per `intervalMs`. */
 const burst = 5;
 const intervalMs = 1_000;
 
 export class CheckEventSender {
   readonly #ports: CheckEventSenderPorts;
-  /** The newest change of each check, in the order in which they are sent. */
+  /** The newest unsent change of each check, keyed by check id, in sending order. */
   readonly #queue = new Map<string, StatusTransition>();
-  /** End of the interval of the last event. After a burst this is in the future. */
+  /**
+   * Time at which the rate limit has fully recovered. Each sent event moves it `intervalMs` further into the future.
+   */
   #freeAtMs = Number.NEGATIVE_INFINITY;
   #timer: Timer | null = null;
   #sent = 0;
   #omitted = 0;
-  /** Changes that were omitted since the last event; the next event has their number. */
+  /** Number of changes that were dropped since the last event. The next event reports this number. */
   #omittedSinceEvent = 0;
 
   constructor(ports: CheckEventSenderPorts) {

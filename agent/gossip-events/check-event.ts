@@ -1,6 +1,7 @@
 /**
- * A status change of a check as the payload of a user event: JSON with the keys of the event log, without empty values, so that
- * event handlers of Serf can read it too. The output is cut to fit into a user event.
+ * Encodes a check's status change as the payload of a user event. The payload is plain JSON, so that Serf's event
+ * handlers can read it too. It uses the keys of the event log and omits empty values. The check's output is truncated
+ * to fit into a user event.
  */
 import { checkStatuses } from '../../proto/schema/constants.ts';
 import { tryParseJson } from '../../proto/text/try-parse-json.ts';
@@ -19,13 +20,13 @@ export interface CheckEvent {
   readonly to: string;
   readonly cause: StatusCause;
   readonly output: string;
-  /** Unix milliseconds. */
+  /** Time of the change, in Unix milliseconds. */
   readonly observedAtWallMs: number;
-  /** Changes that this agent omitted since its last event. */
+  /** Number of changes that the sending agent dropped since its previous event. */
   readonly omitted: number;
 }
 
-/** A user event may have 512 bytes; its name and encoding take at most 64. */
+/** Maximum size of the payload. A user event may have 512 bytes, of which its name and encoding take at most 64. */
 export const payloadBytesMax = 448;
 /** Limit for each string of a received event. */
 const textMax = 512;
@@ -35,7 +36,7 @@ const causes = ['check', 'ttl', 'stale', 'operator'] as const satisfies readonly
 /** The largest time value of a JavaScript `Date`. */
 const timeMsMax = 8_640_000_000_000_000;
 
-/** Undefined when the names and ids do not fit into a user event. */
+/** Encodes the payload of a check event. Returns undefined if the names and ids alone do not fit into a user event. */
 export function encodeCheckEvent(event: CheckEvent): Uint8Array | undefined {
   const body = {
     Node: event.node,
@@ -53,7 +54,7 @@ export function encodeCheckEvent(event: CheckEvent): Uint8Array | undefined {
   return Buffer.from(JSON.stringify(output === '' ? body : { ...body, Output: output }), 'utf8');
 }
 
-/** Undefined for an invalid payload. Unknown keys are ignored. */
+/** Decodes the payload of a check event, ignoring unknown keys. Returns undefined if the payload is invalid. */
 export function decodeCheckEvent(payload: Uint8Array): CheckEvent | undefined {
   const body = tryParseJson(payload);
   if (!isRecord(body)) return undefined;
@@ -83,7 +84,10 @@ export function decodeCheckEvent(payload: Uint8Array): CheckEvent | undefined {
   };
 }
 
-/** Cuts the output to `bytesMax` bytes in JSON, without the quotes, and marks the end. */
+/**
+ * Truncates the output so that it takes at most `bytesMax` bytes as a JSON string, not counting the quotes. A truncated
+ * output ends with `…`.
+ */
 function truncate(output: string, bytesMax: number): string {
   if (output.length <= bytesMax && stringBytes(output) <= bytesMax) return output;
   let left = bytesMax - stringBytes(cutMark);

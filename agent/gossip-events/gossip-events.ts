@@ -14,7 +14,10 @@ export interface GossipEventsPorts {
   readonly node: string;
   readonly membership: Pick<GossipMembership, keyof Membership | 'onQuery'>;
   readonly state: LocalState;
-  /** Every member reads gossip without a token, so with access control it carries no outputs of checks. */
+  /**
+   * Whether ACLs are enabled. If so, check events carry no output, because every member can read gossip without a
+   * token.
+   */
   readonly hasAccessControl: boolean;
 }
 
@@ -30,7 +33,7 @@ export class GossipEvents {
     this.checkEvents = new CheckEventSender({
       clock,
       node,
-      // This fails only while the agent stops.
+      // Errors are ignored, because sending only fails while the agent is stopping.
       fire: (name, payload) => void membership.fireEvent({ name, payload, coalesce: false }).catch(() => {}),
     });
     this.#unsubscribe = [

@@ -1,6 +1,6 @@
 /**
- * Handles messages from gossip that are not membership changes: writes log lines and events, and sets checks of this
- * agent that show a blocked main thread or a name conflict.
+ * Handles the gossip thread's reports other than membership changes. It logs them, records events, and sets the agent's
+ * built-in checks for a blocked main thread or a name conflict.
  */
 
 import { createHash } from 'node:crypto';
@@ -12,18 +12,30 @@ import type { AgentChecks } from '../local/agent-checks.ts';
 
 type EventDraft = Extract<JournalDraft, { kind: 'event' }>;
 
-/** Shorter stalls of the gossip thread are normal on a busy host. */
+/**
+ * If the gossip thread was blocked for at least this long, a warning is logged. Shorter pauses are normal on a busy
+ * host.
+ */
 const stallWarningMs = 1_000;
 const observedAddressesMax = 16;
-/** The sender of a gossip query chooses its name. */
+/**
+ * Maximum number of characters that are logged of the name of whoever requested a gossip key change. The sender of a
+ * gossip query can put any text there.
+ */
 const sourceLengthMax = 200;
-/** Without encryption anybody can send false addresses, so this limits the log lines. */
+/**
+ * Minimum time between two warnings that another member receives this agent's packets from an unexpected address.
+ * Without encryption, anybody could flood the log with false addresses.
+ */
 const observedAddressLogMs = 60_000;
 
-/** An address that this agent does not advertise, but from which a member receives its packets. */
+/**
+ * An address from which another member receives this agent's packets, although this agent advertises a different
+ * address.
+ */
 export interface ObservedAddress {
   readonly address: string;
-  /** The last member that reported it, and when in Unix milliseconds. */
+  /** The member that last reported the address, and the time of that report in Unix milliseconds. */
   readonly by: string;
   readonly atWallMs: number;
 }
@@ -33,10 +45,10 @@ export interface GossipThreadMessagesPorts {
   readonly logger: Logger;
   readonly checks: AgentChecks;
   readonly hasAccessControl: boolean;
-  /** What to do when two agents have this node name. */
+  /** Advice for the operator when two agents have this node name. */
   readonly nameAdvice: string;
   record(draft: JournalDraft): void;
-  /** A running agent with another node id has the name of this node: the agent must stop. */
+  /** Called when a running agent with another node id has this node's name. This agent must then stop. */
   onNameTaken(message: string): void;
 }
 
@@ -66,7 +78,8 @@ export class GossipThreadMessages {
           Address: address,
           Id: id,
         });
-        // Any member can claim a name without a token, and `critical` would remove the services of this node from DNS.
+        // With ACLs, the check for the name conflict is only a warning. Any member can claim this node's name without a
+        // token, and a critical check would let that member remove this node's services from DNS.
         const severity = hasAccessControl ? 'warning' : 'critical';
         checks.report(
           'nameConflict',
@@ -120,12 +133,15 @@ export class GossipThreadMessages {
     }
   }
 
-  /** Newest last. */
+  /** Returns the addresses from which other members see this agent's packets, most recently reported last. */
   observedAddresses(): ObservedAddress[] {
     return [...this.#observedAddresses.values()];
   }
 
-  /** Each member repeats this every few minutes; an address is logged once. */
+  /**
+   * Remembers that the member `by` receives this agent's packets from `address` instead of the advertised address. Only
+   * new addresses are logged, because every member repeats its report every few minutes.
+   */
   #onObservedAddress(address: string, by: string): void {
     const { clock, logger } = this.#ports;
     const isKnown = this.#observedAddresses.delete(address);
@@ -156,7 +172,7 @@ function fingerprintOf(key: Uint8Array): string {
   return createHash('sha256').update(key).digest('hex').slice(0, 8);
 }
 
-/** Both lists have fingerprints, the primary key first. */
+/** Describes a keyring change for the log. Both lists contain key fingerprints, starting with the primary key. */
 function describeKeyChange(before: readonly string[], after: readonly string[]): string {
   const steps = [
     ...after.filter((key) => !before.includes(key)).map((key) => `installed the gossip key ${key}`),

@@ -1,6 +1,7 @@
 /**
- * Changes that this agent learns from gossip: check events of all agents, and its own view of the membership. They need no
- * server, but may be incomplete. The complete record is the event log of the servers.
+ * Keeps the changes that this agent learns from gossip: the check status changes of all agents, and the membership
+ * changes that this agent sees. These events need no server, but may be incomplete. Only the servers' event log is
+ * complete.
  */
 
 import type { Clock } from '../../proto/host.ts';
@@ -14,7 +15,7 @@ import { checkEventName, decodeCheckEvent } from './check-event.ts';
 import { decodeStallEvent } from './stall-event.ts';
 import { ownEventPrefix } from './user-events.ts';
 
-/** The newest events are kept. */
+/** Number of events that are kept. Older events are dropped. */
 export const localEventsKept = 1_000;
 const followTimeoutMs = 60_000;
 
@@ -42,7 +43,7 @@ export class LocalEvents {
     if (draft !== undefined) this.#add(draft, 0);
   }
 
-  /** Oldest first. */
+  /** Returns the kept events, oldest first. */
   list(): readonly LocalEvent[] {
     return this.#events;
   }
@@ -51,7 +52,10 @@ export class LocalEvents {
     return { received: this.#received, invalid: this.#invalid };
   }
 
-  /** New events until `signal` aborts. A reader that is too slow gets the number of events that it missed. */
+  /**
+   * Yields new events until `signal` aborts. If the reader is too slow and events are dropped, it receives the number
+   * of missed events instead.
+   */
   async *follow(signal: AbortSignal): AsyncGenerator<LocalEvent | { readonly missed: number }> {
     let position = this.#received;
     while (!signal.aborted) {
@@ -113,7 +117,7 @@ const memberEvents: Readonly<
   recovered: { Kind: 'node.recovered', From: 'failed', To: 'alive', Cause: 'join' },
   left: { Kind: 'node.left', To: 'left', Cause: 'leave' },
   reaped: { Kind: 'node.reaped', Cause: 'reap' },
-  /** A change of address or tags does not concern health. */
+  /** A change of address or tags is not about health, so it creates no event. */
   updated: undefined,
 };
 

@@ -1,6 +1,6 @@
 /**
- * A gossip query for the state of nodes that the gossip of a server does not know. A server that has just started learns from
- * gossip which members are alive, but not which ones failed or left before.
+ * A gossip query with which a server asks other members about nodes that are missing from its own member list. A server
+ * that has just started learns from gossip which members are alive, but not which failed or left before it started.
  */
 import { isExpected } from '../../proto/errors.ts';
 import type { Random } from '../../proto/host.ts';
@@ -13,16 +13,18 @@ import { ownEventPrefix } from './user-events.ts';
 
 export const membersQuery = `${ownEventPrefix}members`;
 
-/** Members that get the query. */
+/** Maximum number of members that are asked. */
 const askedMax = 5;
-/** The names and node ids of a query and its responses must fit into Serf's limit of 1,024 bytes. */
+/** Limits for the node names in one query. They keep the query and its responses within Serf's limit of 1,024 bytes. */
 const namesMax = 6;
 const nameBytesMax = 400;
 const timeoutMs = 1_000;
 
 const states: readonly MemberState[] = ['alive', 'suspect', 'failed', 'leaving', 'left'];
 
-/** Ignores members that do not respond within a second. */
+/**
+ * Asks a few alive members what they know about these nodes. Members that do not respond within a second are ignored.
+ */
 export async function queryMembers(
   membership: Pick<Membership, 'members' | 'self' | 'query'>,
   random: Pick<Random, 'unit'>,
@@ -39,7 +41,7 @@ export async function queryMembers(
   return reports.flat();
 }
 
-/** Null for an invalid query. */
+/** Builds the response to a members query, or returns null if the query is invalid. */
 export function answerMembers(
   membership: Pick<Membership, 'member'>,
   wallMs: number,
@@ -71,18 +73,22 @@ async function queryOnce(
       return Array.isArray(known) ? names.flatMap((name, n) => reportIn(known[n], name, from)) : [];
     });
   } catch (error) {
-    // Too many queries are waiting, or gossip is stopping.
+    // An expected error means that too many queries are open, or that gossip is stopping.
     if (!isExpected(error)) throw error;
     return [];
   }
 }
 
-/** Each name in the query has a value in the response: null for a node that the member does not know. */
+/**
+ * Converts what the member `from` answered about the node `name` into an `Observation`, a report of the node's state.
+ * Returns an empty list if the answer is invalid, or is null because the member does not know the node.
+ */
 function reportIn(value: unknown, name: string, from: string): Observation[] {
   if (!isRecord(value)) return [];
   const { id, state, incarnation, agoMs } = value;
   if (!isStringOfLength(id, 0, 128) || !isOneOf(state, states) || !isIntegerIn(agoMs, 0)) return [];
-  // Any member can respond under any name, and what a node says about itself has more weight.
+  // Ignore answers that claim to come from the node that was asked about. The leader gives more weight to what a node
+  // says about itself, and any member can respond to a query under any name.
   if (!isIntegerIn(incarnation, 0) || from === name) return [];
   return [
     {

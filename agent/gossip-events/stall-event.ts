@@ -8,13 +8,16 @@ import { resumedEvent, stalledEvent } from '../gossip-runtime/main-thread-watchd
 export interface StallEvent {
   readonly node: string;
   readonly kind: 'stalled' | 'resumed';
-  /** Output of the local event. */
+  /** Text for the `Output` field of the `agent.stalled` event. */
   readonly text: string;
 }
 
 const nameMax = 512;
 
-/** Undefined for other events and for invalid payloads. */
+/**
+ * Decodes a user event that says that an agent's main thread is blocked or runs again. Returns undefined for other user
+ * events and for invalid payloads.
+ */
 export function decodeStallEvent({
   name,
   payload,

@@ -1,6 +1,6 @@
 /**
- * The newest user events for `/v1/event/list`: events of Consul's API and plain events of Serf. Events with a filter that does
- * not match this node are left out.
+ * Keeps the newest user events for `/v1/event/list`, both events fired through the Consul API and plain Serf events.
+ * Events whose filters do not match this node are left out.
  */
 import { createHash } from 'node:crypto';
 import { isExpected } from '../../proto/errors.ts';
@@ -16,21 +16,24 @@ import { Notifier } from '../../proto/notifier.ts';
 import type { OwnService } from '../../proto/schema/catalog.ts';
 import type { UserEvent } from '../gossip/membership.ts';
 
-/** Prefix of the events that agents send each other; `/v1/events/local` has their content. */
+/**
+ * Name prefix of the user events that rollcall agents send each other. They are listed by `/v1/events/local` instead of
+ * `/v1/event/list`.
+ */
 export const ownEventPrefix = 'rollcall:';
 
-/** As in Consul. */
+/** Number of user events that are kept, as in Consul. */
 export const userEventsKept = 256;
 
 export interface ListedEvent {
   readonly ID: string;
   readonly Name: string;
-  /** Base64; null when empty. */
+  /** The payload in base64, or null if it is empty. */
   readonly Payload: string | null;
   readonly NodeFilter: string;
   readonly ServiceFilter: string;
   readonly TagFilter: string;
-  /** 1 for an event of Consul's API, 0 for a plain event of Serf. */
+  /** 1 for an event fired through the Consul API, 0 for a plain Serf event. */
   readonly Version: number;
   readonly LTime: number;
 }
@@ -59,7 +62,7 @@ export class RecentUserEvents {
     this.#notifier.notify();
   }
 
-  /** Oldest first; `name` '' for all. */
+  /** Returns the kept events with this name, oldest first. An empty `name` selects all events. */
   list(name: string): readonly ListedEvent[] {
     return this.#events.filter((event) => name === '' || event.Name === name);
   }
@@ -91,7 +94,10 @@ export class RecentUserEvents {
   }
 }
 
-/** `X-Consul-Index` of the event list, as in Consul: the XOR of the two halves of the last id, unsigned; 1 without events. */
+/**
+ * Computes the `X-Consul-Index` of the event list as Consul does: the XOR of the two halves of the last event's id, as
+ * an unsigned number. It is 1 if there are no events.
+ */
 export function consulEventIndex(events: readonly ListedEvent[]): bigint {
   const digits = events.at(-1)?.ID.replaceAll('-', '') ?? '';
   if (!/^[0-9a-f]{32}$/i.test(digits)) return 1n;
@@ -115,7 +121,9 @@ export function payloadText(payload: Uint8Array): string | null {
   return payload.length === 0 ? null : Buffer.from(payload).toString('base64');
 }
 
-/** A plain event of Serf has no id. A hash of its content is the same on all agents. */
+/**
+ * Derives an id for a plain Serf event, which has none. The id is a hash of the event, so it is the same on all agents.
+ */
 function idOf({ name, payload, ltime }: UserEvent): string {
   const hash = createHash('sha256').update(`${ltime} ${name}\0`).update(payload).digest('hex');
   return [
@@ -127,7 +135,7 @@ function idOf({ name, payload, ltime }: UserEvent): string {
   ].join('-');
 }
 
-/** An invalid expression matches nothing. */
+/** Whether any of the texts matches the regular expression. An invalid expression matches nothing. */
 function matches(expression: string, texts: readonly string[]): boolean {
   try {
     const regex = compileRegex(expression);

@@ -1,6 +1,6 @@
 /**
- * The interface of the main thread to the gossip thread. `members` and `self` return a copy that the gossip thread updates;
- * everything else is a message and its response.
+ * The main thread's interface to the gossip thread. `members` and `self` read a local copy that the gossip thread keeps
+ * up to date. The other calls send a message to the gossip thread and wait for its response.
  */
 import { Worker } from 'node:worker_threads';
 import { ExpectedError } from '../../proto/errors.ts';
@@ -50,31 +50,39 @@ export interface GossipMembership extends Membership {
   onMessage(listener: (message: GossipThreadMessage) => void): () => void;
   onQuery(listener: QueryListener): () => void;
   onSuspect(listener: (member: Member) => void): () => void;
-  /** See `Gossip.ping`. Port 0 is the default port. */
+  /** Pings a member directly, see `Gossip.ping`. Port 0 stands for the default gossip port. */
   ping(name: string, address: Endpoint): Promise<PingResult>;
-  /** See `Gossip.probe`. */
+  /** Probes a member at once to find out whether its process has ended, see `Gossip.probe`. */
   probe(name: string): Promise<void>;
   /** The current keyring, the primary key first. */
   ring(): KeyringCopy;
   /** Changes the keyring of this agent only, and stores it. Rejects with BAD_REQUEST. */
   changeKeyring(change: KeyringChange): Promise<void>;
-  /** As `changeKeyring`, for all keys at once. `keys` are base64, the primary key first. */
+  /**
+   * Replaces the whole keyring of this agent only, and stores it. `keys` are in base64, starting with the primary key.
+   * Rejects with BAD_REQUEST.
+   */
   replaceKeyring(keys: readonly string[], version: number, server: string): Promise<void>;
-  /** Runs a key operation on all members by a gossip query, which enrolled hosts refuse. `key` is base64; '' to list the keys. */
+  /**
+   * Runs a key operation on all members with a gossip query. Hosts that were enrolled with a join token refuse such
+   * queries, because they get their keys from the servers. `key` is in base64, or '' for `list`.
+   */
   keys(operation: KeyringOperation, key: string): Promise<KeyReport>;
 }
 
-/** Workers can only load the compiled program, not TypeScript. */
+/**
+ * Whether gossip can run in a worker thread. Workers can only load the compiled program, not the TypeScript sources.
+ */
 const canRunWorker = import.meta.url.endsWith('.js');
 
-/** For the simulator: runs gossip in the calling thread on a simulated host. */
+/** Options with which the simulator runs gossip in the calling thread, on a simulated host. */
 export interface InProcess {
   readonly ports: GossipHostPorts;
   /** Runs the callback later, never within this call. */
   defer(run: () => void): void;
 }
 
-/** Rejects with a `ListenError` or an `ExpectedError`. */
+/** Starts gossip, normally in its own thread. Rejects with a `ListenError` or an `ExpectedError`. */
 export async function startGossip(options: GossipStart, inProcess?: InProcess): Promise<GossipMembership> {
   const settings: GossipSettings = {
     name: options.name,
@@ -105,10 +113,10 @@ function startWorker(settings: GossipSettings): Thread {
   const heartbeats = new Int32Array(new SharedArrayBuffer(4));
   const worker = new Worker(new URL('../gossip-runtime/gossip-worker.js', import.meta.url), {
     workerData: { settings, heartbeats },
-    // Gossip creates little garbage. By default, V8 lets this space grow to 48 MiB.
+    // Limit V8's young generation to save memory. By default it grows to 48 MiB, but gossip creates little garbage.
     resourceLimits: { maxYoungGenerationSizeMb: 3 },
   });
-  // An error in the gossip thread is a bug, and the agent cannot run without gossip.
+  // Crash the agent: an error in the gossip thread is a bug, and the agent cannot run without gossip.
   worker.on('error', (error) => {
     throw error;
   });
@@ -137,7 +145,7 @@ function startInProcess(settings: GossipSettings, inProcess?: InProcess): Thread
       toThread = listener;
     },
   };
-  // Not imported at the top, because a main thread with a gossip thread does not need the gossip core.
+  // Imported lazily, because the main thread does not need the gossip core when gossip runs in its own thread.
   void import('./gossip-host.ts').then(({ GossipHost }) =>
     GossipHost.start(channel, settings, inProcess?.ports),
   );
@@ -279,7 +287,8 @@ class GossipClient implements GossipMembership {
   }
 
   coordinates(): Promise<ReadonlyMap<string, Coordinate>> {
-    // Copying those of 5,000 members from the gossip thread takes milliseconds, so requests at the same time share one copy.
+    // Concurrent requests share one call, because copying the coordinates of 5,000 members from the gossip thread takes
+    // milliseconds.
     this.#coordinates ??= this.#call('coordinates', {}).finally(() => {
       this.#coordinates = null;
     });

@@ -36,12 +36,18 @@ type Handlers = {
   readonly [M in keyof GossipCalls]: (params: GossipCalls[M]['params']) => Promise<GossipCalls[M]['result']>;
 };
 
-/** Members of the last run that are joined after a start. One is enough to learn about the rest. */
+/**
+ * Maximum number of members from the Serf snapshot that the agent tries to join after a restart. One successful join is
+ * enough to learn about the rest.
+ */
 const rejoinTriesMax = 8;
-/** Gossip queries that the main thread may still respond to. */
+/** Maximum number of received gossip queries that wait for the main thread's response. */
 const openQueriesMax = 256;
 
-/** Shorter stalls of the gossip thread are only counted. */
+/**
+ * If the gossip thread was blocked for at least this long, that is reported to the main thread. Shorter pauses are only
+ * counted.
+ */
 const stallReportMs = 1_000;
 
 export type GossipTransport = Pick<Transport, 'local' | 'send' | 'exchange' | 'close' | 'counters'>;
@@ -94,7 +100,10 @@ export class GossipHost {
     });
   }
 
-  /** Sends `ready` or `failed`. Runs until it receives the call `stop`. */
+  /**
+   * Starts gossip and posts `ready` or `failed` to the main thread. Gossip then runs until the main thread calls
+   * `stop`.
+   */
   static async start(
     channel: ThreadChannel<FromThread, ToThread>,
     settings: GossipSettings,
@@ -267,7 +276,7 @@ export class GossipHost {
     for (const { address, endpoints: own, failure } of targets) {
       const results = errors.slice(next, next + own.length);
       next += own.length;
-      // For a name with several addresses one success is enough.
+      // If a host name has several addresses, one successful join is enough.
       if (results.includes(null)) continue;
       const message = failure ?? results[0] ?? 'the name has no address';
       failures.push({
@@ -343,7 +352,7 @@ function hostPorts(): GossipHostPorts {
   return {
     clock,
     random: hostRandom(),
-    // The main thread reports disk errors.
+    // Nothing listens for this disk's errors, because the main thread already reports disk problems.
     disk: new FallbackDisk(new RealDisk(), clock, 'the gossip files'),
     openTransport: (options) => Transport.open(options),
   };

@@ -1,6 +1,9 @@
-/** Adds advice to the error of a join. The common mistakes are another gossip key, and a port that is not for gossip. */
+/**
+ * Adds advice to the error message of a failed join. The common mistakes are a different gossip key, and a port that is
+ * not the gossip port.
+ */
 
-/** Default ports of rollcall and Consul. */
+/** The other default ports of rollcall and Consul, each with its purpose. */
 const otherPorts: Readonly<Record<number, string>> = {
   8300: 'of RPC between agents and servers',
   8302: 'of gossip between datacenters in Consul',
@@ -8,10 +11,10 @@ const otherPorts: Readonly<Record<number, string>> = {
   8501: 'of the HTTPS API',
   8600: 'of DNS',
 };
-/** What other protocols look like to gossip. */
+/** Matches the errors that a join gets from a port that speaks another protocol. */
 const foreign = /^(?:invalid response|connection closed without a response)/;
 
-/** `message` says why the member at this port could not be joined. */
+/** Returns `message`, the reason why a join at `port` failed, with advice appended where the cause can be guessed. */
 export function withJoinAdvice(message: string, port: number, { isEnrolled = false } = {}): string {
   if (message.endsWith('another gossip key'))
     return isEnrolled ? message : `${message}: use the same \`encrypt\` on both`;

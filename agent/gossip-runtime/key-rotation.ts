@@ -1,11 +1,13 @@
 /**
- * Replaces the gossip key of a running cluster in three steps, each on all members:
+ * Replaces the gossip key of a running cluster in three steps, each of which runs on all members:
  *
- *     install the new key → use it as primary key → remove the other keys
+ *   install the new key → use it as primary key → remove the other keys
  *
- * The next step follows from the keyrings of the members. So an interrupted rotation can be resumed at any point, and an abort is a
- * rotation back to the old key. The rotation waits for members that do not respond, and for failed members that would return
- * without the new key. Enrolled hosts get it from the servers when they return (`agent/enrollment/rejoin.ts`).
+ * The next step is always derived from the members' current keyrings. An interrupted rotation can therefore be resumed
+ * at any point, and an abort is just a rotation back to the old key. The rotation waits for members that do not
+ * respond, and for failed members, which would otherwise return without the new key. In a cluster that was set up with
+ * `rollcall init`, it does not wait for failed members, because they fetch the key from the servers when they return
+ * (`agent/enrollment/rejoin.ts`).
  */
 import { type ErrorCode, ExpectedError, isExpected, messageOf } from '../../proto/errors.ts';
 import { keyFromBase64, keyToBase64 } from '../../proto/gossip/encryption.ts';
@@ -18,37 +20,46 @@ import type { StoredValue } from '../local/registrations.ts';
 
 /** A running or interrupted rotation. */
 export interface SavedRotation {
-  /** New and old key. */
+  /** The new key (`to`) and the old primary key (`from`), in base64. */
   readonly to: string;
   readonly from: string;
-  /** Keys in the keyrings at the start. Any other key comes from another operation. */
+  /**
+   * The keys that were installed when the rotation started. If a member later has a key that is neither in this list
+   * nor the new key, another key operation is running.
+   */
   readonly known: readonly string[];
-  /** All members had `to` before the rotation, so it need not wait for failed members. */
+  /**
+   * Whether all members already had the key `to` before the rotation began. The rotation then need not wait for failed
+   * members.
+   */
   readonly heldByAll?: boolean;
 }
 
 export interface KeyRotationPorts {
   readonly clock: Clock;
   readonly random: Random;
-  /** See `HttpContext.keys`. */
+  /** Runs a key operation on all members, see `HttpContext.keys`. */
   keys(operation: KeyringOperation, key: string, token?: string): Promise<KeyReport>;
   members(): ReadonlyArray<Pick<Member, 'name' | 'state' | 'tags'>>;
   /** Whether the cluster was set up with `rollcall init`. */
   readonly isEnrolled: boolean;
-  /** `null` when no rotation is running or interrupted. */
+  /** The rotation as saved on disk; `null` if no rotation is running or interrupted. */
   readonly saved: StoredValue<SavedRotation | null>;
 }
 
 export type RotationStep = Exclude<KeyringOperation, 'list'>;
 
 export interface RotationStatus {
-  /** `interrupted`: it can be resumed or aborted. */
+  /** State of the rotation. An `interrupted` rotation can be resumed or aborted. */
   readonly state: 'none' | 'running' | 'interrupted' | 'done';
-  /** Null before the first step. */
+  /** The current step; null before the first step. */
   readonly step: RotationStep | null;
-  /** Why it waits or was interrupted, or what is left to do after it; '' for no reason. */
+  /**
+   * Why the rotation is waiting or was interrupted, or what the operator must still do after it. '' if there is nothing
+   * to say.
+   */
   readonly reason: string;
-  /** '' when there is none. */
+  /** The new key (`to`) and the old key (`from`); '' if there is no rotation. */
   readonly to: string;
   readonly from: string;
 }
@@ -84,16 +95,16 @@ export class KeyRotation {
   }
 
   /**
-   * Starts a rotation to the key `to` in base64, or to a random key with null. Rejects with BAD_REQUEST when a rotation is running,
-   * `to` is invalid, or the members do not use the same primary key. `token` is that of the operator, here and in `resume` and
-   * `abort`; it is kept in memory until the rotation stops.
+   * Starts a rotation to the base64 key `to`, or to a random key if `to` is null. Rejects with BAD_REQUEST if a
+   * rotation is running, `to` is invalid, or the members do not all use the same primary key. Here and in `resume` and
+   * `abort`, `token` is the operator's ACL token, which is kept in memory until the rotation stops.
    */
   async start(to: string | null, token?: string): Promise<RotationStatus> {
     const { state } = this.#status;
     if (state === 'running') throw badRequest('a key rotation is already running');
     if (state === 'interrupted' && to === null)
       throw badRequest('a key rotation was interrupted: resume or abort it first');
-    // The same base64 form as in the keyrings.
+    // Normalize the base64 text, so that it can be compared with the keys that members report.
     const target = to === null ? null : keyToBase64(keyFromBase64(to));
     const report = await this.#ports.keys('list', '', token);
     const known = keysOf(report);
@@ -120,7 +131,8 @@ export class KeyRotation {
     if (saved === null) throw badRequest('there is no key rotation to abort');
     await this.stop();
     const { to, from, known } = saved;
-    // While the old key has not been removed, failed members have it as well.
+    // If no member has removed the old key yet, the failed members still have it too. Rotating back to that key then
+    // need not wait for them.
     const report = await this.#ports.keys('list', '', token);
     const heldByAll =
       missingResponses(report) === '' && Object.values(report.rings).every((ring) => ring.includes(from));
@@ -154,7 +166,8 @@ export class KeyRotation {
       while (!signal.aborted) {
         const step = await this.#advance(rotation, token).catch((error) => this.#waitForServers(error));
         if (step === null) break;
-        // The same step again means that it failed on a member, although all reported success.
+        // Pause before retrying. The same step twice in a row means that it did not take effect on some member,
+        // although all reported success.
         if (step === '' || step === lastStep) await sleep(this.#ports.clock, retryMs, signal);
         lastStep = step;
       }
@@ -173,7 +186,10 @@ export class KeyRotation {
     }
   }
 
-  /** Runs the next step and returns its name, '' while it waits, or null at the end. Throws when another command changes keys. */
+  /**
+   * Runs the next step of the rotation and returns the step's name. Returns '' if the rotation has to wait, and null if
+   * it is complete. Throws if another command is changing the keys.
+   */
   async #advance(
     { heldByAll = false, known, to }: SavedRotation,
     token: string | undefined,
@@ -199,7 +215,11 @@ export class KeyRotation {
     return problem === '' ? `${next!.operation} ${next!.key}` : '';
   }
 
-  /** In an enrolled cluster the leader runs each step, so an election only delays the rotation. Throws other errors again. */
+  /**
+   * Makes the rotation wait and retry if the error means that the servers are unavailable, and rethrows all other
+   * errors. In a cluster that was set up with `rollcall init`, the leader runs each step, and an election should only
+   * delay the rotation.
+   */
   #waitForServers(error: unknown): '' {
     if (!isExpected(error) || !serverErrors.includes(error.code)) throw error;
     const reason = `waiting for a majority of the servers (${error.message}): start them, and see \`rollcall doctor\` if they are running`;
@@ -207,7 +227,7 @@ export class KeyRotation {
     return '';
   }
 
-  /** '' if the old key can be given up without locking out a failed member. */
+  /** Returns why the rotation must wait before giving up the old key, or '' if that would lock out no failed member. */
   #reasonToWait(): string {
     const { members, isEnrolled } = this.#ports;
     const failed = members().flatMap(({ name, state }) => (state === 'failed' ? [name] : []));
@@ -215,11 +235,14 @@ export class KeyRotation {
     return `waiting for failed members, which would return without the new key: ${joinNames(failed)} (use force-leave if they will not return)`;
   }
 
-  /** What becomes of the members that have missed the rotation, and of new ones. */
+  /**
+   * Returns the final advice for the operator: what to do about members that missed the rotation, and about new agents.
+   */
   #closingAdvice({ rings }: KeyReport): string {
     const { members, isEnrolled } = this.#ports;
     const missed = members().filter(({ name }) => !Object.hasOwn(rings, name));
-    // Agents of Consul and Serf cannot enroll.
+    // Only rollcall agents that were enrolled with a join token fetch the new key from the servers. Consul and Serf
+    // agents cannot enroll.
     const fetching = missed.filter(({ tags }) => isEnrolled && tags.rc_gossip !== undefined);
     const lockedOut = missed.filter((member) => !fetching.includes(member));
     const namesOf = (some: typeof missed) => joinNames(some.map(({ name }) => name));
@@ -239,7 +262,10 @@ export class KeyRotation {
   }
 }
 
-/** `rings` are the keyrings of all members, the primary key first. Null when `to` is the only key. */
+/**
+ * Derives the next step of a rotation to the key `to`, or returns null if `to` is the only key left. `rings` are the
+ * keyrings of all members, each starting with its primary key.
+ */
 export function nextStep(
   rings: ReadonlyArray<readonly string[]>,
   to: string,
@@ -254,7 +280,10 @@ function keysOf({ rings }: KeyReport): string[] {
   return [...new Set(Object.values(rings).flat())];
 }
 
-/** Throws BAD_REQUEST unless all members respond and have the same primary key. */
+/**
+ * Returns the primary key of the cluster. Throws BAD_REQUEST unless all members responded and have the same primary
+ * key.
+ */
 function commonPrimary(report: KeyReport): string {
   const missing = missingResponses(report);
   if (missing !== '')
@@ -267,7 +296,7 @@ function commonPrimary(report: KeyReport): string {
   throw badRequest('the members have different primary keys: select one with "use" first');
 }
 
-/** Describes members that failed or did not respond; '' when all succeeded. */
+/** Describes the members that reported an error or did not respond. Returns '' if all succeeded. */
 function missingResponses({ failures, silent }: KeyReport): string {
   const [refused] = Object.entries(failures);
   if (refused !== undefined) return `${refused[0]}: ${refused[1]}`;

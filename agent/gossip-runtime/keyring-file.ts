@@ -1,4 +1,7 @@
-/** The gossip keyring on disk, with mode 0600: base64 keys, the primary key first, their version and a checksum. Serf's plain JSON list is read too. */
+/**
+ * Reads and writes the gossip keyring file. It has mode 0600 and contains the keys in base64 (primary key first), their
+ * version and a checksum. Serf's format, a plain JSON list of keys, can be read too.
+ */
 import { dirname } from 'node:path';
 import { ExpectedError } from '../../proto/errors.ts';
 import { keyFromBase64, keyToBase64 } from '../../proto/gossip/encryption.ts';
@@ -9,8 +12,8 @@ import { tryParseJson } from '../../proto/text/try-parse-json.ts';
 import { Keyring } from '../gossip/keyring.ts';
 
 /**
- * The file replaces the configured keys if it exists, because the keys may have been rotated. Rejects with BAD_REQUEST for an
- * invalid file or key.
+ * Loads the keyring. If the file exists, it takes precedence over the configured keys, because the keys may have been
+ * rotated since. Rejects with BAD_REQUEST for an invalid file or key.
  */
 export async function loadKeyring(
   disk: Disk,
@@ -18,7 +21,7 @@ export async function loadKeyring(
   configured: readonly string[],
 ): Promise<Keyring> {
   const bytes = path === null ? undefined : await disk.readFile(path);
-  // Without a configured key gossip is not encrypted, even if there is a file from earlier.
+  // If no key is configured, gossip is not encrypted, even if an old keyring file exists.
   if (bytes === undefined || path === null || configured.length === 0) return ringOf(configured);
   return parseRing(path, bytes);
 }
@@ -29,7 +32,7 @@ export async function saveKeyring(disk: Disk, path: string, keyring: Keyring): P
   await writeJsonAtomically(disk, path, withChecksum(content));
 }
 
-/** `keys` are base64. Throws BAD_REQUEST for an invalid key. */
+/** Creates a keyring from base64 keys. Throws BAD_REQUEST for an invalid key. */
 export function ringOf(keys: readonly string[], version = 0): Keyring {
   return new Keyring(keys.map(keyFromBase64), version);
 }

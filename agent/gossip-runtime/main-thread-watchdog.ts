@@ -1,27 +1,40 @@
 /**
- * Detects a blocked main thread. The other members do not notice it, because the gossip thread still answers probes. So the main
- * thread increments a counter, and the gossip thread sends an event when the counter stops.
+ * Detects a blocked main thread. Other members would not notice it, because the gossip thread still answers probes. The
+ * main thread therefore increments a shared counter, and the gossip thread sends a user event when the counter stops.
  */
 import type { Gossip } from '../gossip/gossip.ts';
 import type { FromThread, ThreadChannel, ToThread } from './thread-messages.ts';
 
-/** Interval of the main thread for counting, and of the gossip thread for checking. */
+/** How often the main thread increments the counter, and how often the gossip thread checks it. */
 export const heartbeatIntervalMs = 1_000;
-/** Missed heartbeats until the event is sent. After the whole process was suspended there is only one. */
+/**
+ * Number of missed heartbeats of the main thread after which the gossip thread announces that the main thread is
+ * blocked. Suspending the whole process does not trigger this, because the gossip thread is then suspended too and sees
+ * at most one missed heartbeat.
+ */
 const missedMax = 5;
 
-/** User events with a JSON payload: `{"Node": name, "Ms": duration}`. */
+/**
+ * Names of the user events that announce that an agent's main thread is blocked, or runs again. Their payload is JSON:
+ * `{"Node": name, "Ms": duration}`.
+ */
 export const stalledEvent = 'rollcall:agent-stalled';
 export const resumedEvent = 'rollcall:agent-resumed';
 
-/** Runs in the main thread. Returns the function that stops it. */
+/**
+ * Starts the main thread's heartbeat, which increments the shared counter `heartbeats`, and returns a function that
+ * stops it. Call it in the main thread.
+ */
 export function startHeartbeat(heartbeats: Int32Array): () => void {
   const timer = setInterval(() => Atomics.add(heartbeats, 0, 1), heartbeatIntervalMs);
   timer.unref();
   return () => clearInterval(timer);
 }
 
-/** Runs in the gossip thread. Returns the function that stops it. */
+/**
+ * Starts watching the main thread's heartbeat counter, and returns a function that stops watching. Call it in the
+ * gossip thread.
+ */
 export function watchMainThread(options: {
   heartbeats: Int32Array;
   gossip: Pick<Gossip, 'fireEvent'>;

@@ -1,12 +1,13 @@
 /**
- * Gossip tags of an agent. In a Consul cluster our agents look like Consul clients. They never have the role `consul`, or a Consul
- * leader would treat them as its servers. Our own tags begin with `rc_`.
+ * Builds and reads the gossip tags of an agent. In a Consul cluster, rollcall agents look like Consul client agents.
+ * They never have the role `consul`, or a Consul leader would treat them as its servers. Tags that are specific to
+ * rollcall begin with `rc_`.
  */
 import type { Endpoint } from '../../proto/host.ts';
 import { consulRevision, consulVersion } from '../../proto/version.ts';
 import type { Member } from '../gossip/membership.ts';
 
-/** Version of the protocol extension; only rollcall agents have this tag. */
+/** Version of rollcall's gossip extensions, sent in the tag `rc_gossip`. Only rollcall agents have this tag. */
 const gossipLevel = '1';
 
 export interface LocalTags {
@@ -16,9 +17,12 @@ export interface LocalTags {
   readonly server: { readonly port: number; readonly expect: number } | null;
   /** Id of the node whose data directory was copied to this host. Default: none. */
   readonly copyOf?: string | undefined;
-  /** HTTP port of a server, if other hosts can reach it: web pages link to it when their own agent is gone. Default: none. */
+  /**
+   * HTTP port of a server, if other hosts can reach it. The web pages link to it when the agent that served them is
+   * gone. Default: none.
+   */
   readonly httpPort?: number | undefined;
-  /** As in Consul, `acls` tells whether the agent checks tokens. Default: false. */
+  /** Whether the agent enforces ACLs. As in Consul, this is announced in the tag `acls`. Default: false. */
   readonly accessControl?: boolean;
 }
 
@@ -53,7 +57,10 @@ export interface ServerTag {
   readonly expect: number;
 }
 
-/** Null for a member that is not a rollcall server. */
+/**
+ * Reads a server's RPC address and `bootstrap_expect` from its tags. Returns null if the member is not a rollcall
+ * server.
+ */
 export function serverAddressFromTags(member: Pick<Member, 'tags' | 'address'>): ServerTag | null {
   const port = Number(member.tags.rc_port);
   if (!Number.isInteger(port) || port < 1 || port > 65_535) return null;

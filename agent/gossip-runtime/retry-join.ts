@@ -1,6 +1,7 @@
 /**
- * `retry_join`, as in Consul: while gossip knows no server, the configured addresses are tried again, first after a second
- * and then at the configured interval. The addresses of `start_join` are tried once, before the others.
+ * Implements `retry_join` as in Consul: as long as gossip knows no server, the configured addresses are tried again and
+ * again. The delay starts at one second and doubles up to the configured interval. The addresses of `start_join` are
+ * tried once, before all others.
  */
 
 import { messageOf } from '../../proto/errors.ts';
@@ -12,20 +13,23 @@ import type { AgentConfig } from '../config/agent-config.ts';
 import type { JoinResult } from '../gossip/membership.ts';
 
 const firstRetryMs = 1_000;
-/** An agent that has nothing to join says so this often. */
+/** How often an agent that has no address to join logs a warning. */
 const aloneLogMs = 10 * 60_000;
 
 type JoinConfig = Pick<AgentConfig, 'startJoin' | 'retryJoin' | 'retryIntervalMs' | 'server'>;
 
 export interface RetryJoinGossip {
   join(addresses: readonly string[]): Promise<JoinResult>;
-  /** Whether gossip knows another server, or this is the only server and the leader: then nothing is retried. */
+  /**
+   * Whether gossip knows another server, or this agent is the only server and the leader. In both cases, no join is
+   * retried.
+   */
   hasServer(): boolean;
-  /** Why the members that were joined are not its servers, if there is a reason; otherwise ''. */
+  /** Explains why none of the joined members counts as a server for this agent; '' if no particular reason is known. */
   noServerReason?(): string;
 }
 
-/** For an agent that has no address of a server. */
+/** Advice for the operator of an agent that has no server address. */
 export const joinCluster =
   'Run `rollcall enroll TOKEN`, or `rollcall init` on the first server, and restart the agent. In a cluster that is set up by hand, set retry_join.';
 
@@ -59,7 +63,7 @@ export class RetryJoin {
     this.#stopping.abort();
   }
 
-  /** After a reload. */
+  /** Applies a reloaded configuration. */
   configure(config: JoinConfig): void {
     this.#config = config;
   }
@@ -81,7 +85,8 @@ export class RetryJoin {
   /** Joins the configured addresses if the agent knows no server. Resolves with the time to wait before the next call. */
   async #attempt(gossip: RetryJoinGossip): Promise<number> {
     let waitMs = firstRetryMs;
-    // The first attempt is always made: a known server may have restarted at the same time and know no other member yet.
+    // Always make the first attempt, even if a server is known. That server may have restarted at the same time, and
+    // may not know the rest of the cluster yet.
     if (this.#hasTried && gossip.hasServer()) {
       if (this.#wasAlone) this.#logger.info('found a server');
       this.#wasAlone = false;
@@ -94,7 +99,10 @@ export class RetryJoin {
     return waitMs;
   }
 
-  /** A service that was started before `rollcall enroll` looks healthy to systemd. A server says itself what it waits for. */
+  /**
+   * Warns that this client agent has nothing to join. Otherwise an agent that was started before `rollcall enroll`
+   * would look healthy. Servers are skipped, because they log what they are waiting for elsewhere.
+   */
   #logAlone(): void {
     const nowMs = this.#clock.nowMs();
     if (this.#config.server || nowMs - this.#loggedAloneMs < aloneLogMs) return;
@@ -111,7 +119,8 @@ export class RetryJoin {
     if (this.#stopping.signal.aborted || gossip.hasServer()) return;
     const wasAlone = this.#wasAlone;
     this.#wasAlone = true;
-    // The members that responded may need a moment to tell this agent about the servers.
+    // Do not warn after the first successful join, because the joined members may need a moment to tell this agent
+    // about the servers.
     if (failures.length === 0 && !wasAlone) return;
     const reasons = failures.map(({ address, message }) => `${address} (${message})`).join(', ');
     const why = gossip.noServerReason?.() || 'found no server';

@@ -1,5 +1,6 @@
 /**
- * Serf's snapshot file with the known members, which the next start joins. A disk error is logged, and gossip continues.
+ * Maintains the Serf snapshot file, which lists the known members so that the agent can rejoin them after a restart.
+ * After a disk error, the error is logged and gossip continues.
  */
 import { dirname } from 'node:path';
 import { crc32 } from 'node:zlib';
@@ -15,9 +16,12 @@ import {
   writeSnapshot,
 } from '../gossip/serf/snapshot.ts';
 
-/** Delay that combines several changes into one write. */
+/** Minimum delay between a change and the write of the snapshot, so that several changes share one write. */
 const gatherMs = 500;
-/** Least time between two writes, because each one writes all members. A crash loses the changes of this time. */
+/**
+ * Minimum time between two writes, because each write stores all members. A crash loses the changes since the last
+ * write.
+ */
 const intervalMs = 5_000;
 
 export interface SnapshotOptions {
@@ -34,7 +38,7 @@ export class SerfSnapshotFile {
   #timer: Timer | null = null;
   #writtenMs = Number.NEGATIVE_INFINITY;
   #writing: Promise<void> = Promise.resolve();
-  /** A write waits for the previous one. */
+  /** Whether a write is already waiting for the previous write to finish. */
   #isQueued = false;
   #left = false;
 
@@ -43,7 +47,7 @@ export class SerfSnapshotFile {
     this.#alive = new Map(alive);
   }
 
-  /** Also returns the content from the last run. Rejects when the file cannot be read. */
+  /** Opens the snapshot, and also returns what it contained before this start. Rejects if the file cannot be read. */
   static async open(options: SnapshotOptions): Promise<{ file: SerfSnapshotFile; content: SnapshotContent }> {
     const { disk, path } = options;
     await disk.makeFolder(dirname(path));
@@ -51,7 +55,8 @@ export class SerfSnapshotFile {
     const text = Buffer.from(bytes).toString('utf8');
     const isDamaged = text.startsWith('#') && text !== withChecksumLine(text.slice(text.indexOf('\n') + 1));
     if (isDamaged) options.onError(`the gossip snapshot ${path} is damaged: using only its addresses`);
-    // A wrong address only fails to answer, but a wrong Lamport time would hide events.
+    // From a damaged file, keep the addresses but not the clocks. A wrong address just does not answer, but a wrong
+    // Lamport time would hide events.
     const content = {
       ...readSnapshot(text),
       ...(isDamaged && { clocks: { member: 0, event: 0, query: 0 } }),
@@ -68,7 +73,7 @@ export class SerfSnapshotFile {
     this.noteTime();
   }
 
-  /** Call this when the Lamport clocks may have changed. */
+  /** Schedules a write of the snapshot. Call it when the Lamport clocks may have changed. */
   noteTime(): void {
     const { clock } = this.#options;
     const waitMs = Math.max(gatherMs, this.#writtenMs + intervalMs - clock.nowMs());
@@ -78,7 +83,7 @@ export class SerfSnapshotFile {
     });
   }
 
-  /** After a leave the next start joins no members by itself. */
+  /** Records that the agent has left for good, so that its next start does not rejoin by itself. */
   noteLeave(): void {
     this.#left = true;
     this.#write();
@@ -93,7 +98,7 @@ export class SerfSnapshotFile {
   #write(): void {
     const { clock, clocks, disk, onError, path } = this.#options;
     this.#writtenMs = clock.nowMs();
-    // While the disk does not answer, only one write waits. It will have the newest members.
+    // Queue at most one write, in case the disk hangs. That write will store the newest members anyway.
     if (this.#isQueued) return;
     this.#isQueued = true;
     this.#writing = this.#writing
@@ -108,7 +113,7 @@ export class SerfSnapshotFile {
   }
 }
 
-/** The line is a comment in Serf's format. */
+/** Prepends a checksum line, which Serf treats as a comment. */
 function withChecksumLine(text: string): string {
   return `# crc32 ${crc32(text)}\n${text}`;
 }

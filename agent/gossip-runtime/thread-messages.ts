@@ -22,26 +22,32 @@ export interface GossipSettings {
   readonly bind: Endpoint;
   /** Address for the other members; port 0 means the port of `bind`. */
   readonly advertise: Endpoint;
-  /** At most 512 bytes; `id` is the node id. */
+  /** This node's gossip tags, at most 512 bytes in total. The tag `id` is the node id. */
   readonly tags: Readonly<Record<string, string>>;
   readonly profile: GossipProfileName;
   /** Overrides settings of the profile. */
   readonly config: Partial<GossipConfig>;
-  /** Base64, the primary key first. Without keys gossip is not encrypted. */
+  /** The gossip keys in base64, starting with the primary key. If the list is empty, gossip is not encrypted. */
   readonly keys: readonly string[];
-  /** An enrolled host gets its keys from the servers, so it refuses key queries, and errors must not advise to set `encrypt`. */
+  /**
+   * Whether this host was enrolled with a join token. Such a host gets its gossip keys from the servers. It therefore
+   * refuses Serf's keyring queries, and its error messages must not suggest setting `encrypt`.
+   */
   readonly isEnrolled: boolean;
   /** memberlist's label, which separates clusters; '' for none. */
   readonly label: string;
-  /** Port for addresses without one. */
+  /** Port to use for addresses that have no port. */
   readonly defaultPort: number;
   /** File with the known members, which are joined again after a restart; null for none. */
   readonly snapshotPath: string | null;
-  /** File with the current keyring, mode 0600. If it exists, it replaces `keys`. Null for none. */
+  /** Path of the keyring file (mode 0600), or null for none. If the file exists, it takes precedence over `keys`. */
   readonly keyringPath: string | null;
 }
 
-/** A key operation that the server named `server` has sent. `key` is base64; see `Keyring` for `version`. */
+/**
+ * A change to the gossip keyring that a server has requested. `server` is that server's name, and `key` is in base64.
+ * `version` is the logical time of the change, see `Keyring.version`.
+ */
 export interface KeyringChange {
   readonly operation: Exclude<KeyringOperation, 'list'>;
   readonly key: string;
@@ -77,10 +83,10 @@ export type ToThread =
         readonly params: GossipCalls[M]['params'];
       };
     }[CallName]
-  /** The response to a gossip query; null for none. */
+  /** The main thread's response to a gossip query. A null payload means that no response is sent. */
   | { readonly responseTo: number; readonly payload: Uint8Array | null };
 
-/** Events for operators that are not membership changes. */
+/** Reports from the gossip thread that are meant for operators, other than membership changes. */
 export type GossipThreadMessage =
   | Extract<
       GossipEvent,
@@ -97,14 +103,16 @@ export type GossipThreadMessage =
     >
   /** The main thread was blocked, but not the gossip thread. */
   | { readonly kind: 'main-stall'; readonly stallMs: number }
-  /** The keys are now others, or in another order. `source` says who has asked for it, such as "the server s1". */
+  /**
+   * Keys were added or removed, or the primary key changed. `source` says who requested it, such as "the server s1".
+   */
   | {
       readonly kind: 'keyring-changed';
       readonly before: GossipKeys;
       readonly after: GossipKeys;
       readonly source: string;
     }
-  /** Streams were closed because of a limit. */
+  /** Incoming TCP streams were closed because a limit was reached. */
   | { readonly kind: 'refused'; readonly message: string }
   /** The snapshot or the keyring could not be written. */
   | { readonly kind: 'disk'; readonly message: string };
@@ -143,7 +151,9 @@ export interface WireError {
   readonly message: string;
 }
 
-/** Throws unexpected errors again, which ends the program. */
+/**
+ * Converts an expected error to plain data for the other thread. Any other error is rethrown, which crashes the agent.
+ */
 export function serializeError(error: unknown): WireError {
   if (error instanceof ExpectedError || error instanceof ListenError) {
     return { code: error.code, message: error.message };

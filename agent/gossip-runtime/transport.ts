@@ -1,4 +1,7 @@
-/** Port 8301: UDP packets and TCP streams on the same port, with limits for the number of connections and their duration. */
+/**
+ * The gossip port (8301 by default), which carries both UDP packets and TCP streams. It limits the number and the
+ * duration of connections.
+ */
 import type { RemoteInfo, Socket as UdpSocket } from 'node:dgram';
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import { streamLimits } from '../../proto/gossip/stream-body.ts';
@@ -11,28 +14,34 @@ import type { StreamFailure, StreamReader, Streams } from '../gossip/stream-tran
 import { listenAdvice } from '../startup-errors.ts';
 import { reachableFrom, udpSocketFor } from './udp-socket.ts';
 
-/** As in memberlist, for bursts of packets. */
+/** Size of the UDP receive buffer, as in memberlist. It absorbs bursts of packets. */
 const receiveBufferBytes = 2 * 1024 * 1024;
-/** For incoming streams. The key of a stream can be verified only at its end, so the largest valid one must fit. */
+/**
+ * Limits for all incoming gossip streams together. A stream must be buffered completely before it can be authenticated,
+ * so the byte limit must leave room for the largest valid stream.
+ */
 const incomingLimits = { connectionsMax: 512, bytesMax: streamLimits.bytesMax + 4 * 1024 * 1024 };
-/** Outgoing streams at the same time; further ones fail. */
+/** Maximum number of concurrent outgoing streams. Further streams fail at once. */
 const outgoingStreamsMax = 256;
 /** Attempts to find a port that is free for both TCP and UDP. */
 const portTriesMax = 20;
 
 export interface TransportOptions {
-  /** Port 0 selects a free port. */
+  /** Address to listen on. Port 0 selects a free port. */
   readonly bind: Endpoint;
-  /** Limit for a whole stream, including the connection, in milliseconds. */
+  /** Timeout for a whole incoming stream, in milliseconds. */
   readonly streamTimeoutMs: number;
   readonly onPacket: (from: Endpoint, packet: Uint8Array) => void;
-  /** The reader must copy the bytes that it wants to keep. */
+  /**
+   * Returns the reader for a new incoming stream. The reader must copy any bytes that it wants to keep, because their
+   * buffer is freed afterwards.
+   */
   readonly onStream: (from: Endpoint) => StreamReader;
-  /** Gets the streams that were closed because of a limit. */
+  /** Called when a stream is closed because of a limit. */
   readonly onRefused?: OnRefused;
 }
 
-/** `code` is that of Node.js: EADDRINUSE, EADDRNOTAVAIL, EACCES … */
+/** The gossip port could not be opened. `code` is the Node.js error code: EADDRINUSE, EADDRNOTAVAIL, EACCES … */
 export class ListenError extends Error {
   override readonly name = 'ListenError';
   readonly code: string;
@@ -51,7 +60,7 @@ export interface TransportCounters {
 }
 
 export class Transport implements Streams {
-  /** The address with the actual port. */
+  /** The address that is listened on, with the actual port if port 0 was requested. */
   readonly local: Endpoint;
   readonly counters: TransportCounters = {
     packetsUnsendable: 0,
@@ -73,7 +82,7 @@ export class Transport implements Streams {
     this.#udp = udp;
     this.#tcp = tcp;
     udp.on('message', (packet, from) => options.onPacket(endpointOf(from), packet));
-    // For example an ICMP error for an earlier packet.
+    // Socket errors, such as an ICMP error for an earlier packet, are only counted.
     udp.on('error', () => this.#countUnsendable());
     tcp.on('connection', (socket) => this.#serve(socket));
     const onRefused: OnRefused = (source, text) => {
@@ -81,13 +90,13 @@ export class Transport implements Streams {
       options.onRefused?.(source, text);
     };
     this.#budget = new ConnectionBudget(() => incomingLimits, reportTo(onRefused, 'the gossip port'));
-    // For example because there is no free file descriptor.
+    // Accepting a connection can fail, for example when the process is out of file descriptors.
     tcp.on('error', () => {
       this.counters.streamsTooMany += 1;
     });
   }
 
-  /** Rejects with a `ListenError`. */
+  /** Opens the same port for TCP and UDP. Rejects with a `ListenError`. */
   static async open(options: TransportOptions): Promise<Transport> {
     const { bind } = options;
     for (let tries = 1; ; tries++) {
@@ -172,7 +181,7 @@ export class Transport implements Streams {
       if (!isFinished) reader.fail(reason);
       isFinished = true;
     };
-    // One limit for the whole stream, so that a peer cannot keep it open by sending a byte now and then.
+    // The timeout covers the whole stream, so that the other side cannot keep it open by sending a byte now and then.
     let limit = setTimeout(() => {
       this.counters.streamsTimedOut += 1;
       fail('timeout');
@@ -227,7 +236,7 @@ async function bindUdp(local: Endpoint): Promise<UdpSocket> {
   try {
     socket.setRecvBufferSize(receiveBufferBytes);
   } catch {
-    // The system allows less, so a burst may lose more packets.
+    // The system does not allow such a large buffer. Gossip still works, but may lose more packets in a burst.
   }
   return socket;
 }

@@ -2,7 +2,7 @@
 import { createSocket, type Socket } from 'node:dgram';
 import { isIPv4, isIPv6 } from 'node:net';
 
-/** A socket that can be bound to `localHost`. */
+/** Creates a UDP socket of the right address family for binding to `localHost`. */
 export function udpSocketFor(localHost: string): Socket {
   const family = isIPv6(localHost) || localHost.includes('%') ? 6 : 4;
   return createSocket({
@@ -11,7 +11,10 @@ export function udpSocketFor(localHost: string): Socket {
   });
 }
 
-/** `host` in the form for a socket that is bound to `localHost`; undefined when that cannot reach its address family. */
+/**
+ * Returns the address to use for sending to `host` from a socket bound to `localHost`, for example `::ffff:10.0.0.1` on
+ * a dual-stack socket. Returns undefined if the socket cannot reach that address family.
+ */
 export function reachableFrom(localHost: string, host: string): string | undefined {
   if (isIPv4(host) === isIPv4(localHost)) return host;
   return localHost === '::' && isIPv4(host) ? `::ffff:${host}` : undefined;

@@ -2,11 +2,11 @@
 import type { Endpoint } from '../../proto/host.ts';
 
 export interface AckHandler {
-  /** Called once; the handler is removed before. */
+  /** Called when the ack arrives. It is called at most once, after the handler has been removed. */
   onAck(payload: Uint8Array | null): void;
-  /** A member that pinged the target for us got no ack. */
+  /** Called when a member that pinged the target on our behalf reports that it received no ack. */
   onNack?(from: Endpoint): void;
-  /** A rollcall agent that pinged the target for us got "connection refused". */
+  /** Called when a rollcall agent that pinged the target on our behalf reports "connection refused". */
   onHelperRefused?(helper: string): void;
 }
 
@@ -25,7 +25,7 @@ export class AckHandlers {
     return this.#handlers.size >= this.#handlersMax;
   }
 
-  /** Returns the sequence number for the ping. */
+  /** Registers a handler, and returns the sequence number to put in the ping. */
   register(handler: AckHandler): number {
     this.#last = this.#last === seqNoMax ? 1 : this.#last + 1;
     this.#handlers.set(this.#last, handler);
@@ -36,7 +36,7 @@ export class AckHandlers {
     this.#handlers.delete(seqNo);
   }
 
-  /** False for an ack that came too late or was never expected. */
+  /** Passes an ack to its handler. Returns false if the ack came too late or was never expected. */
   receiveAck(seqNo: number, payload: Uint8Array | null): boolean {
     const handler = this.#handlers.get(seqNo);
     this.#handlers.delete(seqNo);

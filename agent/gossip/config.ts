@@ -6,14 +6,15 @@ import { packetBytesDefault } from '../../proto/gossip/packet.ts';
  */
 export interface GossipConfig {
   readonly probeIntervalMs: number;
-  /** Time for a direct ack before other members are asked to ping. */
+  /** How long to wait for a direct ack before asking other members for an indirect ping. */
   readonly probeTimeoutMs: number;
   /**
-   * Time without an ack before the TCP ping, which shows whether the process is gone. 0: the TCP ping waits for
-   * `probeTimeoutMs`, as in memberlist, and a refused connection does not speed up failure detection.
+   * How long to wait for an ack before also pinging over TCP, where a refused connection shows that the process is
+   * gone. With 0, the TCP ping waits for `probeTimeoutMs` as in memberlist, and a refused connection does not speed up
+   * failure detection.
    */
   readonly tcpPingDelayMs: number;
-  /** Time for a restart: a member whose host refuses connections is declared failed only after this. */
+  /** How long a member may refuse connections before it is declared failed. This gives its agent time to restart. */
   readonly restartGraceMs: number;
   /** Number of members that are asked for an indirect ping. */
   readonly indirectChecks: number;
@@ -21,50 +22,62 @@ export interface GossipConfig {
   readonly suspicionMultiplier: number;
   /** Maximum suspicion timeout as a multiple of the minimum. */
   readonly suspicionMaxTimeoutMultiplier: number;
-  /** The health score is at most this − 1. */
+  /**
+   * Maximum factor by which this node lengthens its probe timeouts when its own health score (Lifeguard) is bad. The
+   * score itself is at most this value minus 1.
+   */
   readonly awarenessMaxMultiplier: number;
   readonly gossipIntervalMs: number;
-  /** Number of members that get each round of gossip. */
+  /** Number of members that each round of gossip is sent to. */
   readonly gossipNodes: number;
-  /** Dead members still get gossip for this long, so that one that is alive can refute. */
+  /** How long gossip is still sent to dead members, so that a member that is actually alive can refute its death. */
   readonly gossipToTheDeadMs: number;
-  /** Interval up to 32 members; longer in larger clusters. 0 switches push/pull off. */
+  /**
+   * Interval between push/pull syncs in clusters of up to 32 members. Larger clusters sync less often. 0 switches
+   * push/pull off.
+   */
   readonly pushPullIntervalMs: number;
-  /** For connecting and for each side's message on a stream. */
+  /** Timeout for opening a TCP stream, and for each side's message on it. */
   readonly streamTimeoutMs: number;
   /** Largest UDP payload that is sent, in bytes, with label, encryption and checksum. */
   readonly packetBytesMax: number;
-  /** Further members are rejected and counted. */
+  /** Maximum number of members. Further members are rejected, and the rejections are counted. */
   readonly membersMax: number;
-  /** The process counts as stalled when a timer is late by this. Infinity, for comparisons: never. */
+  /**
+   * How late a timer must fire for gossip to conclude that this process has stalled, that is, did not run for a while.
+   * Infinity switches this detection off, to compare the behavior with and without it.
+   */
   readonly stallMs: number;
-  /** A ping to a suspect carries the suspicion (Lifeguard's buddy system). */
+  /** Whether a ping to a suspect also tells it about the suspicion (Lifeguard's buddy system). */
   readonly notifySuspects: boolean;
-  /** Probe a suspect again before it is declared failed. */
+  /** Whether to probe a suspect once more before declaring it failed. */
   readonly confirmFailures: boolean;
 
-  /** Longest wait until a Serf broadcast has been sent often enough. */
+  /** Maximum time to wait until a Serf broadcast has been retransmitted often enough. */
   readonly broadcastTimeoutMs: number;
-  /** This agent keeps answering for this long after it has left. */
+  /** How long this agent keeps answering after it has left the cluster. */
   readonly leavePropagateMs: number;
   readonly reapIntervalMs: number;
   readonly reconnectIntervalMs: number;
-  /** Failed members are removed after this. */
+  /** How long failed members stay in the member list. */
   readonly reconnectTimeoutMs: number;
-  /** Members that left are removed after this. */
+  /** How long members that have left stay in the member list. */
   readonly tombstoneTimeoutMs: number;
-  /** Intents about unknown members are kept for this long. */
+  /** How long Serf's join and leave intents are kept for members that are not known yet. */
   readonly recentIntentTimeoutMs: number;
   readonly queryTimeoutMultiplier: number;
-  /** Limit for the encoded event, and for its name and payload, in bytes. */
+  /** Maximum size of a user event in bytes. It applies both to the encoded event and to its name plus payload. */
   readonly userEventBytesMax: number;
   readonly queryBytesMax: number;
   readonly queryResponseBytesMax: number;
-  /** Whether every member may list and change the keys of this agent by a query, as in Serf. */
+  /** Whether any member may list and change this agent's gossip keys with a query, as in Serf. */
   readonly acceptsKeyQueries: boolean;
   /** Number of Lamport times for which received events and queries are remembered, to detect duplicates. */
   readonly recentMessagesMax: number;
-  /** Length of each Serf queue; broadcasts that were sent most often are dropped first. */
+  /**
+   * Maximum length of each Serf broadcast queue. When a queue is full, the broadcasts that were sent most often are
+   * dropped first.
+   */
   readonly queueMax: number;
   /** The tag that marks rollcall agents; its value is the version of the protocol extension. */
   readonly rollcallTag: string;

@@ -39,14 +39,16 @@ export class Dispatcher {
     counters.add('packet_bytes_received', packet.length);
     const { messages, errors } = decodePacket(packet, decryptOptions());
     for (const reason of errors) rejectedPackets.count(from, reason);
-    // The sender still suspects us at an incarnation that we have refuted, so it missed the refutation.
+    // If the sender suspects this node at an incarnation that it has already refuted, the sender has missed the
+    // refutation.
     const missedRefutation = messages.some(
       (message) =>
         message.type === 'suspect' &&
         message.node === localNode.name &&
         message.incarnation < localNode.incarnation,
     );
-    // Pings last: a ping to a suspect carries the suspicion, and the packet with the ack should carry the refutation.
+    // Handle pings last. A ping to a suspect comes with the suspicion, and handling the suspicion first lets the
+    // refutation travel in the same packet as the ack.
     for (const message of messages) if (message.type !== 'ping') this.#receive(from, message);
     for (const message of messages) if (message.type === 'ping') this.#ack(from, message, missedRefutation);
   }
@@ -105,7 +107,8 @@ export class Dispatcher {
     const ack: AckResp = { type: 'ackResp', seqNo: ping.seqNo, payload: coordinates.payload() };
     peers.checkSource(ping.sourceNode, from);
     const refutation = missedRefutation && localNode.status === 'present' ? [localNode.aliveMessage()] : [];
-    // Tells a server that verifies the leave or exit of this node that it is true. Probes only use the ack.
+    // While this node is stopping, it sends a nack along with the ack. A server that has heard of this node's leave or
+    // exit pings it to verify that, and takes the nack as confirmation. Normal probes only look at the ack.
     const leave = localNode.isStopping ? [{ type: 'nackResp' as const, seqNo: ping.seqNo }] : [];
     sender.send(replyTo(ping, from), ...leave, ack, ...refutation);
   }
@@ -130,7 +133,9 @@ export class Dispatcher {
     }
   }
 
-  /** A ping without a name is for any member at this address. */
+  /**
+   * Whether a ping is meant for this node. A ping without a node name is meant for whichever member has this address.
+   */
   #isForLocalNode({ node }: Ping): boolean {
     return node === '' || node === this.#options.localNode.name;
   }

@@ -1,6 +1,7 @@
 /**
- * How timeouts and repetitions grow with the cluster. The formulas are memberlist's and Serf's, so that a mixed cluster behaves
- * alike. `members` is always the length of the whole member list, with this node and the dead and left members in it.
+ * Formulas for how timeouts and retransmissions grow with the cluster. They are the same as in memberlist and Serf, so
+ * that all members of a mixed cluster behave alike. `members` is always the length of the whole member list, including
+ * this node and dead and left members.
  */
 
 /** How often one broadcast is sent: multiplier × ⌈log10(members + 1)⌉. */
@@ -8,7 +9,10 @@ export function transmitLimit(multiplier: number, members: number): number {
   return multiplier * Math.ceil(Math.log10(members + 1));
 }
 
-/** Confirmations that reduce a suspicion timeout to its minimum; 0 when there are too few other members to confirm. */
+/**
+ * Number of confirmations that reduce a suspicion timeout to its minimum. It is 0 if the cluster has too few other
+ * members to confirm.
+ */
 export function confirmationsRequired(suspicionMultiplier: number, members: number): number {
   const required = suspicionMultiplier - 2;
   return members - 2 < required ? 0 : Math.max(0, required);
@@ -36,7 +40,10 @@ export function suspicionTimeoutMs(
   return Math.max(minMs, Math.floor(maxMs - (maxMs - minMs) * share));
 }
 
-/** A push/pull grows with the cluster, so its interval does too: ×2 from 33 members on, ×3 from 65, ×4 from 129 … */
+/**
+ * Scales the push/pull interval with the cluster, because each push/pull gets larger: ×2 from 33 members on, ×3 from
+ * 65, ×4 from 129 …
+ */
 export function pushPullIntervalMs(intervalMs: number, members: number): number {
   if (members <= 32) return intervalMs;
   return intervalMs * (Math.ceil(Math.log2(members) - 5) + 1);
@@ -52,7 +59,7 @@ export function scaleTimeout(intervalMs: number, healthScore: number): number {
   return intervalMs * (healthScore + 1);
 }
 
-/** Probability that a reconnect round tries one failed member: the share of failed members. */
+/** Probability that a reconnect round tries to reach a failed member: the ratio of failed to alive members. */
 export function reconnectChance(failed: number, alive: number): number {
   return Math.min(1, failed / Math.max(1, alive));
 }

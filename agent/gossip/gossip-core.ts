@@ -1,4 +1,4 @@
-/** The member tables, the ways to send, timers and settings: what nearly every class of the gossip core needs. */
+/** The shared parts that nearly every class of the gossip core needs: member tables, senders, timers and settings. */
 import type { DecryptOptions } from '../../proto/gossip/packet.ts';
 import type { Random } from '../../proto/host.ts';
 import type { AckHandlers } from './ack-handlers.ts';

@@ -1,24 +1,29 @@
 /**
- * Sends queued broadcasts to other members: at once when something is queued, then at each gossip interval until the queue is
- * empty. Both draw from one budget that fills by one round per interval, so prompt sending does not send more packets, only
- * earlier ones.
+ * Sends queued broadcasts to other members in gossip rounds, each of which is one packet to each of a few members. A
+ * round starts at once when a broadcast is queued, and then once per gossip interval until the queue is empty. All
+ * rounds draw on one budget, which refills by one round per interval. Starting at once therefore makes packets earlier,
+ * but not more numerous.
  *
- * Targets are taken in turn from the member list, which every member keeps in its own random order. That spreads as well as
- * random targets, and no member gets the same broadcast from us twice before all others have got it once.
+ * The recipients are taken in turn from the member list, which every member keeps in its own random order. This spreads
+ * a broadcast as well as random recipients do, and no member receives it from this node twice before all other members
+ * have received it once.
  */
 import type { Timer } from '../../proto/host.ts';
 import type { GossipCore } from './gossip-core.ts';
 
-/** Rounds that may follow each other without a pause. */
+/** Maximum number of gossip rounds that may be sent back to back. */
 const burstRounds = 3;
-/** Every fourth round also goes to a member that died or left a moment ago: it may be alive and has to refute. */
+/**
+ * One in this many gossip rounds is also sent to a member that recently died or left, so that the member can refute
+ * that if it is actually alive.
+ */
 const deadEveryRounds = 4;
 
 export class GossipLoop {
   readonly #core: GossipCore;
   #started = false;
   #timer: Timer | null = null;
-  /** The next round is due at once. */
+  /** Whether a gossip round is already scheduled to run immediately. */
   #immediate = false;
   #budget = burstRounds;
   #budgetAtMs = 0;
@@ -39,7 +44,10 @@ export class GossipLoop {
     this.#timer?.cancel();
   }
 
-  /** Call this when a broadcast was queued. Broadcasts that are queued by the same packet are sent in the same round. */
+  /**
+   * Schedules a gossip round after a broadcast was queued. The round runs from a timer, so that all broadcasts caused
+   * by one incoming packet are sent together.
+   */
   onQueued(): void {
     if (!this.#started || this.#immediate) return;
     this.#refill();
@@ -62,7 +70,8 @@ export class GossipLoop {
     if (this.#rounds % deadEveryRounds === 0) targets.push(...this.#recentlyDead());
     this.#rounds += 1;
     for (const number of targets) sender.gossip(members.record(number));
-    // Without a target the queue waits: the first member that joins is queued as a broadcast and starts the next round.
+    // With no member to gossip to, no timer is needed. When the first member joins, its alive message is queued as a
+    // broadcast, which starts gossip again.
     if (targets.length > 0 && sender.broadcasts.size > 0) {
       this.#timer = timers.after(config.gossipIntervalMs, this.#onRound);
     }

@@ -1,6 +1,7 @@
 /**
- * The entry point of the gossip core, a SWIM member that is compatible with Serf. It opens no sockets and reads no clock: the
- * owner provides both, calls `receivePacket` and `acceptStream`, and gets events.
+ * Entry point of the gossip core, a SWIM implementation that is compatible with Serf. The core opens no sockets and
+ * reads no system clock. The code that creates the core provides both, passes incoming data to `receivePacket` and
+ * `acceptStream`, and receives the core's events.
  */
 
 import { ExpectedError } from '../../proto/errors.ts';
@@ -43,7 +44,7 @@ export class Gossip {
     serf.start();
   }
 
-  /** Sends and reports nothing any more; open queries end with the responses so far. */
+  /** Stops all sending and all events. Open queries end with the responses received so far. */
   stop(): void {
     const { failureConfirmation, gossipLoop, memberUpdates, probeLoop, pushPulls } = this.#parts;
     this.#stopped = true;
@@ -65,7 +66,10 @@ export class Gossip {
     return this.#stopped ? closed : this.#parts.dispatcher.acceptStream(from);
   }
 
-  /** Tries all addresses. `onDone` gets, in their order, null for success or the reason of the failure. */
+  /**
+   * Joins the cluster by a push/pull with each address. `onDone` receives one entry per address, in order: null for
+   * success, or the reason for the failure.
+   */
   join(addresses: readonly Endpoint[], onDone: (failures: readonly (string | null)[]) => void): void {
     const { pushPulls, serf } = this.#parts;
     const failures = new Array<string | null>(addresses.length).fill(null);
@@ -82,7 +86,10 @@ export class Gossip {
     });
   }
 
-  /** Broadcasts Serf's leave intent, then memberlist's dead message, as Serf does. `onDone` when both were sent. */
+  /**
+   * Leaves the cluster as Serf does: broadcasts Serf's leave intent, then memberlist's dead message. Calls `onDone`
+   * when both have been sent.
+   */
   leave(onDone: () => void): void {
     const { config, localNode, localUpdates, pushPulls, serf, serfMembers, timers } = this.#parts;
     this.#onLeft.push(onDone);
@@ -102,7 +109,10 @@ export class Gossip {
     );
   }
 
-  /** Pings a member directly, whatever its state is. A failed member that answers is reconnected. Throws BUSY. */
+  /**
+   * Pings a member directly, whatever its state. If a failed member answers, this agent reconnects to it. Throws BUSY
+   * if too many pings are in progress.
+   */
   ping(name: string, to: Endpoint, onDone: (result: PingResult) => void): void {
     const { directPings, localNode } = this.#parts;
     if (name === localNode.name) {
@@ -117,7 +127,10 @@ export class Gossip {
     });
   }
 
-  /** Checks at once whether the process of a member has ended, because a connection to it has closed. */
+  /**
+   * Probes a member at once, to find out whether its process has ended. Call it when a connection to the member has
+   * closed.
+   */
   probe(name: string): void {
     const { failureConfirmation, localNode, members, records } = this.#parts;
     const number = records.numberOf(name);
@@ -125,30 +138,35 @@ export class Gossip {
     if (members.isReachable(number)) failureConfirmation.onConnectionClosed(number);
   }
 
-  /** Changes a failed member to left. A live member refutes it. False when there is no such member. */
+  /**
+   * Marks a failed member as left. A member that is still alive refutes this. Returns false if there is no such member.
+   */
   forceLeave(name: string, prune: boolean): boolean {
     if (this.#parts.serfMembers.numberOf(name) === undefined) return false;
     this.#parts.serf.forceLeave(name, prune);
     return true;
   }
 
-  /** Throws BAD_REQUEST when the tags are too long; `onDone` when they were sent. */
+  /**
+   * Changes this node's tags, and calls `onDone` when they have been broadcast. Throws BAD_REQUEST if the tags are too
+   * long.
+   */
   setTags(tags: Readonly<Record<string, string>>, onDone: () => void): void {
     this.#parts.localNode.setMeta(encodeMeta(tags));
     this.#whenSent((onSent) => this.#parts.localUpdates.announce(onSent), onDone);
   }
 
-  /** Throws BAD_REQUEST when the event is too large. */
+  /** Broadcasts a user event. Throws BAD_REQUEST if the event is too large. */
   fireEvent(name: string, payload: Uint8Array, coalesce: boolean): void {
     this.#parts.serf.fireEvent(name, payload, coalesce);
   }
 
-  /** Throws BAD_REQUEST or BUSY. */
+  /** Sends a Serf query. Throws BAD_REQUEST if it is invalid or too large, and BUSY if too many queries are open. */
   query(request: QueryRequest, callbacks: QueryCallbacks): void {
     this.#parts.serf.query(request, callbacks);
   }
 
-  /** Runs a key operation on all members; `key` is empty for `list`. Throws what `query` throws. */
+  /** Runs a keyring operation on all members. `key` is empty for `list`. Throws the same errors as `query`. */
   keys(operation: KeyringOperation, key: Uint8Array, onDone: (report: KeyReport) => void): void {
     queryAllKeys(this.#parts, operation, key, onDone);
   }
@@ -173,12 +191,15 @@ export class Gossip {
     return known;
   }
 
-  /** Number of alive members, with this one. */
+  /** Number of alive members, including this node. */
   get aliveCount(): number {
     return this.#parts.members.aliveCount;
   }
 
-  /** The last Lamport times in use, to be passed as `lastClocks` after a restart. */
+  /**
+   * Returns the last used time of each of Serf's Lamport clocks. Pass the result as the option `lastClocks` after a
+   * restart.
+   */
   clocks(): ClockTimes {
     const { members, events, queries } = this.#parts.serf.clocks;
     return { member: members.next - 1, event: events.next - 1, query: queries.next - 1 };
@@ -208,7 +229,8 @@ export class Gossip {
 
   #addMembers(initialMembers: readonly MemberRecord[]): void {
     const { members, records, serfMembers, timers } = this.#parts;
-    // With thousands of cores in one process, tables that grow step by step would fragment the heap.
+    // Reserve the space up front. A simulation runs thousands of `Gossip` instances in one process, and tables that
+    // grow step by step would fragment the heap.
     members.reserve(records.size);
     serfMembers.reserve(records.size);
     for (const record of initialMembers) {
@@ -217,7 +239,10 @@ export class Gossip {
     }
   }
 
-  /** At most once per probe interval: one push/pull brings back all members of the other side. */
+  /**
+   * Starts a push/pull with a failed member that has answered a ping. This happens at most once per probe interval,
+   * because one push/pull already brings back all members on the other side of a partition.
+   */
   #reconnect(name: string, to: Endpoint): void {
     const { config, pushPulls, serfMembers, timers } = this.#parts;
     const number = serfMembers.numberOf(name);

@@ -1,6 +1,7 @@
 /**
- * The gossip keys. The first one is the primary key and encrypts everything that we send; all of them are tried to decrypt what
- * we receive. To rotate a key, install it on all members, then use it on all, then remove the old one.
+ * The gossip encryption keys. The first key is the primary key, which encrypts everything that this agent sends. All
+ * keys are tried for decryption. To rotate keys, install the new key on all members, make it the primary key on all
+ * members, and then remove the old key.
  */
 import { ExpectedError } from '../../proto/errors.ts';
 import { isKey } from '../../proto/gossip/encryption.ts';
@@ -11,22 +12,26 @@ export class Keyring {
   #keys: Uint8Array[] = [];
   #version: number;
 
-  /** Primary first. Throws BAD_REQUEST for a key that is not 16, 24 or 32 bytes long. */
+  /** `keys` starts with the primary key. Throws BAD_REQUEST for a key that is not 16, 24 or 32 bytes long. */
   constructor(keys: readonly Uint8Array[], version = 0) {
     for (const key of keys) this.add(key);
     this.#version = version;
   }
 
   /**
-   * Tells which of two members has the newer keys, for example when one of them was off during a rotation. It is the time of the
-   * last key operation, which is the same on all members that took part: the Lamport time of its query, or in an enrolled cluster the
-   * Raft index of the leader. 0 before the first operation.
+   * Version of the keyring. It shows which of two members has the newer keys, for example after one of them was down
+   * during a key rotation. The version is the logical time of the last key operation, so it is equal on all members
+   * that took part. That time is the Lamport time of the operation's Serf query, or the leader's Raft index in a
+   * cluster whose hosts were enrolled with join tokens. The version is 0 before the first operation.
    */
   get version(): number {
     return this.#version;
   }
 
-  /** Runs an operation that was started at `time` (see `version`). Throws BAD_REQUEST, and then changes nothing. */
+  /**
+   * Installs, uses or removes a key. `time` is the logical time of the operation (see `version`). If the operation is
+   * not possible, throws BAD_REQUEST and changes nothing.
+   */
   change(operation: Exclude<KeyringOperation, 'list'>, key: Uint8Array, time: number): void {
     if (operation === 'install') this.add(key);
     else if (operation === 'use') this.use(key);
@@ -40,12 +45,12 @@ export class Keyring {
     this.#version = version;
   }
 
-  /** Primary key first. */
+  /** All keys, starting with the primary key. */
   get keys(): readonly Uint8Array[] {
     return this.#keys;
   }
 
-  /** Null when gossip is not encrypted. */
+  /** The key that encrypts outgoing messages; null if gossip is not encrypted. */
   get primary(): Uint8Array | null {
     return this.#keys[0] ?? null;
   }
@@ -71,7 +76,7 @@ export class Keyring {
     this.#keys = [this.#keys[index]!, ...this.#keys.filter((_, other) => other !== index)];
   }
 
-  /** Does nothing when the key is not installed, as in Serf. */
+  /** Removes a key other than the primary key. As in Serf, it does nothing if the key is not installed. */
   remove(key: Uint8Array): void {
     const index = this.#indexOf(key);
     if (index === 0) {

@@ -1,6 +1,7 @@
 /**
- * Gossip as the rest of the agent sees it. The core runs in its own thread (`agent/gossip-runtime/gossip-client.ts`), so requests
- * to it return promises. `members` and `self` read a copy that the thread updates.
+ * The interface through which the rest of the agent uses gossip. Gossip runs in its own thread
+ * (`agent/gossip-runtime/gossip-client.ts`), so requests to it return promises. `members` and `self` read a copy of the
+ * member list that the thread keeps up to date.
  */
 import type { Coordinate } from '../../proto/gossip/serf/coordinate.ts';
 import type { Endpoint } from '../../proto/host.ts';
@@ -10,7 +11,7 @@ export type MemberState = 'alive' | 'suspect' | 'failed' | 'leaving' | 'left';
 export interface Member {
   readonly name: string;
   readonly address: Endpoint;
-  /** `id` is the UUID of the member's data directory. */
+  /** The member's tags. The tag `id` is the UUID of the member's data directory. */
   readonly tags: Readonly<Record<string, string>>;
   readonly state: MemberState;
   readonly incarnation: number;
@@ -26,7 +27,7 @@ export type Evidence = Readonly<Record<string, unknown>>;
 export interface MembershipChange {
   readonly kind: 'joined' | 'updated' | 'failed' | 'recovered' | 'left' | 'reaped';
   readonly member: Member;
-  /** Only when this agent itself declared the member failed; null otherwise. */
+  /** The evidence for a failure that this agent itself declared; null for all other changes. */
   readonly evidence: Evidence | null;
 }
 
@@ -49,11 +50,11 @@ export interface QueryRequest {
   readonly name: string;
   readonly payload: Uint8Array;
   readonly nodes: readonly string[];
-  /** Tag name → regular expression. */
+  /** Tag filters: maps a tag name to a regular expression that the tag's value must match. */
   readonly tags: Readonly<Record<string, string>>;
   readonly ack: boolean;
   readonly relayFactor: number;
-  /** 0 for Serf's default, which depends on the size of the cluster. */
+  /** How long to collect responses. 0 selects Serf's default, which depends on the size of the cluster. */
   readonly timeoutMs: number;
 }
 
@@ -63,21 +64,26 @@ export interface QueryResult {
 }
 
 export interface Membership {
-  /** A list never changes, so what follows from it can be cached. The same one is returned until a member changes. */
+  /**
+   * Returns all members. The returned array is never modified, and the same array is returned until a member changes,
+   * so callers can cache what they compute from it.
+   */
   members(): readonly Member[];
   member(name: string): Member | undefined;
   self(): Member;
-  /** Returns the function that ends the subscription. */
+  /** Subscribes to membership changes, and returns a function that unsubscribes. */
   onChange(listener: (change: MembershipChange) => void): () => void;
   onUserEvent(listener: (event: UserEvent) => void): () => void;
-  /** Each address is `host`, `host:port`, `[::1]:port` or `::1`. */
+  /**
+   * Joins the cluster through these addresses. Each address has the form `host`, `host:port`, `[::1]:port` or `::1`.
+   */
   join(addresses: readonly string[]): Promise<JoinResult>;
   /**
-   * Leaves the cluster and waits until the other members have been told. With `forGood` the next start does not rejoin by
-   * itself; otherwise it tries the members that are known now.
+   * Leaves the cluster and waits until the other members have been told. With `forGood`, the agent does not rejoin by
+   * itself on its next start. Otherwise it will try to rejoin through the members that it knows now.
    */
   leave(options: { forGood: boolean }): Promise<void>;
-  /** False when there is no such member. */
+  /** Marks a failed member as left. Resolves with false if there is no such member. */
   forceLeave(name: string, options: { prune: boolean }): Promise<boolean>;
   setTags(tags: Readonly<Record<string, string>>): Promise<void>;
   fireEvent(event: { name: string; payload: Uint8Array; coalesce: boolean }): Promise<void>;

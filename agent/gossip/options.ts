@@ -1,4 +1,4 @@
-/** What the owner of the gossip core provides. */
+/** The settings, clock and network access with which a `Gossip` instance is created. */
 import type { Clock, Endpoint, Random, Send } from '../../proto/host.ts';
 import type { GossipConfig } from './config.ts';
 import type { GossipEvent } from './gossip-event.ts';
@@ -13,7 +13,7 @@ export interface GossipOptions {
   readonly advertise: Endpoint;
   readonly tags: Readonly<Record<string, string>>;
   readonly config: GossipConfig;
-  /** Only members with the same label form a cluster; '' for none. */
+  /** The gossip label, or '' for none. Only members with the same label form a cluster. */
   readonly label: string;
   readonly keyring: Keyring;
   readonly clock: Clock;
@@ -23,7 +23,10 @@ export interface GossipOptions {
   readonly onEvent: (event: GossipEvent) => void;
   /** Lamport times from before the restart; older events and queries are not delivered again. */
   readonly lastClocks?: ClockTimes;
-  /** Simulations share the records among many cores. Default: own records. */
+  /**
+   * The store for the names, addresses and tags of members. Simulations share one store among many agents to save
+   * memory. By default, each `Gossip` instance creates its own.
+   */
   readonly records?: MemberRecords;
   /** Members that are alive from the start, for simulations that begin with a large cluster. */
   readonly initialMembers?: readonly MemberRecord[];

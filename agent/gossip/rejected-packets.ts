@@ -7,7 +7,7 @@ import type { Timers } from './timers.ts';
 export interface RejectedPacketsReport {
   /** Number of packets and streams since the last report, by reason. */
   readonly reasons: Readonly<Record<string, number>>;
-  /** The ten addresses with the most of them. */
+  /** The ten source addresses with the most rejected packets and streams. */
   readonly sources: readonly { readonly host: string; readonly count: number }[];
 }
 
@@ -45,7 +45,8 @@ export class RejectedPackets {
     counters.add(`rejected_${reason}`);
     if (!reported.has(reason)) return;
     this.#reasons.set(reason, (this.#reasons.get(reason) ?? 0) + 1);
-    // Source addresses can be forged, so their number is bounded; the rest is counted together.
+    // Limit the number of tracked addresses, because source addresses can be forged. Further addresses are counted as
+    // "others".
     const isNew = !this.#sources.has(from.host);
     const host = isNew && this.#sources.size >= sourcesMax ? 'others' : from.host;
     this.#sources.set(host, (this.#sources.get(host) ?? 0) + 1);

@@ -1,6 +1,6 @@
 /**
- * TCP as the gossip core uses it: each connection carries one request and at most one response. The owner of the core provides
- * the sockets, timeouts and limits.
+ * The TCP interface that gossip uses: each connection carries one request and at most one response. The implementation
+ * of this interface is responsible for sockets, timeouts and limits.
  */
 import type { Endpoint } from '../../proto/host.ts';
 
@@ -10,7 +10,10 @@ import type { Endpoint } from '../../proto/host.ts';
  */
 export type StreamFailure = 'refused' | 'unreachable' | 'timeout' | 'closed' | 'error';
 
-/** `reply` is sent before the stream is closed. Only the accepting side may have one. */
+/**
+ * What a reader returns for each chunk: either it needs more bytes, or it is done. `reply` is sent before the stream is
+ * closed, and only the accepting side may set it.
+ */
 export type StreamStep =
   | { readonly done: false }
   | { readonly done: true; readonly reply: Uint8Array | null };
@@ -18,9 +21,12 @@ export type StreamStep =
 export const streamMore: StreamStep = { done: false };
 export const streamDone: StreamStep = { done: true, reply: null };
 
-/** Receives one side of a stream in chunks of any size. It ends with one done step or with one `fail`. */
+/**
+ * Reads one direction of a stream, in chunks of any size. Reading ends either when `receive` returns a done step, or
+ * with one call of `fail`.
+ */
 export interface StreamReader {
-  /** Client only: the connection is established. */
+  /** Called when the connection is established. Only used for outgoing connections. */
   open?(): void;
   receive(bytes: Uint8Array): StreamStep;
   fail(reason: StreamFailure): void;
@@ -28,8 +34,8 @@ export interface StreamReader {
 
 export interface Streams {
   /**
-   * Connects, sends `request` and passes the response to the reader, all within `timeoutMs`. The reader is never called within
-   * this call. Without a reader the stream is closed after the request.
+   * Connects, sends `request` and passes the response to the reader, all within `timeoutMs`. The reader is never called
+   * synchronously. If `reader` is null, the stream is closed after the request.
    */
   exchange(to: Endpoint, request: Uint8Array, timeoutMs: number, reader: StreamReader | null): void;
 }

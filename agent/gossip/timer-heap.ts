@@ -1,7 +1,7 @@
 /** A binary heap of timers by due time; timers that are due at the same time keep their order. */
 export interface HeapEntry {
   readonly dueMs: number;
-  /** Increases with each entry. */
+  /** Sequence number that decides between timers with the same due time. */
   readonly order: number;
 }
 

@@ -1,15 +1,15 @@
 /**
- * All timers of one gossip core in one heap, behind a single timer of the clock.
- *
- * Time in which this process did not run is not time in which other members were silent. When the earliest timer fires late by
- * `stallMs` or more, the process was stopped, starved or collecting garbage. Then all timers are postponed by that time, so
- * that acks waiting in the socket are read before a member is suspected. `nowMs` is therefore the time that the process ran.
+ * Keeps all timers of one gossip core in a heap, driven by a single timer of the clock.
+ * The timers do not count time in which this process was not running, so that other members are not blamed for it. If
+ * the earliest timer fires `stallMs` or more late, the process was suspended, starved of CPU or collecting garbage. All
+ * timers are then postponed by that time, so that the acks waiting in the socket are read before any member is
+ * suspected. `nowMs` therefore only counts the time in which the process ran.
  */
 import { assert } from '../../proto/assert.ts';
 import type { Clock, Timer } from '../../proto/host.ts';
 import { type HeapEntry, TimerHeap } from './timer-heap.ts';
 
-/** Normal lateness of a timer. */
+/** How late a timer may normally fire. If it is later, pending packets are read before the timer runs. */
 const toleranceMs = 5;
 
 class PendingTimer implements Timer, HeapEntry {
@@ -39,12 +39,15 @@ export class Timers {
   readonly #heap = new TimerHeap<PendingTimer>();
   #order = 0;
   #skippedMs = 0;
-  /** Keeps `nowMs` from going backwards when a stall is subtracted. */
+  /**
+   * Lower bound for `nowMs`. It keeps that time from going backwards when a pause of this process is detected and
+   * subtracted.
+   */
   #floorMs = 0;
   #armed: Timer | null = null;
   #armedForMs = Number.POSITIVE_INFINITY;
   #yielded = false;
-  /** While due timers run they may add others; the clock's timer is set once at the end. */
+  /** Whether due timers are being run. They may add new timers, so the clock's timer is only set once, at the end. */
   #running = false;
   #stopped = false;
 
@@ -55,7 +58,10 @@ export class Timers {
     this.#floorMs = options.clock.nowMs();
   }
 
-  /** Milliseconds that this process ran. A stall is subtracted as soon as it is detected. */
+  /**
+   * Returns the current time in milliseconds, not counting the time in which this process did not run. Such a pause is
+   * subtracted as soon as it is detected.
+   */
   nowMs(): number {
     return Math.max(this.#floorMs, this.#clock.nowMs() - this.#skippedMs);
   }
@@ -75,14 +81,18 @@ export class Timers {
     return entry;
   }
 
-  /** Called before a packet or stream is handled, so that `nowMs` is right by then. */
+  /**
+   * Checks whether this process has stalled, that is, did not run for a while, and postpones all timers if so. Call it
+   * before handling a packet or stream, so that `nowMs` is correct.
+   */
   detectStall(): void {
     const head = this.#heap.first;
     if (head === undefined) return;
     const lateMs = this.#clock.nowMs() - this.#skippedMs - head.dueMs;
     if (lateMs < this.#stallMs) return;
     this.#floorMs = Math.max(this.#floorMs, head.dueMs);
-    // `stallMs` more, in which the sockets are read.
+    // Postpone the timers by the length of the pause plus `stallMs`. The extra time lets the process read the acks that
+    // are waiting in the sockets.
     this.#skippedMs += lateMs + this.#stallMs;
     this.#yielded = false;
     this.#arm();
@@ -95,7 +105,10 @@ export class Timers {
     this.#heap.clear();
   }
 
-  /** Most timers are cancelled because the ack arrives; the process need not wake up for them. */
+  /**
+   * Drops cancelled timers from the top of the heap, so that the process does not wake up for them. Most timers are
+   * cancelled, because the ack arrives in time.
+   */
   readonly #onCancelled = (): void => {
     if (this.#running || this.#yielded || this.#heap.first?.run !== null) return;
     while (this.#heap.first?.run === null) this.#heap.pop();
@@ -120,7 +133,8 @@ export class Timers {
     if (head === undefined) return;
     const lateMs = this.nowMs() - head.dueMs;
     if (lateMs >= toleranceMs && !this.#yielded && this.#stallMs !== Number.POSITIVE_INFINITY) {
-      // A little late: the ack that this timer waits for may already be in the socket, so read that first.
+      // The timer is a little late, so the ack that it waits for may already be in the socket. Yield to the event loop
+      // once, so that the ack is read first.
       this.#yielded = true;
       this.#armedForMs = Number.NaN;
       this.#armed = this.#clock.after(0, this.#onTimer);
@@ -137,7 +151,7 @@ export class Timers {
     const nowMs = this.nowMs();
     for (;;) {
       const head = this.#heap.first;
-      // The clock may fire a fraction early.
+      // Allow half a millisecond, because the clock's timer may fire slightly early.
       if (head === undefined || head.dueMs > nowMs + 0.5) return;
       this.#heap.pop();
       const { run } = head;

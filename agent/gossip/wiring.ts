@@ -34,10 +34,13 @@ import { ConflictVote } from './serf/name-conflict.ts';
 import { Serf } from './serf/serf.ts';
 import { Timers } from './timers.ts';
 
-/** Own pings and indirect pings that wait for an ack at the same time. */
+/** Maximum number of pings that can wait for an ack at the same time, including indirect pings for other members. */
 const ackHandlersMax = 4_096;
 
-/** The member tables and the ways to send, on which everything else is built. Throws like `wireGossip`. */
+/**
+ * Creates the shared parts of a gossip core, such as the member tables and senders. Throws BAD_REQUEST if the tags or
+ * the label are too long.
+ */
 export function makeCore(options: GossipOptions, onQueued: () => void): GossipCore {
   const { advertise, config, clock, random, keyring, name, onEvent, send, streams } = options;
   const { packetBytesMax, queueMax, retransmitMultiplier } = config;
@@ -108,7 +111,7 @@ export function makeCore(options: GossipOptions, onQueued: () => void): GossipCo
 
 export type GossipParts = ReturnType<typeof wireGossip>;
 
-/** Throws BAD_REQUEST for tags or a label that are too long. */
+/** Creates and connects all parts of a gossip core. Throws BAD_REQUEST if the tags or the label are too long. */
 export function wireGossip(options: GossipOptions) {
   const { onEvent } = options;
   const core = makeCore(options, () => gossipLoop.onQueued());

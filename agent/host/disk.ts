@@ -1,8 +1,8 @@
 /**
- * The real disk. Node has four threads for files and DNS lookups together. At most three disk operations run at the same time, so
- * that a disk that hangs does not block the rest of the agent.
- *
- * New files have mode 0600 and new folders 0700, because many have secrets. The umask is not used for that: scripts would inherit it.
+ * The real disk. Node shares four threads between file operations and DNS lookups. At most three disk operations run at
+ * the same time, so that a hanging disk does not block the rest of the agent.
+ * New files get mode 0600 and new folders 0700, because many contain secrets. This is not done with the umask, because
+ * scripts would inherit it.
  */
 import * as fs from 'node:fs';
 import { dirname, resolve } from 'node:path';
@@ -11,7 +11,9 @@ import type { Disk, DiskFile, DiskSpace, OpenOptions } from '../../proto/host.ts
 import { Semaphore } from './semaphore.ts';
 
 const operationsMax = 3;
-/** Written by `preallocate` in one step. Other writes wait for each step. */
+/**
+ * The block of zeros that `preallocate` writes per step. It is small because other writes have to wait for each step.
+ */
 const zeros = Buffer.alloc(256 * 1024);
 
 const open = promisify(fs.open);
@@ -29,8 +31,8 @@ export class RealDisk implements Disk {
     let flags = fs.constants.O_RDWR;
     if (options.create) flags |= fs.constants.O_CREAT;
     if (options.create && options.exclusive) flags |= fs.constants.O_EXCL;
-    // The kernel flushes within the write call, which saves a second call through the thread pool. Measured with writes of 300
-    // bytes: 0.17 ms instead of 0.19 ms, and a larger difference under load.
+    // With O_DSYNC the kernel flushes within the write call, which saves a second trip through the thread pool. A write
+    // of 300 bytes took 0.17 ms instead of 0.19 ms, and the difference is larger under load.
     if (options.durable) flags |= fs.constants.O_DSYNC;
     const { mode = 0o600 } = options;
     const fd = await this.#operations.run(() => open(path, flags, mode));
@@ -65,11 +67,14 @@ export class RealDisk implements Disk {
       // Another process may have created it.
       if (!(await this.#isFolder(path))) throw error;
     }
-    // Otherwise a power loss can remove the new folder with all synced files in it.
+    // Sync the parent, or a power loss could remove the new folder along with all synced files in it.
     await this.syncFolder(parent);
   }
 
-  /** Adds the permissions that the umask has removed. An error is ignored, because some file systems have no modes. */
+  /**
+   * Sets a mode explicitly, to restore permissions that the umask has removed. Errors are ignored, because some file
+   * systems have no modes.
+   */
   #setMode(change: () => Promise<void>): Promise<void> {
     return this.#operations.run(change).catch(() => {});
   }
@@ -130,7 +135,8 @@ class RealFile implements DiskFile {
       write(this.#fd, bytes, 0, bytes.length, position),
     );
     if (bytesWritten === bytes.length) return;
-    // The caller may have moved on to another position, so the rest is not written.
+    // Treat a short write as a full disk. The rest is not written, because the caller may already have moved on to
+    // another position.
     const text = `${this.#path}: wrote ${bytesWritten} of ${bytes.length} bytes`;
     throw Object.assign(new Error(text), { code: 'ENOSPC' });
   }
@@ -142,7 +148,7 @@ class RealFile implements DiskFile {
   async preallocate(length: number): Promise<void> {
     for (let at = await this.size(); at < length; at += zeros.length) {
       await this.write(at, zeros.subarray(0, Math.min(zeros.length, length - at)));
-      // In small steps, because other writes wait for each flush.
+      // Flush after each small step, because other writes have to wait for each flush.
       await this.sync();
     }
   }
@@ -156,7 +162,7 @@ class RealFile implements DiskFile {
   }
 }
 
-/** Undefined when the file or folder does not exist. */
+/** Awaits a file operation, and returns undefined if the file or folder does not exist. */
 async function unlessMissing<Result>(operation: Promise<Result>): Promise<Result | undefined> {
   try {
     return await operation;

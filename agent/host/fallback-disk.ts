@@ -1,7 +1,7 @@
 /**
- * Lets an agent continue when its disk is full or read-only. After the first failed write, changes are kept in memory. Every ten
- * seconds it tries to write them to the real disk, and uses that disk again when this succeeds. A restart before that loses the
- * changes.
+ * Lets an agent keep running when its disk is full or read-only. After the first failed write, changes are kept in
+ * memory. Every ten seconds this class tries to write them to the real disk, and switches back once that succeeds. A
+ * restart before then loses the changes.
  */
 import type { Clock, Disk, DiskFile, OpenOptions } from '../../proto/host.ts';
 import { writeFileAtomically } from '../../proto/store/atomic-file.ts';
@@ -27,13 +27,13 @@ export class FallbackDisk implements Disk {
   readonly #dataDir: string;
   readonly #listeners = new Set<(problem: string | null) => void>();
   readonly #files = new Set<FallbackFile>();
-  /** Changes since the real disk failed. */
+  /** The files that have changed since the real disk failed. */
   #memory = new MemoryDisk();
   readonly #inMemory = new Set<string>();
   readonly #removed = new Set<string>();
   readonly #folders = new Set<string>();
   #problem: string | null = null;
-  /** Operations on the memory run one after the other; this is the newest. */
+  /** The last queued operation on the memory disk. These operations run one after another. */
   #last: Promise<unknown> = Promise.resolve();
 
   constructor(real: Disk, clock: Pick<Clock, 'after'>, dataDir: string) {
@@ -42,7 +42,10 @@ export class FallbackDisk implements Disk {
     this.#dataDir = dataDir;
   }
 
-  /** Calls the listener when the disk fails, also if it has already failed, and with null when the disk works again. */
+  /**
+   * Subscribes to disk problems. The listener is called with a description when the disk fails, or at once if it has
+   * already failed, and with null when the disk works again.
+   */
   onProblem(listener: (problem: string | null) => void): void {
     this.#listeners.add(listener);
     if (this.#problem !== null) listener(this.#problem);
@@ -125,7 +128,7 @@ export class FallbackDisk implements Disk {
     );
   }
 
-  /** Writes to an open file. */
+  /** Runs a write operation on an open file, or on its copy in memory if the disk has failed. */
   change<Result>(file: FallbackFile, act: (inner: DiskFile) => Promise<Result>): Promise<Result> {
     return this.#perform(
       () => act(file.inner),

@@ -1,9 +1,9 @@
 /**
- * Makes sure that only one process uses a data folder. Node has no `flock`, so the lock is a Unix socket with the name of the
- * folder: the kernel gives it to one process. On Linux the socket is in the abstract namespace, and the kernel frees it when its
- * process ends for any reason. On other systems it is a file, which is removed when no process answers any more.
- *
- * Processes in another container are not visible here, so containers must not share a data folder.
+ * Makes sure that only one process uses a data folder. Node has no `flock`, so the lock is a Unix socket that is named
+ * after the folder, on which only one process can listen. On Linux the socket is in the abstract namespace, so the
+ * kernel frees it when the process ends for any reason. On other systems it is a file, which is removed if no process
+ * answers on it.
+ * Processes in another container do not see the lock, so containers must not share a data folder.
  */
 import { once } from 'node:events';
 import { rm, stat } from 'node:fs/promises';
@@ -14,9 +14,12 @@ import { ExpectedError } from '../../proto/errors.ts';
 import type { FolderLock } from '../../proto/store/data-dir.ts';
 import { writeError } from '../../proto/store/disk-errors.ts';
 
-/** More than two attempts are needed only when several processes start and end at the same moment. */
+/**
+ * Maximum number of attempts to take the lock. More than two are only needed when several processes start and end at
+ * the same moment.
+ */
 const attemptsMax = 10;
-/** A stopped process does not answer. */
+/** How long to wait for the lock's owner to send its process id. A suspended process never answers. */
 const answerTimeoutMs = 1_000;
 
 export const folderLock: FolderLock = { acquire };
@@ -24,8 +27,8 @@ export const folderLock: FolderLock = { acquire };
 async function acquire(folder: string): Promise<() => Promise<void>> {
   const path = await socketPath(folder);
   for (let attempt = 1; ; attempt++) {
-    // Other processes that want the folder get the id of this one.
-    // Every local user can connect, so the connection is closed without waiting for the other side.
+    // Answer each connection with this process's id, so that a process that wants the folder can name the owner. Any
+    // local user can connect, so close the connection without waiting for the other side.
     const server = createServer((connection) =>
       connection.on('error', () => {}).end(`${process.pid}`, () => connection.destroy()),
     );
@@ -44,7 +47,10 @@ async function acquire(folder: string): Promise<() => Promise<void>> {
   }
 }
 
-/** Device and inode, because a folder may have several paths. */
+/**
+ * Returns the path of a folder's lock socket. It is derived from the device and inode, because one folder can have
+ * several paths.
+ */
 export async function socketPath(folder: string): Promise<string> {
   const { dev, ino } = await stat(folder).catch((error: unknown) => {
     throw writeError(`data_dir ${folder}`, error);
@@ -53,7 +59,10 @@ export async function socketPath(folder: string): Promise<string> {
   return process.platform === 'linux' ? `\0${name}` : `${tmpdir()}/${name}`;
 }
 
-/** As `ownerOf`, without taking the lock. Null if the folder does not exist. */
+/**
+ * Returns the id of the process that has locked the folder, without taking the lock: 0 if the owner does not answer,
+ * and null if there is no owner or no such folder.
+ */
 export function lockOwner(folder: string): Promise<number | null> {
   return socketPath(folder).then(ownerOf, () => null);
 }

@@ -44,7 +44,7 @@ export class MemoryDisk implements Disk {
   async syncFolder(): Promise<void> {}
 }
 
-/** Preallocated zeros at the end take no memory. */
+/** A file in memory. Preallocated zeros at its end take no memory. */
 class MemoryFile implements DiskFile {
   #bytes = new Uint8Array(0);
   #length = 0;

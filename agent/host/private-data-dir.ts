@@ -1,6 +1,7 @@
 /**
- * Makes an existing data directory private: it has keys, tokens and applied passwords. `RealDisk` creates new files and folders with the
- * right modes, but the directory may come from `mkdir`, a backup or `chmod -R`.
+ * Makes an existing data directory private, because it contains keys, tokens and the passwords in checks distributed
+ * with `rollcall apply`. `RealDisk` creates new files and folders with the right modes, but the directory may come from
+ * `mkdir`, a backup or `chmod -R`.
  */
 import { constants, type Stats } from 'node:fs';
 import { lstat, open, readdir, realpath } from 'node:fs/promises';
@@ -11,11 +12,11 @@ import { enrollmentFolder, subfolders } from '../../proto/store/data-dir.ts';
 const ownFolders: readonly string[] = [...subfolders, enrollmentFolder];
 
 /**
- * Sets the mode of folders to 0700 and that of files to 0600. Call it only for a directory that is known to be a data directory.
- *
- * The directory is also the home of scripts. So their folders are not entered, and a program directly in the directory stays executable
- * for its owner. Symbolic links in the directory are not followed. Never rejects: it returns a warning if a mode could not be changed,
- * and otherwise null.
+ * Sets the mode of folders to 0700 and of files to 0600. Call it only for a directory that is known to be a data
+ * directory.
+ * The directory is also the home directory of scripts. Folders that rollcall did not create are therefore not entered,
+ * and a program directly in the directory stays executable for its owner. Symbolic links in the directory are not
+ * followed. It never rejects, but returns a warning if a mode could not be changed, and null otherwise.
  */
 export async function makeDataDirPrivate(dataDir: string): Promise<string | null> {
   let warning: string | null = null;
@@ -26,7 +27,7 @@ export async function makeDataDirPrivate(dataDir: string): Promise<string | null
     });
   const visitFolder = async (folder: string, isTop: boolean): Promise<void> => {
     for (const name of await readdir(folder)) {
-      // It belongs to root, on a file system of its own.
+      // `lost+found` belongs to root. It exists if the data directory is a file system of its own.
       if (name === 'lost+found') continue;
       const path = join(folder, name);
       await attempt(path, async () => {
@@ -48,7 +49,10 @@ export async function makeDataDirPrivate(dataDir: string): Promise<string | null
   return warning;
 }
 
-/** Unlike `chmod`, it fails if a link has replaced the file since `lstat`. */
+/**
+ * Changes the mode of a file or folder. Unlike `chmod`, it fails if the file was replaced by a symbolic link after
+ * `lstat`.
+ */
 async function setMode(path: string, stats: Stats, mode: number): Promise<void> {
   if ((stats.mode & 0o777) === mode) return;
   const file = await open(path, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);

@@ -7,7 +7,10 @@ export class Semaphore {
     this.#free = slots;
   }
 
-  /** The queue needs no bound: each writer has one operation at a time and limits what it buffers meanwhile. */
+  /**
+   * Runs `operation` as soon as a slot is free. The queue needs no size limit, because each writer has only one
+   * operation at a time and limits what it buffers meanwhile.
+   */
   async run<Result>(operation: () => Promise<Result>): Promise<Result> {
     if (this.#free > 0) this.#free--;
     else await new Promise<void>((resolve) => this.#waiting.push(resolve));

@@ -1,11 +1,20 @@
-/** Requests without a complete response: blocking queries and streams have to end when the agent stops. */
+/**
+ * Tracks the requests whose response is not complete, so that the agent can end blocking queries and streams when it
+ * stops.
+ */
 import type { ServerResponse } from 'node:http';
 
-/** The default reason of `abort()` is a new exception, whose stack trace costs more than the response to a blocking query. */
+/**
+ * Shared abort reason. By default `abort()` creates a new exception, and its stack trace costs more CPU than answering
+ * a blocking query.
+ */
 const closed = new DOMException('the response is closed', 'AbortError');
 
 export class ActiveRequests {
-  /** Only counted: a collection of all responses makes garbage collection expensive under load. */
+  /**
+   * Number of unfinished responses. They are only counted, because keeping them in a collection would make garbage
+   * collection expensive under load.
+   */
   #count = 0;
   /** Controllers of the requests whose route asked for an abort signal. */
   readonly #aborts = new Set<AbortController>();
@@ -19,7 +28,7 @@ export class ActiveRequests {
     });
   }
 
-  /** Aborts when the client disconnects, or when the agent stops. */
+  /** Returns an AbortSignal that aborts when the client disconnects or the agent stops. */
   signalOf(response: ServerResponse): AbortSignal {
     const abort = new AbortController();
     if (this.#onIdle !== null || response.destroyed) {
@@ -34,7 +43,7 @@ export class ActiveRequests {
     return abort.signal;
   }
 
-  /** Aborts all signals; resolves when every response is complete. */
+  /** Aborts the AbortSignal of every active request, and resolves when every response is complete. */
   async stop(): Promise<void> {
     await new Promise<void>((resolve) => {
       this.#onIdle = resolve;

@@ -6,7 +6,10 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import { hasBody } from './body.ts';
 import { rejectRequest } from './response.ts';
 
-/** For a whole body; for a streamed one, the time without progress. */
+/**
+ * Time in which a client must send the whole body. For a streamed body, it is the longest allowed time without
+ * progress.
+ */
 export const bodyTimeoutMs = 60_000;
 
 /** Rejects the request with status 408 if its body is late, and closes the connection. */
@@ -19,7 +22,7 @@ export function watchBody(
   if (!hasBody(request)) return;
   let bytesBefore = socket.bytesRead;
   const timer = setTimeout(() => {
-    // Bytes that wait to be read mean that this agent is slow, not the client.
+    // Unread bytes in the buffer count as progress, because they mean that this agent is slow, not the client.
     const hasProgress = streams && (socket.bytesRead > bytesBefore || request.readableLength > 0);
     bytesBefore = socket.bytesRead;
     if (hasProgress) {
@@ -33,7 +36,8 @@ export function watchBody(
     clearTimeout(timer);
     socket.off('close', stop);
   };
-  // A request that was answered before its end does not learn that its connection closes.
+  // Listen on the socket too: a request that was answered before its body ended emits no event when the connection
+  // closes.
   socket.once('close', stop);
   request.once('end', stop);
   request.once('close', stop);

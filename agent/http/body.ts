@@ -1,4 +1,6 @@
-/** Request bodies. Their content type is ignored, as in Consul, and errors have Consul's words. */
+/**
+ * Reads and parses request bodies. As in Consul, the content type is ignored, and error messages use Consul's wording.
+ */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { z } from 'zod';
 import { ExpectedError } from '../../proto/errors.ts';
@@ -8,18 +10,24 @@ import { freeBuffer } from '../../proto/listeners/free-buffer.ts';
 import type { ParsedDefinition } from '../../proto/schema/definitions.ts';
 import { type ApiRequest, noBody } from './request.ts';
 
-/** Larger bodies are rejected with status 413. */
+/** Maximum size of a request body. Larger bodies are rejected with status 413. */
 export const bodyBytesMax = 1024 * 1024;
-/** Checks or tags of one service. Each check is a row in the catalog and has its own timer. */
+/**
+ * Maximum length of a list in a body, such as the checks or tags of one service. Each check costs a catalog row and a
+ * timer.
+ */
 const listLengthMax = 2_000;
-/** Memory of a chunk besides its bytes. A client can send chunks of one byte. */
+/**
+ * Estimated memory that each received chunk of a body needs in addition to its bytes. This overhead is counted because
+ * a client could send a body in chunks of one byte.
+ */
 const chunkOverheadBytes = 256;
 
 export function hasBody({ headers }: IncomingMessage): boolean {
   return headers['content-length'] !== undefined || headers['transfer-encoding'] !== undefined;
 }
 
-/** The length in the headers: 0 without a body, and infinite for a chunked one. */
+/** Returns the body length that the headers announce: 0 without a body, and infinity for a chunked body. */
 export function announcedBytes(request: IncomingMessage): number {
   return hasBody(request) ? Number(request.headers['content-length'] ?? Number.POSITIVE_INFINITY) : 0;
 }
@@ -30,14 +38,17 @@ export function checkAnnouncedBytes(request: IncomingMessage, bytesMax: number):
   if (Number(announced) > bytesMax) throw tooLarge(announced!, bytesMax);
 }
 
-/** Rejects with TOO_LARGE or CONNECTION_LOST. The bytes count in the budget of `budgeted` while they arrive. */
+/**
+ * Reads the whole request body. While the body arrives, its bytes count toward the memory budget of the connection, if
+ * `budgeted` is given. Rejects with TOO_LARGE or CONNECTION_LOST.
+ */
 export function readBody(
   request: IncomingMessage,
   bytesMax: number,
   budgeted?: BudgetedConnection,
 ): Promise<Buffer> | Buffer {
   if (!hasBody(request)) return noBody;
-  // A closed request emits no more events.
+  // A closed request emits no more events, so the promise below would never settle.
   if (request.destroyed) throw new ExpectedError('CONNECTION_LOST');
   return new Promise((resolve, reject) => {
     const chunks: Buffer[] = [];
@@ -50,7 +61,8 @@ export function readBody(
       for (const chunk of chunks) freeBuffer(chunk);
     };
     const onData = (chunk: Buffer) => {
-      // The parser delivers what it has already read, also after the budget has closed the connection.
+      // The HTTP parser still delivers buffered chunks after the agent has closed the connection for exceeding the
+      // memory budget.
       if (budgeted?.isEvicted) return onError();
       length += chunk.length;
       chunks.push(chunk);
@@ -64,17 +76,20 @@ export function readBody(
 }
 
 /**
- * Drops the rest of a body that nobody needs, as it arrives. Many clients read the response only after they have sent everything, and
- * closing the connection before that would reset it.
+ * Reads and discards the rest of an unneeded request body. Many clients read the response only after they have sent the
+ * whole body, and closing the connection earlier would give them a connection reset instead of the response.
  */
 export function discardBody(request: IncomingMessage, response: ServerResponse): void {
   if (!hasBody(request) || request.readableEnded) return;
-  // A handler that has read the body as a stream may still use its chunks.
+  // Free the chunks only if no handler reads the body as a stream, because such a handler may still use them.
   if (request.listenerCount('data') + request.listenerCount('readable') === 0) request.on('data', freeBuffer);
-  // `read` keeps Node.js from dropping the body itself, which would leave the chunks to the garbage collector.
+  // Without the call of `read`, Node.js would discard the body itself. The chunks would then stay in memory until the
+  // next garbage collection instead of being freed at once.
   request.resume().read(0);
   if (request.complete || response.shouldKeepAlive) return;
-  // Node.js calls this method after the last response of a connection.
+  // After the last response of a connection, Node.js closes the socket with `destroySoon`, which would reset the
+  // connection of a client that is still sending. Until the body has arrived, close only the agent's sending side
+  // instead.
   const { socket } = request;
   socket.destroySoon = () => socket.end();
   request.once('end', () => {
@@ -89,7 +104,10 @@ function tooLarge(size: string, bytesMax: number): ExpectedError {
 
 const decoder = lazyImport(() => import('./decode-body.ts'));
 
-/** The JSON body as `schema` converts it. Keys may have any of Consul's spellings. Rejects with BAD_REQUEST. */
+/**
+ * Parses the JSON body and converts it with `schema`. Keys may have any spelling that Consul accepts. Rejects with
+ * BAD_REQUEST.
+ */
 export async function parseBody<Schema extends z.ZodType>(
   request: ApiRequest,
   schema: Schema,
@@ -97,7 +115,7 @@ export async function parseBody<Schema extends z.ZodType>(
   return (await decoder()).decodeBody(schema, parseJsonBody(request));
 }
 
-/** The definition of a check or service in the body. Throws BAD_REQUEST. */
+/** Parses the body as a check or service definition. Throws BAD_REQUEST. */
 export function parseDefinition<Definition>(
   request: ApiRequest,
   parse: (body: Record<string, unknown>) => ParsedDefinition<Definition>,
@@ -107,7 +125,10 @@ export function parseDefinition<Definition>(
   throw new ExpectedError('BAD_REQUEST', parsed.errors[0]!.consul);
 }
 
-/** As `decodeJsonBody`, and also throws for a very long list. */
+/**
+ * Parses the body as a JSON object. Throws BAD_REQUEST if it is not one, or if a top-level list is longer than
+ * `listLengthMax`.
+ */
 export function parseJsonBody({ body }: ApiRequest): Record<string, unknown> {
   const value = decodeJsonBody(body);
   for (const [key, list] of Object.entries(value)) {
@@ -119,7 +140,7 @@ export function parseJsonBody({ body }: ApiRequest): Record<string, unknown> {
   return value;
 }
 
-/** The JSON object in a body; `null` counts as an empty one. Throws BAD_REQUEST for everything else. */
+/** Parses a body as a JSON object. `null` counts as an empty object. Throws BAD_REQUEST for anything else. */
 export function decodeJsonBody(body: Buffer): Record<string, unknown> {
   const text = body.toString('utf8');
   if (text.trim() === '') throw decodeError('EOF');

@@ -1,17 +1,24 @@
 /**
- * Node.js accepts one connection per turn of the event loop. Under load a turn takes many milliseconds, and the last of some hundred
- * clients that connect together would wait for seconds. So while connections arrive, requests wait, which keeps the turns short.
+ * Delays the handling of requests while many clients connect at once. Node.js accepts only one connection per turn of
+ * the event loop, and under load a turn takes many milliseconds, so the last of several hundred clients would wait for
+ * seconds. Delaying the requests keeps the turns short.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 
-/** Requests wait for at most this number of turns, so that a steady stream of connections cannot block them. */
+/**
+ * Maximum number of event loop turns that requests are delayed, so that a steady stream of new connections cannot block
+ * them forever.
+ */
 const turnsMax = 128;
 
 export class ConnectionBurst {
   #ended: Promise<void> | null = null;
   #hasAccepted = false;
 
-  /** Resolves after the first turn without a new connection. Null while no connections arrive. */
+  /**
+   * A promise that resolves after the first event loop turn without a new connection, or null if no connections are
+   * arriving.
+   */
   get ended(): Promise<void> | null {
     return this.#ended;
   }

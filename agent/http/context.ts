@@ -27,7 +27,7 @@ export interface AgentFacts {
   readonly version: string;
   readonly server: boolean;
   readonly nodeMeta: Readonly<Record<string, string>>;
-  /** Unix milliseconds. */
+  /** When the agent started, in Unix milliseconds. */
   readonly startedAtWallMs: number;
 }
 
@@ -37,48 +37,67 @@ export interface HttpContext {
   readonly facts: AgentFacts;
   /** The current configuration: a reload may change it. */
   config(): AgentConfig;
-  /** The secrets that this agent knows, for `redactor`. */
+  /** Returns the secrets that this agent knows, so that `redactor` can hide them. */
   secrets(): readonly string[];
-  /** Another object after each reload; null without an HTTPS listener. */
+  /**
+   * Returns the certificates of the HTTPS listener, or null if there is no such listener. Each reload creates a new
+   * object.
+   */
   httpsCertificates(): HttpsCertificates | null;
-  /** Null: access control is off. */
+  /** Resolves ACL tokens to their rights. Null if ACLs are off. */
   readonly acl: Pick<AccessControl, 'accessOf' | 'secretFor' | 'forget'> | null;
-  /** The agent's own tokens; null as `acl`. */
+  /** The ACL tokens that the agent itself uses. Null if ACLs are off. */
   readonly agentTokens: Pick<AgentTokens, 'set'> | null;
   readonly membership: Membership;
-  /** The server pool; on a server, its own handlers. */
+  /**
+   * Sends RPC calls to the servers. A client agent uses its connections to the servers, and a server calls its own RPC
+   * handlers.
+   */
   readonly rpc: Rpc;
   readonly local: LocalServices;
   readonly userEvents: Pick<RecentUserEvents, 'list' | 'waitForEvent'>;
   readonly localEvents: Pick<LocalEvents, 'list' | 'follow' | 'counts'>;
-  /** Check events that this agent has sent by gossip. */
+  /** Returns counts of the events about check status changes that this agent has sent by gossip. */
   checkEventCounts: CheckEventSender['counts'];
-  /** One operation on the keyrings of all members. `key` is base64, or `''` to list the keys. In an enrolled cluster the leader runs it, with the rights of `token`. */
+  /**
+   * Runs one operation on the keyrings of all gossip members. `key` is base64, or `''` to list the keys. In a cluster
+   * whose hosts were enrolled with join tokens, the leader runs the operation, with the rights of the ACL token
+   * `token`.
+   */
   keys(operation: KeyringOperation, key: string, token?: string): Promise<KeyReport>;
   readonly keyRotation: Pick<KeyRotation, 'status' | 'start' | 'resume' | 'abort'>;
-  /** Null on a server, which has no pool. */
+  /** Returns the state of this agent's connections to the servers. Null on a server, which has no server pool. */
   poolStatus(): PoolStatus | null;
   syncStatus(): SyncStatus;
   /** Resolves when all changes by API clients are on disk: registrations, maintenance, changes of status. */
   saved(): Promise<void>;
-  /** Number of records that the servers have not acknowledged. */
+  /**
+   * Returns the number of changes that the agent has recorded in its journal on disk and the servers have not
+   * acknowledged yet.
+   */
   journalLength(): number;
-  /** Role, term and indexes of Raft; null on a client agent. */
+  /** Returns this server's Raft role, term and indexes, or null on a client agent. */
   raftStatus(): Readonly<Record<string, unknown>> | null;
-  /** Connections that were refused since the start, by the key of their port, such as `dns`. Gossip has its own counters. */
+  /**
+   * Returns how many connections the agent has refused since its start, by port name such as `dns`. Gossip has its own
+   * counters.
+   */
   refusedConnections(): Readonly<Record<string, number>>;
-  /** Number of killed processes that script checks had left behind. */
+  /** Returns how many processes the agent has killed because a script check had left them running. */
   orphansKilled(): number;
-  /** Addresses from which other members receive our gossip, if they differ from the advertised one. */
+  /**
+   * Returns the source addresses that other members see on this agent's gossip packets, where these differ from its
+   * advertised address.
+   */
   observedAddresses(): readonly ObservedAddress[];
-  /** Findings for `rollcall doctor`. Concurrent calls share one examination. */
+  /** Examines the host for `rollcall doctor`. Concurrent calls share one examination. */
   diagnose(): Promise<Diagnosis>;
   reload(): Promise<ConfigDifference>;
   /** Leaves the cluster. Rejects with QUORUM if the servers would lose their quorum. */
   leave(): Promise<void>;
   /** Stops the agent. */
   stop(): void;
-  /** As `AgentLogger.follow`. */
+  /** Subscribes to the agent's log records. See `AgentLogger.follow`. */
   followLog: AgentLogger['follow'];
   onBug(error: unknown, path: string): void;
 }

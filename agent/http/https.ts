@@ -7,9 +7,9 @@ import { freeBuffer } from '../../proto/listeners/free-buffer.ts';
 import type { HttpsCertificates } from '../config/https-certificates.ts';
 
 export interface HttpsOptions {
-  /** Another object when the files were read again. */
+  /** Returns the current certificates. The result is a new object each time the files have been read again. */
   readonly certificates: () => HttpsCertificates | null;
-  /** Only accept clients with a certificate of the CA. */
+  /** If true, only clients with a certificate signed by the CA are accepted. */
   readonly verifyIncoming: boolean;
 }
 
@@ -31,7 +31,8 @@ export function createHttpsServer(
     rejectUnauthorized: verifyIncoming,
     handshakeTimeout: handshakeTimeoutMs,
   });
-  // The listeners of Node.js start the handshake, which has to wait until the budget has room.
+  // Node.js starts the TLS handshake in its own `connection` listeners. Remove them and call them later, so that a
+  // handshake can wait until the memory budget for unauthenticated connections has room.
   const startHandshake = server.listeners('connection');
   server.removeAllListeners('connection');
   server.on('connection', (socket: Socket) => {
@@ -50,7 +51,8 @@ export function createHttpsServer(
       });
     });
   });
-  // A verified client certificate is a credential.
+  // A verified client certificate counts as authentication, so the connection leaves the budget for unauthenticated
+  // connections.
   if (verifyIncoming) server.on('secureConnection', (secured) => budget.find(secured)?.release());
   return server;
 }

@@ -1,4 +1,7 @@
-/** The rules for every path of the API: access, methods, bodies and errors. Routes contain only what is special about them. */
+/**
+ * Applies the rules that all HTTP routes share: access checks, allowed methods, body limits and error responses. Each
+ * route then contains only its own logic.
+ */
 
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { ExpectedError, isExpected, retryAfterMsOf } from '../../proto/errors.ts';
@@ -29,11 +32,11 @@ import { allRoutes } from './routes.ts';
 import { statusListenerRoutes } from './ui/status-page.ts';
 import { Uploads } from './uploads.ts';
 
-/** What a listener serves. Default: everything. */
+/** Restricts what a listener serves. By default it serves the whole API. */
 export interface Restrictions {
-  /** For visitors of the web page: see `read-only.ts`. */
+  /** Serve only the web page and the data that it reads. See `read-only.ts`. */
   readonly readOnly?: boolean;
-  /** Only the public status page. */
+  /** Serve only the public status page. */
   readonly statusPage?: boolean;
 }
 
@@ -41,25 +44,40 @@ export interface Restrictions {
 interface Exchange {
   readonly request: IncomingMessage;
   readonly response: ServerResponse;
-  /** Undefined if the connection has authenticated before. */
+  /**
+   * The connection's entry in the memory budget for unauthenticated connections. Undefined if the connection has
+   * already authenticated.
+   */
   readonly budgeted: BudgetedConnection | undefined;
   /** The client has sent `Expect: 100-continue`, and waits for permission to send the body. */
   readonly expectsContinue: boolean;
 }
 
-/** About the memory of a request that waits, without its headers. */
+/** Estimated memory of a waiting request, not counting its headers. */
 const requestBytes = 12 * 1024;
-/** Node.js reads about so much of a body before anybody asks for it. */
+/** Approximate number of body bytes that Node.js buffers before a handler asks for them. */
 const readAheadBytes = 64 * 1024;
-/** Up to this size, a body is read even if the token may write nothing, so that the refusal can name the service or node, as in Consul. */
+/**
+ * Maximum size of a body that is read although the token has no write permission at all. Reading the body lets the
+ * permission error name the service or node, as in Consul. With a larger body, the request is refused unread.
+ */
 const smallBodyBytesMax = 16 * 1024;
 
-/** Node.js drops the headers above its limit but still obeys a Content-Length among them, so such a request must be refused. */
+/**
+ * Maximum number of headers in a request. A request with more must be refused, because Node.js drops the extra headers
+ * but still obeys a `Content-Length` among them.
+ */
 export const headersMax = 100;
-/** For a route that needs no token. The connection may have left the budget with an earlier request, and then nothing counts the body. */
+/**
+ * Maximum body size for routes that need no token. Such bodies normally count toward the memory budget for
+ * unauthenticated connections, but not if an earlier request has authenticated the connection, so the limit is small.
+ */
 const publicBodyBytesMax = 32 * 1024;
 
-/** The delay of a refusal for a rate limit. A client that ignores `Retry-After` then repeats its request only four times a second. */
+/**
+ * How long the agent delays a rate limit error. A client that ignores `Retry-After` then retries only four times a
+ * second.
+ */
 const rateLimitedDelayMs = 250;
 
 export class RequestHandler {
@@ -103,11 +121,13 @@ export class RequestHandler {
     else {
       const headerBytes = request.rawHeaders.reduce((sum, part) => sum + part.length, request.url!.length);
       holdUntilSent(budgeted, response, requestBytes + headerBytes);
-      // A response gets the socket when the responses before it were sent.
+      // A response without a socket belongs to a pipelined request. It gets the socket after the earlier responses have
+      // been sent.
       if (response.socket === null) this.#pipelined.add(request, response, budgeted, handle);
       else handle();
     }
-    // With HTTPS, the budget has closed only the socket below this one.
+    // When the memory budget evicts an HTTPS connection, it closes only the underlying TCP socket. Close the TLS socket
+    // too.
     if (budgeted?.isEvicted) socket.destroy();
     if (socket.destroyed) stopParsing(socket);
   }
@@ -140,7 +160,9 @@ export class RequestHandler {
     }
   }
 
-  /** Finds the route. Nothing here reads the body. */
+  /**
+   * Finds the request's route, checks access, and then calls `#serve`. The body is not read until access is granted.
+   */
   async #run(target: RequestTarget, exchange: Exchange): Promise<ApiResponse<unknown>> {
     const { request, response, budgeted } = exchange;
     const { rawPath, search, query } = target;
@@ -198,7 +220,8 @@ export class RequestHandler {
       if (readsBody) apiRequest.body = await readBody(request, bytesMax, budgeted);
       else if (!route.streams) discardBody(request, response);
       if (isTrusted(route.access, apiRequest)) budgeted?.release();
-      // A handler that streams gets its body at once, because nothing counts the bytes that wait.
+      // While many clients connect at once, handlers wait so that Node.js can accept the connections first. Handlers
+      // that stream the body do not wait, because their unread bytes would use memory that no budget counts.
       if (this.burst.ended !== null && !route.streams) await this.burst.ended;
       return route.handler(apiRequest, context);
     };
@@ -211,7 +234,7 @@ function holdUntilSent(budgeted: BudgetedConnection, response: ServerResponse, b
   response.once('finish', () => budgeted.hold(-bytes));
 }
 
-/** As Consul's router: without repeated slashes, also encoded ones. */
+/** Normalizes a path as Consul's router does: repeated slashes, including percent-encoded ones, become one slash. */
 function cleaned(rawPath: string): string {
   return rawPath === '/v1/kv' ? '/v1/kv/' : rawPath.replace(/(?:\/|%2F){2,}/gi, '/');
 }

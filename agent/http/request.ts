@@ -1,4 +1,7 @@
-/** A request as route handlers get it. The methods that parse parameters throw BAD_REQUEST with Consul's texts. */
+/**
+ * A request as route handlers receive it. The methods that parse parameters throw BAD_REQUEST with Consul's error
+ * messages.
+ */
 import type { IncomingHttpHeaders } from 'node:http';
 import type { Readable } from 'node:stream';
 import { type Access, fullAccess } from '../../proto/acl/access.ts';
@@ -9,22 +12,25 @@ import { parseDuration } from '../../proto/text/duration.ts';
 const trueValues = new Set(['1', 't', 'T', 'TRUE', 'true', 'True']);
 const falseValues = new Set(['0', 'f', 'F', 'FALSE', 'false', 'False']);
 
-/** For blocking queries. */
+/** The maximum and the default of `?wait` in a blocking query. */
 export const waitMsMax = 600_000;
 export const waitMsDefault = 300_000;
 
 const noQuery = new URLSearchParams();
 
 export interface RequestTarget {
-  /** `host:port` of a whole address; '' for a path. */
+  /** The `host:port` if the HTTP request line has an absolute URL, or '' if it has only a path. */
   readonly authority: string;
   readonly rawPath: string;
-  /** With its `?`, or ''. */
+  /** The query string including its `?`, or '' if there is none. */
   readonly search: string;
   readonly query: URLSearchParams;
 }
 
-/** Splits the target of a request: a path with a query, or from a proxy a whole address (`http://host/path?query`). */
+/**
+ * Splits the URL of an HTTP request line into its parts. That URL is a path with a query, or an absolute URL
+ * (`http://host/path?query`) as proxies send it.
+ */
 export function parseTarget(target: string): RequestTarget {
   const [origin = '', authority = ''] = /^https?:\/\/([^/?]*)/i.exec(target) ?? [];
   const url = target.slice(origin.length);
@@ -52,27 +58,36 @@ export interface RequestParts {
   readonly body?: Buffer;
   readonly stream?: Readable | null;
   readonly makeSignal: () => AbortSignal;
-  /** What the token of the request allows; read again after a long wait. Default: everything. */
+  /**
+   * Looks up the current rights of the request's token. It is called again after a long wait. By default a request has
+   * all rights.
+   */
   readonly findAccess?: () => Promise<Access>;
   readonly access?: Access;
   readonly token?: string | undefined;
 }
 
-/** Of requests without a body. */
+/** The shared empty body of requests that have none. */
 export const noBody = Buffer.alloc(0);
 
 export class ApiRequest {
-  /** Decoded, without the query. */
+  /** The URL-decoded path, without the query. */
   readonly path: string;
-  /** The rest of the path after that of the route, decoded; '' for a route without a parameter. */
+  /**
+   * The path parameter: the decoded rest of the path after the route's prefix. It is '' for a route without a
+   * parameter.
+   */
   readonly param: string;
   readonly query: URLSearchParams;
   readonly headers: IncomingHttpHeaders;
-  /** Empty until access was granted, because it is read only then. */
+  /** The request body. It stays empty until access is granted, because it is read only then. */
   body: Buffer;
-  /** The body of a route with `streams`; `body` is empty then. */
+  /** The body as a stream, for a route that sets `streams`. `body` is empty in that case. Null for other routes. */
   readonly stream: Readable | null;
-  /** Secret of the client's token or of the default token; '' for the anonymous one, undefined while access control is off. */
+  /**
+   * The secret of the client's token, or of the default token if the client sent none. It is '' for the anonymous
+   * token, and undefined if ACLs are off.
+   */
   readonly token: string | undefined;
   readonly #makeSignal: () => AbortSignal;
   readonly #findAccess: (() => Promise<Access>) | undefined;
@@ -103,18 +118,20 @@ export class ApiRequest {
     this.#findAccess = findAccess;
   }
 
-  /** Aborts when the client disconnects, or when the agent stops. */
+  /** An AbortSignal that aborts when the client disconnects or the agent stops. */
   get signal(): AbortSignal {
     this.#signal ??= this.#makeSignal();
     return this.#signal;
   }
 
-  /** What the client may do. */
+  /** The ACL rights of the request's token. */
   get access(): Access {
     return this.#access;
   }
 
-  /** After a long wait: the token may have been changed or deleted. */
+  /**
+   * Looks up the token's rights again. Call this after a long wait, because the token may have been changed or deleted.
+   */
   async renewAccess(): Promise<void> {
     if (this.#findAccess !== undefined) this.#access = await this.#findAccess();
   }
@@ -137,7 +154,10 @@ export class ApiRequest {
     return Array.isArray(value) ? value.join(', ') : (value ?? '');
   }
 
-  /** Undefined if the parameter is missing or empty. `message` makes the error for a value that is not a boolean. */
+  /**
+   * Parses a boolean query parameter. Returns undefined if it is missing or empty. `message` builds the error text for
+   * an invalid value.
+   */
   boolean(name: string, message: (value: string) => string): boolean | undefined {
     const value = this.get(name);
     if (value === '') return undefined;
@@ -146,13 +166,13 @@ export class ApiRequest {
     throw new ExpectedError('BAD_REQUEST', message(value));
   }
 
-  /** The path parameter. Throws `message` if it is empty. */
+  /** Returns the path parameter. If it is empty, throws an error with `message` and the HTTP status `status`. */
   required(message: string, status = 400): string {
     if (this.param === '') throw new ExpectedError('BAD_REQUEST', message, { status });
     return this.param;
   }
 
-  /** A whole number of at least `min`; null when the parameter is missing or empty. */
+  /** Parses a query parameter as a whole number of at least `min`. Returns null if it is missing or empty. */
   count(name: string, min: number): number | null {
     const value = this.get(name);
     if (value === '') return null;
@@ -160,7 +180,7 @@ export class ApiRequest {
     throw new ExpectedError('BAD_REQUEST', `Invalid ${name}: it must be a whole number, at least ${min}`);
   }
 
-  /** `wait=` in milliseconds, at most `waitMsMax`. As in Consul, `0s` means the default. */
+  /** Returns `?wait=` in milliseconds, capped at `waitMsMax`. As in Consul, `0s` means the default. */
   waitMs(defaultMs = waitMsDefault): number {
     const value = this.get('wait');
     if (value === '') return defaultMs;

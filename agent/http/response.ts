@@ -9,11 +9,14 @@ import { compress, gzipBytesMin, JsonBody } from './json/json-body.ts';
 
 export type Headers = Readonly<Record<string, string>>;
 
-/** One of `json`, `text` and `write` is the body; a response without any of them is empty. `Body` is the type of the JSON. */
+/**
+ * The response that a route returns. Its body is one of `json`, `text` and `write`, or is empty if none is set. `Body`
+ * is the type of the JSON.
+ */
 export interface ApiResponse<Body = never> {
   readonly status: number;
   readonly headers: Headers;
-  /** Sent as JSON, unless it is a `JsonBody`. */
+  /** A value to encode as JSON, or a `JsonBody` that is already encoded. */
   readonly json?: Body | JsonBody;
   readonly text?: string;
   /** Writes a body of unknown length, until it is complete or the client disconnects. */
@@ -30,12 +33,12 @@ export function json<Body = never>(
   return { status, headers, json: value };
 }
 
-/** Status 200 without a body and without a content type, as Consul answers most writes. */
+/** Builds a response with status 200 and without a body or content type. Consul answers most writes that way. */
 export function empty(headers: Headers = {}, onSent: () => void = () => {}): ApiResponse {
   return { status: 200, headers, onSent };
 }
 
-/** Errors look like this: only the message, as in Consul. */
+/** Builds a plain text response. Errors are sent this way, with only the message as the body, as in Consul. */
 export function text(status: number, message: string, headers: Headers = {}): ApiResponse {
   return { status, headers: { 'Content-Type': 'text/plain; charset=utf-8', ...headers }, text: message };
 }
@@ -44,7 +47,10 @@ export function stream(headers: Headers, write: (response: ServerResponse) => Pr
   return { status: 200, headers, write };
 }
 
-/** See `encodeJson` for `pretty`. Can reject with TOO_MANY_READS before it has sent anything. */
+/**
+ * Sends a route's response to the client. See `encodeJson` for `pretty`. Can reject with TOO_MANY_READS before it has
+ * sent anything.
+ */
 export async function sendResponse(
   request: IncomingMessage,
   response: ServerResponse,
@@ -53,7 +59,7 @@ export async function sendResponse(
   pretty: boolean,
   clock: Clock,
 ): Promise<void> {
-  // In Node.js 20, adding keys to an object that begins with a spread is slow.
+  // Use `Object.assign`, because Node.js 20 is slow at adding keys to an object literal that begins with a spread.
   const headers: Record<string, string> = {};
   Object.assign(headers, commonHeaders, { Vary: 'Accept-Encoding' }, ownHeaders);
   if (onSent !== undefined) response.once('close', onSent);
@@ -67,7 +73,7 @@ export async function sendResponse(
     headers['Content-Type'] = 'application/json';
     const encoded = json instanceof JsonBody ? json : await encodeJson(clock, json, pretty);
     const send = () => encoded.send(response, status, headers, acceptsGzip);
-    // One change can wake thousands of blocking queries.
+    // Send larger bodies in time slices, because one change can wake thousands of blocking queries at once.
     return encoded.size > smallBytesMax ? runStep(clock, send) : send();
   }
   let body: string | Buffer = text;
@@ -78,7 +84,7 @@ export async function sendResponse(
     headers['Content-Encoding'] = 'gzip';
   }
   headers['Content-Length'] = String(length);
-  // Headers and body leave in one system call.
+  // This sends the headers and the body in one system call.
   response.writeHead(status, headers).end(body);
 }
 

@@ -1,11 +1,17 @@
-/** Outside of `/v1`: Consul's banner and the files of the web page, which `npm run build` makes from `agent/ui/`. */
+/**
+ * The routes outside `/v1`: Consul's banner, and the files of the web page, which `npm run build` builds from
+ * `agent/ui/`.
+ */
 import { readFile } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
 import type { ApiRequest } from './request.ts';
 import { type ApiResponse, type Headers, text } from './response.ts';
 import { defineRoutes } from './route.ts';
 
-/** From the sources, as in tests, the page of the last build is used. */
+/**
+ * Folder of the built web page. When the agent runs from its TypeScript sources, as in tests, it serves the last build
+ * in `dist/`.
+ */
 const builtFolder = import.meta.url.endsWith('.ts') ? '../../dist/agent/ui/' : '../ui/';
 const folder = fileURLToPath(new URL(builtFolder, import.meta.url));
 
@@ -14,7 +20,10 @@ const contentTypes: Readonly<Record<string, string>> = {
   css: 'text/css; charset=utf-8',
 };
 
-/** Only files of this agent: a script in the output of a check cannot run. `data:` is for the icon with the number of failures. */
+/**
+ * Response headers of the web page. The Content Security Policy allows only this agent's files, so a script in a
+ * check's output cannot run. `data:` images are allowed for the tab icon that shows the number of failures.
+ */
 const pageHeaders: Headers = {
   'Content-Type': 'text/html; charset=utf-8',
   'Cache-Control': 'no-cache',
@@ -29,7 +38,7 @@ const pageHeaders: Headers = {
     "frame-ancestors 'none'",
   ].join('; '),
   'X-Content-Type-Options': 'nosniff',
-  // Names of nodes and checks are in the address of the page.
+  // The page's URL contains names of nodes and checks, which other sites should not see.
   'Referrer-Policy': 'same-origin',
 };
 
@@ -42,7 +51,11 @@ export const rootRoutes = defineRoutes(schemas, {
   'GET /ui/assets/{file}': { access: 'anyone', anyHost: true, handler: ({ param }) => asset(param) },
 });
 
-/** The page reads the rest of the address itself. It names its files relative to that address, so that a proxy may serve it below any path. */
+/**
+ * Serves an asset if the path ends in `/ui/assets/FILE`, and otherwise the page, which does its own routing. Assets can
+ * appear below any path because the page refers to them by relative URLs, so that a proxy can serve it under any
+ * prefix.
+ */
 function pageOrAsset({ path }: ApiRequest): Promise<ApiResponse> {
   const file = /\/ui\/assets\/([^/]+)$/.exec(path)?.[1];
   return file === undefined ? page('index.html') : asset(file);
@@ -55,7 +68,10 @@ export async function page(file: 'index.html' | 'status.html'): Promise<ApiRespo
     : text(200, html.replaceAll('"./assets/', '"./ui/assets/'), pageHeaders);
 }
 
-/** The names contain a hash of the content. */
+/**
+ * Serves a script or style sheet of the web page. Browsers may cache it forever, because its name contains a hash of
+ * its content.
+ */
 async function asset(file: string): Promise<ApiResponse> {
   const type = /^[\w-]{1,100}\.([a-z]+)$/.exec(file)?.[1] ?? '';
   const content = contentTypes[type] === undefined ? null : await read(`assets/${file}`);
@@ -67,7 +83,10 @@ async function asset(file: string): Promise<ApiResponse> {
   return text(200, content, { 'Content-Type': contentTypes[type]!, ...headers });
 }
 
-/** Read from disk each time: most agents never show the page. */
+/**
+ * Reads a file of the web page, or returns null if it does not exist. Files are not cached, because most agents never
+ * serve the page.
+ */
 async function read(path: string): Promise<string | null> {
   return readFile(folder + path, 'utf8').catch((error: NodeJS.ErrnoException) => {
     if (error.code === 'ENOENT') return null;

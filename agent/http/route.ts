@@ -1,4 +1,4 @@
-/** Which function handles which method and path. */
+/** Types for defining HTTP routes, and the router that finds the handler for a method and path. */
 
 import type { Permission } from '../../proto/acl/permission.ts';
 import { loadSafely } from '../../proto/open-files.ts';
@@ -11,14 +11,16 @@ import type { AnswerOf, Operation, Operations } from './openapi/operation.ts';
 import type { ApiRequest } from './request.ts';
 import type { ApiResponse } from './response.ts';
 
-/** What handlers work with: the agent, and what all requests share. */
+/**
+ * The context that route handlers receive: access to the agent, plus the readers and caches that all requests share.
+ */
 export interface RouteContext extends HttpContext {
   readonly catalog: CatalogReader;
   readonly readers: { readonly kv: TableReader<'kv'>; readonly session: TableReader<'session'> };
   readonly keyWrites: KeyWrites;
-  /** The feed of events that the subscribers with this token share. */
+  /** Returns the event feed that all subscribers with this token share. */
   fanOutOf(token: string | undefined): EventFanOut;
-  /** Has the rights of this agent, whereas `rpc` has those of the client. */
+  /** Sends RPC calls with this agent's own rights. `rpc` uses the rights of the API client. */
   readonly agentRpc: HttpContext['rpc'];
 }
 
@@ -28,12 +30,12 @@ export type Handler<Body = never> = (
 ) => Promise<ApiResponse<Body>> | ApiResponse<Body>;
 
 /**
- * What a token must allow (`acl:` in the configuration).
- *
- * - a permission: checked before the handler runs, for the path parameter (`event`, `key`) or this host (`agent`, `node`);
- * - `inHandler`: it depends on the body or on the catalog, so the handler checks it;
- * - `filtered`: the answer contains only what the token may read;
- * - `anyone`: nothing. A route that changes something needs a secret of its own.
+ * The ACL permission that a route needs when ACLs are on (`acl:` in the configuration).
+ * - a permission: checked before the handler runs, for the path parameter (`event`, `key`) or for this host (`agent`,
+ *   `node`);
+ * - `inHandler`: the handler checks the permission, because it depends on the body or on the catalog;
+ * - `filtered`: the response contains only what the token may read;
+ * - `anyone`: no permission is needed. If such a route changes something, it must check a secret of its own.
  */
 export type RouteAccess =
   | Permission
@@ -44,27 +46,34 @@ export type RouteAccess =
 export interface Route<Body = unknown> {
   readonly access: RouteAccess;
   readonly handler: Handler<Body>;
-  /** The handler reads the body itself (`ApiRequest.stream`), of any size. */
+  /** If true, the handler reads the body itself from `ApiRequest.stream`, and no size limit applies. */
   readonly streams?: boolean;
-  /** A larger body is refused with status 413. Default: 1 MiB. */
+  /** Maximum size of the request body. A larger body is refused with status 413. Default: 1 MiB. */
   readonly bodyBytesMax?: number;
-  /** A large body waits for its turn before it is read; see `uploads.ts`. */
+  /** If true, a request with a large body waits in a queue before its body is read. See `uploads.ts`. */
   readonly queuesUploads?: boolean;
-  /** A path with `//` is redirected, as Consul does. Default: the parameter may have it. */
+  /**
+   * If true, a path that contains `//` is redirected to the cleaned path, as in Consul. By default the path parameter
+   * may contain `//`.
+   */
   readonly cleansPath?: boolean;
-  /** The handler verifies a signature, which other sites cannot make, so the origin of the request is not checked. */
+  /**
+   * If true, the request's `Origin` is not checked. That is safe because the handler verifies a signature or secret in
+   * the URL, which a page of another site cannot produce.
+   */
   readonly signed?: boolean;
-  /** Served under every host name: it is public, or its path has a secret. */
+  /** If true, the `Host` header is not checked. That is safe for a route that is public or has a secret in its path. */
   readonly anyHost?: boolean;
-  /** Changes something also if its method is `GET` or `HEAD`. */
+  /** True if the route changes state even when its method is `GET` or `HEAD`. */
   readonly writes?: boolean;
 }
 
 type Method = 'GET' | 'HEAD' | 'PUT' | 'POST' | 'DELETE';
 
 /**
- * `'GET /v1/agent/service/{id}': { access, handler }`. A parameter is the rest of the path (`ApiRequest.param`): it may contain slashes, and
- * it may be empty, which the handler rejects in Consul's words.
+ * A route table, with entries such as `'GET /v1/agent/service/{id}': { access, handler }`. A parameter in braces
+ * matches the rest of the path (`ApiRequest.param`). It may contain slashes. It may also be empty, so that the handler
+ * can reject it with Consul's message.
  */
 export type Routes = Readonly<Record<`${Method} /${string}`, Route>>;
 
@@ -74,8 +83,9 @@ export interface DescribedRoute<Body = unknown> extends Route<Body> {
 }
 
 /**
- * The routes of one subject. `loadSchemas` imports the neighbor file `NAME-schemas.ts`, on demand: zod takes 12 MiB, and most agents never
- * need it. It does not compile if the two files have different routes, or if the JSON of a handler does not fit its schema.
+ * Defines a group of routes and links them to their schemas. `loadSchemas` imports the file `NAME-schemas.ts` on
+ * demand, because zod needs 12 MiB of memory and most agents never use it. TypeScript reports an error if the route
+ * table and the schema file list different routes, or if a handler's JSON does not match its schema.
  */
 export function defineRoutes<Described extends Operations>(
   loadSchemas: () => Promise<{ readonly operations: Described }> | { readonly operations: Described },
@@ -92,7 +102,7 @@ type Methods = ReadonlyMap<string, Route>;
 
 export class Router {
   readonly #fixed = new Map<string, Map<string, Route>>();
-  /** Routes with a parameter, by the part of their path before it. */
+  /** Routes with a path parameter, keyed by the part of the path before the parameter. */
   readonly #withParam = new Map<string, Map<string, Route>>();
 
   constructor(routes: Routes) {
@@ -105,7 +115,10 @@ export class Router {
     }
   }
 
-  /** The routes of a decoded path, by method; undefined if there are none. The longest path wins. */
+  /**
+   * Finds the routes for a decoded path, keyed by method. Returns undefined if there are none. The longest matching
+   * prefix wins.
+   */
   find(path: string): { readonly methods: Methods; readonly param: string } | undefined {
     let methods = this.#fixed.get(path);
     if (methods !== undefined) return { methods, param: '' };

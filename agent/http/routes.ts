@@ -42,7 +42,10 @@ import { listRoutes } from './ui/lists.ts';
 import { remoteWorkRoutes } from './ui/remote-work.ts';
 import { statusPageRoutes } from './ui/status-page.ts';
 
-/** The router, the OpenAPI document and the types of `Api.json` in commands follow from this list. */
+/**
+ * The route table. The router, the OpenAPI document and the response types that the CLI commands use (`Api.json`) are
+ * all derived from it.
+ */
 export const allRoutes = {
   ...rootRoutes,
   ...aclRoutes,
@@ -89,12 +92,12 @@ export const allRoutes = {
 type RouteKey = keyof typeof allRoutes;
 type BodyOf<Key extends RouteKey> = (typeof allRoutes)[Key] extends DescribedRoute<infer Body> ? Body : never;
 
-/** The paths of the `GET` routes among `Key`, with any text for a parameter. */
+/** The paths of all `GET` routes, as a string type. A path parameter such as `{node}` matches any text. */
 export type GetPath<Key = RouteKey> = Key extends `GET ${infer Prefix}{${string}}`
   ? `${Prefix}${string}`
   : Key extends `GET ${infer Path}`
     ? Path
     : never;
 
-/** The JSON of the response to `GET Path`. */
+/** The type of the JSON that the API returns for a `GET` request to `Path`. */
 export type JsonAt<Path> = { [Key in RouteKey]: Path extends GetPath<Key> ? BodyOf<Key> : never }[RouteKey];

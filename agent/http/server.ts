@@ -20,33 +20,42 @@ import { headersMax, RequestHandler, type Restrictions } from './request-handler
 import { rejectRequest } from './response.ts';
 
 const headerBytesMax = 16 * 1024;
-/** File descriptors that remain for checks and files when the HTTP API and server RPC, which may take 40 %, are both at their limits. */
+/**
+ * File descriptors kept free for checks and files, even when the HTTP API and server RPC are both at their limits.
+ * Server RPC may use 40% of all descriptors.
+ */
 const reservedFiles = Math.min(1_024, openFilesMax() * 0.2);
 const connectionsMax = Math.min(32_768, Math.floor(openFilesMax() * 0.6 - reservedFiles));
-/** For the connections of one listener that have not authenticated. 1,152 of them may come from one address, such as a reverse proxy. */
+/**
+ * Maximum number of unauthenticated connections per listener. Up to three quarters of them (1,152) may come from one
+ * address, such as a reverse proxy.
+ */
 const unauthenticatedMax = Math.min(1_536, connectionsMax / 2);
 const unauthenticatedBytesMax = 16 * 1024 * 1024;
-/** For the headers of a request; `body-timeout.ts` limits the time for its body. */
+/** Time in which a client must send the headers of a request. `body-timeout.ts` limits the time for the body. */
 const headersTimeoutMs = 15_000;
 const keepAliveTimeoutMs = 120_000;
-/** When the agent stops, responses that are not complete after this time are cut off. */
+/** How long a stopping agent waits for unfinished responses before it closes their connections. */
 const drainMs = 1_000;
 
 export interface RunningHttp {
-  /** With the real port if port 0 was requested. */
+  /** The address that the listener is bound to. If port 0 was requested, it has the port that the system chose. */
   readonly address: Endpoint;
   /** Ends streams and blocking queries, waits for short requests, and closes the port. */
   stop(): Promise<void>;
 }
 
 export interface ListenerOptions extends Restrictions {
-  /** Default: HTTP without TLS. */
+  /** Serve HTTPS with these options. The default is plain HTTP. */
   readonly https?: HttpsOptions;
-  /** Gets the connections that were closed because of a limit. */
+  /** Called for each connection that is closed because of a limit. */
   readonly onRefused?: OnRefused;
 }
 
-/** Rejects with the error of Node.js (`EADDRINUSE`, `EADDRNOTAVAIL` …) when it cannot listen on the address. */
+/**
+ * Starts an HTTP listener. Rejects with the error of Node.js (`EADDRINUSE`, `EADDRNOTAVAIL` …) if it cannot listen on
+ * the address.
+ */
 export async function startHttp(
   httpContext: HttpContext,
   { host, port }: Endpoint,
@@ -65,22 +74,24 @@ export async function startHttp(
     maxHeaderSize: headerBytesMax,
     headersTimeout: headersTimeoutMs,
     keepAliveTimeout: keepAliveTimeoutMs,
-    // Off: it would cut off the upload of a large snapshot.
+    // Turn off the request timeout of Node.js, which would cut off the upload of a large snapshot.
     requestTimeout: 0,
   };
   const report = reportTo(onRefused, `the HTTP port ${port}`);
   const budget = new ConnectionBudget(() => {
-    // An operator who allows more connections from one address also gets room for them to arrive at once.
+    // One IP address may use only 75% of the budget for unauthenticated connections. Enlarge the budget if needed, so
+    // that one client can still open as many connections at once as `limits.http_max_conns_per_client` allows.
     const configured = Math.ceil(context.config().httpConnectionsPerClientMax / 0.75);
     return { connectionsMax: Math.max(unauthenticatedMax, configured), bytesMax: unauthenticatedBytesMax };
   }, report);
-  // Most agents have no HTTPS, and need no memory for it.
+  // Import the HTTPS code on demand, which saves memory on the many agents that do not use it.
   const server =
     https === undefined
       ? createServer(options)
       : (await import('./https.ts')).createHttpsServer(options, https, budget);
   server.maxConnections = connectionsMax;
-  // Each header takes more memory than its bytes. One more than the limit shows that a request has too many.
+  // Limit the number of headers, because each needs more memory than its bytes. Keeping one extra header lets the
+  // handler see that a request has too many.
   server.maxHeadersCount = headersMax + 1;
   limitConnections(server, () => context.config(), report);
   server.prependListener('connection', (socket: Socket) => budget.add(socket));
@@ -88,7 +99,7 @@ export async function startHttp(
   const handler = new RequestHandler(context, active, budget, restrictions);
   server.on('connection', () => handler.burst.accepted());
   server.on('request', (request, response) => handler.accept(request, response, false));
-  // Without this listener, Node.js would invite the body of every request.
+  // Without this listener, Node.js would answer every `Expect: 100-continue` itself, before access is checked.
   server.on('checkContinue', (request, response) => handler.accept(request, response, true));
   server.on('clientError', (error: NodeJS.ErrnoException, socket) => rejectRequest(error, socket as Socket));
   const endWebSockets = restrictions.statusPage

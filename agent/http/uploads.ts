@@ -1,6 +1,7 @@
 /**
- * Limits the large bodies that are read or handled at a time. The others stay in their sockets, where they take no memory and no time of
- * this thread, which also runs Raft or checks.
+ * Limits how many large request bodies are read or handled at a time, so that uploads do not slow down Raft or the
+ * checks, which run in the same thread. The bodies that must wait stay unread in their sockets, where they cost this
+ * process no memory and no CPU time.
  */
 import type { IncomingMessage } from 'node:http';
 import { ExpectedError } from '../../proto/errors.ts';
@@ -10,7 +11,10 @@ import { smallWriteBytesMax, writeQueue } from '../../proto/slices/key-writes.ts
 import { hasBody } from './body.ts';
 
 const uploadsBytesMax = 4 * 1024 * 1024;
-/** A body that takes longer to arrive no longer counts, so that slow clients cannot stop the others. */
+/**
+ * An upload that has not fully arrived after this time stops counting toward the limit on concurrent uploads, so that
+ * slow clients cannot block other clients.
+ */
 export const slowUploadMs = 500;
 
 export class Uploads {
@@ -22,7 +26,10 @@ export class Uploads {
     this.#queue = writeQueue(clock, uploadsBytesMax, undefined, Number.POSITIVE_INFINITY);
   }
 
-  /** `handle` reads the body, of at most `bytesMax`. Rejects with BUSY, or with the error of `handle`. */
+  /**
+   * Calls `handle`, which reads a body of at most `bytesMax`, as soon as the limit allows it. Small bodies do not wait.
+   * Rejects with BUSY, or with the error of `handle`.
+   */
   run<Result>(request: IncomingMessage, bytesMax: number, handle: () => Promise<Result>): Promise<Result> {
     const bytes = Math.min(bytesMax, Number(request.headers['content-length'] ?? bytesMax));
     if (bytes <= smallWriteBytesMax || !hasBody(request)) return handle();

@@ -1,10 +1,16 @@
-/** Built-in checks for problems of the agent itself. A check exists from the first problem on, and passes when the problem is solved. */
+/**
+ * Built-in checks that report problems of the agent itself. Each check is created when its problem first occurs, and
+ * passes once the problem is solved.
+ */
 import type { Clock, Timer } from '../../proto/host.ts';
 import { builtInChecks, builtInRow } from '../../proto/schema/built-in-checks.ts';
 import type { LocalState } from './local-state.ts';
 import type { LocalCheck } from './types.ts';
 
-/** The output of each check when it passes. With `afterMs` it passes by itself, this long after the last report. */
+/**
+ * How each check recovers. `output` is its text when it passes. If `afterMs` is set, the check passes by itself that
+ * long after the problem was last reported.
+ */
 const recoveries = {
   certificate: { output: 'The certificate was renewed.', afterMs: null },
   config: { output: 'The configuration files are valid.', afterMs: null },
@@ -14,7 +20,8 @@ const recoveries = {
   },
   disk: { output: 'The agent can write to data_dir.', afterMs: null },
   stalled: { output: 'The agent runs again.', afterMs: 60_000 },
-  // An agent that cannot start because of its name may be restarted only every few minutes.
+  // A name conflict counts as solved only after 10 minutes. The other agent with this node name fails to start, and may
+  // only be restarted every few minutes, so a shorter quiet period would prove nothing.
   nameConflict: { output: 'No other agent has used this node name for 10 minutes.', afterMs: 10 * 60_000 },
 };
 
@@ -26,7 +33,7 @@ type LastReport = Pick<LocalCheck, 'output' | 'changedAtWallMs' | 'resultAtWallM
 export class AgentChecks {
   readonly #clock: Clock;
   readonly #state: LocalState;
-  /** By check id. */
+  /** The last report of each built-in check, keyed by check id. */
   readonly #reports = new Map<string, LastReport>();
   readonly #recoveryTimers = new Map<string, Timer>();
 
@@ -35,7 +42,7 @@ export class AgentChecks {
     this.#state = state;
   }
 
-  /** `problem` null: it is solved. */
+  /** Reports a problem on a built-in check. Pass null as `problem` when the problem is solved. */
   report(name: AgentCheckName, problem: string | null, severity: 'warning' | 'critical' = 'critical'): void {
     const check = builtInChecks[name];
     const { id } = check;
@@ -51,7 +58,9 @@ export class AgentChecks {
       resultAtWallMs: nowWallMs,
       changedAtWallMs: isSame ? before.changedAtWallMs : nowWallMs,
     });
-    // Only a change of status is also sent by gossip. But `pending` must not replace a status that the leader has written.
+    // Add a new check as `pending` and then change its status, because only status changes are also sent by gossip. The
+    // exception is a check that the leader also writes. It is added with its real status, so that `pending` does not
+    // overwrite the status that the leader has set.
     const isShared = check.writers.length > 1;
     this.#state.putCheck(isShared ? builtInRow(check, status, output) : builtInRow(check, 'pending', ''));
     this.#state.changeStatus(id, status, output, 'check');
@@ -61,7 +70,10 @@ export class AgentChecks {
     this.#recoveryTimers.set(id, timer);
   }
 
-  /** Undefined for other checks, and when there was no report since the agent's start. */
+  /**
+   * Returns the last report of a built-in check. Returns undefined for other checks, and if there was no report since
+   * the agent started.
+   */
   lastReport(id: string): LastReport | undefined {
     return this.#reports.get(id);
   }

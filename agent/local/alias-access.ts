@@ -1,26 +1,29 @@
-/** Applies the rights of its token to an alias for checks of this node. For other nodes, the servers do that. */
+/**
+ * Enforces ACLs for alias checks that follow checks on this node: an alias only shows what its token may read. For
+ * aliases of other nodes, the servers enforce the ACLs.
+ */
 import { type CheckResult, critical } from '../../checks/types/check-type.ts';
 import type { Access } from '../../proto/acl/access.ts';
 import { isExpected } from '../../proto/errors.ts';
 import type { Clock, Timer } from '../../proto/host.ts';
 
-/** While a token is refused or no server answers. */
+/** How long to wait before checking a token again, when it lacks a permission or no server answers. */
 const retryMs = 5_000;
 
 export interface AliasAccessHost {
   readonly node: string;
   readonly clock: Clock;
-  /** As `AccessControl.accessOf`. */
+  /** Resolves a token to its permissions, see `AccessControl.accessOf`. */
   accessOf(token: string): Promise<Access> | Access;
-  /** Shows a result. */
+  /** Sets the result of the alias check. */
   report(id: string, result: CheckResult): void;
 }
 
 export interface AliasUpdate {
   readonly token: string;
-  /** Of the service that the alias follows; undefined if it follows only the node. */
+  /** Name of the service that the alias follows; undefined if it only follows the node. */
   readonly serviceName: string | undefined;
-  /** What a token with all rights would see. */
+  /** The result before ACLs are applied, as a token with all permissions would see it. */
   readonly result: CheckResult;
 }
 
@@ -37,7 +40,10 @@ export class AliasAccess {
     this.#host = host;
   }
 
-  /** Reports the result when the rights of the token are known. Until then, the alias keeps its status. */
+  /**
+   * Reports a new result of an alias once the permissions of its token are known. Until then, the alias keeps its
+   * status.
+   */
   update(id: string, update: AliasUpdate): void {
     this.cancel(id);
     const pending = { ...update };
@@ -62,7 +68,10 @@ export class AliasAccess {
     if (result !== null) this.#host.report(id, result);
   }
 
-  /** Null if the rights are unknown: a lost connection says nothing about the health of the service. */
+  /**
+   * Returns the result as far as the token may read it. Returns null if the token could not be resolved, because a lost
+   * connection to the servers says nothing about the health of the service.
+   */
   async #readable({ token, serviceName, result }: AliasUpdate): Promise<CheckResult | null> {
     const { node } = this.#host;
     try {

@@ -1,6 +1,7 @@
 /**
- * Alias checks have the worst status of other checks. Those for a service of this node are not run, but updated when one of these
- * checks changes. As in Consul, the alias of a service also follows the checks of its node.
+ * An alias check takes on the worst status of other checks. An alias for a service on this node is not run on a
+ * schedule, but updated whenever a check that it follows changes. As in Consul, the alias of a service also follows the
+ * checks of the service's node.
  */
 import { aliasResult, type FollowedCheck } from '../../checks/types/alias.ts';
 import type { CheckResult } from '../../checks/types/check-type.ts';
@@ -12,19 +13,22 @@ import type { SpecOf } from '../../proto/schema/definitions.ts';
 
 type Spec = Pick<SpecOf<'alias'>, 'service'>;
 
-/** The checks of a service by status, so that the cost of a change does not depend on their number. */
+/**
+ * The checks of one service, grouped by status. This keeps the cost of a status change independent of the number of
+ * checks.
+ */
 type ChecksByStatus = Readonly<Record<'critical' | 'pending' | 'warning' | 'passing', Map<string, OwnCheck>>>;
 
 export class LocalAliases {
-  /** May call `receive` at once. */
+  /** Called with each new result of an alias. It may call `receive` synchronously. */
   readonly #onResult: (id: string, result: CheckResult) => void;
   readonly #specs = new Map<string, Spec>();
-  /** By service id; '' has the checks of the node without its aliases. */
+  /** The checks of each service, keyed by service id. The key '' holds the node's checks, except for aliases. */
   readonly #services = new Map<string, ChecksByStatus>();
   readonly #checks = new Map<string, OwnCheck>();
   /** Services whose aliases must be updated; '' means all aliases. */
   readonly #due = new Set<string>();
-  /** See `#nodeHealth`. */
+  /** Summary of the node-level checks, as `#nodeHealth()` last returned it. Kept to detect when the summary changes. */
   #lastNodeHealth: OwnCheck | string = '';
   #isBatch = false;
 
@@ -32,7 +36,10 @@ export class LocalAliases {
     this.#onResult = onResult;
   }
 
-  /** Declares a check as an alias for a service of this node, or with null as no such alias. Call this before `receive`. */
+  /**
+   * Marks a check as an alias for a service on this node, or removes that mark if `spec` is null. Call it before
+   * passing the check to `receive`.
+   */
   define(id: string, spec: Spec | null): void {
     const check = this.#checks.get(id);
     if (check !== undefined) this.#remove(check);
@@ -41,13 +48,16 @@ export class LocalAliases {
     if (check !== undefined) this.#add(check);
   }
 
-  /** Reports the result of an alias, if it has one. */
+  /** Computes the result of an alias and reports it. Does nothing if the check is not an alias or has no result yet. */
   update(id: string): void {
     const result = this.#specs.has(id) && this.#checks.has(id) ? this.result(id) : null;
     if (result !== null) this.#onResult(id, result);
   }
 
-  /** Call this for each change of a check; `after` is undefined when it was removed. */
+  /**
+   * Records a change of any check and updates the aliases that follow it. `after` is undefined if the check was
+   * removed.
+   */
   receive(id: string, after: OwnCheck | undefined): void {
     const before = this.#checks.get(id);
     if (before !== undefined) this.#remove(before);
@@ -61,13 +71,16 @@ export class LocalAliases {
     this.batch(() => {});
   }
 
-  /** Updates aliases after all changes that `work` makes, so that none gets a temporary status. */
+  /**
+   * Calls the function `work` and updates the alias checks only afterwards, so that no alias shows an intermediate
+   * status.
+   */
   batch<Result>(work: () => Result): Result {
     if (this.#isBatch) return work();
     this.#isBatch = true;
     try {
       const result = work();
-      // The service of an alias may have an alias itself, which adds more services during the loop.
+      // `#due` can grow during this loop, because an updated alias may itself be followed by another alias.
       for (const due of this.#due) {
         this.#due.delete(due);
         for (const [id, { service }] of [...this.#specs]) if (due === '' || due === service) this.update(id);
@@ -79,8 +92,9 @@ export class LocalAliases {
   }
 
   /**
-   * Null while a check has no result yet and none is critical. Aliases that are checks of the node do not count: two of them would
-   * otherwise keep each other pending or critical for ever.
+   * Computes the result of an alias. Returns null while a followed check is still pending and none is critical.
+   * Node-level checks that are aliases themselves are not followed: two such aliases would keep each other pending or
+   * critical forever.
    */
   result(id: string): CheckResult | null {
     const { service } = this.#specs.get(id)!;
@@ -97,7 +111,10 @@ export class LocalAliases {
     return first('pending').length > 0 ? null : aliasResult([...first('warning'), ...first('passing')]);
   }
 
-  /** The part of the node's checks that decides the result of its aliases. While it is the same, aliases need no update. */
+  /**
+   * Summarizes the node's own checks: the first critical check, else 'pending', else the first warning check, else
+   * 'passing'. Every alias follows the node's checks, so all aliases must be updated when this value changes.
+   */
   #nodeHealth(): OwnCheck | string {
     const checks = this.#services.get('');
     if (checks === undefined) return '';
@@ -129,7 +146,7 @@ export class LocalAliases {
   }
 }
 
-/** Stale checks and maintenance count as critical. */
+/** Returns the group of a check in `ChecksByStatus`. Stale checks and maintenance count as critical. */
 function statusGroup(check: OwnCheck): keyof ChecksByStatus {
   if (discoveryStatus(check, 'critical') === 'passing') return 'passing';
   const { status } = check;
@@ -137,8 +154,8 @@ function statusGroup(check: OwnCheck): keyof ChecksByStatus {
 }
 
 /**
- * The checks that the alias of another node follows. Rejects with PERMISSION_DENIED if the token of `rpc` may not read them: without
- * checks, the alias would be passing.
+ * Reads from the catalog the checks that an alias check follows on another node. Rejects with PERMISSION_DENIED if the
+ * ACL token of `rpc` may not read them, because an empty list would make the alias pass.
  */
 export async function aliasChecksFromCatalog(
   rpc: Rpc,

@@ -1,6 +1,6 @@
 /**
- * Reports jumps of the wall clock, after the time was set or the host was suspended. The event log has wall clock times, so this
- * explains times that are out of order.
+ * Reports when the wall clock jumps, because the time was set or the host was suspended. The event log uses wall clock
+ * times, so this event explains why times may be out of order.
  */
 
 import type { Clock } from '../../proto/host.ts';
@@ -10,7 +10,7 @@ import { every } from '../../proto/tasks.ts';
 import { formatDuration } from '../../proto/text/duration.ts';
 
 const intervalMs = 5_000;
-/** Smaller corrections by NTP are normal. */
+/** Smallest jump that is reported. Smaller corrections by NTP are normal. */
 const jumpMinMs = 5_000;
 
 export interface ClockJumpsOptions {
@@ -23,7 +23,7 @@ export function reportClockJumps(
   { clock, logger, record }: ClockJumpsOptions,
   signal: AbortSignal,
 ): Promise<void> {
-  // The difference only changes when the wall clock jumps.
+  // The difference between the wall clock and the monotonic clock only changes when the wall clock jumps.
   const measure = () => clock.wallMs() - clock.nowMs();
   let differenceMs = measure();
   return every({ clock, signal, intervalMs }, () => {

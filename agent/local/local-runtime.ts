@@ -1,4 +1,7 @@
-/** Opens the local services and checks with everything that is saved about them, and saves them at intervals. */
+/**
+ * Loads this host's services and checks, with their saved state, from the data directory, and saves them again at
+ * intervals.
+ */
 
 import { basename } from 'node:path';
 import { CheckRunner } from '../../checks/runner.ts';
@@ -22,13 +25,20 @@ import { PersistedValues } from './persisted-values.ts';
 import { type ApiRegistrations, Registrations, type StoredValue } from './registrations.ts';
 import { JournalReplay, reconcileCheckStates } from './restore-state.ts';
 
-/** A crash loses the counters of checks since the last save. Status changes are in the journal. */
+/**
+ * How often the check states are saved. A crash loses the success and failure counts since the last save. It loses no
+ * status change, because each change is also written to the journal, the agent's on-disk queue of changes for the
+ * servers.
+ */
 const saveMs = 15_000;
-/** Limits for the refused records that are kept: the newest ones, and the first characters of each. */
+/**
+ * Limits for the file that keeps changes of this agent that the servers refused: how many of the newest changes are
+ * kept, and how many characters of each.
+ */
 const refusedRecordsMax = 16;
 const refusedLengthMax = 8_192;
 
-/** What an operator must do after the loss of a file. */
+/** Advice for the operator when a state file was damaged, keyed by file name. */
 const adviceByFile: Readonly<Record<string, string>> = {
   'registrations.state.json':
     ' Services and checks that were registered over the HTTP API are no longer monitored: register them again.',
@@ -45,7 +55,7 @@ export interface LocalRuntimePorts {
   readonly random: Random;
   readonly logger: Logger;
   readonly checkTypes: CheckTypes;
-  /** See `LocalServicesPorts`. Default: there is none. */
+  /** Whether many hosts have failed, see `LocalServicesPorts.isOutage`. Default: never. */
   readonly isOutage?: () => Promise<boolean>;
   readonly accessOf?: LocalServicesPorts['accessOf'];
 }
@@ -71,7 +81,7 @@ export class LocalRuntime {
   readonly #logger: Logger;
   readonly #stopping = new AbortController();
   #keepsResults = true;
-  /** Identifies the rows that this process has saved last. */
+  /** Version of the services and checks that were saved last, used to skip the write when nothing has changed. */
   #rowsVersion = '';
 
   constructor(ports: LocalRuntimePorts, { store, rows, journal, found, registrations }: Opened) {
@@ -151,7 +161,7 @@ export class LocalRuntime {
     this.journal.append(draft);
   }
 
-  /** Keeps journal records that the servers refused, and tells the operator. */
+  /** Writes the changes of this agent that the servers refused to a file, and reports the problem to the operator. */
   setAside(refused: readonly RefusedRecord[]): void {
     const added = refused.map(({ record, reason }) => ({
       reason,
@@ -170,8 +180,9 @@ export class LocalRuntime {
   }
 
   /**
-   * Call this before the agent gets a new node id. Drops the saved results, because some belong to the host that the data directory
-   * was copied from. Keeps definitions, and the journal records of this process.
+   * Drops the saved check results when the data directory was copied from another host, because some results belong to
+   * that host. Call it before the agent takes a new node id. The check definitions are kept, as are the changes that
+   * this process has queued for the servers.
    */
   dropResults(): void {
     this.#keepsResults = false;
@@ -187,7 +198,7 @@ export class LocalRuntime {
     void every({ clock: this.#clock, signal: this.#stopping.signal, intervalMs: saveMs }, () => this.#save());
   }
 
-  /** After a reload. */
+  /** Applies a reloaded configuration and returns the changes. */
   apply(config: AgentConfig): readonly DefinitionChange[] {
     const { checkOutputBytesMax: bytesMax, discardCheckOutput: discard } = config;
     this.services.runner.setOutputLimits({ bytesMax, discard });
@@ -204,7 +215,8 @@ export class LocalRuntime {
 
   #save(): void {
     const { id: journalId, lastRevision: revision } = this.journal;
-    // Each change of the rows is a record of the journal.
+    // The journal's revision rises with every change of a service or check. If the revision is the same as at the last
+    // save, there is nothing new to write.
     const version = `${journalId} ${revision} ${this.#keepsResults}`;
     if (version !== this.#rowsVersion) {
       this.#rowsVersion = version;

@@ -26,9 +26,12 @@ import { ValueHistory } from './value-history.ts';
 
 export type LocalSettings = Pick<AgentConfig, 'services' | 'checks' | 'enableScriptChecks'>;
 
-/** What the token of an API client may do besides its registration. */
+/** Additional permissions of the API client that registers a service or check. */
 export interface ClientRights {
-  /** With `node:write` for this node, its checks override fleet checks with the same id. Default: false. */
+  /**
+   * Whether the client's token has `node:write` for this node. If so, the client's checks override fleet checks (checks
+   * distributed with `rollcall apply`) that have the same id. Default: false.
+   */
   readonly hasNodeWrite?: boolean;
 }
 
@@ -38,13 +41,15 @@ export interface LocalServicesPorts {
   readonly state: LocalState;
   readonly registrations: Registrations;
   readonly maintenance: StoredValue<MaintenanceReasons>;
-  /** Called when a check that an API client registered is removed. */
+  /** Called when the agent itself removes a check that an API client had registered. */
   onDropped(id: string, reason: string): void;
-  /** While many hosts have failed, or no server responds, no service is removed automatically. */
+  /**
+   * Whether many hosts have failed or no server responds. During such an outage, no service is removed automatically.
+   */
   isOutage(): Promise<boolean>;
   /** Called before a service is removed because of `deregister_critical_service_after`. */
   onServiceRemoved(serviceId: string, checkId: string, criticalMs: number): void;
-  /** The rights of a token, for alias checks. Undefined while access control is off. */
+  /** Resolves the token of an alias check to its permissions. Undefined while access control is off. */
   readonly accessOf?: AliasAccessHost['accessOf'] | undefined;
   makeRunner(onChange: (change: StatusChange) => void, onRun: (report: RunReport) => void): CheckRunner;
 }
@@ -57,7 +62,10 @@ export class LocalServices {
   readonly #aliasAccess: AliasAccess | null;
   readonly #removals: ServiceRemovals;
   readonly #maintenance: Maintenance;
-  /** The fleet checks that select this host, by id; also those that a local check replaces. */
+  /**
+   * The fleet checks (checks distributed with `rollcall apply`) that are meant for this host, keyed by id. This
+   * includes fleet checks that a local check overrides.
+   */
   #fleet: ReadonlyMap<string, CheckDefinition> = new Map();
   readonly values: ValueHistory;
   readonly agentChecks: AgentChecks;
@@ -116,7 +124,11 @@ export class LocalServices {
     return diffDefinitions(before, this.#registered());
   }
 
-  /** Replaces all fleet checks. One runs while this host has its service, if it names one, unless the administrator of the host has defined a check with its id. */
+  /**
+   * Replaces this host's fleet checks, the checks distributed with `rollcall apply`. A fleet check that names a service
+   * only runs while this host has that service. A fleet check does not run if the host's administrator has defined a
+   * check with the same id.
+   */
   setFleetChecks(checks: readonly CheckDefinition[]): void {
     const before = this.#fleet;
     this.#fleet = new Map(checks.map((check) => [check.id, check]));
@@ -135,19 +147,25 @@ export class LocalServices {
       if (!this.#hasOwner(serviceId)) continue;
       if (registrations.sourceOf(id) === 'api') {
         this.#ports.onDropped(id, 'a fleet check has this id, and the client did not have node:write');
-        // Otherwise the fleet check would start with the status that the client has chosen.
+        // Remove the client's check first. Otherwise the fleet check would inherit the status that the client had set.
         this.#removeCheck(id);
       }
       this.#putCheck(definition, 'fleet');
     }
   }
 
-  /** Whether this host has the service of a check. '' stands for the node. */
+  /**
+   * Whether the service that a check belongs to is registered on this host. Always true for '', which stands for the
+   * node.
+   */
   #hasOwner(serviceId: string): boolean {
     return serviceId === '' || this.#ports.registrations.service(serviceId) !== undefined;
   }
 
-  /** Whether a fleet check with this id is meant to run on this host, now or as soon as it has the service `addedService`. */
+  /**
+   * Whether a fleet check (a check distributed with `rollcall apply`) with this id applies to this host, either now or
+   * once the service `addedService` is registered.
+   */
   hasFleetCheck(id: string, addedService = ''): boolean {
     const serviceId = this.#fleet.get(id)?.serviceId;
     return serviceId !== undefined && (serviceId === addedService || this.#hasOwner(serviceId));
@@ -168,7 +186,7 @@ export class LocalServices {
     return this.#ports.state.ownChecks().map((row) => this.#describe(row));
   }
 
-  /** Of checks that have measured something since the agent's start. */
+  /** Returns the metrics from the newest run of each check. Checks without metrics are left out. */
   measured(): readonly CheckMetrics[] {
     return this.#runner.views().flatMap(({ definition, lastResult }) => {
       const { metrics = [] } = lastResult ?? {};
@@ -180,21 +198,28 @@ export class LocalServices {
     return this.#ports.state.ownServices();
   }
 
-  /** Secret of the token with which an alias check reads; undefined if it has the rights of the agent. */
+  /**
+   * Returns the secret of the ACL token with which an alias check reads other checks: the token that the check was
+   * registered with, or else the token of the check's service. Undefined means that the check uses the agent's
+   * permissions.
+   */
   tokenOf(id: string): string | undefined {
     const { registrations } = this.#ports;
     const check = registrations.check(id);
     return check?.token || registrations.service(check?.serviceId ?? '')?.token || undefined;
   }
 
-  /** Throws BAD_REQUEST when the id is that of a check of another service. */
+  /** Registers a check for an API client. Throws BAD_REQUEST if a check of another service already has this id. */
   registerCheck(definition: CheckDefinition, { hasNodeWrite }: ClientRights = {}): void {
     this.#assertIdIsFree(definition);
     this.#putCheck(definition, 'api', hasNodeWrite);
     this.#runFleetWork();
   }
 
-  /** Returns false if there is no such check. Throws BAD_REQUEST for a built-in check and for a fleet check. */
+  /**
+   * Removes a check, and returns false if there is no such check. Throws BAD_REQUEST for a built-in check, and for a
+   * check distributed with `rollcall apply`.
+   */
   deregisterCheck(id: string): boolean {
     if (isReservedCheckId(id)) throw new ExpectedError('BAD_REQUEST', reservedIdText('check', id));
     if (this.#ports.registrations.sourceOf(id) === 'fleet') {
@@ -224,7 +249,7 @@ export class LocalServices {
     return { result, durationMs: after.durationMs ?? 0, from: before.status, to: after.status };
   }
 
-  /** A status that an API client reports for a TTL check. */
+  /** Sets the status that an API client reports for a TTL check. */
   updateTtl(id: string, status: 'passing' | 'warning' | 'critical', output: string): TtlUpdateResult {
     const definition = this.#ports.registrations.check(id);
     if (definition === undefined) return 'unknown';
@@ -234,8 +259,8 @@ export class LocalServices {
   }
 
   /**
-   * Checks of the service that the definition does not contain stay, unless `replaceChecks` is set. Throws BAD_REQUEST when a check has
-   * the id of another service's check.
+   * Registers a service for an API client. Existing checks of the service that are not in the definition are kept,
+   * unless `replaceChecks` is set. Throws BAD_REQUEST if a check has the same id as a check of another service.
    */
   registerService(definition: ServiceDefinition, options: ClientRights & { replaceChecks: boolean }): void {
     for (const check of definition.checks) this.#assertIdIsFree(check);
@@ -263,7 +288,10 @@ export class LocalServices {
     return existed;
   }
 
-  /** `serviceId` null: the whole node. `reason` `''`: the default text. */
+  /**
+   * Enables or disables maintenance mode for a service, or for the whole node if `serviceId` is null. An empty `reason`
+   * selects the default text.
+   */
   setMaintenance(serviceId: string | null, enable: boolean, reason: string): void {
     this.#maintenance.set(serviceId, enable, reason);
   }
@@ -283,7 +311,10 @@ export class LocalServices {
     this.#run(definition);
   }
 
-  /** Consul moves the check to the newer service. The other service would lose its check, and a failure would go unnoticed. */
+  /**
+   * Throws BAD_REQUEST if the check's id belongs to a check of another service. Consul would move the check to the new
+   * service, but the old service would then lose its check, and its failure would go unnoticed.
+   */
   #assertIdIsFree({ id, serviceId }: CheckDefinition): void {
     const owner = this.#ports.registrations.check(id)?.serviceId ?? '';
     if (owner === '' || owner === serviceId || this.#ports.registrations.sourceOf(id) === 'fleet') return;
@@ -291,7 +322,10 @@ export class LocalServices {
     throw new ExpectedError('BAD_REQUEST', text);
   }
 
-  /** A check in a file replaces one of an API client with the same id, even if that leaves a service without its check. */
+  /**
+   * Calls `onDropped` for each API-registered check that a configuration file is about to replace with a check of the
+   * same id but of another service. The file always wins, even if that leaves a service without its check.
+   */
   #reportReplacedChecks(checks: readonly CheckDefinition[]): void {
     const apiChecks = new Map(this.#ports.registrations.apiChecks().map((check) => [check.id, check]));
     for (const { id, serviceId } of checks) {
@@ -309,7 +343,10 @@ export class LocalServices {
     return { services: registrations.services(), checks: registrations.checks() };
   }
 
-  /** The operator may have disabled script checks after an API client registered one. */
+  /**
+   * Starts the checks that API clients have registered. Checks that run programs are removed instead if the operator
+   * has since disabled script checks.
+   */
   #runApiChecks({ enableScriptChecks }: LocalSettings): void {
     for (const definition of this.#ports.registrations.apiChecks()) {
       if (enableScriptChecks || !runsPrograms(definition.spec.type)) this.#run(definition);
@@ -320,13 +357,17 @@ export class LocalServices {
     }
   }
 
-  /** The catalog entry comes first, because the runner may change its status at once. */
+  /**
+   * Adds or updates a check in the local state and in the runner. The local state comes first, because the runner may
+   * change the check's status at once.
+   */
   #run(definition: CheckDefinition): void {
     const { state, node, registrations } = this.#ports;
     const { spec } = definition;
     const isFleetCheck = registrations.sourceOf(definition.id) === 'fleet';
     const isLocalAlias = spec.type === 'alias' && (spec.node === '' || spec.node === node);
-    // The status of a refusal says nothing about the check, nor the reverse.
+    // The type `refused` is a placeholder for a check that this host refuses to run. Start from scratch when a check
+    // changes to or from that type, because the old status says nothing about the new check.
     const known = state.check(definition.id);
     if (known !== undefined && (known.type === 'refused') !== (spec.type === 'refused')) {
       this.#runner.remove(definition.id);

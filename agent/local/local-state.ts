@@ -1,6 +1,7 @@
 /**
- * The catalog entries of this host's services and checks, as the servers should have them. Each change is recorded in the journal.
- * A result with the same status is no change, even if its output differs.
+ * Holds this host's services and checks as they should appear in the catalog. Each change is appended to the journal,
+ * the on-disk queue of changes to send to the servers. A result with the same status does not count as a change, even
+ * if its output differs.
  */
 
 import { isDeepStrictEqual } from 'node:util';
@@ -12,17 +13,23 @@ import type { CheckStatus } from '../../proto/schema/status.ts';
 import { withKeys } from '../../proto/with-keys.ts';
 
 export interface LocalStatePorts {
-  /** Unix milliseconds. */
+  /** The current time in Unix milliseconds. */
   wallMs(): number;
-  /** Appends a record to the journal. */
+  /** Appends a change to the journal, the on-disk queue of changes to send to the servers. */
   record(draft: JournalDraft): void;
 }
 
-/** Saved services and checks, so that a restart records only differences. */
+/**
+ * This host's services and checks as saved on disk. After a restart, the agent only reports to the servers what differs
+ * from this saved state.
+ */
 export interface PersistedRows {
   readonly services: readonly OwnService[];
   readonly checks: readonly OwnCheck[];
-  /** The newest journal record that they contain. Default: none. */
+  /**
+   * Identifies the newest change that these services and checks include: the id of the journal (the queue of changes
+   * for the servers), and the change's revision in that journal. Unset if there is no such change.
+   */
   readonly journalId?: string;
   readonly revision?: number;
 }
@@ -31,24 +38,24 @@ export type StatusCause = 'check' | 'ttl' | 'stale' | 'operator';
 
 export interface StatusTransition {
   readonly check: OwnCheck;
-  /** '' for a check of the node. */
+  /** Name of the check's service; '' for a node-level check. */
   readonly serviceName: string;
   readonly from: OwnCheck['status'];
   readonly to: CheckStatus;
   readonly output: string;
   readonly cause: StatusCause;
-  /** Unix milliseconds. */
+  /** Time of the change, in Unix milliseconds. */
   readonly observedAtWallMs: number;
 }
 
-/** `check` is undefined when it was removed. */
+/** Called after a check has changed. `check` is undefined if the check was removed. */
 export type CheckListener = (id: string, check: OwnCheck | undefined) => void;
 
 export class LocalState {
   readonly #ports: LocalStatePorts;
   readonly #services = new Map<string, OwnService>();
   readonly #checks = new Map<string, OwnCheck>();
-  /** Ids of the checks of each service; '' has those of the node. */
+  /** The check ids of each service, keyed by service id. The key '' holds the node-level checks. */
   readonly #ofService = new Map<string, Set<string>>();
   readonly #statusListeners = new Set<(change: StatusTransition) => void>();
   readonly #checkListeners = new Set<CheckListener>();
@@ -85,7 +92,10 @@ export class LocalState {
     this.#record({ kind: 'service.put', service });
   }
 
-  /** Removes its checks as well. The servers do the same, so one record is enough. */
+  /**
+   * Removes a service and its checks. Only the removal of the service is reported to the servers, because they remove
+   * the checks along with the service.
+   */
   removeService(id: string): void {
     if (!this.#services.delete(id)) return;
     const checks = this.checksOf(id);
@@ -96,7 +106,7 @@ export class LocalState {
 
   /** Adds or replaces a check. A known check keeps its status and output. */
   putCheck(given: OwnCheck): void {
-    // The servers shorten long notes too, and anti-entropy would find that difference again and again.
+    // Truncate long notes as the servers do. Otherwise anti-entropy would find a difference in every comparison.
     const check = { ...given, notes: cutToLength(given.notes) };
     const before = this.#checks.get(check.id);
     const next = before === undefined ? check : { ...check, status: before.status, output: before.output };
@@ -144,13 +154,13 @@ export class LocalState {
     this.#notifyCheckListeners(id);
   }
 
-  /** Returns the function that ends the subscription. */
+  /** Subscribes to status changes, and returns a function that unsubscribes. */
   onStatusChange(listener: (change: StatusTransition) => void): () => void {
     this.#statusListeners.add(listener);
     return () => this.#statusListeners.delete(listener);
   }
 
-  /** Calls back for all checks, and then after each change of one. */
+  /** Calls `listener` once for every existing check, and then whenever a check changes. */
   watchChecks(listener: CheckListener): void {
     this.#checkListeners.add(listener);
     for (const [id, check] of this.#checks) listener(id, check);

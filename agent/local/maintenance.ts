@@ -7,7 +7,7 @@ import { builtInChecks, builtInRow, isMaintenanceId } from '../../proto/schema/b
 import type { LocalState } from './local-state.ts';
 import type { StoredValue } from './registrations.ts';
 
-/** Reasons by service id; '' is the node. */
+/** The reason for each active maintenance, keyed by service id. The key '' stands for the node. */
 export type MaintenanceReasons = Readonly<Record<string, string>>;
 
 export class Maintenance {
@@ -19,7 +19,10 @@ export class Maintenance {
     this.#stored = stored;
   }
 
-  /** `serviceId` null: the whole node. Unknown services are ignored. */
+  /**
+   * Enables or disables maintenance for a service, or for the whole node if `serviceId` is null. Unknown services are
+   * ignored.
+   */
   set(serviceId: string | null, enable: boolean, reason: string): void {
     const check = serviceId === null ? builtInChecks.nodeMaintenance : builtInChecks.serviceMaintenance;
     const id = check.id + (serviceId ?? '');
@@ -33,7 +36,7 @@ export class Maintenance {
     this.save();
   }
 
-  /** Enables the maintenance of the last run again. Call this when all services are registered. */
+  /** Re-enables the maintenance that was active before the restart. Call it after all services are registered. */
   restore(): void {
     for (const [serviceId, reason] of Object.entries(this.#stored.read() ?? {})) {
       this.set(serviceId === '' ? null : serviceId, true, reason);
@@ -45,7 +48,7 @@ export class Maintenance {
     return this.#stored.saved();
   }
 
-  /** Call this also after a service was removed. */
+  /** Saves what is in maintenance. Also call it after a service was removed, so that the service's entry is dropped. */
   save(): void {
     const rows = this.#state.ownChecks().filter(({ id }) => isMaintenanceId(id));
     this.#stored.write(Object.fromEntries(rows.map(({ serviceId, notes }) => [serviceId, notes])));

@@ -1,7 +1,7 @@
 /**
- * Small values that survive a restart, such as API registrations and check states. Each value is a JSON file that is replaced
- * atomically. A value that changes often is written once per interval, unless `saved` waits for it. When the disk fails, the agent
- * continues and retries at the interval.
+ * Stores small values that must survive a restart, such as API registrations and check states. Each value is a JSON
+ * file that is replaced atomically. A value that changes often is written at most once per interval, unless a caller
+ * forces the write with `saved`. If the disk fails, the agent keeps running and retries once per interval.
  */
 import { assert } from '../../proto/assert.ts';
 import type { ExpectedError } from '../../proto/errors.ts';
@@ -12,9 +12,9 @@ import { partsWithChecksum, verifiedContent, wrongChecksumText } from '../../pro
 import type { StoredValue } from './registrations.ts';
 
 export interface PersistedValuesOptions {
-  /** Least time between two writes of a value in milliseconds. Default 1,000. */
+  /** Minimum time between two writes of a value, in milliseconds. Default 1,000. */
   readonly intervalMs?: number;
-  /** Called for the first of consecutive write errors. */
+  /** Called when a write fails. It is not called again until a write has succeeded. */
   readonly onError?: (error: ExpectedError) => void;
 }
 
@@ -22,7 +22,7 @@ const suffix = '.state.json';
 
 interface Entry {
   value: unknown;
-  /** The file has an older value. */
+  /** Whether the value has changed and still needs to be written. */
   isDue: boolean;
   timer: Timer | null;
   writing: Promise<void> | null;
@@ -40,7 +40,7 @@ export class PersistedValues {
   readonly #clock: Clock;
   readonly #intervalMs: number;
   readonly #onError: (error: ExpectedError) => void;
-  /** Values in the files at the start. */
+  /** The values that were read from the files at startup. */
   readonly #found = new Map<string, unknown>();
   readonly #entries = new Map<string, Entry>();
   readonly corruptFiles: CorruptFile[] = [];
@@ -75,7 +75,10 @@ export class PersistedValues {
     return store;
   }
 
-  /** `key` may have lower-case letters, digits and dashes. */
+  /**
+   * Returns the handle for reading and writing one value. `key` becomes the file name, and may only contain lower-case
+   * letters, digits and dashes.
+   */
   value<T>(key: string): StoredValue<T> {
     assert(/^[a-z0-9-]+$/.test(key), `"${key}" is a file name`);
     assert(!this.#entries.has(key), `"${key}" has one owner`);
@@ -107,7 +110,8 @@ export class PersistedValues {
   }
 
   async #save(key: string, entry: Entry): Promise<void> {
-    // The write in progress may have an older value. All callers wait for the same next write.
+    // A write in progress may contain an older value, so wait for it and then write again. Concurrent callers share
+    // that next write.
     if (entry.isDue) await entry.writing;
     if (entry.isDue && entry.writing === null) void this.#write(key, entry);
     await entry.writing;

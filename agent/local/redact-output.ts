@@ -1,11 +1,18 @@
-/** Hides secrets in the output of checks: those of the configuration, and the credentials in the definition of the check. */
+/**
+ * Hides secrets in the output of checks: the secrets of the agent's configuration, and the credentials in the check's
+ * own definition.
+ */
 import { cutLine } from '../../checks/output-buffer.ts';
 import type { CheckType, CheckTypes } from '../../checks/types/check-type.ts';
 import type { CheckSpec } from '../../proto/schema/definitions.ts';
 import { type Redact, redactor } from '../../proto/text/redact.ts';
 import { credentialsIn, credentialsInArgs } from '../../proto/text/secrets.ts';
 
-/** `secrets` is called for each run, because a reload may change them. It must then return another array. */
+/**
+ * Wraps the check types so that secrets are removed from their output. `secrets` is called on every run, because a
+ * reload may change the secrets. After a change, `secrets` must return a new array, because arrays are compared by
+ * identity.
+ */
 export function redactCheckOutput(checkTypes: CheckTypes, secrets: () => readonly string[]): CheckTypes {
   let redactors = new Redactors(secrets());
   const redacted = (checkType: CheckType<CheckSpec>): CheckType<CheckSpec> => ({
@@ -29,7 +36,10 @@ export function redactCheckOutput(checkTypes: CheckTypes, secrets: () => readonl
   };
 }
 
-/** The redactor of each check, for the secrets of one configuration. Checks without credentials share one. */
+/**
+ * Caches the redact function of each check, for one version of the configuration's secrets. Checks without credentials
+ * of their own share one function.
+ */
 class Redactors {
   readonly secrets: readonly string[];
   readonly #shared: Redact;
@@ -51,7 +61,10 @@ class Redactors {
   }
 }
 
-/** Checks from the HTTP API are not in the configuration. */
+/**
+ * Collects the credentials in a check's definition, so that they can be hidden in its output. The list of secrets from
+ * the agent's configuration lacks these credentials if the check was registered through the HTTP API.
+ */
 function credentialsOf(spec: CheckSpec): string[] {
   return [
     ...(spec.applied?.secrets ?? []),

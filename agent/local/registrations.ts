@@ -1,15 +1,15 @@
 /**
- * Definitions of the services and checks of this host, with their source: configuration files, API clients or `rollcall apply`. Those of API
- * clients are saved and survive a restart.
+ * Holds the definitions of this host's services and checks, each with its source: a configuration file, an API client
+ * or `rollcall apply`. Definitions from API clients are saved, so that they survive a restart.
  */
 import type { CheckDefinition, ServiceDefinition } from '../../proto/schema/definitions.ts';
 
 export type Source = 'file' | 'api' | 'fleet';
 
-/** A value of `PersistedValues`. */
+/** Handle for one value that `PersistedValues` keeps on disk. */
 export interface StoredValue<T> {
   read(): T | undefined;
-  /** Writes the value soon. */
+  /** Sets the value and writes it to disk in the background. */
   write(value: T): void;
   /** Writes the newest value at once. Resolves when it is on disk or could not be written. */
   saved(): Promise<void>;
@@ -18,7 +18,7 @@ export interface StoredValue<T> {
 export interface ApiRegistrations {
   readonly services: readonly ServiceDefinition[];
   readonly checks: readonly CheckDefinition[];
-  /** Ids of the checks whose client had `node:write`. */
+  /** Ids of the checks that were registered with a token that had `node:write`. */
   readonly byNodeWriter?: readonly string[];
 }
 
@@ -30,13 +30,13 @@ interface Registered<Definition> {
 export class Registrations {
   readonly #stored: StoredValue<ApiRegistrations>;
   readonly #services = new Map<string, Registered<ServiceDefinition>>();
-  /** By id, including those of services. */
+  /** All checks, including the checks of services, keyed by id. */
   readonly #checks = new Map<string, Registered<CheckDefinition>>();
-  /** Ids of the checks of each service; '' has those of the node. */
+  /** The check ids of each service, keyed by service id. The key '' holds the node-level checks. */
   readonly #checksOf = new Map<string, Set<string>>();
-  /** Ids of the checks of API clients that had `node:write`. */
+  /** Ids of the checks that an API client registered with a token that had `node:write`. */
   readonly #byNodeWriter: Set<string>;
-  /** Definitions of API clients have changed since the last save. */
+  /** Whether definitions from API clients have changed since the last save. */
   #isDue = false;
 
   constructor(stored: StoredValue<ApiRegistrations>) {
@@ -108,7 +108,10 @@ export class Registrations {
     return removed;
   }
 
-  /** Ids from earlier files that are not in these. */
+  /**
+   * Returns the ids of services and checks that came from configuration files, but are missing from the newly loaded
+   * `files`.
+   */
   missingFrom(files: ApiRegistrations): { readonly services: string[]; readonly checks: string[] } {
     const services = new Set(files.services.map(({ id }) => id));
     const checks = new Set(
@@ -160,7 +163,10 @@ export class Registrations {
     if (sources.includes('api')) this.#isDue = true;
   }
 
-  /** Writes only if definitions of API clients have changed: a start adds thousands of checks from files. */
+  /**
+   * Saves the definitions from API clients, but only if they have changed. Otherwise the agent would save them again at
+   * startup for each of the possibly thousands of checks that it loads from files.
+   */
   #save(): void {
     if (!this.#isDue) return;
     this.#isDue = false;

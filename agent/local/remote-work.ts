@@ -1,9 +1,15 @@
-/** What an operator asks the agent of a node to do, by way of another agent: run a check, start or end maintenance. */
+/**
+ * Handles requests that an operator sends to this agent through another agent: run a check, and start or end
+ * maintenance.
+ */
 import { ExpectedError } from '../../proto/errors.ts';
 import type { RpcCalls } from '../../proto/rpc.ts';
 import type { LocalServices } from './local-services.ts';
 
-/** Rejects with NOT_FOUND for an unknown check, and with BAD_REQUEST for one without runs. */
+/**
+ * Runs a check now. Rejects with NOT_FOUND for an unknown check, and with BAD_REQUEST for a check that cannot be run,
+ * such as a TTL check.
+ */
 export async function runCheck(
   local: Pick<LocalServices, 'runCheck'>,
   id: string,
@@ -19,7 +25,9 @@ export async function runCheck(
   return { from, to, output: result.output, durationMs };
 }
 
-/** Resolves when it is on disk. Rejects with NOT_FOUND for an unknown service. */
+/**
+ * Starts or ends maintenance, and resolves when the change is on disk. Rejects with NOT_FOUND for an unknown service.
+ */
 export async function setMaintenance(
   local: Pick<LocalServices, 'services' | 'setMaintenance' | 'saved'>,
   { service, enable, reason }: Omit<RpcCalls['agent.maintenance']['params'], 'node'>,

@@ -1,7 +1,8 @@
 /**
- * Restores services and checks after a crash. They are saved at intervals, the journal at each change, so the saved state may be
- * older than the state that the servers have. The records in the journal are applied to it, or anti-entropy would revert the
- * newest changes in the catalog.
+ * Restores services and checks after a crash. The agent saves them only at intervals, but appends every change at once
+ * to the journal, its on-disk queue of changes for the servers. The saved state may therefore be older than what the
+ * servers know, so the journal is replayed on top of it. Otherwise anti-entropy would revert the newest changes in the
+ * catalog.
  */
 import type { SavedCheck } from '../../checks/saved-check.ts';
 import type { OwnCheck, OwnService } from '../../proto/schema/catalog.ts';
@@ -13,7 +14,7 @@ export class JournalReplay {
   readonly #saved: PersistedRows;
   #services = new Map<string, OwnService>();
   #checks = new Map<string, OwnCheck>();
-  /** Id of the journal that contains the last record. */
+  /** Id of the journal that the most recently replayed record belongs to. */
   #journalId = '';
 
   constructor(saved: PersistedRows) {
@@ -21,20 +22,27 @@ export class JournalReplay {
     this.#begin();
   }
 
-  /** Call this for each record in the file, in order. Skips records that the saved state contains. */
+  /**
+   * Replays one record; call it for each record in the journal file, in order. Records that the saved state already
+   * includes are skipped.
+   */
   apply(journalId: string, record: JournalRecord): void {
     this.#enter(journalId);
     const { journalId: savedId, revision = 0 } = this.#saved;
     if (journalId !== savedId || record.revision > revision) this.#apply(record);
   }
 
-  /** `journalId` is the current journal. */
+  /** Returns the restored services and checks. `journalId` is the id of the current journal. */
   rows(journalId: string): PersistedRows {
     this.#enter(journalId);
     return { services: [...this.#services.values()], checks: [...this.#checks.values()] };
   }
 
-  /** Discards changes from an older journal in the same file, because the state was saved later. */
+  /**
+   * Notes which journal the following records belong to. The file can hold several journals in a row, each with its own
+   * id. When the replay reaches the journal that was in use when the services and checks were saved, it discards the
+   * changes replayed from earlier journals, because the saved state is newer.
+   */
   #enter(journalId: string): void {
     if (journalId === this.#saved.journalId && journalId !== this.#journalId) this.#begin();
     this.#journalId = journalId;
@@ -77,8 +85,9 @@ export class JournalReplay {
 }
 
 /**
- * Makes the saved states of the checks agree with the restored catalog entries. Otherwise the next result might equal the old
- * status in the saved state, and the different status in the catalog entry would stay.
+ * Corrects the check runner's saved states, so that each check has the status that was last reported to the servers (in
+ * `rows`). Suppose the runner had saved `passing` but the servers know `critical`: the next passing result would not
+ * count as a change, and the catalog would stay critical.
  */
 export function reconcileCheckStates(
   states: readonly SavedCheck[],

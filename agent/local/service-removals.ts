@@ -1,6 +1,6 @@
 /**
- * Removes services whose check has been critical for the time of `deregister_critical_service_after`. During an outage of many hosts it
- * waits: the services will return.
+ * Deregisters a service when its check has been critical for longer than `deregister_critical_service_after`. During an
+ * outage of many hosts the removal is postponed, because those services are expected to come back.
  */
 
 import type { CheckView } from '../../checks/reports.ts';
@@ -11,29 +11,32 @@ import type { CheckDefinition } from '../../proto/schema/definitions.ts';
 
 export interface ServiceRemovalsPorts {
   readonly clock: Clock;
-  /** Whether the servers report an outage, or none of them responds. */
+  /** Whether the servers report that many hosts have failed, or no server responds. */
   isOutage(): Promise<boolean>;
   remove(serviceId: string, checkId: string, criticalMs: number): void;
 }
 
-/** During an outage, the servers are asked again after this time. */
+/**
+ * While an outage of many hosts postpones a service's removal, the agent asks the servers at this interval whether the
+ * outage is over.
+ */
 const outageRetryMs = 60_000;
 
 export class ServiceRemovals {
   readonly #ports: ServiceRemovalsPorts;
-  /** By check id. */
+  /** The pending removal timers, keyed by check id. */
   readonly #timers = new Map<string, Timer>();
 
   constructor(ports: ServiceRemovalsPorts) {
     this.#ports = ports;
   }
 
-  /** Call this after each change of the check's status or definition. */
+  /** Starts or cancels the removal timer of a check. Call it after each change of the check's status or definition. */
   update(definition: CheckDefinition, view: CheckView | undefined): void {
     const { id, serviceId, deregisterServiceAfterMs, timeoutMs } = definition;
     this.cancel(id);
     if (view?.status !== 'critical' || serviceId === '' || deregisterServiceAfterMs === null) return;
-    // After a restart the service may have recovered, so there must be time for a new result.
+    // If the critical status is from before a restart, the service may have recovered. Leave time for a new result.
     const leftMsMin = view.restored ? firstRunMsDefault + timeoutMs : 0;
     const leftMs = Math.max(leftMsMin, deregisterServiceAfterMs - view.statusForMs);
     this.#removeIn(leftMs, id, () => this.#ports.remove(serviceId, id, deregisterServiceAfterMs));

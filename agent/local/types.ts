@@ -8,15 +8,15 @@ import type { CheckStatus } from '../../proto/schema/status.ts';
 export interface LocalCheck extends OwnCheck {
   readonly serviceName: string;
   readonly serviceTags: readonly string[];
-  /** Unix milliseconds of the last status change; 0 for a check that does not run, such as maintenance. */
+  /** Time of the last status change, in Unix milliseconds; 0 for a check that is never run, such as maintenance. */
   readonly changedAtWallMs: number;
-  /** Unix milliseconds of the newest result; 0 if there is none. */
+  /** Time of the newest result, in Unix milliseconds; 0 if there is none. */
   readonly resultAtWallMs: number;
-  /** Of the newest run; null before the first. */
+  /** Duration of the newest run; null before the first run. */
   readonly durationMs: number | null;
-  /** The newest result is from before the agent's start. */
+  /** Whether the newest result was restored from before the agent's restart. */
   readonly restored: boolean;
-  /** 0 if the check has none. */
+  /** The check's interval, or 0 if it has none. */
   readonly intervalMs: number;
   readonly timeoutMs: number;
 }
@@ -24,7 +24,7 @@ export interface LocalCheck extends OwnCheck {
 /** What the newest run of a check has measured. */
 export interface CheckMetrics {
   readonly check: string;
-  /** `''` for a check of the node. */
+  /** Id of the check's service; `''` for a node-level check. */
   readonly service: string;
   readonly metrics: readonly Metric[];
 }

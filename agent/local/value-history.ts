@@ -1,6 +1,7 @@
 /**
- * What the checks of this agent have measured within the last day, for charts: the time that each run took, and the metrics in its
- * output. Kept in memory only, so a restart of the agent clears it. One value takes 3 KB, all together at most 1.6 MB.
+ * Keeps one day of measurements of this agent's checks, for charts: the duration of each run, and the metrics in its
+ * output. The history is only in memory, so a restart of the agent clears it. One series takes 3 KB, and all together
+ * take at most 1.6 MB.
  */
 
 import { LRUCache } from 'lru-cache';
@@ -9,15 +10,19 @@ import type { RunReport } from '../../checks/reports.ts';
 import type { Clock } from '../../proto/host.ts';
 import type { ValueSeries } from '../../proto/rpc.ts';
 
-/** Of one check; further metrics are not kept. */
+/**
+ * Maximum number of time series per check: one for the run duration, and one for each metric. Further metrics are not
+ * kept.
+ */
 const valuesPerCheckMax = 20;
 const valuesMax = 500;
 /**
- * When there is no room, a new value replaces only one that was not measured for this long. Otherwise the values of an agent with
- * more checks would replace each other in turn, and none would have a history.
+ * How long a series must have gone without a measurement before a new series may replace it in a full cache. Without
+ * this rule, the series of an agent with too many checks would keep evicting each other, and none would build up a
+ * history.
  */
 const unusedMsMin = 3_600_000;
-/** Two hours in minutes, and a day in steps of ten minutes. */
+/** The two resolutions of each series: two hours in steps of one minute, and one day in steps of ten minutes. */
 const resolutions = [
   { stepMs: 60_000, steps: 120 },
   { stepMs: 600_000, steps: 144 },
@@ -33,7 +38,7 @@ interface Value {
 
 export class ValueHistory {
   readonly #clock: Pick<Clock, 'wallMs'>;
-  /** By check id and name. */
+  /** All series, keyed by check id and metric name. */
   readonly #values = new LRUCache<string, Value>({ max: valuesMax });
 
   constructor(clock: Pick<Clock, 'wallMs'>) {
@@ -71,7 +76,7 @@ export class ValueHistory {
     return Math.abs(wallMs - oldest!.measuredWallMs) >= unusedMsMin;
   }
 
-  /** The time of the runs comes first, with the name `''`. */
+  /** Returns all series of a check. The run duration comes first, and has the name `''`. */
   of(check: string): ValueSeries[] {
     const nowWallMs = this.#clock.wallMs();
     return [...this.#values.values()]
@@ -85,11 +90,13 @@ export class ValueHistory {
   }
 }
 
-/** The lowest, mean and highest value of each step of time. The newest step replaces the oldest. */
+/**
+ * Ring buffer that keeps the lowest, mean and highest value for each time step. The newest step overwrites the oldest.
+ */
 class Ring {
   readonly stepMs: number;
   readonly #steps: number;
-  /** Four numbers for each step: how many values, the lowest, their sum, the highest. */
+  /** Four numbers per step: the count of values, the lowest value, their sum, and the highest value. */
   readonly #numbers: Float32Array;
   /** Number of the newest step, counted from 1970. */
   #newest = 0;
@@ -102,7 +109,8 @@ class Ring {
 
   add(wallMs: number, value: number): void {
     const step = Math.floor(wallMs / this.stepMs);
-    // If the clock was set back by less than a step's length times all steps, the old steps stay until it has caught up.
+    // Start over if the clock was set back by more than the whole ring covers. After a smaller jump, the existing steps
+    // stay until the clock has caught up.
     if (step <= this.#newest - this.#steps) this.#newest = 0;
     for (let next = Math.max(this.#newest + 1, step - this.#steps + 1); next <= step; next++) {
       this.#numbers.fill(0, 4 * (next % this.#steps), 4 * (next % this.#steps) + 4);
@@ -121,7 +129,7 @@ class Ring {
     );
   }
 
-  /** Oldest first, without the steps that have no value. */
+  /** Returns one point per step, oldest first. Steps without a value are left out. */
   points(nowWallMs: number): Array<readonly [atWallMs: number, low: number, mean: number, high: number]> {
     const now = Math.floor(nowWallMs / this.stepMs);
     const points: Array<readonly [number, number, number, number]> = [];

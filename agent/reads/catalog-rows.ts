@@ -1,4 +1,7 @@
-/** Changes of the catalog replace all rows that a result has of a node, or in the list of service names, of a service. */
+/**
+ * Tells `Views`, the agent's cache of large query results, how to apply changes to a catalog result. A change replaces
+ * all rows of one node or, in the list of service names, the row of one service.
+ */
 import type { CatalogRows } from '../../proto/rpc.ts';
 import type { RowFormat } from './views.ts';
 
@@ -30,7 +33,10 @@ export const catalogRows: RowFormat<CatalogRows> = {
   ],
 };
 
-/** All three lists are sorted by key. Appends the replaced rows to `removed`. */
+/**
+ * Returns `rows` with the rows for `keys` replaced by `added`, and appends the replaced rows to `removed`. `rows`,
+ * `keys` and `added` must be sorted by key.
+ */
 function replaceSorted<Row>(
   rows: readonly Row[],
   keys: readonly string[],

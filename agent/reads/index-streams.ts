@@ -1,20 +1,29 @@
 /**
- * Wakes blocking queries when their result has changed. The server reports new indexes in one stream for each key, which all
- * queries with that key share. A stream can stop without an error, for example on a server that no longer applies entries. So the
- * indexes of all streams are compared with those of the leader from time to time.
+ * Wakes blocking queries when their result has changed. For each distinct query, the agent opens one RPC stream in
+ * which the server reports the result's new indexes. All equal blocking queries share that stream. A stream can go
+ * silent without an error, for example on a server that has stopped applying Raft entries. The indexes of all streams
+ * are therefore compared with the leader's from time to time.
  */
 import { isExpected } from '../../proto/errors.ts';
 import type { Clock, Random, Timer } from '../../proto/host.ts';
 import { Notifier, sleep } from '../../proto/notifier.ts';
 import type { IndexChange, ReadAnswer } from '../../proto/rpc.ts';
 
-/** A stream without waiting queries stays open for this time: a client that got an answer usually waits again. */
+/**
+ * How long a stream stays open without waiting queries, because a client that got an answer usually sends its next
+ * query soon.
+ */
 const idleMs = 10_000;
-/** With more streams than this, one without waiting queries is closed at once: clients may ask for a new name each time. */
+/**
+ * Number of streams above which an idle stream is closed at once, because clients may ask for a new name every time.
+ */
 const streamsMax = 1_000;
-/** After the stream has failed, the queries are repeated within this time, not all at once. */
+/** Maximum random delay before the queries of a failed stream are repeated, so that not all streams retry at once. */
 const retryMs = 500;
-/** Interval of the comparison with the leader. */
+/**
+ * How often the indexes that the streams have reported are compared with the leader's, to detect streams that are
+ * stuck.
+ */
 const compareMs = 10_000;
 
 type OpenStream<Rows> = (signal: AbortSignal) => AsyncIterable<IndexChange<Rows>>;
@@ -22,7 +31,7 @@ type OpenStream<Rows> = (signal: AbortSignal) => AsyncIterable<IndexChange<Rows>
 interface IndexStreamsHost<Query> {
   readonly clock: Clock;
   readonly random: Random;
-  /** In the order of the queries; fewer if the leader does not answer. */
+  /** Returns the leader's index for each query, in order. The list is shorter if the leader does not answer. */
   leaderVersions(queries: Query[]): Promise<ReadonlyArray<{ readonly index: number }>>;
 }
 
@@ -34,7 +43,7 @@ interface IndexStream<Query, Rows> {
   readonly abort: AbortController;
   /** Newest index that the server has reported. */
   index: number;
-  /** The result with this index or its changes, if the server has sent it. */
+  /** The result at `index`, or the changes that lead to it, if the server sent them along with the index. */
   answer?: ReadAnswer<Rows> | undefined;
   idleTimer: Timer | null;
 }
@@ -53,8 +62,9 @@ export class IndexStreams<Query, Rows> {
   }
 
   /**
-   * `index` is that of the result which the caller has. Resolves when the result may have a higher one, after `waitMs`, or when `signal`
-   * aborts. Resolves to the newer result if the server has just sent it.
+   * Waits until the query's result may have an index above `index`, which is the index of the caller's result. It also
+   * returns after `waitMs`, or when `signal` aborts. Resolves with the newer result if the server has just sent it, and
+   * with undefined otherwise.
    */
   async waitForChange(
     key: string,
@@ -99,7 +109,8 @@ export class IndexStreams<Query, Rows> {
     const versions = await this.#leaderVersions(streams.map(([, { query }]) => query));
     for (const [at, { index }] of versions.entries()) {
       const [key, stream] = streams[at]!;
-      // The newest change may still be on its way, but not the one of the last comparison.
+      // A stream only counts as stuck if it has not even reached the index that the leader had at the previous
+      // comparison. The leader's current index proves nothing, because it may still be on its way to this agent.
       const isStuck = stream.index < stream.leaderIndex;
       if (isStuck) this.#close(key, stream);
       stream.leaderIndex = index;
@@ -134,10 +145,11 @@ export class IndexStreams<Query, Rows> {
       }
     } catch (error) {
       if (!isExpected(error)) throw error;
-      // The token that opened the stream was deleted. Queries with other tokens must not wait for that.
+      // The token that opened the stream was deleted. Retry at once, so that queries with other tokens are not delayed.
       if (error.status === 403) delayMs = 0;
     }
-    // The server is lost or has no leader. The queries are repeated and wait for the next server, or fail.
+    // The stream has ended, because the server is lost or has no leader. Wake the queries, which are then repeated on
+    // the next server, or fail.
     await sleep(this.#clock, this.#random.unit() * delayMs, signal);
     this.#close(key, stream);
     stream.changes.notify();

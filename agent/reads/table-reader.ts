@@ -1,7 +1,9 @@
 /**
- * Reads one table of the servers for many clients. The servers filter the rows; this agent only shares calls and streams between clients
- * with the same query and equal rights. A shared call has the token of its first client, which may have been changed or deleted. So the
- * others use its answer only if the server has labeled it with their rights, and otherwise ask with their own tokens.
+ * Reads one table, such as the catalog or the KV store, from the servers on behalf of many API clients. The servers
+ * filter the rows by token. This agent only shares calls and streams between clients that have the same query and equal
+ * permissions. A shared call carries the token of its first client, and that token may have been changed or deleted
+ * since the agent cached its permissions. The other clients therefore only use the answer if the server has labeled it
+ * with their own permissions, and otherwise ask again with their own tokens.
  */
 import type { Access } from '../../proto/acl/access.ts';
 import { type ReadTable, readRights } from '../../proto/acl/read-rights.ts';
@@ -15,7 +17,7 @@ import { IndexStreams } from './index-streams.ts';
 import { currentVersions } from './versions.ts';
 import { type RowFormat, Views } from './views.ts';
 
-/** Delay after a repeated query whose result has not changed. */
+/** Pause before a blocking query asks the server again, if the last answer had the same index as the answer before. */
 const repeatMs = 100;
 
 type Types = {
@@ -30,13 +32,13 @@ export type Query<Table extends ReadTable> = Types[Table]['query'] & Types[ReadT
 type Rows<Table extends ReadTable> = Types[Table]['rows'] & object;
 export type Answer<Table extends ReadTable> = ReadAnswer<Rows<Table>>;
 
-/** The tables whose servers can send only the changes of a result. */
+/** The tables for which the servers can send just the changes of a result, with the format of their rows. */
 const rowFormats: { [Table in ReadTable]?: RowFormat<Rows<Table>> } = { catalog: catalogRows };
 
 export interface ReadClient {
-  /** Secret of its token; undefined while access control is off. */
+  /** Secret of the client's token; undefined while access control is off. */
   readonly token: string | undefined;
-  /** Its rights as far as this agent knows, for up to `acl.token_ttl`. */
+  /** The client's permissions as this agent has cached them. They may be up to `acl.token_ttl` old. */
   readonly access: Access;
   /** Updates `access`. Rejects if the token was deleted. */
   renewAccess(): Promise<void>;
@@ -47,7 +49,10 @@ export interface Blocking<Found> {
   /** Index of the result that the client has. */
   readonly index: bigint;
   readonly waitMs: number;
-  /** Returns a text that is equal for answers with equal responses, or undefined if each new index counts as a change. */
+  /**
+   * Returns a digest of the HTTP response for an answer. If the digest is unchanged, the blocking query keeps waiting
+   * although the index has risen. Without a digest, each new index counts as a change.
+   */
   readonly digestOf: ((answer: Found) => Promise<string> | string | undefined) | undefined;
 }
 
@@ -67,7 +72,7 @@ export class TableReader<Table extends ReadTable> {
   readonly #host: TableReaderHost;
   readonly #streams: IndexStreams<Query<Table>, Rows<Table>>;
   readonly #views: Views<Rows<Table>> | undefined;
-  /** Queries of this turn of the event loop; they are sent at its end. */
+  /** The calls that were requested in the current turn of the event loop. They are sent when the turn ends. */
   #turn: { readonly end: Promise<void>; readonly calls: Map<string, SharedCall<Table>> } | null = null;
 
   constructor(table: Table, host: TableReaderHost) {
@@ -76,7 +81,7 @@ export class TableReader<Table extends ReadTable> {
     this.#streams = new IndexStreams({
       clock: host.clock,
       random: host.random,
-      // Indexes are the same for all tokens, and the anonymous one cannot be deleted.
+      // Ask with the anonymous token, which cannot be deleted. Indexes are the same for all tokens.
       leaderVersions: (queries) =>
         currentVersions(withToken(host.rpc, ''), table, queries, { mode: 'default', maxStaleMs: null }),
     });
@@ -84,7 +89,10 @@ export class TableReader<Table extends ReadTable> {
     this.#views = format && new Views(host.clock, format);
   }
 
-  /** Rejects with the error of the servers, such as NO_LEADER or TOKEN_UNKNOWN. `earlier` is a result of the same query. */
+  /**
+   * Runs a query for a client. `earlier` is a previous result of the same query, which lets the server send only the
+   * changes. Rejects with the servers' error, such as NO_LEADER or TOKEN_UNKNOWN.
+   */
   async query(
     client: ReadClient,
     query: Query<Table>,
@@ -102,7 +110,10 @@ export class TableReader<Table extends ReadTable> {
     return this.#call(ownGroup(client), client, query, options, earlier).answer;
   }
 
-  /** As `query`, but waits while the index is not higher than that of the client, and while the digest is the same as at that index. */
+  /**
+   * Runs a blocking query. It returns when `waitMs` is over, or when the result has a higher index than the client's.
+   * If `digestOf` shows that the response is still the same as at the client's index, it keeps waiting.
+   */
   async block(
     client: ReadClient,
     query: Query<Table>,
@@ -121,12 +132,14 @@ export class TableReader<Table extends ReadTable> {
       if (BigInt(answer.index) > index) {
         if (clientDigest === undefined || clientDigest !== (await digestOf?.(answer))) return answer;
       }
-      // A stale read can be older than the last reported change: without a delay, it would be repeated all the time.
+      // Pause if the index has not moved. A stale read can lag behind the change that the stream reported, and would
+      // otherwise be repeated in a tight loop.
       if (answer.index === indexBefore) await sleep(clock, Math.min(leftMs, repeatMs), client.signal);
       indexBefore = answer.index;
       const sent = await this.#waitForChange(client, query, answer.index, leftMs);
       await client.renewAccess();
-      // A change with a higher index than the leader's answer was committed during this request, so it may come from a follower.
+      // The result from the stream is fresh enough even if it comes from a follower. Its index is higher than the
+      // leader's earlier answer, so the change was committed during this request.
       const isFresh = sent?.knownLeader && options.mode !== 'consistent' && options.maxStaleMs === null;
       const key = keyOf(this.#groupOf(client, query), query, options);
       const isUsable = isFresh && this.#isFor(client, query, sent);
@@ -137,7 +150,12 @@ export class TableReader<Table extends ReadTable> {
     }
   }
 
-  /** With `down_policy: allow`, any secret is unrestricted on this agent. It must not get the answers for other tokens. */
+  /**
+   * Returns the key of the group of API clients that may share an answer. Normally the key is derived from the client's
+   * permissions. A client that seems unrestricted is grouped by its token instead: with `down_policy: allow`, this
+   * agent treats any secret as unrestricted while the servers are unreachable, and such a client must not receive
+   * answers meant for other tokens.
+   */
   #groupOf(client: ReadClient, query: Query<Table>): string {
     const service = this.#table === 'catalog' && 'name' in query ? query.name : undefined;
     return client.access.isUnrestricted ? ownGroup(client) : readRights(this.#table, client.access, service);
@@ -157,7 +175,10 @@ export class TableReader<Table extends ReadTable> {
     return this.#streams.waitForChange(key, query, open, after, waitMs, client.signal);
   }
 
-  /** Equal queries of one turn of the event loop share one call. A later query needs its own, or it could miss a change before it. */
+  /**
+   * Returns the call for a query, shared with equal queries in the same turn of the event loop. A later query needs its
+   * own call, or it could miss a change that was made before it arrived.
+   */
   #call(
     group: string,
     { token }: ReadClient,
@@ -195,7 +216,11 @@ export class TableReader<Table extends ReadTable> {
   }
 }
 
-/** Stale reads have views of their own, because a follower cannot update a view that is newer than its state. */
+/**
+ * Builds the key under which a call is shared or its result is cached. The key includes the consistency mode, because a
+ * follower that serves a stale read cannot send the changes to a cached result that is newer than the follower's own
+ * state.
+ */
 function keyOf(group: string, query: unknown, { mode, maxStaleMs }: ReadOptions): string {
   return JSON.stringify([query, mode, maxStaleMs]) + group;
 }

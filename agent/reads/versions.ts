@@ -3,13 +3,15 @@ import type { ReadTable } from '../../proto/acl/read-rights.ts';
 import { isExpected } from '../../proto/errors.ts';
 import type { ParamsOf, ReadMetadata, ReadOptions, ReadVersion, Rpc } from '../../proto/rpc.ts';
 
-/** The limit of `TABLE.versions`. */
+/** Maximum number of queries that one `TABLE.versions` call accepts. */
 const queriesPerCall = 500;
 const timeoutMs = 2_000;
 
 type CurrentVersion = ReadVersion & Pick<ReadMetadata, 'knownLeader' | 'lastContactMs'>;
 
-/** In the order of `queries`. The list ends early if a call fails. */
+/**
+ * Returns the current version of each query's result, in the order of `queries`. The list is cut short if a call fails.
+ */
 export async function currentVersions(
   rpc: Rpc,
   table: ReadTable,

@@ -1,13 +1,17 @@
 /**
- * Spreads client agents evenly over the servers, without messages: all agents compute the same assignment from the members in gossip.
- * It is rendezvous hashing with a limit for each server, so a member that joins or fails moves few others.
+ * Spreads client agents evenly over the servers without any coordination: every agent computes the same assignment from
+ * the gossip member list. It uses rendezvous hashing with a limit per server, so that few agents change their server
+ * when a member joins or fails.
  */
 import { createHash } from 'node:crypto';
 import { isReachable } from '../../proto/schema/member-report.ts';
 import type { Membership } from '../gossip/membership.ts';
 import { knownServers } from './known-servers.ts';
 
-/** With more client agents, hashing is even enough without the limit. */
+/**
+ * Largest number of client agents for which each server is limited to an equal share of the agents. With more agents,
+ * hashing alone spreads them evenly enough.
+ */
 const limitedClientsMax = 200;
 
 /** Name of the server that the client agent `node` should use; undefined if gossip knows none. */

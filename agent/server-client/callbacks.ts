@@ -16,7 +16,7 @@ interface CallbackPorts {
   token(): string | undefined;
   /** Null until gossip has started. */
   runHistory(): Pick<RunHistory, 'report'> | null;
-  /** Null until gossip has started. */
+  /** Returns the gossip membership, or null until gossip has started. */
   gossip(): Pick<GossipMembership, 'ring' | 'changeKeyring' | 'stats'> | null;
 }
 

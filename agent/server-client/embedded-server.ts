@@ -1,5 +1,7 @@
-/** Types for the server in the process of an agent. The command line passes in the function that starts it, so client agents
- * do not load server code. */
+/**
+ * Types for the server that runs inside an agent's process. The command line passes in the function that starts the
+ * server, so that client agents never load server code.
+ */
 
 import type { Clock, Disk, Endpoint, Random } from '../../proto/host.ts';
 import type { OnRefused } from '../../proto/listeners/connection-budget.ts';
@@ -16,45 +18,54 @@ export interface ServerContext {
   readonly config: AgentConfig;
   /** The configuration after the last reload. */
   currentConfig(): AgentConfig;
-  /** The secrets that the agent knows, for `redactor`. */
+  /** Returns the secrets that the agent knows, so that `redactor` can hide them. */
   secrets(): readonly string[];
   readonly identity: AgentIdentity;
   readonly folder: DataFolder;
   readonly disk: Disk;
   readonly clock: Clock;
   readonly random: Random;
-  /** Gets the connections that the RPC port refuses. */
+  /** Called for each connection that the RPC port refuses. */
   readonly onRefused: OnRefused;
   readonly network: StreamNetwork;
-  /** See `AgentHost`. */
+  /** Runs a callback later, see `AgentHost`. */
   defer(run: () => void): void;
   /** RPC methods that the server calls on this agent. */
   readonly handlers: Handlers;
   readonly logger: Logger;
-  /** The server cannot continue (a failed disk, a command of a newer version): the agent stops with this error. */
+  /**
+   * Called when the server cannot continue, for example after a disk failure or a Raft command from a newer version.
+   * The agent then stops with this error.
+   */
   onHalt(error: Error): void;
   onBug(error: unknown, where: string): void;
   /** Whether the addresses of `retry_join` have been tried. Before that, the server must not bootstrap a new cluster. */
   hasTriedToJoin(): boolean;
   /**
-   * Before the server starts Raft: resolves when this many other servers have confirmed that no other process has its node id.
-   * `onWait` is called if that takes more than one attempt. Rejects with NODE_ID_IN_USE or STOPPING.
+   * Resolves when `others` other servers have confirmed that no other process uses this server's node id. The server
+   * calls it before starting Raft. `onWait` is called if more than one attempt is needed. Rejects with NODE_ID_IN_USE
+   * or STOPPING.
    */
   confirmId(others: number, onWait: () => void): Promise<void>;
-  /** Another server rejected this one because another process has its node id. */
+  /** Called when another server has rejected this server because a different process uses its node id. */
   onIdInUse(): void;
-  /** Another server has asked this one for the gossip keys, and listens at this RPC address. */
+  /**
+   * Called when another server has asked this server for the gossip keys. `address` is the other server's RPC address.
+   */
   onServerAsked(address: string): void;
   /** The gossip keys, which also authenticate RPC connections. */
   keyring(): KeyringCopy;
 }
 
-/** Listens, before gossip announces the port. */
+/**
+ * A server that listens on its RPC port but has not started Raft yet. It listens first, so that the port is open when
+ * gossip announces it.
+ */
 export interface ListeningServer {
   readonly address: Endpoint;
   /** Starts Raft. */
   join(membership: GossipMembership): Promise<EmbeddedServer>;
-  /** Transfers leadership; the server stays a voter. */
+  /** Stops the server, handing over leadership if it is the leader. The server remains a voter. */
   stop(): Promise<void>;
 }
 
@@ -62,14 +73,17 @@ export interface EmbeddedServer {
   /** Calls the server without a socket. */
   readonly rpc: Rpc;
   readonly address: Endpoint;
-  /** For `/v1/agent/self`. */
+  /** Returns the Raft status for `/v1/agent/self`. */
   raftStatus(): Readonly<Record<string, unknown>>;
   hasLeader(): boolean;
-  /** `currentConfig` has changed. */
+  /** Tells the server that `currentConfig` has changed. */
   reload(): void;
   /** Removes the server from the Raft configuration. Rejects with QUORUM when too few voters would remain. */
   leave(): Promise<void>;
-  /** Before an exit by error: notifies the receivers if no other server is left to do that. */
+  /**
+   * Sends a notification about this server's exit to the configured notification receivers, if no other server is left
+   * to do so. Call it before the agent exits because of an error.
+   */
   reportExit(): Promise<void>;
 }
 

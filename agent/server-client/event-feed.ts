@@ -1,4 +1,7 @@
-/** Reads the event log as one stream: when a server fails, the stream continues at another one after the last offset. */
+/**
+ * Reads the event log as one continuous stream. When a server fails, the stream resumes on another server after the
+ * last received offset.
+ */
 
 import { type ErrorCode, ExpectedError, isExpected } from '../../proto/errors.ts';
 import type { Clock } from '../../proto/host.ts';
@@ -11,38 +14,55 @@ import { Backoff } from '../../proto/tasks.ts';
 /** Delay before the next attempt; doubled each time up to the maximum. */
 const retryMsMin = 50;
 const retryMsMax = 2_000;
-/** With a cursor: a new leader reserves the cursor for 800 ms (server/leader/cursor-leases.ts). */
+/**
+ * Maximum retry delay for a subscriber that reads with a cursor, a named read position that the servers store. The
+ * delay is short because a new leader keeps the cursor reserved for its previous subscriber for only 800 ms
+ * (server/leader/cursor-leases.ts).
+ */
 const cursorRetryMsMax = 500;
 
-/** This server cannot continue, but another one can. */
+/** Errors after which another server can continue the stream. They are always retried. */
 const serverLost: readonly ErrorCode[] = ['CONNECTION_LOST', 'STOPPING', 'NOT_LEADER'];
-/** No server can continue now. These errors are retried only after the first record, or with `retryFromStart`. */
+/**
+ * Errors that mean that no server can serve the event stream right now. They are only retried once the stream has
+ * delivered something, or with `retryFromStart`.
+ */
 const serversMissing: readonly ErrorCode[] = ['NO_SERVERS', 'NO_LEADER', 'TIMEOUT', 'BUSY'];
 
 export interface EventStreamRequest {
-  /** null: only new events. */
+  /** Offset after which to start reading; null to read only new events. */
   readonly after: number | null;
   /** Id of the log that `after` belongs to; '' when unknown. */
   readonly logId: string;
   readonly filter: EventFilter;
-  /** Name of a cursor; `after` null then means after its acknowledged offset. */
+  /**
+   * Name of a cursor, a read position that the servers store for a subscriber. With a cursor, a null `after` means to
+   * continue after the last offset that was acknowledged for the cursor.
+   */
   readonly cursor?: string | undefined;
-  /** Get the position each time the servers have skipped the newest event. */
+  /**
+   * Whether the servers send the current offset whenever `filter` has excluded the newest event, so that the subscriber
+   * knows how far the log has been read.
+   */
   readonly positions?: boolean;
-  /** With `cursor`: the subscriber acknowledges events, so the servers notice when it hangs. */
+  /**
+   * Whether the subscriber acknowledges its events, which lets the servers notice when it hangs. Only used with
+   * `cursor`.
+   */
   readonly confirms?: boolean;
 }
 
 export interface EventFeedPorts {
   readonly clock: Clock;
   readonly signal: AbortSignal;
-  /** Also retries when no server is available at the start. Default: false. */
+  /** Whether to keep retrying even if no server is available at the start. Default: false. */
   readonly retryFromStart?: boolean;
 }
 
 /**
- * Ends only when `signal` aborts. Throws errors of the request (BAD_REQUEST, OFFSET_FUTURE …), and before the first record also
- * errors of the servers (NO_SERVERS …).
+ * Streams the event log, reconnecting as needed, until `signal` aborts. Errors in the request (BAD_REQUEST,
+ * OFFSET_FUTURE …) are always thrown. Errors about unavailable servers (NO_SERVERS …) are only thrown until the stream
+ * has delivered something; afterwards they are retried.
  */
 export async function* followEvents(
   rpc: Rpc,
@@ -55,7 +75,8 @@ export async function* followEvents(
     ...(cursor === undefined ? {} : { cursor, confirms }),
     ...(positions ? { positions } : {}),
   };
-  // For new events the current offset is needed first, or events would be missed if the server failed before the first one.
+  // To read only new events, fetch the current offset first. Without an offset to resume from, events would be missed
+  // if the server failed before sending the first event.
   const onlyNew = request.after === null && cursor === undefined;
   let { after, logId } = onlyNew ? await currentOffset(rpc, request.logId) : request;
   let hasStarted = onlyNew || retryFromStart;
@@ -88,8 +109,9 @@ export async function* followEvents(
 }
 
 /**
- * Id and offsets of the event log. Rejects with NO_LEADER while the server has none, for example after a restart until the other
- * servers have confirmed its node id: a subscriber must not take that for a new event log.
+ * Returns the id and offsets of the event log. Rejects with NO_LEADER while the server does not know the log's id,
+ * because a subscriber could mistake an empty id for a new event log. This happens, for example, after a server
+ * restarts, until the other servers have confirmed its node id.
  */
 export async function eventLogStatus(rpc: Rpc): Promise<ServerStatus> {
   const status = await rpc.call('status', {});

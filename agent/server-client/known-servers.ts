@@ -1,4 +1,6 @@
-/** The last known servers, on disk: after a restart the agent can connect before gossip has found a server. */
+/**
+ * Saves the last known servers on disk, so that after a restart the agent can connect before gossip has found a server.
+ */
 import { isDeepStrictEqual } from 'node:util';
 import { isReachable } from '../../proto/schema/member-report.ts';
 import type { Member, Membership } from '../gossip/membership.ts';
@@ -6,7 +8,7 @@ import { serverAddressFromTags } from '../gossip-runtime/member-tags.ts';
 import type { StoredValue } from '../local/registrations.ts';
 import type { KnownServer } from './server-pool.ts';
 
-/** Servers that failed are kept as well, up to this number. */
+/** Maximum number of saved servers, including servers that have failed. */
 const savedMax = 16;
 
 export class SavedServers {
@@ -26,7 +28,7 @@ export class SavedServers {
     return this.#saved.read() ?? [];
   }
 
-  /** Saves each change of the servers that gossip reports. */
+  /** Saves the servers now, and again whenever gossip reports a change to a server. */
   follow(membership: Membership): void {
     this.#save(membership);
     membership.onChange(({ member }) => {
@@ -46,7 +48,10 @@ export class SavedServers {
   }
 }
 
-/** By list of members. Each agent looks for servers every second, among thousands of members. */
+/**
+ * Caches the servers in each version of the member list. Every agent looks for servers once a second, and the list may
+ * have thousands of members.
+ */
 const serversIn = new WeakMap<readonly Member[], readonly Member[]>();
 
 /** Reachable servers in the datacenter. */
@@ -61,7 +66,10 @@ export function knownServers(membership: Pick<Membership, 'members'>, datacenter
   });
 }
 
-/** Why there are no known servers although members are servers: they belong to another datacenter. Otherwise ''. */
+/**
+ * If this agent knows no servers because the servers in gossip belong to another datacenter, returns a text that
+ * explains this. Otherwise returns ''.
+ */
 export function otherDatacenterReason(membership: Pick<Membership, 'members'>, datacenter: string): string {
   const other = membership
     .members()

@@ -1,12 +1,14 @@
 /**
- * Detects two running agents with the same node id, which happens after a data directory or a virtual machine was copied.
- * Both must be running, so a reboot, a new address or a disk in new hardware is not mistaken for a copy.
+ * Detects two running agents with the same node id, which happens after a data directory or a virtual machine was
+ * copied. Only two agents that run at the same time count, so a reboot, a new address or a disk in new hardware is not
+ * mistaken for a copy.
  *
  *     agent ──claim: node id, running for 3 s──▶ server ──▶ all other agents with this node id
  *           ◀────────── the agent that keeps the id, or null ────────────┘
  *
- * The agent that has been running longer keeps the id. A server that has started Raft keeps it too. Of two such servers (one was
- * paused while the other started), it is the one that the other servers are connected to.
+ * The agent that has been running longer keeps the id, but a server that has started Raft always keeps it. If both are
+ * such servers, because one was paused while the other started, the id stays with the server that the other servers are
+ * connected to.
  */
 import { ExpectedError, isExpected } from '../../proto/errors.ts';
 import type { Clock, Endpoint, Random, Timer } from '../../proto/host.ts';
@@ -14,35 +16,46 @@ import { sleep } from '../../proto/notifier.ts';
 import { connectRpc, type RpcHost } from '../../proto/rpc/client.ts';
 import type { NodeIdClaim, NodeIdHolder, Rpc } from '../../proto/rpc.ts';
 
-/** Time for all servers together, so that unreachable servers do not delay the start. */
+/** Timeout for asking all servers together, so that unreachable servers do not delay the agent's start for long. */
 const askTimeoutMs = 2_000;
-/** Time between two attempts of `confirm`. */
+/** Time between two attempts of a starting server to have the other servers confirm its node id. */
 const confirmIntervalMs = 500;
 const ownClaimsMax = 100;
-/** Delay that combines several reports into one attempt. */
+/**
+ * Delay with which `askSoon` checks for another agent with this node id. The delay lets several triggers share one
+ * check.
+ */
 const soonMs = 200;
 /**
- * Agents that started within this time of each other compare their random instance ids instead. If claims take longer,
- * both may give up the id. That is harmless for client agents, but a server would lose its vote.
+ * Difference in start time below which two agents with the same node id count as started together. Their random
+ * instance ids then decide which agent keeps the node id, instead of their running times. If the message that carries
+ * an agent's running time is in transit for longer than this, both agents may give up the id. That is harmless for
+ * client agents, but a server would lose its Raft vote, so servers use a larger value.
  */
 const sameStartMs = { client: 100, server: 1_000 };
 
 export interface NodeIdCheckPorts {
   readonly clock: Clock;
   readonly random: Random;
-  /** For connections that are closed after the response. */
+  /** Opens the short-lived RPC connections on which this agent asks servers whether another agent has its node id. */
   readonly rpcHost: RpcHost;
   readonly nodeId: string;
-  /** Default: false. */
+  /** Whether this agent is a server. Default: false. */
   readonly isServer?: boolean;
   /** Name and advertised host of this agent. */
   readonly node: string;
   readonly address: string;
-  /** Another agent keeps the node id. Called once. */
+  /**
+   * Called once when another agent has the same node id and has the right to keep it, so that this agent must give up
+   * the id.
+   */
   onInUse(holder: NodeIdHolder): void;
-  /** An agent with a copy of the node id was started and gives it up. Called once for each. */
+  /**
+   * Called when another agent has started with a copy of this agent's node id, and that other agent must give up the
+   * id. It is called once per copy.
+   */
   onCopy(copy: NodeIdClaim): void;
-  /** A server has refused the certificate of this agent with NODE_REMOVED. */
+  /** Called when a server has refused this agent's certificate with NODE_REMOVED. */
   onRemoved?(error: Error): void;
 }
 
@@ -52,12 +65,13 @@ export class NodeIdCheck {
   readonly #startedMs: number;
   readonly #stop = new AbortController();
   /**
-   * `runningMs` of the latest claims of this process, because servers may send them back, sometimes late. A copied virtual
-   * machine has the same instance id, but its claims have other times.
+   * The running times that this process put in its latest claims to its node id. They let it recognise its own claim
+   * when a server forwards the claim back, sometimes late. The instance id is not enough for that, because a copied
+   * virtual machine has the same instance id.
    */
   readonly #ownClaims: number[] = [];
   #confirmed = false;
-  /** Instance of the copy that was reported last. */
+  /** Instance id (a random id per process) of the agent that was last reported to `onCopy` for having this node id. */
   #lastCopy = '';
   #holder: NodeIdHolder | null = null;
   #repeating: { readonly ask: () => Promise<unknown>; readonly intervalMs: () => number } | null = null;
@@ -76,20 +90,23 @@ export class NodeIdCheck {
   }
 
   /**
-   * Repeats the check: two copies may have started while no server was reachable, or the owner of the id may have been
-   * suspended.
+   * Calls `ask` at intervals to look for another agent with this node id. Looking once at startup is not enough,
+   * because two copies may have started while no server was reachable, or while the id's owner was suspended.
    */
   repeat(ask: () => Promise<unknown>, intervalMs: () => number): void {
     this.#repeating = { ask, intervalMs };
     this.#askIn(intervalMs());
   }
 
-  /** Whether another agent keeps this node id. */
+  /** Whether another agent has the same node id and has the right to keep it. */
   get isInUse(): boolean {
     return this.#holder !== null;
   }
 
-  /** Call this when another agent seems to have the node id. */
+  /**
+   * Looks for another agent with this node id shortly, instead of at the next interval. Call it when another agent
+   * seems to have the id.
+   */
   askSoon(): void {
     if (this.#isSoon) return;
     this.#askIn(soonMs);
@@ -97,8 +114,9 @@ export class NodeIdCheck {
   }
 
   /**
-   * Another agent claims a node id. `holder` is this agent if it keeps the id, else null. A claim that the server could not verify is
-   * answered, but not reported as a copy.
+   * Answers a message in which another agent claims a node id. In the answer, `holder` names this agent if it has the
+   * same id and the right to keep it, and is null otherwise. If the forwarding server could not verify the claim, it is
+   * answered but not reported to `onCopy`.
    */
   answer(claim: NodeIdClaim, isVerified = true): { holder: NodeIdHolder | null } {
     const own = this.#claim();
@@ -106,23 +124,31 @@ export class NodeIdCheck {
     if (claim.nodeId !== own.nodeId || isOwnClaim || this.#holder !== null) return { holder: null };
     const { isServer } = this.#ports;
     const holder = { node: own.node, address: own.address };
-    // Servers need no token, so two that start at the same time compare their ages in any case.
+    // A client agent never gives up its node id for a claim that the server could not verify. A server must still
+    // compare running times in case it started together with its copy, because servers send their claims without a
+    // token.
     if (!isVerified && !isServer) return { holder };
     if (this.#confirmed || isOlder(own, claim, sameStartMs[isServer ? 'server' : 'client'])) {
-      // The network may have held back a claim of the previous process on this host.
+      // A claim made before this process started may be a delayed message from the previous process on this host. Do
+      // not report it as a copy.
       const isFromBeforeStart = claim.atWallMs < own.atWallMs - own.runningMs;
       if (isFromBeforeStart) return { holder };
-      // The other agent asks several servers, and each of them asks this one.
+      // Report each copy only once. The copy asks several servers, and each of them forwards the claim here.
       if (isVerified && claim.instance !== this.#lastCopy) this.#ports.onCopy(claim);
       this.#lastCopy = claim.instance;
       return { holder };
     }
-    // The claim may come from a process that has ended. If the other agent is running, it answers the claim of this one.
+    // The other agent has run longer, but its process may have ended since it sent its claim. So do not give up the
+    // node id yet. Send this agent's own claim instead, which the other agent will answer if it is still running.
     this.askSoon();
     return { holder: null };
   }
 
-  /** Asks one server, which asks the others. Rejects with NODE_ID_IN_USE. False when the server did not respond in time. */
+  /**
+   * Asks one server whether another agent has this node id. The server passes the question on to the other servers.
+   * Returns false if the server did not respond in time. Rejects with NODE_ID_IN_USE if another agent has the right to
+   * keep the id.
+   */
   async ask(server: Pick<Rpc, 'call'>): Promise<boolean> {
     const claim = this.#claim();
     this.#ownClaims.push(claim.runningMs);
@@ -130,7 +156,8 @@ export class NodeIdCheck {
     try {
       const params = { claim, isVerified: false };
       const { holder } = await server.call('node.claim', params, { timeoutMs: askTimeoutMs });
-      // A claim that had to wait, for example for a connection, made this agent seem younger than its copy.
+      // Ignore a late answer and ask again. The request contains this agent's running time, so a request that was
+      // delayed, for example while waiting for a connection, can make this agent seem younger than its copy.
       if (holder !== null && this.#claim().runningMs - claim.runningMs > askTimeoutMs) {
         this.askSoon();
         return false;
@@ -145,11 +172,13 @@ export class NodeIdCheck {
   }
 
   /**
-   * Asks the servers at these addresses at the same time. Resolves to the number of other servers that responded, when there
-   * are `enough` of them, when all have been tried, or after 2 s. Rejects with NODE_ID_IN_USE.
+   * Asks the servers at these addresses in parallel whether another agent has this node id, and resolves with the
+   * number of other servers that responded. It resolves once `enough` have responded, all have been tried, or 2 s have
+   * passed. Rejects with NODE_ID_IN_USE.
    */
   async askServers(addresses: readonly Endpoint[], enough = Number.POSITIVE_INFINITY): Promise<number> {
-    // Two servers that run Raft with one id would both give it up if they asked each other, so the other servers are asked first.
+    // If this server already runs Raft, it first asks only servers with a different node id. If two running servers
+    // with the same id asked each other, both would give up the id.
     const responses = this.#confirmed ? await this.#askAll(addresses, enough, true) : 0;
     return responses > 0 ? responses : this.#askAll(addresses, enough, false);
   }
@@ -179,8 +208,9 @@ export class NodeIdCheck {
   }
 
   /**
-   * Before a server starts Raft: resolves when `others` other servers have confirmed that no other process has its node id.
-   * With fewer servers there would be no quorum to elect a leader. Rejects with NODE_ID_IN_USE or STOPPING.
+   * Resolves when at least `others` other servers have confirmed that no other process uses this node id. A server
+   * calls it before starting Raft. Waiting costs nothing, because fewer servers could not elect a leader anyway.
+   * Rejects with NODE_ID_IN_USE or STOPPING.
    */
   async confirm(others: number, addresses: () => readonly Endpoint[], onWait: () => void): Promise<void> {
     while (!this.#confirmed) {
@@ -193,7 +223,10 @@ export class NodeIdCheck {
     }
   }
 
-  /** True when another server responded; false for no response, or one from this process. */
+  /**
+   * Asks the server at one address whether another agent has this node id. Returns true if the server responded, and
+   * false if there was no response or that server has this agent's node id itself.
+   */
   async #askAt(address: Endpoint, skipOwnId: boolean, signal: AbortSignal): Promise<boolean> {
     try {
       const connection = await connectRpc(address, this.#ports.rpcHost, { signal });
@@ -232,14 +265,14 @@ export class NodeIdCheck {
       this.#isSoon = false;
       this.#askIn(intervalMs());
       ask().catch((error: unknown) => {
-        // `onInUse` has reported NODE_ID_IN_USE.
+        // Expected errors need no handling here. NODE_ID_IN_USE was already reported through `onInUse`.
         if (!isExpected(error)) throw error;
       });
     });
   }
 }
 
-/** `data` is the `NodeIdHolder`. */
+/** Creates the NODE_ID_IN_USE error, with the `NodeIdHolder` as its `data`. */
 export function inUse(holder: NodeIdHolder): ExpectedError {
   const text = `the node id of this agent is in use by the agent ${holder.node} (${holder.address})`;
   return new ExpectedError('NODE_ID_IN_USE', text, { data: holder });

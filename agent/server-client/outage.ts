@@ -2,7 +2,10 @@
 import { isExpected } from '../../proto/errors.ts';
 import type { Rpc } from '../../proto/rpc.ts';
 
-/** True also when no server responds: then this host may be cut off, and its services fail because of that. */
+/**
+ * Asks the servers whether there is an outage. Also returns true if no server responds, because this host may then be
+ * cut off, which would explain its failing services.
+ */
 export async function isOutage(rpc: Rpc): Promise<boolean> {
   try {
     const { scopes } = await rpc.call('outage.list', {});

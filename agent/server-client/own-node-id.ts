@@ -1,4 +1,7 @@
-/** Runs the check for copied data directories: selects the servers to ask and the time, and logs the result. */
+/**
+ * Runs `NodeIdCheck`, which detects copied data directories, for this agent: decides when to ask which servers, and
+ * logs the result.
+ */
 import { messageOf } from '../../proto/errors.ts';
 import type { Clock, Endpoint, Random } from '../../proto/host.ts';
 import type { Logger } from '../../proto/logger.ts';
@@ -25,13 +28,16 @@ export interface OwnNodeIdPorts {
   keys(): readonly Uint8Array[];
   /** Secret of the agent's token; undefined while access control is off. */
   token(): string | undefined;
-  /** Another agent keeps the node id; `error` is NODE_ID_IN_USE. */
+  /** Called with a NODE_ID_IN_USE error when another agent has the same node id and has the right to keep it. */
   onInUse(error: Error): void;
-  /** An agent with the node id and the node name of this one was started. */
+  /** Called when another agent has started with both the node id and the node name of this agent. */
   onNameConflict(node: ConflictingNode): void;
 }
 
-/** Least time between two checks while gossip has another member with this node id. That agent may not be connected to a server yet. */
+/**
+ * Minimum interval at which the servers are asked about this node id while gossip shows another member with the same
+ * id. Asking once is not enough, because that agent may not be connected to a server yet.
+ */
 const conflictIntervalMs = 3_000;
 
 export class OwnNodeId {
@@ -48,7 +54,7 @@ export class OwnNodeId {
       clock,
       random,
       network,
-      // Without a node id, because a server would mistake this connection for the permanent one of the agent.
+      // Send no node id, or the server would mistake this short-lived connection for the agent's permanent connection.
       identity: () => ({
         kind: 'agent',
         nodeId: '',
@@ -75,22 +81,26 @@ export class OwnNodeId {
     });
   }
 
-  /** Before gossip announces this agent. Rejects with NODE_ID_IN_USE or NODE_REMOVED. */
+  /** Checks the node id before gossip announces this agent. Rejects with NODE_ID_IN_USE or NODE_REMOVED. */
   async checkAtStart(): Promise<void> {
-    // The gossip port is closed meanwhile. Members know this host already, and would declare it failed if a server is slow.
+    // A freshly generated node id cannot be a copy, so do not ask the servers. Gossip does not run while the agent
+    // waits for them, so members that already know this host would declare it failed if a server were slow.
     if (this.#ports.folder.hasNewId) return;
-    // Each server asks the others, so one is enough for a client agent.
+    // A client agent needs only one response, because each server asks the other servers.
     await this.check.askServers(this.#addresses(), this.#ports.config.server ? undefined : 1);
-    // Gossip would bring the node back into the catalog.
+    // A removed node must not start gossip, which would bring it back into the catalog.
     if (this.#removed !== null) throw this.#removed;
   }
 
-  /** See `ServerContext.confirmId`. */
+  /** Waits until other servers have confirmed the node id, see `ServerContext.confirmId`. */
   confirm(others: number, onWait: () => void): Promise<void> {
     return this.check.confirm(others, () => this.#addresses(), onWait);
   }
 
-  /** `pool` is null on a server. */
+  /**
+   * Asks the servers at intervals whether another agent has this node id, and also soon after gossip shows another
+   * member with the id. `pool` is null on a server.
+   */
   watch(membership: Membership, pool: ServerPool | null, onCopy: () => void): void {
     const { config, folder, random } = this.#ports;
     this.#membership = membership;
@@ -110,7 +120,7 @@ export class OwnNodeId {
     });
   }
 
-  /** All known servers, including the last known addresses. */
+  /** Returns the RPC addresses of all known servers, from gossip and from before the restart. */
   #addresses(): Endpoint[] {
     const { config, servers } = this.#ports;
     const now = this.#membership === null ? [] : knownServers(this.#membership, config.datacenter);

@@ -1,6 +1,7 @@
 /**
- * Decides when a connected agent changes its server: when that has no leader, or is not the assigned one. The old connection is
- * used until another server has confirmed that it has a leader, so nothing changes while no server has one.
+ * Decides when a connected client agent switches to another server: when its server has no leader, or is not the server
+ * assigned to it. The agent keeps the old connection until another server has confirmed that it has a leader, so
+ * nothing changes while the whole cluster is without a leader.
  */
 
 import { isExpected } from '../../proto/errors.ts';
@@ -11,22 +12,38 @@ import type { Rpc, ServerStatus } from '../../proto/rpc.ts';
 import { Backoff } from '../../proto/tasks.ts';
 
 const statusTimeoutMs = 1_000;
-/** Least time between two searches for a server with a leader. Doubled while none is found, because all agents search. */
+/**
+ * Minimum time between two searches for a server with a leader. It doubles after each unsuccessful search, because the
+ * whole cluster then probably lacks a leader and all agents are searching.
+ */
 const searchMsMin = 2_000;
 const searchMsMax = 16_000;
-/** How often, and how long after its last read, an agent asks its server whether it has a leader. */
+/**
+ * How often the agent asks its server whether the server still has a leader. The agent only asks while it is serving
+ * reads, that is, until `watchMs` after the last read.
+ */
 const watchIntervalMs = 4_000;
 const watchMs = 10 * 60_000;
-/** The assignment is checked between one and two times this after a change. Doubled after each failed attempt. */
+/**
+ * Delay before the agent checks whether it should move to the server that load balancing assigns to it. The delay is
+ * multiplied by a random factor from 1 to 2, and doubles after each failed attempt to move.
+ */
 const rebalanceMsMin = 4_000;
 const rebalanceMsMax = 120_000;
-/** Time for pending calls on a healthy server; longer than a server waits for a leader. */
+/**
+ * How long pending calls may still finish on the old server after the agent has moved to another server to balance the
+ * load. This is longer than a server waits for a leader.
+ */
 const drainMs = 10_000;
-/** An assigned server that is more Raft entries behind the current one is still catching up. */
+/**
+ * How many Raft entries the server that this agent wants to move to may be behind its current server. If it is further
+ * behind, it is still catching up and the agent does not move yet.
+ */
 const lagEntriesMax = 250;
 /**
- * All agents see an election, a slow server or a new one at the same time. So for each member above `smallCluster`, searches and
- * changes are spread over this much more time: 10 s and 24 s with 5,000 members.
+ * Extra random delay before the agent searches for a server with a leader, or moves to balance the load, in
+ * milliseconds per member above `smallCluster`. With 5,000 members, that is up to 10 s and 24 s. The delay spreads the
+ * load, because all agents notice an election, a slow server or a new server at the same time.
  */
 const spreadMsPerMember = { search: 2, rebalance: 5 };
 const smallCluster = 200;
@@ -40,11 +57,14 @@ export interface ServerChangeHost<Server> {
   readonly signal: AbortSignal;
   memberCount(): number;
   current(): ServerConnection | undefined;
-  /** All servers but the current one, in the order to try. */
+  /** Returns all servers except the current server, in the order in which to try them. */
   others(): readonly Server[];
-  /** Undefined if that is the current server, or there is none. */
+  /**
+   * Returns the server that this agent should move to; undefined if it already uses its assigned server, or none is
+   * assigned.
+   */
   assigned(): Server | undefined;
-  /** A transfer is in progress that cannot continue on another server. */
+  /** Whether a snapshot transfer is in progress, which could not continue on another server. */
   isTransferring(): boolean;
   connect(server: Server): Promise<ServerConnection | undefined>;
   use(server: Server, connection: ServerConnection): void;
@@ -67,8 +87,9 @@ export class ServerChange<Server> {
   }
 
   /**
-   * Looks for a server with a leader, unless that was just done. `suspected`: the agent stays if
-   * the server of `from` says that it has a leader.
+   * Starts a search for a server with a leader, unless a search has just run. `from` is the connection to the current
+   * server. Pass `reported` as `noLeader` if that server answered NO_LEADER. With `suspected`, the current server is
+   * asked first, and the agent stays if that server has a leader.
    */
   search(from: ServerConnection, noLeader: 'suspected' | 'reported'): void {
     const { clock, current } = this.#host;
@@ -80,18 +101,24 @@ export class ServerChange<Server> {
     });
   }
 
-  /** Call this after a read: the next one should not get an old answer from a server that was cut off in the meantime. */
+  /**
+   * Keeps checking for a while that the current server has a leader. Call it after each read, so that the next read
+   * does not get a stale answer from a server that has been cut off.
+   */
   watchLeader(): void {
     this.#watchEndMs = this.#host.clock.nowMs() + watchMs;
     if (this.#watchTimer === undefined && this.#host.current() !== undefined) this.#watch();
   }
 
-  /** Resolves when no search is in progress, after `waitMs`, or when `signal` aborts. */
+  /** Resolves when no search for a server with a leader is in progress, after `waitMs`, or when `signal` aborts. */
   async searched(waitMs: number, signal: AbortSignal): Promise<void> {
     if (this.#isSearching) await this.#searchEnded.wait(waitMs, signal);
   }
 
-  /** Call this after a connection and after a change of the members. */
+  /**
+   * Schedules a check whether the agent should move to the server that load balancing assigns to it. Call it after
+   * connecting and after the gossip members have changed.
+   */
   rebalanceLater(): void {
     const { clock, random, current } = this.#host;
     if (current() === undefined || this.#rebalanceTimer !== undefined) return;
@@ -133,7 +160,8 @@ export class ServerChange<Server> {
       return;
     }
     for (const server of others()) {
-      // Asks again, because an election may just have ended. Calls that wait on the old server fail and are repeated.
+      // `isNeeded` asks the old server again, because an election may just have ended. Closing the old connection fails
+      // its waiting calls, which are then retried.
       if (current() === from && (await this.#change(from, server, isNeeded))) void from.close();
     }
     if (current() !== from) this.#searchBackoff.reset();
@@ -152,7 +180,10 @@ export class ServerChange<Server> {
     this.rebalanceLater();
   }
 
-  /** Uses `server` if it has a leader and `accepts` agrees. */
+  /**
+   * Connects to `server`, and switches to it if it has a leader and `accepts` returns true. Returns whether it
+   * switched.
+   */
   async #change(
     from: ServerConnection,
     server: Server,
@@ -169,7 +200,7 @@ export class ServerChange<Server> {
   }
 }
 
-/** Undefined if the server has no leader or does not answer. */
+/** Returns the server's status, or undefined if the server has no leader or does not answer. */
 async function statusWithLeader(server: Rpc): Promise<ServerStatus | undefined> {
   try {
     const status = await server.call('status', {}, { timeoutMs: statusTimeoutMs });

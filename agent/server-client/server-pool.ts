@@ -1,6 +1,7 @@
 /**
- * The connection of a client agent to the servers. It uses one server until that one fails or leaves, or `server-change.ts` finds a
- * better one. The servers are known from gossip. If none of those answers, the ones that it knew earlier are tried in the background.
+ * A client agent's connection to the servers. The agent uses one server until that server fails or leaves, or until
+ * `server-change.ts` finds a better server. It learns the servers from gossip. If none of them answers, it tries
+ * previously known servers in the background.
  */
 
 import { setMaxListeners } from 'node:events';
@@ -23,20 +24,26 @@ import { Backoff } from '../../proto/tasks.ts';
 import { ServerChange, type ServerConnection } from './server-change.ts';
 import { StandbyConnections } from './standby-connections.ts';
 
-/** Delay between two rounds over all servers; doubled each time up to the maximum. */
+/** Delay before the agent tries all servers again after none could be reached; doubled each time up to the maximum. */
 const retryMsMin = 250;
 const retryMsMax = 10_000;
-/** For this time after a failed round, calls fail with NO_SERVERS at once. */
+/** After all servers were tried without success, calls fail at once with NO_SERVERS for this long. */
 const failedRoundMs = 1_000;
-/** A saved server that is silent delays the next one by this time. The servers log an agent as failed after 4 s without contact. */
+/**
+ * How long to wait for a connection to one previously known server before also trying the next. It is short because the
+ * servers log an agent as failed after 4 s without contact.
+ */
 const nextSavedMs = 500;
-/** Most elections are shorter. After this time without an answer or without a leader, other servers are asked. */
+/**
+ * How long the current server may be silent or without a leader before the agent asks other servers. Most elections
+ * take less time.
+ */
 const electionMs = 1_500;
 /** How long a call that failed with NO_LEADER waits for a server with a leader. */
 const searchWaitMs = 2_000;
 
 export interface KnownServer {
-  /** '' when only the address is known. */
+  /** The server's node id; '' if only its address is known. */
   readonly nodeId: string;
   readonly name: string;
   /** RPC address. */
@@ -53,27 +60,33 @@ export interface ServerPoolPorts {
   servers(): readonly KnownServer[];
   /** Name of the server that this agent should use. Default: any. */
   assignedServer?(): string | undefined;
-  /** Number of members in gossip. Default: few. */
+  /** Returns the number of gossip members. By default, the cluster is assumed to be small. */
   memberCount?(): number;
   /** Why gossip knows no servers, if there is a reason; otherwise ''. */
   noServersReason?(): string;
-  /** Last known servers of this run and earlier ones, including those that are failed in gossip. */
+  /**
+   * Returns the servers that were seen in this or an earlier run of the agent, including servers that gossip lists as
+   * failed.
+   */
   savedServers(): readonly KnownServer[];
 }
 
 export interface PoolStatus {
   readonly known: readonly KnownServer[];
   readonly used: KnownServer | null;
-  /** Unix milliseconds; null while connected. */
+  /** When the agent lost its connection, in Unix milliseconds; null while it is connected. */
   readonly disconnectedSinceWallMs: number | null;
-  /** Error of the last failed attempt; '' after a connection. */
+  /** Error of the last failed connection attempt; '' while connected. */
   readonly lastFailure: string;
 }
 
 interface Current {
   readonly server: KnownServer;
   readonly connection: ServerConnection;
-  /** Gossip has reported it as reachable; when it no longer does, the agent changes to one that is. */
+  /**
+   * Whether gossip has listed this server as reachable at some point. If it later stops doing so, the agent switches to
+   * a reachable server.
+   */
   isReachable: boolean;
 }
 
@@ -90,17 +103,17 @@ export class ServerPool implements Rpc {
   #isTryingSaved = false;
   readonly #backoff: Backoff;
   #failedAtMs = Number.NEGATIVE_INFINITY;
-  /** Runs for one pending call at a time. */
+  /** Timer that starts a search for another server when a call is slow. Only one pending call is timed at once. */
   #slowCall: Timer | undefined;
   #snapshotStreams = 0;
   #disconnectedSinceWallMs: number | null;
   #lastFailure = '';
   #lostId = '';
-  /** Servers in gossip at its last change. */
+  /** Number of reachable servers at the last change of the gossip members. */
   #reachableCount: number;
 
   constructor(ports: ServerPoolPorts) {
-    // Each call that waits for a server listens to it.
+    // Lift Node's listener limit, because every call that waits for a server listens to this signal.
     setMaxListeners(0, this.#abort.signal);
     this.#ports = ports;
     this.#backoff = new Backoff({ firstMs: retryMsMin, maxMs: retryMsMax, random: ports.random });
@@ -129,7 +142,7 @@ export class ServerPool implements Rpc {
     });
   }
 
-  /** Connects to a server, and to another one each time the connection is lost. */
+  /** Connects to a server, and reconnects whenever the connection is lost. */
   start(): void {
     this.#connect();
   }
@@ -143,12 +156,15 @@ export class ServerPool implements Rpc {
     await Promise.all([current?.connection.close(), this.#standby.close()]);
   }
 
-  /** Call this while gossip may not reach this agent; see `standby-connections.ts`. */
+  /**
+   * Opens extra RPC connections to all servers, which show them that this agent is running. Call it while the servers
+   * may be unable to reach this agent by gossip; see `standby-connections.ts`.
+   */
   connectToAll(): void {
     if (!this.#abort.signal.aborted) this.#standby.keep();
   }
 
-  /** Calls back after each connection to a server. Returns the function that ends the subscription. */
+  /** Calls `listener` after each new connection to a server. Returns a function that unsubscribes. */
   onConnected(listener: () => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
@@ -158,13 +174,15 @@ export class ServerPool implements Rpc {
   serversChanged(): void {
     const current = this.#current;
     const servers = this.#ports.servers();
-    // The servers that seem failed may be a majority that has this agent as failed.
+    // If at least half of the servers seem to have failed, this agent may be the one that is cut off, and the servers
+    // may consider it failed. Connect to all servers to show them that this agent is running.
     const hasLostServers = servers.length < this.#reachableCount;
     if (hasLostServers && 2 * servers.length <= this.#ports.savedServers().length) this.connectToAll();
     this.#reachableCount = servers.length;
     if (current !== undefined) {
       const isReachable = servers.some(({ nodeId }) => nodeId === current.connection.peer.nodeId);
-      // If only the gossip port is blocked, all servers seem failed, and this connection alone shows them that the agent runs.
+      // Only drop the connection to a failed server if another server is reachable. If just this agent's gossip port is
+      // blocked, all servers seem failed, and this connection is the servers' only proof that the agent is running.
       if (current.isReachable && !isReachable && servers.length > 0) this.#disconnect(current);
       current.isReachable ||= isReachable;
       this.#rebalanceLater();
@@ -236,7 +254,10 @@ export class ServerPool implements Rpc {
     this.#current?.connection.send(method, params);
   }
 
-  /** True when another server may be able to answer; the next call uses that one. */
+  /**
+   * Whether a failed call is worth repeating on another server. After NO_LEADER, it first searches for a server with a
+   * leader, which the next call then uses.
+   */
   async #canRetry(error: unknown, connection: ServerConnection): Promise<boolean> {
     if (isExpected(error, 'CONNECTION_LOST') || isExpected(error, 'STOPPING'))
       return !this.#abort.signal.aborted;
@@ -246,7 +267,10 @@ export class ServerPool implements Rpc {
     return true;
   }
 
-  /** A server without a leader holds a request for seconds before it reports that. */
+  /**
+   * Searches for another server for as long as a call stays unanswered. A server without a leader holds a request for
+   * seconds before it reports NO_LEADER.
+   */
   #searchWhileSlow(connection: ServerConnection): void {
     this.#slowCall = this.#ports.clock.after(electionMs, () => {
       this.#change.search(connection, 'suspected');
@@ -274,7 +298,7 @@ export class ServerPool implements Rpc {
     });
   }
 
-  /** One round over all candidates. All callers wait for the same round. */
+  /** Tries to connect to each server in turn. Concurrent callers share the same series of attempts. */
   #tryAll(): Promise<ServerConnection> {
     this.#round ??= this.#runRound().finally(() => {
       this.#round = undefined;
@@ -284,7 +308,8 @@ export class ServerPool implements Rpc {
 
   async #runRound(): Promise<ServerConnection> {
     this.#retry?.cancel();
-    // At the start, gossip has had no time to find a server.
+    // At startup, also use the servers saved from the agent's last run, because gossip has had no time to find a server
+    // yet.
     const servers = this.#isFirstRound ? this.#candidates() : this.#ports.servers();
     this.#isFirstRound = false;
     for (const server of this.#inOrder(servers)) {
@@ -298,7 +323,10 @@ export class ServerPool implements Rpc {
     throw this.#abort.signal.aborted ? new ExpectedError('STOPPING') : this.#noServers();
   }
 
-  /** Gossip is wrong about the servers when only its port is blocked. Usually it is right, so no call waits for these attempts. */
+  /**
+   * Tries the previously known servers that gossip does not list as reachable, in case only the gossip port is blocked.
+   * No RPC call waits for these attempts, because gossip is usually right.
+   */
   async #trySaved(tried: readonly KnownServer[]): Promise<void> {
     if (this.#isTryingSaved) return;
     this.#isTryingSaved = true;
@@ -316,7 +344,7 @@ export class ServerPool implements Rpc {
     await Promise.all(attempts);
   }
 
-  /** Of attempts that overlap, the first connection is kept. */
+  /** Connects to a server and makes it the current server, unless a concurrent attempt succeeded first. */
   async #tryServer(server: KnownServer): Promise<void> {
     const connection = await this.#connectTo(server);
     if (connection === undefined) return;
@@ -324,7 +352,7 @@ export class ServerPool implements Rpc {
     else this.#setCurrent(server, connection);
   }
 
-  /** Begins with Consul's text, which clients know. */
+  /** Creates the NO_SERVERS error. Its message begins with Consul's wording, which API clients recognise. */
   #noServers(): ExpectedError {
     const reason = this.#ports.noServersReason?.() || this.#lastFailure;
     return new ExpectedError('NO_SERVERS', ['No known Consul servers', reason].filter(Boolean).join(': '));
@@ -381,7 +409,10 @@ export class ServerPool implements Rpc {
     return servers.length > 0 ? servers : this.#ports.savedServers();
   }
 
-  /** The assigned server first, the one that was lost last at the end, the others in random order. */
+  /**
+   * Orders servers for connection attempts: first the server that load balancing assigns to this agent, last the server
+   * whose connection was lost most recently, and the rest at random.
+   */
   #inOrder(servers: readonly KnownServer[]): readonly KnownServer[] {
     const assigned = this.#ports.assignedServer?.();
     const keyOf = ({ name }: KnownServer) => (name === assigned ? -1 : this.#ports.random.unit());

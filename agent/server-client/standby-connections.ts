@@ -1,26 +1,31 @@
 /**
- * While gossip does not reach this agent, only an RPC connection shows the servers that it runs. One is not enough: its server may go
- * silent, and the agent would be logged as failed before it has noticed that. So it connects to all servers for that time.
+ * Keeps extra connections to all servers while gossip cannot reach this agent. In that situation, only an RPC
+ * connection shows the servers that the agent is running. A single connection is not enough: if its server went silent,
+ * the agent would be logged as failed before it noticed.
  */
 import type { Clock, Timer } from '../../proto/host.ts';
 import type { ServerConnection } from './server-change.ts';
 
-/** Servers repeat their pings every two seconds, but only while they have a leader. */
+/**
+ * How long the standby connections stay open after the last call of `keep`. The agent calls `keep` whenever a server
+ * pings it over RPC, normally every two seconds. The time is much longer than that because the pings pause while there
+ * is no leader.
+ */
 const keptMs = 120_000;
 /** Least time between two attempts to connect to the same server. */
 const retryMs = 1_000;
 
 export interface StandbyHost<Server> {
   readonly clock: Clock;
-  /** All known servers but the one in use, also those that are failed in gossip. */
+  /** Returns all known servers except the server in use, including servers that gossip lists as failed. */
   others(): readonly Server[];
-  /** Undefined if that fails. */
+  /** Connects to a server. Resolves with undefined on failure. */
   connect(server: Server): Promise<ServerConnection | undefined>;
 }
 
 export class StandbyConnections<Server extends { readonly nodeId: string }> {
   readonly #host: StandbyHost<Server>;
-  /** By node id, like the following map. */
+  /** Node ids of the servers that are being connected to. `#open` is also keyed by node id. */
   readonly #connecting = new Set<string>();
   readonly #open = new Map<string, ServerConnection>();
   #triedMs = Number.NEGATIVE_INFINITY;
@@ -30,7 +35,10 @@ export class StandbyConnections<Server extends { readonly nodeId: string }> {
     this.#host = host;
   }
 
-  /** Opens the connections that are missing. All are closed two minutes after the last call. */
+  /**
+   * Connects to every server that has no standby connection yet. All standby connections are closed when this method
+   * has not been called for two minutes.
+   */
   keep(): void {
     const { clock, others } = this.#host;
     if (clock.nowMs() - this.#triedMs < retryMs) return;

@@ -67,7 +67,8 @@ export function startPool(ports: StartPoolPorts): ServerPool {
     savedServers: () => ports.savedServers(),
     connect: async (address, signal) => {
       const connection = await connectRpc(address, host, { signal });
-      // Before the first journal record: the agent with a copied data directory would overwrite the services of the original.
+      // Make sure that no other agent has this node id before sending any change to the servers. An agent with a copied
+      // data directory would otherwise overwrite the services of the original.
       if (!(await ports.nodeId.ask(connection))) ports.nodeId.askSoon();
       await adoptCluster(folder, connection.peer.clusterId);
       return connection;
@@ -82,6 +83,7 @@ export function startPool(ports: StartPoolPorts): ServerPool {
 }
 
 async function adoptCluster(folder: DataFolder, clusterId: string): Promise<void> {
-  // The handshake accepts another cluster only if it was recovered from the old one.
+  // Adopting a different cluster id is safe, because the handshake only accepts another cluster if it was recovered
+  // from the old cluster.
   if (clusterId !== '' && folder.meta.clusterId !== clusterId) await folder.update({ clusterId });
 }

@@ -1,4 +1,7 @@
-/** An agent that exits because of an error does not leave, which would notify nobody. It puts the reason into a gossip tag. */
+/**
+ * Tells the cluster why an agent exits with an error, by putting the reason into a gossip tag. Such an agent does not
+ * leave gracefully, because a graceful leave looks intended and nobody would be notified.
+ */
 import { messageOf } from '../../proto/errors.ts';
 import { sleep } from '../../proto/notifier.ts';
 import { redactor } from '../../proto/text/redact.ts';
@@ -6,11 +9,14 @@ import type { GossipMembership } from '../gossip-runtime/gossip-client.ts';
 import { oneLine } from '../startup-errors.ts';
 import type { AgentContext } from './context.ts';
 
-/** All tags together have 512 bytes. */
+/** Maximum size of the reason. All tags of a member must fit into 512 bytes together. */
 const reasonBytesMax = 200;
 const broadcastMsMax = 1_500;
 
-/** Never rejects. If the tag does not arrive, the members find the failure as after a crash. */
+/**
+ * Gossips the reason for this agent's exit. Never rejects. If the tag does not arrive, the other members detect the
+ * failure as they would after a crash.
+ */
 export async function announceFailure(
   { host, secrets, logger }: AgentContext,
   gossip: GossipMembership,

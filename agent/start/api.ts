@@ -20,7 +20,10 @@ import type { ServerConnection } from './server-connection.ts';
 type Parts = LocalParts & ClusterParts & ServerConnection;
 type Commands = Pick<HttpContext, 'reload' | 'leave'>;
 
-/** Rejects with one line that names the port and its key. */
+/**
+ * Starts the HTTP and DNS listeners. If a port cannot be opened, rejects with a one-line error that names the port and
+ * its configuration key.
+ */
 export async function startApi(context: AgentContext, parts: Parts, agent: Commands): Promise<void> {
   const { current, host, onBug } = context;
   const { acl, agentTokens, gossip, rpc } = parts;
@@ -150,7 +153,10 @@ async function startHttpServers(
   });
 }
 
-/** A browser cannot open an address such as 0.0.0.0. */
+/**
+ * Returns the URL of the web page for the log. A wildcard address such as 0.0.0.0 is replaced with the advertised
+ * address, because a browser cannot open it.
+ */
 function pageUrl(
   { advertise }: AgentConfig,
   { host, port }: AgentConfig['bind'],

@@ -28,11 +28,11 @@ export interface ClusterParts {
   readonly gossip: GossipMembership;
   readonly gossipEvents: GossipEvents;
   readonly messages: GossipThreadMessages;
-  /** Null on a client agent. */
+  /** The server that runs inside this agent. Null on a client agent. */
   readonly server: EmbeddedServer | null;
   readonly nodeId: OwnNodeId;
   readonly savedServers: SavedServers;
-  /** RPC addresses of the last servers that have asked this one for the gossip keys. */
+  /** Returns the RPC addresses of the servers that most recently asked this server for the gossip keys. */
   readonly askingServers: () => readonly string[];
   readonly retryJoin: RetryJoin;
   readonly runHistory: RunHistory;
@@ -43,7 +43,10 @@ export interface ClusterParts {
 
 const askingServersMax = 8;
 
-/** Rejects before gossip announces the agent if a port or the node id is in use. */
+/**
+ * Starts gossip and, on a server, Raft. If a port or the node id is in use, it rejects before gossip has announced the
+ * agent.
+ */
 export async function startCluster(
   context: AgentContext,
   { local, agentTokens }: LocalParts,
@@ -187,13 +190,17 @@ export function startRetryJoin(
   });
 }
 
-/** Whether gossip knows another server that is alive, or this is the only server and the leader. */
+/**
+ * Whether this agent has found its cluster. That is the case if gossip knows another server that is alive, or if this
+ * agent is the cluster's only server and is the leader.
+ */
 export function knowsServer(
   { nodeName, datacenter }: AgentConfig,
   { gossip, server }: Pick<ClusterParts, 'gossip' | 'server'>,
 ): boolean {
   if (knownServers(gossip, datacenter).some(({ name }) => name !== nodeName)) return true;
-  // Raft may find its peers without gossip, so a leader is enough only for a single server.
+  // Raft can elect a leader while gossip has not joined anybody yet. So having a leader counts as having joined only in
+  // a cluster of one server.
   return server?.hasLeader() === true && server.raftStatus().num_peers === 0;
 }
 
@@ -204,7 +211,8 @@ export function gossipLeave(
 ): (forGood: boolean) => Promise<void> {
   let hasLeft = false;
   return async (forGood) => {
-    // If another agent has the same node id, members would apply the leave message of this agent to the other one.
+    // Do not leave if another agent has the same node id, because members would apply this agent's leave message to the
+    // other agent.
     if (hasLeft || nodeId.check.isInUse) return;
     hasLeft = true;
     retryJoin.stop();
@@ -213,7 +221,10 @@ export function gossipLeave(
   };
 }
 
-/** Gossip keys also authenticate RPC connections. Before gossip runs, these are the keys on disk. */
+/**
+ * Provides the gossip keys for authenticating RPC connections. Until gossip is running, it returns the keys that were
+ * saved on disk.
+ */
 class RpcKeys {
   readonly #saved: KeyringCopy;
   #gossip: GossipMembership | null = null;
@@ -267,13 +278,16 @@ function gossipOptions(
   };
 }
 
-/** Undefined while API clients on other hosts cannot connect, which is the default (`client_addr: 127.0.0.1`). */
+/**
+ * Returns the HTTP port if API clients on other hosts can connect to it. With the default `client_addr: 127.0.0.1` they
+ * cannot, and the result is undefined.
+ */
 function publicHttpPort({ ports, clientHosts, bind, advertise }: AgentConfig): number | undefined {
   const hosts = ['0.0.0.0', '::', bind.host, advertise?.host];
   return ports.http !== -1 && clientHosts.some((host) => hosts.includes(host)) ? ports.http : undefined;
 }
 
-/** Null when the keyring is not kept on disk, or gossip is not encrypted. */
+/** Returns the path of the keyring file, or null if the keyring is not kept on disk or gossip is not encrypted. */
 function keyringPathOf({ config, folder, keys }: AgentOptions): string | null {
   const isKept = config.dataDir !== null && config.keepsKeyring && keys.length > 0;
   return isKept ? `${folder.part('local')}/gossip.keyring` : null;

@@ -1,4 +1,4 @@
-/** What every step of the start of an agent gets. */
+/** The context that is passed to every step of an agent's startup. */
 
 import type { CheckHost } from '../../checks/types/index.ts';
 import { messageOf } from '../../proto/errors.ts';
@@ -21,7 +21,7 @@ import { KnownSecrets } from './known-secrets.ts';
 import { Refusals } from './refusals.ts';
 import { RunningParts } from './running-parts.ts';
 
-/** The host as the agent uses it. */
+/** The agent's access to its host: clock, disk, network and so on. */
 export interface AgentHost {
   readonly clock: Clock;
   readonly random: Random;
@@ -32,7 +32,7 @@ export interface AgentHost {
   readonly bootId?: string | null;
   /** The signal that ended the previous process of this agent. Null or missing if no signal ended it, or if that is not known. */
   readonly previousKill?: ProcessKill | null;
-  /** What check types need of the host. */
+  /** What checks need from the host, such as running programs and opening connections. */
   readonly checkHost: Omit<CheckHost, 'aliases' | 'leaderClock'>;
   readonly network: StreamNetwork;
   readonly startGossip: typeof startGossip;
@@ -42,7 +42,10 @@ export interface AgentHost {
   readonly startDns: typeof startDns;
   /** Runs its argument after this turn of the event loop: `setImmediate`. */
   readonly defer: (run: () => void) => void;
-  /** Calls back when the agent can no longer write to its data folder, and with null when it can again. */
+  /**
+   * Registers a listener that is called with the error text when the agent can no longer write to its data directory,
+   * and with null when it can again.
+   */
   readonly onDiskProblem?: (listener: (problem: string | null) => void) => void;
 }
 
@@ -51,17 +54,17 @@ export interface AgentOptions {
   readonly host: AgentHost;
   readonly folder: DataFolder;
   readonly logger: AgentLogger;
-  /** Null on a client agent. */
+  /** Function that starts the embedded server. Null on a client agent. */
   readonly startServer: StartServer | null;
   /** Gossip keys in base64, the primary key first. */
   readonly keys: readonly string[];
-  /** Default: the host is not enrolled, and nothing is renewed. */
+  /** The renewable certificate of an enrolled host. Undefined if the host is not enrolled. */
   readonly certificate?: OwnCertificate | undefined;
   /** Reads the configuration again; rejects with all its errors. */
   readonly readConfig: () => Promise<AgentConfig>;
-  /** A text that changes with the files of the configuration. */
+  /** Returns a fingerprint of the configuration files, which changes whenever the files change. */
   readonly configSignature: () => Promise<string>;
-  /** The agent has to stop; `failure` is null after `leave` over the HTTP API. */
+  /** Called when the agent has to stop. `failure` is null after a `leave` request over the HTTP API. */
   readonly onEnd: (failure: Error | null) => void;
 }
 

@@ -1,4 +1,7 @@
-/** Starts the tasks of an enrolled host: it renews its certificate, and rejoins its cluster when it is cut off. */
+/**
+ * Starts the background tasks of a host that was enrolled with a join token. They renew the host's certificate, and
+ * rejoin the cluster when the host is cut off.
+ */
 import type { Admission } from '../../proto/enrollment/exchange.ts';
 import { startTask } from '../../proto/tasks.ts';
 import { formatAddress } from '../../proto/text/address.ts';
@@ -15,7 +18,7 @@ import type { ServerConnection } from './server-connection.ts';
 
 type Parts = LocalParts & ClusterParts & ServerConnection;
 
-/** Does nothing on a host that is not enrolled. */
+/** Starts certificate renewal and rejoining. Does nothing on a host that is not enrolled. */
 export function startEnrolledTasks(context: AgentContext, parts: Parts): void {
   const { certificate, config, host, logger, running } = context;
   const { local, rpc, gossip, pool, server } = parts;
@@ -45,13 +48,17 @@ export function startEnrolledTasks(context: AgentContext, parts: Parts): void {
     startTask((signal) => keepRenewed(renewal, signal)),
     startTask((signal) => rejoin.run(signal)),
   ];
-  // A call may wait for a server. Files are replaced atomically, so the agent need not wait for it.
+  // Do not wait for the tasks to stop, because one may be blocked in a call to a server. Exiting in the middle of a
+  // task is safe, because the tasks replace their files atomically.
   running.onStop(() => {
     for (const stop of stops) void stop();
   });
 }
 
-/** See `askToRejoin`. Only for an enrolled host. Servers that are alive in gossip are asked first. */
+/**
+ * Asks the servers whether this host is still enrolled, and for the current gossip keys and server addresses (see
+ * `askToRejoin`). Servers that are alive in gossip are asked first.
+ */
 export async function askServers(
   context: AgentContext,
   parts: ClusterParts,
@@ -59,7 +66,7 @@ export async function askServers(
 ): Promise<Admission | Lockout> {
   const { config, current, certificate, folder, host } = context;
   const alive = serversInGossip(context, parts);
-  // Otherwise all hosts would ask the same server.
+  // Start at a random server, so that not all hosts ask the same server.
   const first = Math.floor(host.random.unit() * alive.length);
   const known = [
     ...alive.slice(first),

@@ -1,6 +1,6 @@
 /**
- * The secrets that an agent hides by their value: those of its configuration, and those that it gets while it runs, such as a new
- * gossip key or a token that was set over the HTTP API.
+ * The secret values that an agent removes from its output. They include the secrets in its configuration and those that
+ * it receives while running, such as a new gossip key or a token set over the HTTP API.
  */
 import { isDeepStrictEqual } from 'node:util';
 
@@ -9,12 +9,15 @@ export class KnownSecrets {
   #lists: ReadonlyArray<readonly string[]> = [];
   #all: readonly string[] = [];
 
-  /** `source` is asked for each use, so it must be fast. */
+  /** Adds a source of secrets. It is called on every call of `current`, so it must be fast. */
   add(source: () => readonly string[]): void {
     this.#sources.push(source);
   }
 
-  /** Returns the same array until a secret changes, so that callers can keep what they have computed from it. */
+  /**
+   * Returns all known secrets. It returns the same array until a secret changes, so that callers can cache what they
+   * compute from it.
+   */
   readonly current = (): readonly string[] => {
     const lists = this.#sources.map((source) => source());
     if (!isDeepStrictEqual(lists, this.#lists)) {

@@ -18,10 +18,10 @@ import type { AgentContext, AgentHost } from './context.ts';
 
 export interface LocalParts {
   readonly local: LocalRuntime;
-  /** Null while access control is off. */
+  /** The agent's own ACL tokens. Null if ACLs are off. */
   readonly agentTokens: AgentTokens | null;
   readonly fleet: FleetWork;
-  /** Ports on which the HTTP API listens, once it does. */
+  /** The ports of the HTTP API. The set is empty until the listeners have started. */
   readonly apiPorts: Set<number>;
 }
 
@@ -30,7 +30,10 @@ interface Servers {
   readonly acl: AccessControl | null;
 }
 
-/** Reads the state on disk. No check runs, and `servers` is not called, before the HTTP API listens. */
+/**
+ * Loads the agent's services, checks and tokens from disk. Checks start only later, when the HTTP API is listening. The
+ * `servers` callback, which returns the connection to the servers, is not called before then either.
+ */
 export async function openLocal(context: AgentContext, servers: () => Servers): Promise<LocalParts> {
   const { config, current, host, folder, logger, running } = context;
   const { clock, random, disk } = host;

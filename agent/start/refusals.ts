@@ -14,7 +14,10 @@ export class Refusals {
     this.#logger = logger;
   }
 
-  /** `port` is the key of the port in the configuration, such as `status_page`. */
+  /**
+   * Returns the callback with which a listener reports a refused connection. `port` is the port's key in the
+   * configuration, such as `status_page`.
+   */
   onPort(port: string): OnRefused {
     const what = `connections on ports.${port}`;
     const log = this.#logs.get(port) ?? new RefusalLog(this.#clock, this.#logger, { what });
@@ -22,7 +25,7 @@ export class Refusals {
     return (source, text) => log.add(source, text);
   }
 
-  /** Refusals since the start, by port. */
+  /** Returns the number of refused connections since the agent started, by port name. */
   totals(): Record<string, number> {
     return Object.fromEntries([...this.#logs].map(([port, { total }]) => [port, total]));
   }

@@ -1,4 +1,7 @@
-/** Stops the parts of an agent in reverse order, also after a start that failed halfway. */
+/**
+ * Tracks the started components of an agent and stops them in reverse order. That also works after a start that failed
+ * halfway.
+ */
 
 import { messageOf } from '../../proto/errors.ts';
 import type { AgentLogger } from '../logger.ts';
@@ -18,12 +21,18 @@ export class RunningParts {
     this.#stops.push(stop);
   }
 
-  /** Before an exit by error, these run in order while all parts still run. Stopping a part may hang on a broken disk. */
+  /**
+   * Registers a function that tells the cluster that the agent exits with an error. These functions run in order before
+   * any component is stopped, because stopping a component may hang on a broken disk.
+   */
   onFailure(report: (failure: unknown) => Promise<void>): void {
     this.#failureReports.push(report);
   }
 
-  /** Stops the newest part first. `failure` is the error that ends the agent. */
+  /**
+   * Stops all components, starting with the one that was started last. `failure` is the error that ends the agent, or
+   * null.
+   */
   stop(failure: unknown = null): Promise<void> {
     this.#stopping ??= this.#stop(failure);
     return this.#stopping;

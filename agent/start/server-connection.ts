@@ -18,10 +18,10 @@ export interface ServerConnection {
   readonly rpc: Rpc;
   /** The connections to the servers. Null on a server, whose agent calls its own server without a socket. */
   readonly pool: ServerPool | null;
-  /** Null while access control is off. */
+  /** Resolves ACL tokens to their rights. Null if ACLs are off. */
   readonly acl: AccessControl | null;
   readonly sync: AntiEntropy;
-  /** Tells the leader that this agent leaves, and stores that for the next start. */
+  /** Tells the leader that this agent is leaving, and saves that fact on disk for the agent's next start. */
   readonly reportLeave: () => void;
 }
 
@@ -74,9 +74,12 @@ export function connectToServers(context: AgentContext, parts: LocalParts & Clus
     onConnected: (listener) => pool?.onConnected(listener) ?? (() => {}),
   });
   sync.start();
-  // A copy of this agent may have replaced its services and checks in the catalog.
+  // If another agent has run with this agent's node id (from a copied data directory), it may have replaced this
+  // agent's services and checks in the catalog. Sync with the catalog again in that case.
   nodeId.watch(gossip, pool, () => sync.compareSoon());
-  // On a server no connection triggers the first comparison. `missing_after` must arrive before an early shutdown.
+  // Trigger the first catalog sync now in two cases. A server never connects to another server, so no connection event
+  // would trigger its sync. And a custom `missing_after` must reach the servers even if the agent is shut down soon
+  // after its start.
   if (server !== null || identity.settings !== undefined) sync.compareSoon();
   running.onStop(() => sync.stop());
   const acl =
@@ -93,7 +96,10 @@ export function connectToServers(context: AgentContext, parts: LocalParts & Clus
   return { rpc, acl, pool, sync, reportLeave };
 }
 
-/** Tells the servers not to expect this node back. The agent can also leave while they do not answer. */
+/**
+ * Tells the servers not to expect this node back. If they do not answer, it only logs a warning, so that the agent can
+ * still leave.
+ */
 export async function announceRetirement(
   { identity: { node, nodeId }, logger }: AgentContext,
   rpc: Rpc,
@@ -108,7 +114,7 @@ export async function announceRetirement(
   }
 }
 
-/** Reports failures, which this agent learns from gossip, to the servers. */
+/** Reports to the servers the failures of other nodes that this agent learns from gossip. */
 function reportOtherNodes(
   { host: { clock, disk }, folder, identity, running }: AgentContext,
   gossip: GossipMembership,

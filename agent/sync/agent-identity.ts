@@ -1,4 +1,4 @@
-/** What the servers write into the catalog for the node of this agent. */
+/** Builds the description of this agent's node that the servers write into the catalog. */
 
 import { missingAfterDefaultMs } from '../../proto/schema/constants.ts';
 import type { AgentIdentity } from '../../proto/schema/journal.ts';

@@ -1,14 +1,16 @@
 /**
- * Keeps the catalog in line with this agent. Each change is in the journal and is sent at once, in order, until the servers
- * have acknowledged it. At intervals, and after each connection to a server, everything is compared. This repairs what the
- * journal does not cover: an entry that an API client deleted, a catalog that was restored from an old snapshot. The digests are
- * compared first; services and checks are sent, and cost a Raft entry, only when the digests differ.
+ * Keeps the catalog in sync with this agent. Every local change is written to the journal, an on-disk queue, and is
+ * sent at once, in order, until the servers acknowledge it. In addition, the agent compares all its services and checks
+ * with the catalog at intervals and after each new connection to a server. This repairs what the journal cannot, such
+ * as an entry that an API client deleted, or a catalog that was restored from an old snapshot. A comparison sends a
+ * digest first. Only if the digests differ does it send the services and checks, which costs a Raft entry.
  *
- *     journal has records ──▶ send a batch ──▶ acknowledged: next batch
- *     journal is empty and a comparison is due ──▶ compare
- *     either fails ──▶ retry after a growing delay, or after the next connection
+ *   journal has records ──▶ send a batch ──▶ acknowledged: next batch
+ *   journal is empty and a comparison is due ──▶ compare
+ *   either fails ──▶ retry after a growing delay, or after the next connection
  *
- * There is one request at a time: a comparison that overtook a batch would set the catalog back for a moment.
+ * Only one request is in flight at a time, because a comparison that overtook a batch would briefly set the catalog
+ * back.
  */
 
 import { ExpectedError, isExpected, retryAfterMsOf } from '../../proto/errors.ts';
@@ -24,17 +26,32 @@ import { Backoff } from '../../proto/tasks.ts';
 import { BatchSender, isInvalid, type RefusedRecord } from './batch-sender.ts';
 import type { Journal } from './journal.ts';
 
-/** Records in a batch; about a megabyte when all outputs are at their limit. */
+/**
+ * Maximum number of queued changes (journal records) that are sent to the servers in one request. Such a batch is about
+ * a megabyte if all check outputs have their maximum size.
+ */
 export const batchRecordsMax = 256;
-/** Characters of each output in a comparison that is too large with the whole outputs. */
+/**
+ * Length to which check outputs are cut when the request that sends all services and checks to the servers would
+ * otherwise be too large.
+ */
 const shortOutputLength = 200;
 const retryMsMin = 250;
 const retryMsMax = 15_000;
-/** These take 8 s or more, which is longer than a join or an election. */
+/**
+ * Number of failed attempts in a row after which a warning is logged. These attempts take at least 8 s, which is longer
+ * than a join or an election.
+ */
 const failuresBeforeWarning = 6;
-/** The comparison after a connection waits a random part of this, so that not all agents ask a new server at once. */
+/**
+ * Maximum random delay between connecting to a server and comparing this agent's services and checks with the catalog.
+ * It keeps all agents from querying a new server at once.
+ */
 const reconnectSpreadMs = 3_000;
-/** Delay of the next comparison after one that found a difference; doubled each time there is a difference again. */
+/**
+ * Delay before the agent compares its services and checks with the catalog again after it found a difference. The delay
+ * doubles with each further difference in a row.
+ */
 const verifyMs = 3_000;
 
 export interface AntiEntropyPorts {
@@ -48,16 +65,19 @@ export interface AntiEntropyPorts {
   readonly state: { ownServices(): readonly OwnService[]; ownChecks(): readonly OwnCheck[] };
   readonly logger: Logger;
   readonly identity: AgentIdentity;
-  /** Gets the records that the servers refused, which are removed from the journal. */
+  /**
+   * Called with the changes that the servers refused as invalid. These changes are removed from the journal and not
+   * sent again.
+   */
   setAside?(refused: readonly RefusedRecord[]): void;
-  /** Members in gossip; a larger cluster compares less often. */
+  /** Returns the number of gossip members. Agents in a larger cluster compare less often. */
   clusterSize(): number;
-  /** Calls back after each connection to a server. Returns the function that ends the subscription. */
+  /** Calls `listener` after each new connection to a server. Returns a function that unsubscribes. */
   onConnected(listener: () => void): () => void;
 }
 
 export interface SyncStatus {
-  /** Unix milliseconds of the last successful comparison; null before the first. */
+  /** Time of the last successful comparison with the catalog, in Unix milliseconds; null before the first. */
   readonly comparedAtWallMs: number | null;
   /** Consecutive failed attempts. */
   readonly failures: number;
@@ -77,11 +97,18 @@ export class AntiEntropy {
   readonly #backoff: Backoff;
   #lastFailure = '';
   #comparedAtWallMs: number | null = null;
-  /** The servers have delayed a request since the journal was last empty. */
+  /** Whether the servers have rate-limited a request since the agent last had no changes left to send. */
   #isThrottled = false;
-  /** The revision before the next records, while the catalog lacks it. */
+  /**
+   * The journal revision that the catalog must reach before the servers accept the next batch of changes. Only set
+   * while the catalog lacks earlier changes, which the agent then makes up for by sending all services and checks.
+   */
   #gapBefore: number | null = null;
-  /** Until a comparison succeeds. At the rate limit, sending the whole outputs again would leave nothing for the short ones. */
+  /**
+   * Whether the last request with all services and checks was rejected as too large. Retries then send shortened check
+   * outputs until one succeeds. If each retry tried the full outputs first, it could use up the node's rate limit, and
+   * the short version would never get through.
+   */
   #wasTooLarge = false;
   #stopped = false;
 
@@ -101,7 +128,10 @@ export class AntiEntropy {
     this.#kick();
   }
 
-  /** Does not wait for the request in progress, which may need a leader. Its records are sent again after the next start. */
+  /**
+   * Stops syncing. It does not wait for the request in progress, which may hang without a leader. The changes in that
+   * request are sent again after the next start.
+   */
   stop(): void {
     this.#stopped = true;
     for (const unsubscribe of this.#unsubscribe) unsubscribe();
@@ -109,7 +139,7 @@ export class AntiEntropy {
     this.#retryTimer?.cancel();
   }
 
-  /** Compares as soon as the journal is empty. */
+  /** Requests a comparison with the catalog, which runs as soon as the servers have acknowledged all queued changes. */
   compareSoon(): void {
     this.#compareDue = true;
     this.#kick();
@@ -147,14 +177,15 @@ export class AntiEntropy {
     if (this.#stopped || this.#working !== undefined || this.#retryTimer !== undefined) return;
     this.#working = this.#work().finally(() => {
       this.#working = undefined;
-      // A record may have been appended after the last check for work.
+      // Start again if a change was queued after the send loop last looked for one.
       if (!this.#stopped && this.#hasWork()) this.#kick();
     });
   }
 
   /**
-   * A comparison tells the servers the number of the newest record. After a crash the journal could assign the number of a
-   * record that was not durable again, so a comparison waits until the journal is empty.
+   * Whether there are changes to send, or a comparison with the catalog to run. A comparison must wait until the
+   * journal (the queue of changes) is empty, because it tells the servers the revision of the newest change. If that
+   * change were not on disk yet, the journal could reuse its revision after a crash.
    */
   #hasWork(): boolean {
     const { journal } = this.#ports;
@@ -162,7 +193,8 @@ export class AntiEntropy {
   }
 
   async #work(): Promise<void> {
-    // The journal reports the records of one flush one by one. A service that is sent before its checks would count as passing.
+    // The journal announces changes that reached the disk together one by one, so wait until it has announced them all.
+    // Otherwise a service could be sent without its checks, and would count as passing.
     await Promise.resolve();
     try {
       while (!this.#stopped && this.#hasWork()) {
@@ -177,7 +209,10 @@ export class AntiEntropy {
     }
   }
 
-  /** A full batch ends before its last service, whose checks may not have fitted. */
+  /**
+   * Returns the next changes to send. A full batch ends before its last service registration, because that service's
+   * checks may not have fit into the batch, and a service without checks counts as passing.
+   */
   #nextBatch(): readonly JournalRecord[] {
     const records = this.#ports.journal.pending(batchRecordsMax);
     const lastService = records.findLastIndex(({ kind }) => kind === 'service.put');
@@ -195,7 +230,8 @@ export class AntiEntropy {
       this.#compareDue = true;
     }
     if (revision > before) {
-      // This may be more than was sent, or than was ever written; see `Journal.acknowledge`.
+      // The revision that the servers acknowledge may be higher than the last one in this batch, or even higher than
+      // any that this journal ever wrote. `Journal.acknowledge` handles both cases.
       journal.acknowledge(revision);
       return;
     }
@@ -209,8 +245,9 @@ export class AntiEntropy {
   }
 
   /**
-   * The catalog rejects records with a gap before them, and a comparison closes it. After an error only the comparison is repeated:
-   * at the rate limit, the rejected records would each time use up what the node may write.
+   * Sends all services and checks to bring the catalog up to the journal revision `before`. This is needed when the
+   * catalog lacks earlier changes, because the servers then reject all later changes. If this request fails, only this
+   * request is retried: also resending the rejected changes on every attempt would use up the node's rate limit.
    */
   async #closeGap(before: number): Promise<void> {
     this.#gapBefore = before;
@@ -230,27 +267,35 @@ export class AntiEntropy {
         this.#comparedAtWallMs = clock.wallMs();
         this.#differences = 0;
       }
-      // Newer records are sent first, because services and checks are already ahead of this revision.
+      // Services or checks changed during the call, so they no longer match `revision`. Send these changes first, and
+      // then compare again.
       else if (journal.lastRevision !== revision) this.#compareDue = true;
       else {
         await this.#compare(revision);
         this.#verifyLater();
       }
     } catch (error) {
-      // The same rows would be refused again, and new records would wait for each retry.
+      // Retry the comparison unless the servers found it invalid. They would refuse the same data again, and every
+      // retry would delay new changes.
       this.#compareDue = !isInvalid(error);
       throw error;
     }
   }
 
-  /** A new leader may write an older change that it learned from gossip after this comparison. */
+  /**
+   * Schedules an early comparison after the catalog was repaired, because a new leader may overwrite the repair with an
+   * older status that it learned from gossip.
+   */
   #verifyLater(): void {
     const delayMs = verifyMs * 2 ** this.#differences;
     this.#differences += 1;
     if (!this.#stopped && delayMs < compareIntervalMs) this.#compareIn(delayMs);
   }
 
-  /** Returns the revision that the catalog has now. */
+  /**
+   * Sends all services and checks, so that the servers can repair the catalog. Returns the journal revision that the
+   * catalog is at afterwards.
+   */
   async #compare(revision: number): Promise<number> {
     const { rpc, journal, state, identity, logger, clock } = this.#ports;
     const rows = {
@@ -261,7 +306,8 @@ export class AntiEntropy {
       checks: state.ownChecks(),
     };
     const sendShort = () => {
-      // The catalog uses an output only for a check that it lacks or has with another status.
+      // Shortening the outputs loses little: the servers only take the output from this request if the catalog lacks
+      // the check or has a different status for it.
       const checks = rows.checks.map((check) => ({
         ...check,
         output: check.output.slice(0, shortOutputLength),
@@ -294,9 +340,11 @@ export class AntiEntropy {
     const { clock, logger } = this.#ports;
     const earlierFailures = this.#backoff.failures;
     const backoffMs = this.#backoff.nextMs();
-    // At most `retryMsMax`, because a new leader or a raised limit ends the wait early.
+    // Wait at most `retryMsMax`, even if the server asks for longer. A new leader or a raised rate limit may allow the
+    // request sooner.
     const retryMs = Math.min(retryMsMax, Math.max(retryMsMin, retryAfterMsOf(error) ?? backoffMs));
-    // A name conflict, a missing right or an invalid row needs an operator. Other errors often end by themselves.
+    // A name conflict, a missing permission or invalid data needs an operator, so it is logged at once. Other errors
+    // often go away by themselves.
     const isRefused = error.code === 'NAME_TAKEN' || error.status === 403 || isInvalid(error);
     if (error.code === 'RATE_LIMITED') {
       if (!this.#isThrottled) logger.warn(error.message);

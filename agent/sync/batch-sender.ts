@@ -1,4 +1,7 @@
-/** Sends one batch of journal records, so that the leader knows their age, and a record that it refuses does not block the others. */
+/**
+ * Sends one batch of this agent's queued changes (journal records) to the servers. It tells the leader how old each
+ * change is, and makes sure that a change that the leader refuses does not block the rest.
+ */
 
 import { isExpected } from '../../proto/errors.ts';
 import type { Clock } from '../../proto/host.ts';
@@ -7,7 +10,11 @@ import type { AgentIdentity, JournalRecord } from '../../proto/schema/journal.ts
 import { withKeys } from '../../proto/with-keys.ts';
 import type { Journal } from './journal.ts';
 
-/** One delayed request takes three attempts. After these, inexact times are better than no delivery. */
+/**
+ * Number of attempts to deliver a batch that include the send time, `sentAtWallMs`. That time lets the leader reject a
+ * request that was delayed on the way, which would make its event times inexact. A single delayed request costs three
+ * attempts. Further attempts omit the time, because inexact event times are better than no delivery.
+ */
 const timedAttemptsMax = 4;
 
 export interface RefusedRecord {
@@ -23,14 +30,16 @@ export interface BatchSenderOptions {
   readonly journal: Pick<Journal, 'id' | 'ageMs'>;
 }
 
-/** Whether the servers would refuse the same request again. */
+/**
+ * Whether the error means that the request itself is invalid or too large, so that the servers would refuse it again.
+ */
 export function isInvalid(error: unknown): boolean {
   return isExpected(error, 'BAD_REQUEST') || isExpected(error, 'TOO_LARGE');
 }
 
 export class BatchSender {
   readonly #options: BatchSenderOptions;
-  /** The leader's wall clock minus that of this host, including the usual time of a delivery. */
+  /** Estimate of the leader's wall clock minus this host's wall clock, plus the usual network delay. */
   #offsetMs = 0;
 
   constructor(options: BatchSenderOptions) {
@@ -38,8 +47,10 @@ export class BatchSender {
   }
 
   /**
-   * Returns the last revision that the servers have, and the records in whose place they have accepted a `lost` record. Sends only the
-   * first records of a batch that is too large. Rejects with the error of the call if no record is its cause.
+   * Sends a batch of journal records. Returns the last revision that the servers have stored, and the records that the
+   * servers refused. Each refused record is replaced by a placeholder of kind `lost`, and the batch is sent again. If
+   * the batch is too large, only its first part is sent. Rejects if the call fails for a reason other than a particular
+   * record.
    */
   async send(batch: readonly JournalRecord[]): Promise<{ revision: number; refused: RefusedRecord[] }> {
     const records = [...batch];
@@ -66,7 +77,10 @@ export class BatchSender {
     }
   }
 
-  /** See `sentAtWallMs` of `journal.deliver`. */
+  /**
+   * Calls `journal.deliver`. If the leader answers that the send time `sentAtWallMs` is too far from its own clock,
+   * corrects the estimated clock offset and repeats the call. See `sentAtWallMs` of that call.
+   */
   async #deliver(journalId: string, records: readonly JournalRecord[]): Promise<number> {
     const { clock, rpc, identity, journal } = this.#options;
     for (let attempt = 1; ; attempt++) {

@@ -1,21 +1,27 @@
-/** The records of a journal file and the state that follows from them, both when the file is read and when it is written. */
+/**
+ * The file format of the journal, the agent's on-disk queue of changes for the servers, and the in-memory state that is
+ * built from the file's records. The same code updates that state when a record is written and when it is read back.
+ */
 import { assert } from '../../proto/assert.ts';
 import { decode, encode } from '../../proto/codec.ts';
 import { ExpectedError } from '../../proto/errors.ts';
 import type { JournalRecord } from '../../proto/schema/journal.ts';
 import type { LogRecord, StoredRecord } from '../../proto/store/record.ts';
 
-/** Numbers on disk; never change them. */
+/** Type codes of the records. They are stored on disk, so never change them. */
 const recordType = { entry: 1, acknowledged: 2, lost: 3, begin: 4 } as const;
 
 export type DroppedRecords = Extract<JournalRecord, { kind: 'lost' }>;
 
-/** State at the beginning of a segment file; needed when the segments before it are deleted. */
+/**
+ * The journal's state at the beginning of a segment file. It allows reading the journal after earlier segments were
+ * deleted.
+ */
 export interface JournalHeader {
   readonly id: string;
-  /** Number of the newest record. */
+  /** Revision (sequence number) of the newest journal record. */
   readonly last: number;
-  /** The servers have everything up to this number. */
+  /** Highest revision that the servers have acknowledged. */
   readonly acknowledged: number;
   readonly lost: DroppedRecords | null;
 }
@@ -39,7 +45,7 @@ export function encodeDropped(lost: DroppedRecords): LogRecord {
   return { type: recordType.lost, body: encode(lost) };
 }
 
-/** Begins a journal: records before this one no longer count. */
+/** Encodes the record that begins a new journal. All earlier records in the file become obsolete. */
 export function encodeHeader(id: string): LogRecord {
   return { type: recordType.begin, body: encode(id) };
 }
@@ -61,7 +67,7 @@ export class JournalState {
     return this.#waiting;
   }
 
-  /** Encoded bytes of these records. */
+  /** Total encoded size of the waiting records, in bytes. */
   get bytes(): number {
     return this.#bytes;
   }
@@ -71,13 +77,19 @@ export class JournalState {
     return () => encode(head);
   }
 
-  /** Only the header of the first segment counts. */
+  /**
+   * Reads the header of a segment file. Only the first segment's header is used, because replaying the records yields
+   * the state at the start of each later segment.
+   */
   readHeader(bytes: Uint8Array): void {
     if (!this.#headSeen && bytes.length > 0) this.#head = decode(bytes) as JournalHeader;
     this.#headSeen = true;
   }
 
-  /** Returns the journal record, or null for other entries of the file. */
+  /**
+   * Applies one record of the file to the state. Returns the journal record in it, or null for bookkeeping records such
+   * as acknowledgements.
+   */
   apply({ type, body, position }: StoredRecord): JournalRecord | null {
     switch (type) {
       case recordType.entry: {

@@ -1,13 +1,12 @@
 /**
- * Changes on this host that the servers have not acknowledged, in order, on disk. Records are numbered 1, 2, 3 … under the
- * id of the journal, and the servers apply each number once.
- *
- * A record gets its number at once and is sent when it is durable. Otherwise a crash could let the journal assign a number
- * again that the servers have already applied. When the disk fails, the journal continues in memory and sends everything: an
- * agent that reports nothing would be worse than one that may lose records. The next start then finds servers that have more
- * records than the file, and begins a journal with a new id (`acknowledge`).
- *
- * The size is limited. The oldest records are dropped, and one `lost` record tells the servers how many.
+ * The journal stores, on disk and in order, the changes on this host that the servers have not yet acknowledged. Its
+ * records are numbered 1, 2, 3 … under the journal's id, and the servers apply each number only once.
+ * A record is numbered at once, but only sent after it is on disk. Otherwise, after a crash, the journal could reuse a
+ * number that the servers have already applied. If the disk fails, the journal continues in memory and still sends
+ * everything, because an agent that reports nothing is worse than one that may lose records. On the next start, the
+ * servers are then ahead of the file, and the agent begins a journal with a new id (see `acknowledge`).
+ * The journal's size is limited. When it is full, the oldest records are dropped, and one `lost` record tells the
+ * servers how many.
  */
 
 import type { ExpectedError } from '../../proto/errors.ts';
@@ -36,7 +35,7 @@ export interface JournalPorts {
 export interface JournalOptions {
   /** Limit on unacknowledged records. Default 100,000. */
   readonly recordsMax?: number;
-  /** Limit on their encoded bytes. Default 64 MiB. */
+  /** Limit on the total encoded size of unacknowledged records. Default 64 MiB. */
   readonly bytesMax?: number;
   /** Size of a segment file. Default 1 MiB. */
   readonly segmentBytes?: number;
@@ -55,13 +54,15 @@ export class Journal {
   readonly #state: JournalState;
   readonly #damage: LogCorruption | null;
   readonly #listeners = new Set<() => void>();
-  /** Number of the newest record that an earlier process wrote; the records after it are from this one. */
+  /**
+   * Revision of the newest record at the time the journal was opened. All later records were written by this process.
+   */
   #openedAt: number;
-  /** Number of the newest record that may be sent. */
+  /** Revision of the newest record that is on disk, and may therefore be sent. */
   #durable: number;
   #fault: ExpectedError | null = null;
   #written: Promise<void> = Promise.resolve();
-  /** Monotonic time at which this process made each unacknowledged record, by number. */
+  /** Creation time of each unacknowledged record that this process wrote, on the monotonic clock, keyed by revision. */
   readonly #madeMs = new Map<number, number>();
 
   constructor(ports: JournalPorts, options: JournalOptions, log: SegmentLog, state: JournalState) {
@@ -105,7 +106,7 @@ export class Journal {
     return this.#state.head.id;
   }
 
-  /** Number of the newest record; 0 before the first. */
+  /** Revision (sequence number) of the newest record; 0 before the first. */
   get lastRevision(): number {
     return this.#state.head.last;
   }
@@ -120,12 +121,12 @@ export class Journal {
     return this.#damage;
   }
 
-  /** Why the journal continues in memory; null while the disk works. */
+  /** The disk error that made the journal continue in memory only; null while the disk works. */
   get fault(): ExpectedError | null {
     return this.#fault;
   }
 
-  /** Numbers and writes a record. `pending` returns it when it is durable. */
+  /** Assigns the next revision to a record and writes it. `pending` only returns the record once it is on disk. */
   append(draft: JournalDraft): JournalRecord {
     const record = withKeys(draft, { revision: this.lastRevision + 1 }) as JournalRecord;
     void this.#write([encodeEntry(record)]);
@@ -134,7 +135,10 @@ export class Journal {
     return record;
   }
 
-  /** Age in milliseconds. For a record of an earlier process it depends on the wall clock. */
+  /**
+   * Returns the age of a record in milliseconds. For a record from before a restart, the age can only be computed from
+   * the wall clock.
+   */
   ageMs({ revision, observedAtWallMs }: JournalRecord): number {
     const { clock } = this.#ports;
     const madeMs = this.#madeMs.get(revision);
@@ -142,8 +146,9 @@ export class Journal {
   }
 
   /**
-   * The oldest records that are durable and not acknowledged. A `lost` record comes first: it stands for `count` dropped
-   * records and has the number of the last of them.
+   * Returns up to `limit` of the oldest records that are on disk and not yet acknowledged. If records were dropped
+   * because the journal was full, a placeholder of kind `lost` comes first. The placeholder stands for `count` dropped
+   * records and has the revision of the last of them.
    */
   pending(limit: number): readonly JournalRecord[] {
     const { head, waiting } = this.#state;
@@ -157,9 +162,9 @@ export class Journal {
   }
 
   /**
-   * The servers have everything up to this number. If that is more than this journal ever wrote, the file is an old copy, or
-   * the disk failed in an earlier run. The servers then ignore the numbers of the records written since the start, so these
-   * are numbered again in a new journal.
+   * Records that the servers have applied everything up to `revision`. A revision higher than this journal ever wrote
+   * means that the file is an old copy, or that the disk failed before the restart. The servers would then ignore this
+   * process's records as duplicates, so the records are renumbered in a new journal.
    */
   acknowledge(revision: number): void {
     if (revision > this.lastRevision) {
@@ -172,15 +177,16 @@ export class Journal {
   }
 
   /**
-   * Begins a new journal with the records of this process. Older records are dropped: they were written before the file was
-   * copied or set back, and the agent that wrote them sends them.
+   * Begins a new journal, with a new id, when the file turns out to be a copy or an outdated version. Only the records
+   * that this process wrote are kept. Older records are dropped, because the agent that wrote them is responsible for
+   * sending them.
    */
   restart(): void {
     const own = this.#state.waiting.filter(({ record }) => record.revision > this.#openedAt);
     void this.#begin(own.map(({ record }) => record));
   }
 
-  /** Calls back when `pending` has new records. Returns the function that ends the subscription. */
+  /** Calls `listener` whenever `pending` has new records. Returns a function that unsubscribes. */
   onAppend(listener: () => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
@@ -199,7 +205,8 @@ export class Journal {
   #write(records: readonly LogRecord[]): Promise<void> {
     const head = this.#state.encodeHead();
     let position = this.#log.next;
-    // After a disk failure the positions are not used.
+    // After a disk failure, nothing more is written to the file. The records are still assigned positions in the file,
+    // but nothing uses those positions.
     const stored = this.#fault ? null : this.#log.append(records, head);
     for (const record of records) this.#state.apply(withKeys(record, { position: position++ }));
     const { id, last } = this.#state.head;
@@ -215,7 +222,7 @@ export class Journal {
   }
 
   #onDurable(id: string, revision: number): void {
-    // A late write may belong to the journal before this one.
+    // A write that completes late may belong to the previous journal.
     if (id !== this.id || revision <= this.#durable) return;
     this.#durable = revision;
     for (const listener of this.#listeners) listener();
@@ -229,7 +236,7 @@ export class Journal {
     this.#onDurable(this.id, this.lastRevision);
   }
 
-  /** A new journal with these records, numbered from 1. */
+  /** Begins a journal with a new id and these records, renumbered from 1. */
   async #begin(records: readonly JournalRecord[]): Promise<void> {
     const renumbered = records.map((record, at) => ({ ...record, revision: at + 1 }));
     this.#durable = 0;
@@ -239,7 +246,10 @@ export class Journal {
     this.#trim();
   }
 
-  /** It is unknown which records of the corrupt journal the servers have, so all of them count as lost. */
+  /**
+   * Begins a new journal after the old one was found corrupt. All records of the old journal are reported as lost,
+   * because it is unknown which of them reached the servers.
+   */
   async #beginAfter(damage: LogCorruption): Promise<void> {
     const { waiting, head } = this.#state;
     await this.#log.setAside();
@@ -257,7 +267,8 @@ export class Journal {
   #keepBounds(): void {
     const { waiting, bytes, head } = this.#state;
     if (waiting.length <= this.#recordsMax && bytes <= this.#bytesMax) return;
-    // Drops 1 % more than necessary, so that not each new record writes another `lost` record.
+    // The journal is full. Drop 1 % more records than necessary, because each drop is itself written to the file.
+    // Otherwise every new record would cause such an extra write.
     const recordsKept = Math.floor(this.#recordsMax * 0.99);
     const bytesKept = this.#bytesMax * 0.99;
     let count = 0;

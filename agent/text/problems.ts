@@ -6,7 +6,10 @@ function countText(count: number, noun: string): string {
   return `${count} ${noun}${count === 1 ? '' : 's'}`;
 }
 
-/** "Everything is passing" only if no node or instance is absent, either. */
+/**
+ * Returns the one-line summary of the cluster's problems. It says "Everything is passing" only if there are no problems
+ * and also no absent nodes or unhealthy instances.
+ */
 export function headlineOf({
   Open,
   Caused,
@@ -26,7 +29,10 @@ export function nodesText({ Nodes }: ProblemCounts): string {
   return `${Nodes.Alive} of ${countText(Nodes.Expected, 'node')} alive`;
 }
 
-/** '' if there are no such problems. */
+/**
+ * Returns the text that counts the problems that need no action, such as silenced ones or those in maintenance. Returns
+ * '' if there are none.
+ */
 export function expectedText({ Expected }: ProblemCounts): string {
   return Expected === 0 ? '' : `${Expected} silenced, in maintenance, starting or stopping`;
 }
@@ -37,7 +43,7 @@ const pauseTexts = {
   pending: 'The check has no new result yet',
 };
 
-/** Says so if the output is not current. */
+/** Returns the output to show for a problem. If the check has no current result, the text says why. */
 export function outputOf({ Kind, Paused, Output }: ApiProblem): string {
   if (Kind === 'service' && Paused === 'deregistered') return 'No instance is registered now.';
   return Paused === '' || Kind !== 'check'

@@ -2,7 +2,10 @@
 import type { Figures, Report } from '../../proto/schema/report.ts';
 import { Calendar } from '../../proto/text/period.ts';
 
-/** What the page and the table show of the figures, by heading. */
+/**
+ * The report's columns on the web page and in `rollcall report`. Each heading maps to the function that formats its
+ * cells.
+ */
 export const figureColumns: Readonly<Record<string, (figures: Figures) => string>> = {
   Uptime: ({ Uptime, Estimated }) => `${Estimated ? '~' : ''}${formatUptime(Uptime)}`,
   Down: ({ DownSeconds }) => formatSeconds(DownSeconds),
@@ -14,16 +17,16 @@ export const figureColumns: Readonly<Record<string, (figures: Figures) => string
   Unknown: ({ UnknownSeconds }) => formatSeconds(UnknownSeconds),
 };
 
-/** Rounded down, so that 100 % means no downtime at all. */
+/** Formats a share from 0 to 1 as a percentage. It rounds down, so that 100 % means no downtime at all. */
 export function formatUptime(share: number | null): string {
   if (share === null) return '-';
-  // Without the small addend, 0.29 would be 28.999 %.
+  // Adding 1e-7 corrects floating-point errors, which would turn 0.29 into 28.999 %.
   return share === 1
     ? '100 %'
     : `${(Math.min(99_999, Math.floor(share * 100_000 + 1e-7)) / 1_000).toFixed(3)} %`;
 }
 
-/** Two units, such as `3h20m`; `-` for nothing. */
+/** Formats a duration in at most two units, such as `3h20m`. Zero and null become `-`. */
 export function formatSeconds(seconds: number | null): string {
   if (seconds === null || seconds === 0) return '-';
   if (seconds < 1) return '<1s';
@@ -38,7 +41,7 @@ export function periodText({ Since, Until, Timezone }: Report): string {
   return `From ${calendar.text(Date.parse(Since))} to ${calendar.text(Date.parse(Until))} (${Timezone})`;
 }
 
-/** What a reader must know about these figures. */
+/** Returns caveats about the report's figures, such as missing or estimated data. */
 export function notesOf({ Since, Timezone, RecordedSince, ForgottenUntil, Rows }: Report): string[] {
   const timeText = (time: string) => new Calendar(Timezone).text(Date.parse(time));
   const isEstimated = Rows.some((row) => row.Estimated || row.Days?.some((day) => day.Estimated));
@@ -64,7 +67,7 @@ const csvColumns: Readonly<Record<string, (figures: Figures) => number | boolean
   estimated: ({ Estimated }) => Estimated,
 };
 
-/** A line for each row of the report, or with `isDaily` for each of its days. */
+/** Formats a report as CSV, with one line per service or node. With `isDaily`, each of them has one line per day. */
 export function reportCsv({ Rows }: Report, isDaily = false): string {
   const cellsOf = (figures: Figures) => Object.values(csvColumns).map((cell) => cell(figures) ?? '');
   const lines = Rows.flatMap((row) => {
@@ -77,7 +80,10 @@ export function reportCsv({ Rows }: Report, isDaily = false): string {
   return [header, ...lines].map((cells) => `${cells.join(',')}\n`).join('');
 }
 
-/** Anyone who may register a service chooses its name, and a spreadsheet would run one that looks like a formula. */
+/**
+ * Escapes a text for CSV. A text that looks like a formula gets a leading apostrophe, because a spreadsheet would run
+ * it, and anyone who may register a service can choose its name.
+ */
 function csvText(text: string): string {
   const safe = /^[=+\-@\t\r]/.test(text) ? `'${text}` : text;
   return /[",;\r\n]/.test(safe) ? `"${safe.replaceAll('"', '""')}"` : safe;

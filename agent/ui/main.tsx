@@ -35,7 +35,7 @@ const menu = {
 
 function View() {
   const [list = '', name, part, id] = path.value;
-  // This page needs no catalog, and is needed most when the servers are gone.
+  // The cluster page is shown even without catalog data. It needs none, and it matters most when the servers are down.
   if (list === 'cluster') return <Cluster />;
   if (!hasData.value) return <NoData />;
   if (list === 'nodes' && name !== undefined && part === 'checks' && id !== undefined) {
@@ -59,7 +59,10 @@ function View() {
   );
 }
 
-/** For the title. The overview reads the counts with its problems. */
+/**
+ * Renders nothing, but keeps the problem counts in the tab's title current. The overview does not need it, because it
+ * loads the counts with its problems.
+ */
 function ProblemCounter() {
   useAllProblems({ limit: 0 });
   return null;

@@ -1,4 +1,4 @@
-/** The address of the page. Each view has one that can be shared, with its search and filters. */
+/** Client-side routing. Each view has a shareable URL that includes its search and filters. */
 import { computed, signal } from '@preact/signals';
 import { root } from './data/root.ts';
 
@@ -26,7 +26,10 @@ export function query(name: string): string {
   return url.value.searchParams.get(name) ?? '';
 }
 
-/** Changes the address without an entry in the history of the browser: it is called for each key press. */
+/**
+ * Sets a parameter in the page's URL. It adds no entry to the browser's history, because it is called for each key
+ * press.
+ */
 export function setQuery(name: string, value: string): void {
   const next = new URL(url.peek());
   if (value === '') next.searchParams.delete(name);
@@ -57,7 +60,7 @@ export function startRouting(): void {
     history.pushState(null, '', link.href);
     url.value = new URL(link.href);
     scrollTo(0, 0);
-    // Screen readers read the new page from its heading.
+    // Focus the heading, so that screen readers start reading the new page there.
     requestAnimationFrame(() => document.querySelector('h1')?.focus());
   });
 }

@@ -1,4 +1,4 @@
-/** The title and the icon of the tab have the number of problems. */
+/** Shows the number of open problems in the browser tab's title and icon. */
 import { effect } from '@preact/signals';
 import { problemCounts } from './data/lists.ts';
 import { hasData, isStale } from './data/live.ts';

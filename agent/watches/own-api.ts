@@ -4,13 +4,16 @@ import type { AgentConfig } from '../config/agent-config.ts';
 import type { HttpsCertificates } from '../config/https-certificates.ts';
 
 export interface OwnApi {
-  /** `http://127.0.0.1:8500` */
+  /** Base URL of the API, such as `http://127.0.0.1:8500`. */
   readonly origin: string;
-  /** Null if `origin` has no TLS. */
+  /** Returns the agent's HTTPS certificates, or null if `origin` does not use TLS. */
   readonly certificates: () => HttpsCertificates | null;
 }
 
-/** Prefers HTTP, as Consul does. Null if both are disabled, or have a port that the system chooses. */
+/**
+ * Returns how watches reach this agent's API, preferring HTTP over HTTPS as Consul does. Returns null if neither has a
+ * fixed port.
+ */
 export function ownApi(
   { ports, clientHosts, httpsHosts }: Pick<AgentConfig, 'ports' | 'clientHosts' | 'httpsHosts'>,
   certificates: OwnApi['certificates'],
@@ -25,8 +28,9 @@ function hostOf([host = '']: readonly string[]): string {
 }
 
 /**
- * Options of TLS connections to `origin`. Only the certificate of this agent is accepted, but for any address, since it is often not made
- * for the loopback address. The agent identifies itself with it, too.
+ * Returns the TLS options for connecting to the agent's own API. Only the agent's own certificate is trusted. Its host
+ * names are not checked, because it is often not issued for the loopback address. The same certificate also serves as
+ * the client certificate.
  */
 export function connectOptions({ cert, key }: HttpsCertificates) {
   return { cert, key, ca: cert, allowPartialTrustChain: true, checkServerIdentity: () => undefined };

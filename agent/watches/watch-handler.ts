@@ -4,11 +4,11 @@ import { messageOf } from '../../proto/errors.ts';
 import type { WatchHandler } from '../config/agent-config.ts';
 import { loadUndici, type WatchResponse } from './watch-query.ts';
 
-/** A program that does not end would block its watch forever. */
+/** Timeout for a handler program. Without it, a program that never ends would block its watch forever. */
 const scriptTimeoutMs = 3_600_000;
 const outputBytesMax = 4_096;
 
-/** Returns what went wrong, or null. */
+/** Runs the handler once. Returns null on success, or a description of what went wrong. */
 export async function runHandler(
   handler: WatchHandler,
   response: WatchResponse,

@@ -19,11 +19,14 @@ export interface WatchQueryOptions {
 }
 
 export const loadUndici = lazyImport(() => import('undici'));
-/** As in Consul, the delay is this time multiplied by the square of the number of failures. */
+/** Base of the retry delay. As in Consul, it is multiplied by the square of the number of failures. */
 const retryMs = 5_000;
 const retryMsMax = 180_000;
 
-/** Ends when the signal aborts. */
+/**
+ * Yields the first response of the query and every response that differs from the previous response, until the
+ * AbortSignal fires.
+ */
 export async function* changedResponses(
   { type, path, token }: Pick<WatchConfig, 'type' | 'path' | 'token'>,
   api: OwnApi,
@@ -46,7 +49,8 @@ export async function* changedResponses(
       continue;
     }
     if (response.index === index) continue;
-    // A lower index means that the servers started again. The index of events is a hash.
+    // Start over if the index went down, which means that the servers' state was reset. Event watches are exempt,
+    // because their index is a hash.
     const isLower = type !== 'event' && index !== '' && BigInt(response.index) < BigInt(index);
     index = isLower ? '' : response.index;
     let { body } = response;
@@ -63,7 +67,10 @@ export async function* changedResponses(
   }
 }
 
-/** Consul's handlers get one key without a list, null for no key, and `Session` also if it is empty. */
+/**
+ * Converts a KV response to what Consul passes to its handlers: a single key without a list, null if there is no key,
+ * and a `Session` field even if it is empty.
+ */
 function keysAsInConsul(type: 'key' | 'keyprefix', body: string): string {
   const pairs = (JSON.parse(quoteFlags(body)) as ReadonlyArray<{ readonly Session?: string }>).map(
     (pair) => ({
@@ -75,7 +82,7 @@ function keysAsInConsul(type: 'key' | 'keyprefix', body: string): string {
   return `${unquoteFlags(JSON.stringify(result))}\n`;
 }
 
-/** Rejects with the error of the API. */
+/** Sends one blocking query to the agent's own API. Rejects if the API returns an error. */
 async function query(
   { origin, certificates }: OwnApi,
   path: string,
@@ -89,13 +96,13 @@ async function query(
     const { statusCode, headers, body } = await request(`${origin}${path}`, {
       signal,
       headers: token === '' ? {} : { 'X-Consul-Token': token },
-      // The API itself ends a blocking query.
+      // No timeout is needed, because the API ends a blocking query itself.
       headersTimeout: 0,
       ...(dispatcher === undefined ? {} : { dispatcher }),
     });
     const text = await body.text();
     const index = String(headers['x-consul-index'] ?? '');
-    // No key matches.
+    // A 404 with an index means that no key matches, which is a valid empty result.
     if (statusCode === 404 && index !== '') return { index, body: '[]\n' };
     if (statusCode !== 200) throw new Error(`status ${statusCode}: ${text.slice(0, 200).trim()}`);
     return { index, body: `${text.trimEnd()}\n` };

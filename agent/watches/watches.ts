@@ -15,11 +15,11 @@ import { runHandler } from './watch-handler.ts';
 import { changedResponses } from './watch-query.ts';
 
 export interface WatchPorts {
-  /** Address of the HTTP API; null: it is disabled, or its port is not known. */
+  /** Address of this agent's HTTP API; null if the API is disabled or has no fixed port. */
   readonly api: OwnApi | null;
   readonly sandbox: Pick<Sandbox, 'run'>;
   readonly logger: Logger;
-  /** Those of the current configuration, to hide them in the errors of handlers. */
+  /** Returns the secrets of the current configuration, so that they can be hidden in the errors of handlers. */
   readonly secrets: () => readonly string[];
 }
 
@@ -31,7 +31,7 @@ interface RunningWatch {
 export class Watches {
   readonly #ports: WatchPorts;
   readonly #stopped = new AbortController();
-  /** Also those of removed watches whose handler still runs. */
+  /** The running loops of all watches, including removed watches whose handler is still running. */
   readonly #loops = new Set<Promise<void>>();
   #running: readonly RunningWatch[] = [];
 
@@ -39,7 +39,10 @@ export class Watches {
     this.#ports = ports;
   }
 
-  /** Unchanged watches continue. The running handler of a changed or removed watch may finish, as in Consul. */
+  /**
+   * Applies a new list of watches. Unchanged watches keep running. As in Consul, the running handler of a changed or
+   * removed watch is allowed to finish.
+   */
   configure(configs: readonly WatchConfig[]): void {
     const { api, logger } = this.#ports;
     if (api === null) {
@@ -57,7 +60,7 @@ export class Watches {
     for (const watch of unmatched) watch.removed.abort();
   }
 
-  /** Ends running handlers. */
+  /** Stops all watches, and aborts any running handlers. */
   async stop(): Promise<void> {
     this.configure([]);
     this.#stopped.abort();

@@ -10,7 +10,9 @@ import { unlessOutOfFiles } from '../open-file-limits.ts';
 import { hostMountProblem } from './mounts.ts';
 import type { HostProcesses } from './process/processes.ts';
 
-/** Longer than any line that the kernel accepts for an interpreter. */
+/**
+ * Number of bytes to read for the first line of a script. This covers the longest `#!` line that the kernel accepts.
+ */
 const firstLineBytesMax = 256;
 
 export function hostFacts(processes: Pick<HostProcesses, 'list'>): HostFacts {
@@ -33,7 +35,7 @@ export function hostFacts(processes: Pick<HostProcesses, 'list'>): HostFacts {
 async function disk(path: string): ReturnType<HostFacts['disk']> {
   const { bsize, blocks, bfree, bavail, files, ffree } = await statfs(path);
   return {
-    // Like `df`, without the blocks that are reserved for root.
+    // As in `df`, the total excludes the blocks that are reserved for root.
     totalBytes: (blocks - (bfree - bavail)) * bsize,
     freeBytes: bavail * bsize,
     totalInodes: files,
@@ -88,7 +90,10 @@ async function group(name: string): Promise<number | null> {
   return entry === undefined ? null : Number(entry[2]);
 }
 
-/** The first line whose field has this value, split into fields. */
+/**
+ * Searches a file such as /etc/passwd for the first line that has `value` in column `field`, and returns the columns of
+ * that line.
+ */
 async function findEntry(path: string, field: number, value: string): Promise<string[] | undefined> {
   const text = await readFile(path, 'utf8').catch(unlessOutOfFiles(''));
   const entries = text.split('\n').map((line) => line.split(':'));

@@ -1,9 +1,12 @@
-/** Mounted file systems (proc_pid_mountinfo(5)), and whether they are what the host's configuration expects (fstab(5)). */
+/**
+ * Parses the list of mounted file systems (proc_pid_mountinfo(5)), and compares it with what the host is configured to
+ * mount (fstab(5)).
+ */
 import { readFile } from 'node:fs/promises';
 import { unlessOutOfFiles } from '../open-file-limits.ts';
 
 export interface Mount {
-  /** `MAJOR:MINOR`, the same for all mounts of a file system. */
+  /** Device number as `MAJOR:MINOR`. All mounts of one file system share it. */
   readonly device: string;
   /** Folder within the file system that is mounted. */
   readonly root: string;
@@ -15,7 +18,7 @@ export interface Mount {
   readonly fileSystemOptions: readonly string[];
 }
 
-/** File systems that cannot be written to. */
+/** File system types that are always read-only. */
 const readOnlyTypes = /^(?:cramfs|erofs|iso9660|romfs|squashfs|udf)$/;
 
 export function parseMountinfo(text: string): Mount[] {
@@ -36,8 +39,8 @@ export function parseMountinfo(text: string): Mount[] {
 }
 
 /**
- * What is wrong with the mount that holds `path`, an absolute path without symbolic links; null when nothing is. `initMountinfo` is that
- * of process 1, or ''.
+ * Describes what is wrong with the mount that contains `path`, or returns null if nothing is wrong. `path` must be
+ * absolute and free of symbolic links. `initMountinfo` is the mountinfo of process 1, or '' if it is not available.
  */
 export function mountProblem(
   path: string,
@@ -57,7 +60,8 @@ export function mountProblem(
   const entry = innermost(expected, path);
   const own = innermost(parseMountinfo(mountinfo), path);
   if (own === undefined) return null;
-  // systemd gives a service read-only copies of the host's mounts. In a container, process 1 may have another file system at this path.
+  // Prefer the mount as process 1 sees it, because systemd can give a service read-only copies of the host's mounts.
+  // The device must match, because in a container process 1 may have a different file system at this path.
   const ofInit = innermost(parseMountinfo(initMountinfo), path);
   const mount = ofInit?.device === own.device ? ofInit : own;
   if (entry !== undefined && entry.mountPoint.length > mount.mountPoint.length) {
@@ -65,8 +69,9 @@ export function mountProblem(
   }
   const isReadOnly = mount.fileSystemOptions.some((option) => option === 'ro' || option === 'emergency_ro');
   if (!isReadOnly || readOnlyTypes.test(mount.type)) return null;
-  // After an error, the kernel makes a file system read-only without changing the options of its mounts. Newer kernels report `rw`
-  // and `emergency_ro` for the file system (findings/linux-ext4-emergency-ro.sh).
+  // After a disk error, the kernel makes a file system read-only, but its mounts keep the option `rw`. That
+  // contradiction reveals the error. Newer kernels also keep `rw` on the file system itself, and add `emergency_ro`
+  // (findings/linux-ext4-emergency-ro.sh).
   if (mount.options.includes('rw'))
     return 'the file system has become read-only, probably after a disk error (see dmesg)';
   return entry?.mountPoint === mount.mountPoint && !entry.options.includes('ro')
@@ -74,7 +79,7 @@ export function mountProblem(
     : null;
 }
 
-/** Like `mountProblem` for this host; null on systems without these files. */
+/** Runs `mountProblem` with this host's mountinfo and fstab. Returns null on systems that lack these files. */
 export async function hostMountProblem(path: string): Promise<string | null> {
   const [mountinfo, fstab, initMountinfo] = await Promise.all(
     ['/proc/self/mountinfo', '/etc/fstab', '/proc/1/mountinfo'].map((file) =>
@@ -84,7 +89,10 @@ export async function hostMountProblem(path: string): Promise<string | null> {
   return mountProblem(path, mountinfo!, fstab!, initMountinfo);
 }
 
-/** Of the entries that contain the path, the one with the longest mount point; of equal ones the last, which covers the others. */
+/**
+ * Returns the entry with the longest mount point that contains `path`. If several entries share that mount point, the
+ * last wins, because a later mount hides earlier mounts.
+ */
 function innermost<Entry extends { readonly mountPoint: string }>(
   entries: readonly Entry[],
   path: string,
@@ -98,7 +106,7 @@ function innermost<Entry extends { readonly mountPoint: string }>(
     );
 }
 
-/** Spaces and backslashes are written as octal numbers. */
+/** Decodes the octal escapes that mountinfo and fstab use for spaces and backslashes, such as `\040`. */
 function decodeOctal(text: string): string {
   return text.replaceAll(/\\([0-7]{3})/g, (_, octal: string) =>
     String.fromCharCode(Number.parseInt(octal, 8)),

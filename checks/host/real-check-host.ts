@@ -1,4 +1,7 @@
-/** What check types need from this host. The agent adds what they need from the agent: aliases and the leader's clock. */
+/**
+ * Gives the check types access to this host: network, processes and files. The agent adds the rest of `CheckHost`: the
+ * catalog reads for alias checks, and the leader's clock.
+ */
 
 import { NetworkError } from '../../proto/check-host.ts';
 import { hostClock } from '../../proto/host-clock.ts';
@@ -18,7 +21,10 @@ import { hostSpawner } from './process/spawner.ts';
 
 const dockerSocket = '/var/run/docker.sock';
 
-/** `owner` identifies this agent over restarts; `onUnmarkedOrphan` is described at `OrphanReaperOptions`. */
+/**
+ * Creates the parts of `CheckHost` that access this host. `owner` is a string that identifies this agent across
+ * restarts. `onUnmarkedOrphan` reports certain processes that scripts have left behind, see `OrphanReaperOptions`.
+ */
 export function realCheckHost(
   owner: string,
   onUnmarkedOrphan: NonNullable<SandboxOptions['onUnmarkedOrphan']> = () => {},
@@ -36,7 +42,7 @@ export function realCheckHost(
     clock,
     random: hostRandom(),
     owner,
-    // Each access to `process.env` searches the environment of the process.
+    // Copy the environment once, because every access to `process.env` searches it again.
     environment: { ...process.env },
     uid: process.getuid?.() ?? 0,
     isInit: process.pid === 1,
@@ -52,7 +58,7 @@ export function realCheckHost(
   };
 }
 
-/** Everything with which a check opens a connection. Each gets its addresses from `lookup`. */
+/** Creates all clients through which checks open connections. Every client resolves its addresses with `lookup`. */
 function networkClients(lookup: Lookup, proxyFor: ProxyFor) {
   return {
     http: hostHttp(lookup, proxyFor),

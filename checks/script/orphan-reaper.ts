@@ -11,13 +11,16 @@
 import type { ControlGroup, ScriptProcess, ScriptProcesses } from '../../proto/check-host.ts';
 import type { Clock, Random, Timer } from '../../proto/host.ts';
 
-/** Environment variable whose value names the run. */
+/** Name of the environment variable that identifies a script run. Every process that the script starts inherits it. */
 export const runVariable = 'ROLLCALL_RUN';
 /** Time between the end of a run and the next scan. */
 const scanDelayMs = 10_000;
-/** A program that forks faster than it is found needs several scans in a row. */
+/**
+ * Maximum number of scans in a row for processes to kill. One scan is not enough if a program forks again before it is
+ * killed.
+ */
 const roundsMax = 10;
-/** Program names that were reported, so that each is reported once. */
+/** Maximum number of program names that are remembered in order to call `onUnmarkedOrphan` only once per name. */
 const reportedMax = 1_000;
 
 export interface OrphanReaperOptions {
@@ -25,11 +28,14 @@ export interface OrphanReaperOptions {
   readonly group: ControlGroup;
   readonly clock: Clock;
   readonly random: Random;
-  /** Identifies this agent over restarts, so that it finds what its runs left behind before a crash. */
+  /**
+   * A string that identifies this agent across restarts, so that the agent also finds the processes that its scripts
+   * left behind before a crash.
+   */
   readonly owner: string;
   /**
-   * Reports a process without the variable, and whether it could be killed. Called once for each program name, because a
-   * script may leave one behind with every run.
+   * Called for a process that a script has left behind and that lacks the `ROLLCALL_RUN` environment variable. It is
+   * called only once per program name, because a script may leave such a process behind on every run.
    */
   readonly onUnmarkedOrphan?: (process: ScriptProcess, killed: boolean) => void;
 }
@@ -39,7 +45,10 @@ export class OrphanReaper {
   readonly #instance: string;
   readonly #activeRuns = new Set<string>();
   readonly #reported = new Set<string>();
-  /** Processes without the variable, with the runs that may have started them. */
+  /**
+   * Processes that lack the `ROLLCALL_RUN` environment variable, each with the script runs that were active when the
+   * process was first seen. Any of these runs may have started the process.
+   */
   #unmarked = new Map<string, ReadonlySet<string>>();
   #runs = 0;
   #killed = 0;
@@ -58,7 +67,9 @@ export class OrphanReaper {
     return this.#killed;
   }
 
-  /** Returns the value of `runVariable` for a new run. Call `endRun` with it in any case. */
+  /**
+   * Registers a new run and returns its value for `runVariable`. The caller must always pass that value to `endRun`.
+   */
   async startRun(): Promise<string> {
     await this.#options.group.enter();
     const run = `${this.#options.owner}:${this.#instance}:${++this.#runs}`;
@@ -66,7 +77,10 @@ export class OrphanReaper {
     return run;
   }
 
-  /** `scanNow`: the run has probably left processes behind. Otherwise one later scan serves many runs. */
+  /**
+   * Marks a run as ended. Pass `scanNow` if the run has probably left processes behind. Otherwise the scan for orphans
+   * is delayed, so that one scan covers many runs.
+   */
   async endRun(run: string, scanNow: boolean): Promise<void> {
     this.#activeRuns.delete(run);
     if (scanNow) await this.killOrphans();
@@ -75,7 +89,7 @@ export class OrphanReaper {
     }
   }
 
-  /** Kills what is left of runs that are over, also of runs before a restart of the agent. */
+  /** Kills the processes that finished runs have left behind, including runs from before a restart of the agent. */
   killOrphans(): Promise<void> {
     this.#timer?.cancel();
     this.#timer = null;
@@ -85,7 +99,7 @@ export class OrphanReaper {
       });
       return this.#scan;
     }
-    // The active scan may have missed a process that has become an orphan just now.
+    // Queue a second scan, because the scan in progress may have missed a process that has only just become an orphan.
     this.#nextScan ??= this.#scan.then(() => {
       this.#nextScan = null;
       return this.killOrphans();
@@ -93,7 +107,7 @@ export class OrphanReaper {
     return this.#nextScan;
   }
 
-  /** Call it when all runs have ended. */
+  /** Kills the remaining orphans and leaves the control group. Call it after all runs have ended. */
   async stop(): Promise<void> {
     this.#stopped = true;
     if (this.#runs > 0) await this.killOrphans();
@@ -138,7 +152,7 @@ export class OrphanReaper {
   }
 }
 
-/** The kernel reuses process ids, so the id alone is not enough. */
+/** Identifies a process by its pid and start time, because the kernel reuses pids. */
 function idOf({ pid, startTicks }: ScriptProcess): string {
   return `${pid}@${startTicks}`;
 }

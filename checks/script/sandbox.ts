@@ -9,13 +9,19 @@ import { defaultPath, verifyProgram } from './verify-program.ts';
 
 /** Default time between SIGTERM and SIGKILL. */
 const killAfterMs = 2_000;
-/** Only these variables of the agent are passed on, because others may contain secrets. */
+/** The agent's environment variables that scripts inherit. Other variables may contain secrets. */
 const inheritedVariables = /^(?:PATH|HOME|USER|LOGNAME|SHELL|TZ|TMPDIR)$/;
-/** Plugins parse and print numbers in their locale. In one with decimal commas, `-w 0.5` would mean 0. */
+/**
+ * Variables that select a locale. Scripts run in `neutralLocale` unless their definition sets one, because plugins
+ * parse and print numbers by locale: with decimal commas, `-w 0.5` would mean 0.
+ */
 const localeVariables = /^(?:LANG|LANGUAGE|LC_[A-Z]+)$/;
 const neutralLocale = 'C.UTF-8';
 
-/** The part of a script spec that a run needs. Most of it is optional for the system programs that other check types use. */
+/**
+ * The parts of a script check's spec that the sandbox needs. Most are optional, because other check types also run
+ * programs here, such as `ping`.
+ */
 export type ProgramRequest = Pick<SpecOf<'script'>, 'args' | 'cwd'> &
   Partial<Omit<SpecOf<'script'>, 'type'>> &
   Pick<SpawnRequest, 'input'>;
@@ -26,7 +32,10 @@ export interface SandboxOptions extends OrphanReaperOptions {
   readonly environment: Readonly<Record<string, string | undefined>>;
   /** User id of this process. */
   readonly uid: number;
-  /** This process is PID 1. It would have to reap orphaned processes, which Node.js cannot do. */
+  /**
+   * Whether this process is PID 1. Scripts are then refused, because PID 1 must reap orphaned processes, which Node.js
+   * cannot do.
+   */
   readonly isInit: boolean;
 }
 
@@ -35,7 +44,7 @@ export type SandboxResult =
       readonly ok: true;
       readonly result: SpawnResult;
       readonly argv: readonly string[];
-      /** What is wrong with a script that could not run; usually ''. */
+      /** A hint at why the script could not run, such as Windows line ends. Usually ''. */
       readonly advice: string;
     }
   /** Why the program was not started. */
@@ -44,7 +53,7 @@ export type SandboxResult =
 interface Identity {
   readonly uid: number;
   readonly gid: number;
-  /** '' when the definition has only a group. */
+  /** The user name, or '' if the definition only sets a group. */
   readonly name: string;
   readonly home: string;
 }
@@ -67,7 +76,10 @@ export class Sandbox {
     return this.#reaper.killed;
   }
 
-  /** Runs a program. Resolves when it and all processes that it started and that can be found have ended. */
+  /**
+   * Runs a program. Resolves when the program has ended, along with every process that it started and that the sandbox
+   * can find.
+   */
   async run(request: ProgramRequest, context: RunContext): Promise<SandboxResult> {
     if (this.#options.isInit) return { ok: false, reason: isInitReason };
     const identity = await this.#identity(request);
@@ -95,12 +107,12 @@ export class Sandbox {
     return { ok: true, result, argv: program.argv, advice };
   }
 
-  /** Kills what is left of runs that are over, also of runs before a restart of the agent. */
+  /** Kills the processes that finished runs have left behind, including runs from before a restart of the agent. */
   killOrphans(): Promise<void> {
     return this.#reaper.killOrphans();
   }
 
-  /** Call it when all runs have ended. */
+  /** Kills the remaining orphans and cleans up. Call it after all runs have ended. */
   async stop(): Promise<void> {
     await this.#reaper.stop();
   }
@@ -118,7 +130,10 @@ export class Sandbox {
     }
   }
 
-  /** Null: the agent's own user. A string: the reason why the user or group cannot be used. */
+  /**
+   * Looks up the user and group that the program should run as. Returns null for the agent's own user, and an error
+   * text if the user or group does not exist.
+   */
   async #identity({ user = '', group = '' }: ProgramRequest): Promise<Identity | string | null> {
     const { facts } = this.#options;
     if (user === '' && group === '') return null;

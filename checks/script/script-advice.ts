@@ -7,14 +7,17 @@ import { interpreters } from './verify-program.ts';
 type AdviceFacts = Pick<HostFacts, 'file' | 'firstLine'>;
 
 const shells = /^(?:sh|bash|dash|ash|zsh|ksh)$/;
-/** Exit codes of a shell, or of `env`, that cannot run a command. */
+/** Exit codes with which a shell or `env` reports that it could not run a command. */
 const notRun = [126, 127];
-/** Exit code of a shell for a syntax error. Plugins of Nagios use it for critical. */
+/** Exit code with which a shell reports a syntax error. Nagios plugins use the same code for "critical". */
 const shellError = 2;
 const sudoRefusal =
   /^sudo: .*(?:no new privileges|is required|command not found|must have a tty|effective uid is not 0|unable to execute)|^Sorry, user \S+ (?:is not allowed to execute|may not run sudo)|^\S+ is not in the sudoers file/m;
 
-/** One line, or '' if there is nothing to explain. Reads the first line of the program and of its first argument. */
+/**
+ * Returns a one-line explanation of why a script did not run, or '' if there is nothing to explain. It may read the
+ * first line of the program, or of the script in its first argument.
+ */
 export async function scriptAdvice(
   argv: readonly string[],
   cwd: string,
@@ -54,18 +57,25 @@ async function exists(path: string, facts: AdviceFacts): Promise<boolean> {
   );
 }
 
-/** True if the exit code hides that nothing was checked: `sudo` exits with 1 when it refuses, check_log 2.3.3 with 0 when it cannot write. */
+/**
+ * Whether the script failed before it checked anything, although its exit code looks like a normal result. `sudo` exits
+ * with 1 (warning) when it refuses to run a command, and check_log 2.3.3 exits with 0 when it cannot write.
+ */
 export function hasCheckedNothing(exitCode: number | null, output: string): boolean {
   if (exitCode === 1) return sudoRefusal.test(output);
   return exitCode === 0 && /check_log: .{1,4096}: (?:Read-only file system|Permission denied)$/m.test(output);
 }
 
-/** One line about the restriction of the systemd service that may have caused this output, or ''. */
+/**
+ * Returns a one-line hint if the output suggests that the restrictions of rollcall's systemd service blocked the
+ * script, or '' otherwise.
+ */
 export function restrictionAdvice(output: string): string {
   if (output.includes('"no new privileges"')) {
     return "rollcall's systemd service does not allow sudo without a drop-in (docs/install.md, Scripts with sudo)";
   }
-  // sudo works without its own files in /run.
+  // Ignore "Read-only file system" when the message comes from sudo, which still works when it cannot write its own
+  // files in /run.
   return /^(?!sudo: ).*: Read-only file system/m.test(output)
     ? "under rollcall's systemd service, scripts can write only to /tmp, /var/tmp and the data directory: add other folders to ReadWritePaths"
     : '';

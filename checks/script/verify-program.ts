@@ -13,9 +13,9 @@ const writableByOthers = 0o002;
 export interface ProgramOptions {
   readonly argv: readonly string[];
   readonly cwd: string;
-  /** PATH of its environment. */
+  /** The PATH in which to search for the program. */
   readonly path: string;
-  /** Required SHA-256 of its content, in lower-case hex; '' for none. */
+  /** The SHA-256 that the program or script must have, in lower-case hex, or '' if any content is accepted. */
   readonly sha256: string;
 }
 
@@ -86,7 +86,7 @@ async function findScript(
   return file?.isFile ? { path, file } : null;
 }
 
-/** Null when other users can neither write the file nor replace it. */
+/** Returns an error text if other users can modify or replace the file, or null if the file is safe to run. */
 async function writableReason(
   path: string,
   file: FileFacts,

@@ -2,14 +2,14 @@
 declare module 'net-snmp' {
   export interface Varbind {
     readonly oid: string;
-    /** The tag of BER. */
+    /** The type of the value, as its BER tag. */
     readonly type: number;
     readonly value: Buffer | string | number | boolean | null;
   }
 
   export interface Session {
     get(oids: readonly string[], done: (error: Error | null, varbinds: Varbind[]) => void): void;
-    /** `feed` returns true to stop. */
+    /** Walks all values below `oid` and passes them to `feed`, which returns true to stop the walk. */
     subtree(oid: string, feed: (varbinds: Varbind[]) => boolean, done: (error?: Error | null) => void): void;
     on(event: 'error', listener: (error: Error) => void): void;
   }

@@ -6,22 +6,31 @@ import { decodeValue, type SnmpValue } from './values.ts';
 
 const sysUpTime = '1.3.6.1.2.1.1.3.0';
 const rowsMax = 20_000;
-/** Names in the message about a row that was not found. */
+/** Maximum number of row names that are listed in the error message when the wanted row is not found. */
 const namesShownMax = 20;
 
 export interface Reading {
-  /** With the index of the row. */
+  /** The OID that was read, including the row index. */
   readonly oid: string;
   readonly value: SnmpValue;
-  /** Null without `snmp_percent_of`. */
+  /**
+   * The total that the value is a percentage of, read from the OID in `snmp_percent_of`. Null if the check does not set
+   * that key.
+   */
   readonly total: SnmpValue | null;
-  /** Hundredths of a second since the device's SNMP agent started. Null without `snmp_rate`, and if the device does not show it. */
+  /**
+   * Time since the device's SNMP agent started, in hundredths of a second. Null if the check does not use `snmp_rate`,
+   * or if the device does not report it.
+   */
   readonly uptime: number | null;
 }
 
 type Spec = SpecOf<'snmp'>;
 
-/** Rejects with a NetworkError, also when a value or the row is missing. */
+/**
+ * Reads the check's values from the device. Rejects with a NetworkError on any failure, including a missing value or
+ * row.
+ */
 export async function read(session: SnmpSession, { oid, row, totalOid, isRate }: Spec): Promise<Reading> {
   const index = row === null ? '' : await findRow(session, row);
   const oids = [
@@ -44,7 +53,7 @@ export async function read(session: SnmpSession, { oid, row, totalOid, isRate }:
   };
 }
 
-/** Returns the index with its leading dot. */
+/** Finds the table row with the given name, and returns its index with a leading dot, such as `.3`. */
 async function findRow(session: SnmpSession, { oid, name }: NonNullable<Spec['row']>): Promise<string> {
   const others: string[] = [];
   let index: string | undefined;

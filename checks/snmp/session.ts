@@ -1,6 +1,6 @@
 /**
- * SNMP requests with the package `net-snmp`, over a socket of the dialer. Each run has its own session: one of v3 would refuse a
- * device that was replaced.
+ * Sends SNMP requests with the `net-snmp` package, over a socket from the dialer. Each run opens a new session, because
+ * a long-lived SNMPv3 session would reject a device after it has been replaced.
  */
 import { EventEmitter } from 'node:events';
 import snmp, { type Session, type Varbind } from 'net-snmp';
@@ -8,17 +8,19 @@ import { type DatagramSocket, NetworkError } from '../../proto/check-host.ts';
 import { messageOf } from '../../proto/errors.ts';
 import type { SnmpCredentials } from '../../proto/schema/definitions.ts';
 
-/** Each request is sent this often within the timeout. */
+/** Maximum number of times that a request is sent within the timeout. */
 const tries = 3;
 
-/** Both reject with a NetworkError. A missing value is not an error: see `decodeValue`. */
+/**
+ * Requests to one device. Both methods reject with a NetworkError. A missing value is not an error, see `decodeValue`.
+ */
 export interface SnmpSession {
   get(oids: readonly string[]): Promise<readonly Varbind[]>;
   /** Calls `visit` for each value below the OID, until it returns true. */
   walk(oid: string, visit: (varbind: Varbind) => boolean): Promise<void>;
 }
 
-/** The session ends when the socket is closed. */
+/** Opens an SNMP session on the socket. The session ends when the socket is closed. */
 export function openSession(
   socket: DatagramSocket,
   credentials: SnmpCredentials,
@@ -43,10 +45,10 @@ export function openSession(
   };
 }
 
-/** The package's names. */
+/** Maps rollcall's names of the encryption protocols to the names in `net-snmp`. */
 const privProtocols = { aes: 'aes', aes256: 'aes256b', aes256c: 'aes256r' } as const;
 
-/** The address is not used, because the socket is connected. */
+/** Creates an SNMP v2c or v3 session. The target address is left empty, because the socket is already connected. */
 function createSession(credentials: SnmpCredentials, options: object): Session {
   if ('community' in credentials) {
     return snmp.createSession('', credentials.community, { ...options, version: snmp.Version2c });
@@ -67,7 +69,10 @@ function createSession(credentials: SnmpCredentials, options: object): Session {
   return session;
 }
 
-/** The package verifies a response only if the response says that it is authenticated. A test notices when this method is renamed. */
+/**
+ * Makes the session reject unauthenticated responses. By itself, `net-snmp` only verifies a response that claims to be
+ * authenticated. This patches an internal method of the package; a test fails if that method is renamed.
+ */
 function requireAuthentication(session: Session): void {
   type Handler = (
     request: { responseCb(error: Error): void },
@@ -81,7 +86,10 @@ function requireAuthentication(session: Session): void {
       : request.responseCb(new Error('the response is not authenticated'));
 }
 
-/** What the package uses of `dgram.Socket`. `onError` gets what it throws for a datagram, which would otherwise end the agent. */
+/**
+ * Wraps the socket in the part of the `dgram.Socket` interface that `net-snmp` uses. If the package throws while it
+ * parses a datagram, the error goes to `onError` instead of crashing the agent.
+ */
 function asDgramSocket(socket: DatagramSocket, onError: (error: Error) => void): EventEmitter {
   const events = new EventEmitter();
   socket.onDatagram((datagram) => {
@@ -91,7 +99,7 @@ function asDgramSocket(socket: DatagramSocket, onError: (error: Error) => void):
       onError(new Error(`the response is not valid SNMP: ${messageOf(error)}`));
     }
   });
-  // Stops the timers of open requests.
+  // The `close` event makes `net-snmp` stop the timers of its pending requests.
   socket.closed.addEventListener('abort', () => events.emit('close'));
   return Object.assign(events, {
     ref() {},
@@ -103,7 +111,7 @@ function asDgramSocket(socket: DatagramSocket, onError: (error: Error) => void):
   });
 }
 
-/** Beginnings of the package's messages. */
+/** Maps the beginnings of `net-snmp`'s error messages to texts that name the setting to fix. */
 const advice: ReadonlyArray<readonly [start: string, text: string]> = [
   ['Unknown User Name', 'the device does not know snmp_user'],
   ['Wrong Digest', 'snmp_auth_password or snmp_auth_protocol is wrong'],

@@ -1,4 +1,4 @@
-/** Has the worst status among the checks of another service or node. */
+/** The alias check, which takes on the worst status among the checks of another service or node. */
 import { messageOf } from '../../proto/errors.ts';
 import { discoveryStatus } from '../../proto/schema/consul-status.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
@@ -15,11 +15,17 @@ export interface FollowedCheck {
 }
 
 export interface AliasSource {
-  /** Checks in the catalog, read with the token of the check `aliasId`. `service` '' means the checks of the node itself. */
+  /**
+   * Reads the checks of a service from the catalog, with the ACL token of the alias check `aliasId`. If `service` is
+   * '', it reads the checks of the node itself.
+   */
   checksOf(node: string, service: string, aliasId: string): Promise<readonly FollowedCheck[]>;
 }
 
-/** For aliases of other nodes. The agent updates aliases of its own node itself when a check changes. */
+/**
+ * Creates the check type for alias checks that follow another node. Alias checks that follow the agent's own node are
+ * not run on a schedule: the agent updates them whenever a followed check changes.
+ */
 export function aliasCheck(source: AliasSource): CheckType<SpecOf<'alias'>> {
   return {
     async run({ node, service }, { checkId }) {
@@ -32,7 +38,10 @@ export function aliasCheck(source: AliasSource): CheckType<SpecOf<'alias'>> {
   };
 }
 
-/** With Consul's texts. No checks means passing, as in Consul. */
+/**
+ * Computes the result of an alias from the checks that it follows, in Consul's wording. As in Consul, an alias without
+ * any checks is passing.
+ */
 export function aliasResult(checks: readonly FollowedCheck[]): CheckResult {
   if (checks.length === 0) return passing('No checks found.');
   const worst =
@@ -43,7 +52,7 @@ export function aliasResult(checks: readonly FollowedCheck[]): CheckResult {
   return { status: toResultStatus(worst.status), output };
 }
 
-/** Pending and stale checks count as critical, as they are shown in Consul's API. */
+/** Maps pending and stale to critical, which is how the Consul API shows them. */
 function toResultStatus(status: string): ResultStatus {
   return status === 'passing' || status === 'warning' ? status : 'critical';
 }

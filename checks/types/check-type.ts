@@ -1,4 +1,7 @@
-/** What the runner needs of a check type: it runs a spec and returns a result. */
+/**
+ * The interface between the check runner and a check type such as `http` or `script`: the check type runs a check once
+ * and returns a result.
+ */
 import type { LightAbortSignal } from '../../proto/light-abort.ts';
 import type { CheckSpec, CheckTypeName } from '../../proto/schema/definitions.ts';
 import type { Redact } from '../../proto/text/redact.ts';
@@ -9,9 +12,15 @@ import type { ResultStatus } from '../status-machine.ts';
 /** What one run returned. */
 export interface CheckResult {
   readonly status: ResultStatus;
-  /** The output of the checked program is limited to `outputBytesMax`; the check type may add a sentence. */
+  /**
+   * The output text. The part that comes from the checked program is limited to `outputBytesMax`, and the check type
+   * may add a sentence of its own.
+   */
   readonly output: string;
-  /** The run found nothing wrong, but could not tell yet, such as the first reading of a rate. It ends no failure. */
+  /**
+   * Whether the run could not judge the health yet, such as on the first reading of a rate. Such a result does not make
+   * a failing check recover.
+   */
   readonly isInconclusive?: boolean;
   readonly metrics?: readonly Metric[];
   /** More facts about the run, such as exit code, signal and times. */
@@ -24,11 +33,18 @@ export interface RunContext {
   readonly outputBytesMax: number;
   /** Aborts when the agent stops or the check is removed. The result is then ignored. */
   readonly signal: LightAbortSignal;
-  /** The whole output is redacted after the run. This is for a check type that truncates text without an `OutputBuffer`. */
+  /**
+   * Removes secrets from a text. The whole output is redacted after the run anyway, but a secret that was cut in half
+   * would not be recognized then. So a check type that truncates text without an `OutputBuffer` must call this
+   * function.
+   */
   readonly redact?: Redact;
 }
 
-/** Only `os_service` and `snmp` have state between runs. Expected failures, such as a refused connection, are critical results; only bugs throw. */
+/**
+ * Runs the checks of one type. Expected failures, such as a refused connection, are returned as critical results; only
+ * bugs throw. Only `os_service` and `snmp` keep state between runs.
+ */
 export interface CheckType<Spec> {
   run(spec: Spec, context: RunContext): Promise<CheckResult>;
 }

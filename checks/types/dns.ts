@@ -23,7 +23,7 @@ export function dnsCheck(resolver: Resolver): CheckType<SpecOf<'dns'>> {
   };
 }
 
-/** Names are case-insensitive and may end with a dot. */
+/** Normalizes a record for comparison, because DNS names are case-insensitive and may end with a dot. */
 function normalize(record: string): string {
   return record.toLowerCase().replace(/\.$/, '');
 }

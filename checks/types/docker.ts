@@ -11,10 +11,10 @@ import { parsePerfdata, perfdataBytesMax } from '../perfdata.ts';
 import { type CheckResult, type CheckType, critical } from './check-type.ts';
 import { exitStatus } from './script.ts';
 
-/** When a program writes more, the run ends and is critical. */
+/** Maximum output that is read from the program. If the program writes more, the run ends as critical. */
 const outputReadBytesMax = 8_388_608;
 const responseBytesMax = 65_536;
-/** Stream number, three zeros, length. */
+/** Size of a frame header in Docker's output stream: the stream number, three zero bytes, and a 4-byte length. */
 const frameHeaderBytes = 8;
 
 export function dockerCheck(
@@ -93,7 +93,7 @@ function resultOf(
   return { status: exitStatus(ExitCode, warningExitCodes), output, metrics, details: { exitCode: ExitCode } };
 }
 
-/** The engine sends stdout and stderr as frames of one stream. */
+/** Joins the frames in which the Docker engine sends stdout and stderr into one text. */
 function joinFrames(stream: Uint8Array, outputBytesMax: number): string {
   const output = new OutputBuffer(outputBytesMax);
   const frames = Buffer.from(stream);

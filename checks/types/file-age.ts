@@ -8,7 +8,10 @@ import { type CheckType, critical, warning } from './check-type.ts';
 import { compareToThresholds, metric } from './thresholds.ts';
 import { orNullAfter } from './timeout.ts';
 
-/** Normal difference between the clocks of this host and a file server. */
+/**
+ * How far in the future a file may be dated without a warning, because the clocks of this host and of a file server can
+ * differ.
+ */
 const clockDifferenceMsMax = 60_000;
 
 export function fileAgeCheck(facts: Pick<HostFacts, 'file'>, clock: Clock): CheckType<SpecOf<'file_age'>> {
@@ -25,7 +28,8 @@ export function fileAgeCheck(facts: Pick<HostFacts, 'file'>, clock: Clock): Chec
           const output = `File ${path}: written ${secondsText(ageSeconds)} ago`;
           return compareToThresholds(ageSeconds, thresholds, output, metrics);
         }
-        // The real age is unknown, and without a warning the check would pass for a long time.
+        // The file is dated in the future, so its real age is unknown. Report at least a warning, or the check would
+        // pass for a long time.
         const output = `File ${path}: dated ${secondsText(-ageSeconds)} in the future; a clock is wrong, on this host or where the file was written`;
         const result = compareToThresholds(-ageSeconds, thresholds, output, metrics);
         return result.status === 'passing' ? warning(output, { metrics }) : result;

@@ -9,11 +9,11 @@ import { type CheckResult, type CheckType, critical, passing } from './check-typ
 import { withAdvice } from './network-failure.ts';
 
 const path = '/grpc.health.v1.Health/Check';
-/** A valid response has seven bytes. */
+/** Maximum size of a response. A valid response has only seven bytes. */
 const responseBytesMax = 65_536;
 const frameHeaderBytes = 5;
 
-/** By number. */
+/** Names of the gRPC status codes, indexed by code. */
 const codeNames = (
   'OK Canceled Unknown InvalidArgument DeadlineExceeded NotFound AlreadyExists PermissionDenied ResourceExhausted ' +
   'FailedPrecondition Aborted OutOfRange Unimplemented Internal Unavailable DataLoss Unauthenticated'
@@ -74,7 +74,7 @@ function rpcError(code: string, description: string): CheckResult {
   return critical(`rpc error: code = ${code} desc = ${description}`);
 }
 
-/** `HealthCheckRequest { string service = 1 }` in an uncompressed frame. */
+/** Encodes `HealthCheckRequest { string service = 1 }` as an uncompressed gRPC frame. */
 function encodeRequest(service: string): Uint8Array {
   const text = Buffer.from(service);
   const message =
@@ -88,7 +88,10 @@ function varint(value: number): number[] {
   return value < 0x80 ? [value] : [(value & 0x7f) | 0x80, ...varint(value >>> 7)];
 }
 
-/** Status of `HealthCheckResponse { ServingStatus status = 1 }`, in which 0 is left out. Null: not such a message. */
+/**
+ * Decodes `HealthCheckResponse { ServingStatus status = 1 }` and returns the name of the status, or null if the frame
+ * is not such a message. Protobuf omits the value 0, so an empty message means UNKNOWN.
+ */
 function decodeStatus(frame: Uint8Array): string | null {
   const bytes = Buffer.from(frame);
   if (bytes.length < frameHeaderBytes || bytes[0] !== 0) return null;

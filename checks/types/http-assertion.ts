@@ -7,7 +7,7 @@ import { ownValue } from '../../proto/type-guards.ts';
 import { textOf } from '../output-buffer.ts';
 
 const dayMs = 86_400_000;
-/** Longer values are truncated in the output. */
+/** Maximum number of characters of a header, body or JSON value that are quoted in the check's output. */
 const shownLengthMax = 200;
 export const bodyAssertedBytesMax = 1_048_576;
 const tooLong = 'the body is longer than 1 MiB, and only its first MiB is checked';
@@ -24,7 +24,7 @@ export interface TimedResponse {
   readonly wallMs: number;
 }
 
-/** Everything in which the response differs from the assertion. */
+/** Returns all the ways in which the response fails the assertion. */
 export function assertResponse(assertion: HttpAssertion | null, timed: TimedResponse): Failure[] {
   if (assertion === null) return [];
   const { response, latencyMs, wallMs } = timed;
@@ -70,7 +70,7 @@ function headerFailures({ headers }: HttpAssertion, response: HttpResponse): Fai
   return headers.flatMap(({ name, pattern }) => {
     const value = ownValue(response.headers, name);
     if (value === undefined) return [failure(`header ${name} is missing`)];
-    // Upper and lower case are equal in most headers.
+    // Compare case-insensitively, because case does not matter in most header values.
     return matchesStars(pattern.toLowerCase(), value.toLowerCase())
       ? []
       : [failure(`header ${name} is "${truncate(value)}", expected "${pattern}"`)];
@@ -86,7 +86,7 @@ function bodyFailures({ bodyContains, bodyLacks }: HttpAssertion, response: Http
   return [
     ...missing.map((text) => failure(`body lacks "${text}"${isTooLong ? `; ${tooLong}` : ''}`)),
     ...unwanted.map((text) => failure(`body contains "${text}"`)),
-    // The unwanted text may be in the part that is not checked.
+    // Warn, because the unwanted text may be in the part of the body that was not read.
     ...(isTooLong && bodyLacks.length > 0 ? [{ status: 'warning', text: tooLong } as const] : []),
   ];
 }
@@ -103,7 +103,7 @@ function wholeBodyFailures(assertion: HttpAssertion, response: HttpResponse): Fa
   }
   if (bodyIsNoneOf.includes(body)) texts.push(`${is}, expected another one`);
   for (const pattern of bodyPatterns) {
-    // The end of a long body is unknown.
+    // The end of an overlong body was not read, so only a pattern that ends with `*` can match it.
     const isMatch = matchesStars(pattern, body) && (!isTooLong || pattern.endsWith('*'));
     if (!isMatch) texts.push(`body does not match "${pattern}"`);
   }

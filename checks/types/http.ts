@@ -14,7 +14,7 @@ import { type CheckResult, type CheckType, critical, type RunContext } from './c
 import { assertResponse, bodyAssertedBytesMax, needsBody, needsCertificate } from './http-assertion.ts';
 import { withAdvice } from './network-failure.ts';
 
-/** Go's limit. */
+/** Maximum number of redirects to follow, as in Go. */
 const redirectsMax = 10;
 
 const defaultHeaders = [
@@ -36,7 +36,7 @@ export function httpCheck(http: HttpClient, clock: Pick<Clock, 'nowMs' | 'wallMs
           headers: withDefaults(spec.headers),
           body: spec.body,
           timeoutMs,
-          // The extra byte shows that a body is too long to be checked.
+          // Read one byte more than the limit, to detect a body that is too long to be checked completely.
           bodyBytesMax: needsBody(spec.assertion) ? bodyAssertedBytesMax + 1 : outputBytesMax,
           redirectsMax: spec.followRedirects ? redirectsMax : 0,
           tls: spec.tls,
@@ -59,7 +59,10 @@ export function httpCheck(http: HttpClient, clock: Pick<Clock, 'nowMs' | 'wallMs
 /** Errors of OpenSSL when the server does not speak TLS. */
 const notTls = ['ERR_SSL_WRONG_VERSION_NUMBER', 'ERR_SSL_PACKET_LENGTH_TOO_LONG'];
 
-/** In Go's words, what happens when the URL says `https` and the port does not, or the other way round. */
+/**
+ * Explains an error that suggests a wrong URL scheme: `https` for a port without TLS, or `http` for a port with TLS.
+ * Uses Go's wording, and returns null for other errors.
+ */
 function wrongScheme(url: string, { code, message }: NetworkError): string | null {
   if (/^https:/i.test(url) && notTls.includes(code)) {
     return 'http: server gave HTTP response to HTTPS client (the port has no TLS: use http://)';

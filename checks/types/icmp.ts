@@ -8,7 +8,7 @@ import type { Sandbox } from '../script/sandbox.ts';
 import { type CheckType, critical } from './check-type.ts';
 import { compareToThresholds, metric } from './thresholds.ts';
 
-/** `ping` ends this much before the timeout, so that its output is available. */
+/** How long before the check's timeout `ping` is told to give up, so that it can still print its output. */
 const marginMs = 500;
 
 const notPermitted = /socket: (Operation not permitted|Permission denied)/;

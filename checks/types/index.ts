@@ -23,14 +23,17 @@ export interface CheckHost {
   readonly leaderClock: LeaderClock;
   /** Path of the Docker engine's Unix socket. */
   readonly dockerSocket: string;
-  /** Clients that connect only to the addresses that `filter` returns. */
+  /** Returns network clients that only connect to the addresses that `filter` allows. */
   restrictedTo(filter: AddressFilter): Partial<CheckHost>;
 }
 
-/** Gets the IP addresses of a name before each connection. If it returns none, the connection fails. */
+/**
+ * Called with the resolved IP addresses before each connection, and returns the addresses that the check may use. If it
+ * returns none, the connection fails.
+ */
 export type AddressFilter = (addresses: readonly string[], port: number | undefined) => readonly string[];
 
-/** The agent does not run TTL checks, clients update them. */
+/** The check types that the agent runs. TTL checks are not run; API clients update them. */
 type RunnableName = Exclude<CheckTypeName, 'ttl'>;
 
 interface Entry<Spec extends CheckSpec> {
@@ -38,7 +41,10 @@ interface Entry<Spec extends CheckSpec> {
   create(host: CheckHost): Promise<CheckType<Spec>>;
 }
 
-/** The module is loaded once, because each applied check creates its own instance of its type. */
+/**
+ * Builds the table entry of a check type. The imported module is cached, because `create` is called many times: every
+ * check distributed with `rollcall apply` creates its own instance of the check type.
+ */
 function entry<Module, Spec extends CheckSpec>(
   runClass: RunClass,
   load: () => Promise<Module>,
@@ -72,7 +78,10 @@ const entries: { readonly [Name in RunnableName]: Entry<SpecOf<Name>> } = {
   refused: { runClass: 'host', create: async () => refusedCheck },
 };
 
-/** False for a type that only a newer version has. */
+/**
+ * Whether this version of rollcall knows the check type. A definition written by a newer version may use an unknown
+ * type.
+ */
 export function isKnownType(name: string): boolean {
   return name === 'ttl' || Object.hasOwn(entries, name);
 }
@@ -85,10 +94,11 @@ export function checkTypes(ports: CheckHost): CheckTypes {
       if (name === 'ttl') return Promise.reject(new Error('the agent does not run TTL checks'));
       const cached = cache.get(name);
       if (cached !== undefined) return cached;
-      // Each entry takes the spec of its own check type, which the type of the whole table cannot express.
+      // The cast is needed because each entry only accepts the spec of its own check type, which the type of the whole
+      // table cannot express.
       const loading = entries[name].create(ports) as Promise<CheckType<CheckSpec>>;
       cache.set(name, loading);
-      // The next run tries again after an error.
+      // Do not cache a failed load, so that the next run tries again.
       loading.catch(() => cache.delete(name));
       return loading;
     },

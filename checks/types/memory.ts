@@ -1,4 +1,6 @@
-/** Checks how much memory of the host is used, without the memory that the kernel can free (`MemAvailable`). */
+/**
+ * Checks how much of the host's memory is in use. Memory that the kernel can reclaim counts as free (`MemAvailable`).
+ */
 import type { HostFacts } from '../../proto/check-host.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
 import type { CheckType } from './check-type.ts';

@@ -1,7 +1,7 @@
 import { NetworkError } from '../../proto/check-host.ts';
 import { type CheckResult, critical } from './check-type.ts';
 
-/** The result of a check whose connection failed. Other errors are bugs and are thrown again. */
+/** Turns a NetworkError into a critical result. Any other error is a bug and is rethrown. */
 export function networkFailure(error: unknown, toOutput = (message: string) => message): CheckResult {
   if (!(error instanceof NetworkError)) throw error;
   return critical(toOutput(withAdvice(error)), { details: { error: error.code } });
@@ -19,7 +19,9 @@ const advice: Readonly<Record<string, string>> = {
   ERR_TLS_CERT_ALTNAME_INVALID: 'set tls_server_name to a name of the certificate',
 };
 
-/** The message of the error, and which key of the definition usually solves it. */
+/**
+ * Returns the error's message. For common TLS errors, it adds which key in the check's definition usually fixes them.
+ */
 export function withAdvice({ code, message }: NetworkError): string {
   const key = advice[code];
   return key === undefined ? message : `${message} (${key})`;

@@ -1,4 +1,7 @@
-/** Checks that a systemd unit is active and does not keep restarting. When systemctl gives no clear state, it is a warning. */
+/**
+ * Checks that a systemd unit is active and does not keep restarting. When systemctl gives no clear state, the result is
+ * a warning.
+ */
 import type { Clock } from '../../proto/host.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
 import { textOf, truncateOutput } from '../output-buffer.ts';
@@ -19,7 +22,7 @@ const properties = [
   'ConsistsOf',
   'Wants',
 ] as const;
-/** A property is '' if this type of unit or this version of systemd does not have it. */
+/** The properties of a systemd unit. A property is '' if this type of unit or this version of systemd lacks it. */
 type Unit = Readonly<Record<(typeof properties)[number], string>>;
 
 /** States of units that do not run or do not exist. */
@@ -64,7 +67,7 @@ export function osServiceCheck(
   };
 }
 
-/** At least one unit, or what went wrong. */
+/** Reads the properties of units with `systemctl show`. Returns at least one unit, or an error text. */
 async function show(
   names: readonly string[],
   sandbox: Sandbox,
@@ -92,8 +95,9 @@ function parseUnit(text: string): Unit {
 }
 
 /**
- * A unit without a process stays active when the units that do its work fail: Debian 12 runs `postfix` as `postfix@-`. Returns the
- * instances of such a service, and the units that are `PartOf=` such a service or target and are started by it.
+ * Returns the systemd units that run the processes for a unit that has no process of its own. These are the instances
+ * of the unit, and the units that it starts and that declare `PartOf=` it. They must be checked too, because the outer
+ * unit stays active when they fail. For example, Debian 12 runs `postfix` as `postfix@-`.
  */
 async function partsOf(unit: Unit, sandbox: Sandbox, context: RunContext): Promise<Unit[] | string> {
   const hasNoProcess = unit.SubState === 'exited' || unit.Id.endsWith('.target');
@@ -106,7 +110,10 @@ async function partsOf(unit: Unit, sandbox: Sandbox, context: RunContext): Promi
   return names.length === 0 ? [] : show(names, sandbox, context);
 }
 
-/** systemctl quotes names with a backslash. */
+/**
+ * Splits a list of unit names. systemctl puts names that contain a backslash in quotes and doubles the backslash, which
+ * is undone here.
+ */
 function namesIn(list: string): string[] {
   return (list.match(/[^\s"]+/g) ?? []).map((name) => name.replaceAll('\\\\', '\\'));
 }
@@ -120,7 +127,7 @@ function statusOf(unit: Unit): ResultStatus {
   if (passingStates.has(unit.ActiveState)) return 'passing';
   if (criticalStates.has(unit.ActiveState)) return 'critical';
   if (waitsForRestart(unit)) return unit.Result === 'success' ? 'warning' : 'critical';
-  // systemd resets `Result` with each attempt to start.
+  // The unit is starting. Judge it by its number of restarts, because systemd resets `Result` on each start attempt.
   return restartsOf(unit) >= restartsInLoopMin ? 'critical' : 'warning';
 }
 

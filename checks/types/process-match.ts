@@ -11,7 +11,10 @@ const { basename } = posix;
 
 /** The kernel truncates process names to this length. */
 const nameLengthMax = 15;
-/** Executables that contain many programs. The name of the symbolic link selects one. */
+/**
+ * Multi-call executables, which contain many programs. The name of the symbolic link that was called selects the
+ * program.
+ */
 const multiCall = /^(?:busybox|toybox|coreutils)$/;
 
 const shells = /^(?:sh|bash|dash|ash|zsh|ksh)$/;
@@ -22,7 +25,7 @@ const otherCode = /^-(?:c|e|m|p|-eval|-print)$/;
 /** Resolves symbolic links. Returns the same path when the file does not exist. */
 export type RealPath = (path: string) => Promise<string>;
 
-/** `program` is a name or an absolute path. */
+/** Whether the process runs `program`, which is a name or an absolute path. */
 export function runsProgram(process: RunningProcess, program: string, realPath: RealPath): Promise<boolean> {
   return program.includes('/')
     ? runsPath(process, program, realPath)
@@ -34,7 +37,8 @@ function runsName(process: RunningProcess, program: string): boolean {
   const script = scriptOf(process);
   const names = [executable, argv[0], script].flatMap((path) => (path ? [basename(path)] : []));
   if (name === program || names.includes(program)) return true;
-  // A truncated name also matches other programs with the same beginning, unless the process has one of their full names.
+  // The kernel truncates names to 15 characters, so the name may belong to another program with the same prefix. Accept
+  // it only if the executable or the arguments do not reveal a different full name.
   return isTruncated(name, program) && !names.some((other) => isTruncated(name, other));
 }
 
@@ -70,7 +74,10 @@ async function isScript(process: RunningProcess, file: string, realPath: RealPat
   return basename(script) === basename(file);
 }
 
-/** With a multi-call executable, only the link that was called counts. */
+/**
+ * Whether the process was called by the name `link`. This only matters for multi-call executables such as busybox,
+ * where one file serves many programs.
+ */
 function isCalled({ name, argv }: RunningProcess, link: string, file: string): boolean {
   if (link === file || !multiCall.test(file)) return true;
   return sameName(name, link) || basename(argv[0] ?? '') === link || argv[1] === link;

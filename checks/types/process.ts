@@ -24,7 +24,7 @@ export function processCheck(facts: Pick<HostFacts, 'processes' | 'file'>): Chec
   };
 }
 
-/** Many processes have the same path, so each is resolved once. */
+/** Returns a `RealPath` that resolves each path only once, because many processes share the same path. */
 function cachedRealPath(facts: Pick<HostFacts, 'file'>): RealPath {
   const cache = new Map<string, Promise<string>>();
   return (path) => {

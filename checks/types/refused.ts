@@ -1,8 +1,14 @@
-/** Stands for an applied check that this host does not run, so that the refusal is visible where the check would be. */
+/**
+ * Placeholder for a check that was distributed with `rollcall apply`, but that this host refuses to run. The
+ * placeholder shows the reason where operators would look for the check.
+ */
 import type { SpecOf } from '../../proto/schema/definitions.ts';
 import { type CheckResult, type CheckType, warning } from './check-type.ts';
 
-/** `reason` is the end of a sentence. A warning, because nothing is known to have failed. */
+/**
+ * Builds the result of a refused check. `reason` completes the sentence "This applied check is not run: …". The status
+ * is only a warning, because nothing is known to have failed.
+ */
 export function refusal(reason: string): CheckResult {
   return warning(`This applied check is not run: ${reason}.`, { details: { isRefused: true } });
 }

@@ -1,4 +1,7 @@
-/** Finds a crash loop in the restart counter of a systemd unit. By default systemd restarts after 100 ms, so a check rarely sees the unit down. */
+/**
+ * Detects a crash loop from the restart counter of a systemd unit. A check would rarely see such a unit down, because
+ * systemd restarts it after 100 ms by default.
+ */
 
 export const restartsInLoopMin = 3;
 const windowMs = 300_000;
@@ -8,12 +11,18 @@ export class RestartHistory {
   #samples: ReadonlyArray<{ readonly restarts: number; readonly atMs: number }> = [];
   #exitsCleanly = false;
 
-  /** A program that was last seen to exit with success restarts by design. */
+  /**
+   * Records whether the unit's last exit was successful. A program that exits successfully is restarted by design,
+   * which is not a crash loop.
+   */
   recordExit(isSuccess: boolean): void {
     this.#exitsCleanly = isSuccess;
   }
 
-  /** Records the counter. True after three restarts within five minutes, or at that rate if the runs are further apart. */
+  /**
+   * Records the restart counter and returns whether the unit is in a crash loop: three restarts within five minutes, or
+   * the same rate if the check runs less often.
+   */
   isLoopAfter(restarts: number, nowMs: number): boolean {
     const previous = this.#samples.at(-1);
     // `systemctl restart` resets the counter.

@@ -13,7 +13,7 @@ import { type CheckResult, type CheckType, critical } from './check-type.ts';
 export function scriptCheck(sandbox: Sandbox): CheckType<SpecOf<'script'>> {
   return {
     async run(spec, context) {
-      // Metrics are parsed from more output than the check keeps.
+      // Capture more output than the check keeps, so that metrics in a long output are not cut off.
       const outputBytesMax = Math.max(context.outputBytesMax, perfdataBytesMax);
       const run = await sandbox.run(spec, { ...context, outputBytesMax });
       if (!run.ok) return critical(run.reason);
@@ -58,14 +58,14 @@ function resultOf(
   };
 }
 
-/** `exitCode` null: the program was killed by a signal. */
+/** Maps an exit code to a status. `exitCode` is null if the program was killed by a signal. */
 export function exitStatus(exitCode: number | null, warningExitCodes: readonly number[] = [1]): ResultStatus {
   if (exitCode === 0) return 'passing';
   return exitCode !== null && warningExitCodes.includes(exitCode) ? 'warning' : 'critical';
 }
 
 const startErrors: Readonly<Record<string, string>> = {
-  // The program itself exists, this was checked before.
+  // ENOENT cannot mean the program itself, because the sandbox has already found that file.
   ENOENT: 'no such file or directory (its interpreter, or the folder to run in)',
   EACCES: 'permission denied',
   EPERM: 'operation not permitted',

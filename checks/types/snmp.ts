@@ -13,7 +13,7 @@ import { metric } from './thresholds.ts';
 
 type Spec = SpecOf<'snmp'>;
 
-/** The last reading of a counter. */
+/** The previous reading of a counter, from which the next run computes the rate. */
 interface Sample {
   readonly reading: Reading;
   readonly atMs: number;
@@ -30,7 +30,8 @@ export function snmpCheck(dialer: Dialer, clock: Pick<Clock, 'nowMs'>): CheckTyp
       try {
         const reading = await dialer.exchangeDatagrams({ target, timeoutMs, signal }, (socket) => {
           wasAsked = true;
-          // If the device has answered with an error, its other addresses are not needed.
+          // Return a device's error instead of throwing it. The device has answered, so the dialer should not try its
+          // other addresses.
           return read(openSession(socket, credentials, timeoutMs), spec).catch((error) => {
             if (error instanceof NetworkError && error.code !== 'ETIMEDOUT') return error;
             throw error;
@@ -50,7 +51,10 @@ export function snmpCheck(dialer: Dialer, clock: Pick<Clock, 'nowMs'>): CheckTyp
   };
 }
 
-/** Devices ignore requests that they cannot read or must not answer. */
+/**
+ * Builds the output for a device that did not respond. It lists the possible causes, because devices silently ignore
+ * requests that they cannot decrypt or are not allowed to answer.
+ */
 function noResponse({ credentials }: Spec): string {
   const causes = ['the device is down', 'it does not answer this host'];
   if ('community' in credentials) causes.push('snmp_community is wrong');
@@ -89,12 +93,15 @@ function resultOf(spec: Spec, reading: Reading, atMs: number, last: Sample | und
   };
 }
 
-/** Null if the readings cannot be compared: the counter has wrapped, the device has restarted, or the row has moved. */
+/**
+ * Returns the counter's increase per second between two readings. Returns null if the readings cannot be compared,
+ * because the counter has wrapped, the device has restarted, or the row has moved.
+ */
 function rateOf({ reading: before, atMs: beforeMs }: Sample, now: Reading, nowMs: number): number | null {
   const hasRestarted = before.uptime !== null && now.uptime !== null && now.uptime < before.uptime;
   if (hasRestarted || before.oid !== now.oid || before.value.number === null) return null;
   const [from, to] = [before.value, now.value];
-  // A number cannot hold all digits of a Counter64.
+  // Subtract integers as BigInt, because a JavaScript number cannot hold all digits of a Counter64.
   const increase = /^\d+ \d+$/.test(`${from.text} ${to.text}`)
     ? Number(BigInt(to.text) - BigInt(from.text))
     : to.number! - from.number!;
@@ -103,7 +110,7 @@ function rateOf({ reading: before, atMs: beforeMs }: Sample, now: Reading, nowMs
 
 function compare({ limits, worse }: Spec, value: number, unit: string, output: string): CheckResult {
   const measured = metric('value', value, unit, limits);
-  // The ranges of Nagios: `10:` means that less than 10 is bad.
+  // Write the thresholds in Nagios range syntax, in which `10:` means that values below 10 are bad.
   const range = (limit: string) => (worse === 'lower' && limit !== '' ? `${limit}:` : limit);
   const metrics = [{ ...measured, warning: range(measured.warning), critical: range(measured.critical) }];
   for (const status of ['critical', 'warning'] as const) {

@@ -2,7 +2,7 @@
 import type { Metric } from '../perfdata.ts';
 import { type CheckResult, critical, passing, warning } from './check-type.ts';
 
-/** A value that reaches a threshold has that status; null: no such threshold. */
+/** The values at or above which a check is warning or critical. Null means that the threshold is not set. */
 export interface ValueThresholds {
   readonly warning: number | null;
   readonly critical: number | null;
@@ -24,7 +24,7 @@ export function metric(name: string, value: number, unit: string, thresholds: Va
   return { name, value, unit, warning, critical, min: null, max: null };
 }
 
-/** `1.5 GiB` */
+/** Formats a number of bytes, for example as `1.5 GiB`. */
 export function sizeText(bytes: number): string {
   const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'];
   let size = bytes;

@@ -1,6 +1,7 @@
 /**
- * Sends an empty datagram. It is critical when the port is closed (ICMP "port unreachable"). No response is passing, because
- * most UDP services ignore an empty datagram; in Consul, a check of such a service never becomes passing.
+ * The UDP check sends an empty datagram, and is critical if the port is closed (ICMP "port unreachable"). It passes if
+ * there is no response, because most UDP services ignore an empty datagram. This differs from Consul, where a check of
+ * such a service never passes.
  */
 import type { Dialer } from '../../proto/check-host.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';

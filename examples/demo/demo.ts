@@ -27,7 +27,7 @@ const crashed = new Promise<never>((_, reject) => {
     reject(new Error(`${ended.name} exited unexpectedly (exit code ${exitCode}):\n  ${lines}`));
   };
 });
-// It may reject before the race below starts.
+// Avoid an unhandled rejection, because `crashed` may reject before the race below starts.
 crashed.catch(() => {});
 
 const started = performance.now();
@@ -45,5 +45,5 @@ try {
 } finally {
   await fleet.stop();
 }
-// An interrupted script may still have timers.
+// Exit explicitly, because an interrupted script may still have timers that keep the process alive.
 process.exit();

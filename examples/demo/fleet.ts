@@ -52,7 +52,7 @@ export class Fleet {
     await until('the service listens', 60_000, async () => service.lines.includes('ready'));
   }
 
-  /** Starts a process that has ended with the same arguments. Returns undefined while the demo stops. */
+  /** Restarts an ended process with the same arguments. Returns undefined if the demo is stopping. */
   restart({ name, args }: ManagedProcess): ManagedProcess | undefined {
     return this.#stopping ? undefined : this.#start(name, args);
   }
@@ -86,7 +86,10 @@ export class Fleet {
   }
 }
 
-/** Runs `rollcall apply` with `fleet.yaml`. Resolves with the agents of the target when all of them see it passing. */
+/**
+ * Runs `rollcall apply` with `fleet.yaml`, which defines a target: a URL without an agent that three agents check.
+ * Resolves with the names of those agents when all of them see the target passing.
+ */
 export async function applyFleetFile(): Promise<string[]> {
   const file = join(root, 'examples/demo/fleet.yaml');
   const apply = new ManagedProcess('apply', [program, 'apply', file, '--http-addr', httpAddress('web-1')]);
@@ -96,7 +99,10 @@ export async function applyFleetFile(): Promise<string[]> {
 
 export const targetName = 'shop-url';
 
-/** Undefined unless three agents see the target passing. */
+/**
+ * Returns the names of the three agents that check the shop's URL (the target), or undefined unless all three see it
+ * passing.
+ */
 export async function targetAgents(): Promise<string[] | undefined> {
   type Target = { Checks: Array<{ Agents: Array<{ Node: string; Status: string }> }> };
   const target = await ask<Target>('web-1', `/v1/targets/${targetName}`);
@@ -126,7 +132,10 @@ export async function setServiceMode(mode: 'ok' | 'broken'): Promise<void> {
   await answer.body.dump();
 }
 
-/** Repeats the question until its result is truthy, and returns that. */
+/**
+ * Polls `question` until it returns something other than undefined or false, and returns that. Throws after
+ * `timeoutMs`.
+ */
 export async function until<T>(
   what: string,
   timeoutMs: number,
@@ -169,7 +178,8 @@ export async function formed(): Promise<string | undefined> {
   if (!views.every((view) => view.filter((member) => member.Status === 1).length === agentNames.length)) {
     return undefined;
   }
-  // Only an agent that has synced can get a target, and only then does the catalog have its tagged addresses.
+  // Wait until each node has tagged addresses in the catalog. That shows that its agent has synced with the catalog,
+  // and only such agents are chosen to check the shop's URL.
   const nodes = (
     await ask<Array<{ TaggedAddresses: { lan?: string } | null }>>('web-1', '/v1/catalog/nodes')
   )?.filter(({ TaggedAddresses }) => TaggedAddresses?.lan);
@@ -177,7 +187,7 @@ export async function formed(): Promise<string | undefined> {
     'web-1',
     '/v1/health/node/web-1',
   );
-  // Any result counts: the disk of this machine may be full.
+  // Accept any result, not only passing, because the disk of this machine may be full.
   const known =
     checks?.filter((check) => check.RollcallStatus !== 'pending').map((check) => check.CheckID) ?? [];
   if (

@@ -15,13 +15,14 @@ import {
 import type { ManagedProcess } from './process.ts';
 import { Subscriber } from './subscriber.ts';
 
-/** Long enough to look at the failure on the web page. */
+/** Time until a killed process is restarted. It is long enough to look at the failure on the web page. */
 const restartMs = 20_000;
 
 export async function showEvents(fleet: Fleet): Promise<never> {
   const leader = await until('the cluster forms', 120_000, formed);
   await applyFleetFile();
-  // The events of the start would push the instructions out of the terminal.
+  // Print only the events after this offset, because the events of the startup would scroll the instructions out of the
+  // terminal.
   const { LastOffset } = await until('the leader responds', 60_000, () =>
     ask<{ LastOffset: number }>(leader, '/v1/status/cluster'),
   );

@@ -37,7 +37,7 @@ export class ManagedProcess {
     return this.#child.exitCode === null && this.#child.signalCode === null;
   }
 
-  /** Exit code, or null if a signal killed it. */
+  /** Resolves with the exit code, or with null if a signal killed the process. */
   get ended(): Promise<number | null> {
     return this.#ended;
   }

@@ -17,7 +17,10 @@ import {
 import { Subscriber } from './subscriber.ts';
 
 const shop = 'service:shop';
-/** Changes of mode before, while and after the leader is killed. */
+/**
+ * How often the service switches between healthy and broken before the leader is killed (`flapsBefore`) and afterwards
+ * (`flapsAfter`).
+ */
 const flapsBefore = 3;
 const flapsAfter = 5;
 
@@ -132,7 +135,10 @@ function modeOf(flapNumber: number): { mode: 'ok' | 'broken'; status: string } {
   return flapNumber % 2 === 0 ? { mode: 'broken', status: 'critical' } : { mode: 'ok', status: 'passing' };
 }
 
-/** Changes the mode of the service and waits until its agent has the new status; needs no servers. */
+/**
+ * Switches the service between healthy and broken, and waits until its agent reports the new status. That works without
+ * servers.
+ */
 async function flap(flapNumber: number): Promise<void> {
   const { mode, status } = modeOf(flapNumber);
   await setServiceMode(mode);
@@ -142,7 +148,10 @@ async function flap(flapNumber: number): Promise<void> {
   });
 }
 
-/** Number of events, if all servers have the same event log and it has at least the subscriber's events. */
+/**
+ * Returns the number of events if all servers have the same event log and it includes all of the subscriber's events.
+ * Otherwise returns undefined.
+ */
 async function wholeLog(returned: string, subscriber: Subscriber): Promise<number | undefined> {
   const logs = await Promise.all(
     serverNames.map((name) => ask<HealthEvent[]>(name, '/v1/events?after=0&limit=1000&wait=0s&stale')),

@@ -32,7 +32,7 @@ export class Subscriber {
     return this.events.at(-1)?.Offset ?? 0;
   }
 
-  /** The first matching event from `events[position]` on. */
+  /** Waits for the first event that `fits`, searching from `events[position]` on. */
   async next(
     what: string,
     position: number,

@@ -32,7 +32,10 @@ for await (const record of client.records(readPosition(stateFile))) {
   } else writePosition(stateFile, record.Position);
 }
 
-/** Without a file, reading starts with the oldest event. The id of the event log belongs to the offset. */
+/**
+ * Reads the saved offset and the id of the event log that it belongs to. If there is no file, reading starts with the
+ * oldest event.
+ */
 function readPosition(file: string): { after: number; log?: string } {
   try {
     const [after, log] = readFileSync(file, 'utf8').split(' ');
@@ -42,7 +45,7 @@ function readPosition(file: string): { after: number; log?: string } {
   }
 }
 
-/** Replaces the file atomically. */
+/** Saves the offset and the log id, replacing the file atomically. */
 function writePosition(file: string, offset: number): void {
   writeFileSync(`${file}.new`, `${offset} ${client.log}`);
   renameSync(`${file}.new`, file);

@@ -1,20 +1,20 @@
-/** What the client of one request may do. */
+/** The permissions of the ACL token that came with one request. */
 import { ExpectedError } from '../errors.ts';
 import type { Authorizer } from './authorizer.ts';
 import type { Permission } from './permission.ts';
 
-/** The token of requests without one. */
+/** Accessor ID of the anonymous token, which is used for requests that carry no token. */
 export const anonymousId = '00000000-0000-0000-0000-000000000002';
-/** As in Consul, clients may also name this token. */
+/** Secret of the anonymous token. As in Consul, API clients may also send it explicitly. */
 export const anonymousSecret = 'anonymous';
 
 export class Access {
   readonly #authorizer: Authorizer | null;
   readonly accessorId: string;
-  /** Equal for tokens with the same rights; part of the keys of caches. */
+  /** Identifies the permissions in cache keys. Tokens with the same permissions have the same value. */
   readonly rightsKey: string;
 
-  /** Without an authorizer, everything is allowed. */
+  /** Pass null as `authorizer` to allow everything. */
   constructor(authorizer: Authorizer | null, accessorId: string, rightsKey: string) {
     this.#authorizer = authorizer;
     this.accessorId = accessorId;
@@ -29,33 +29,36 @@ export class Access {
     return this.#authorizer === null || this.#authorizer.allows(permission, name);
   }
 
-  /** Whether no name is excepted. */
+  /** Whether the token has the permission for every name, for example `node:read` for all nodes. */
   allowsAll(permission: Permission): boolean {
     return this.#authorizer === null || this.#authorizer.allowsAll(permission);
   }
 
-  /** Whether no name that begins with `prefix` is excepted. */
+  /** Whether the token has the permission for every name that begins with `prefix`. */
   allowsPrefix(permission: Permission, prefix: string): boolean {
     return this.#authorizer === null || this.#authorizer.allowsPrefix(permission, prefix);
   }
 
-  /** Whether it is allowed for at least one name. */
+  /** Whether the token has the permission for at least one name. */
   allowsAny(permission: Permission): boolean {
     return this.#authorizer === null || this.#authorizer.allowsAny(permission);
   }
 
-  /** Nothing about nodes, services and checks is hidden from it. */
+  /** Whether the token may read all nodes and all services, and therefore all checks. */
   get readsAll(): boolean {
     return this.allowsAll('node:read') && this.allowsAll('service:read');
   }
 
-  /** Throws PERMISSION_DENIED with Consul's message. */
+  /** Throws PERMISSION_DENIED, with Consul's message, unless the token has the permission for `name`. */
   require(permission: Permission, name = ''): void {
     if (!this.allows(permission, name))
       throw this.denied(permission, name === '' ? '' : JSON.stringify(name));
   }
 
-  /** The error for a missing permission. `subject` is a quoted name, words such as `any node`, or ''. */
+  /**
+   * Creates the error for a missing permission. `subject` says what the permission is missing for: a quoted name, words
+   * such as `any node`, or '' if the permission takes no name.
+   */
   denied(permission: Permission, subject: string): ExpectedError {
     const on = subject === '' ? '' : ` on ${subject}`;
     const hint =
@@ -69,5 +72,5 @@ export class Access {
   }
 }
 
-/** While access control is off. */
+/** Allows everything. Used while access control is off. */
 export const fullAccess = new Access(null, '', '');

@@ -5,18 +5,18 @@ import { type Permission, type Resource, unnamedResources } from './permission.t
 export type DefaultPolicy = 'allow' | 'deny';
 type Access = PolicyRule['access'];
 
-/** When two policies have the same rule, `deny` wins, then `write`. */
+/** Precedence of rules for the same resource and name: `deny` wins over `write`, and `write` over `read`. */
 const weights = { deny: 2, write: 1, read: 0 } as const;
 
-/** The catalog ignores the case of these names, so the rules have to do the same. */
+/** Resources whose names are matched case-insensitively, because the catalog also ignores their case. */
 const ignoresCase: ReadonlySet<Resource> = new Set(['agent', 'node', 'service', 'session']);
 
 export class Authorizer {
   readonly #default: DefaultPolicy;
   readonly #exact = new Map<string, Access>();
-  /** Longest first. */
+  /** The prefix rules of each resource, longest prefix first. */
   readonly #prefixes = new Map<Resource, Array<readonly [prefix: string, access: Access]>>();
-  /** See `#decisions`. They are needed for each request and event. */
+  /** Caches the results of `#decisions`, which are needed for every request and event. */
   readonly #decided = new Map<Permission, ReadonlySet<boolean>>();
 
   constructor(rules: readonly PolicyRule[], defaultPolicy: DefaultPolicy) {
@@ -37,28 +37,31 @@ export class Authorizer {
     for (const list of this.#prefixes.values()) list.sort(([a], [b]) => b.length - a.length);
   }
 
-  /** `name` is '' for permissions that have none, such as `operator:read`. */
+  /**
+   * Whether the rules grant the permission for `name`. Pass '' for permissions that take no name, such as
+   * `operator:read`.
+   */
   allows(permission: Permission, name: string): boolean {
     const [resource, wanted] = permission.split(':') as [Resource, 'read' | 'write'];
     return this.#grants(this.#find(resource, nameFor(resource, name)), resource, wanted);
   }
 
-  /** Whether no name is excepted. */
+  /** Whether the rules grant the permission for every name. */
   allowsAll(permission: Permission): boolean {
     return !this.#decisions(permission).has(false);
   }
 
-  /** Whether no name that begins with `prefix` is excepted. */
+  /** Whether the rules grant the permission for every name that begins with `prefix`. */
   allowsPrefix(permission: Permission, prefix: string): boolean {
     return !this.#decisionsBelow(permission, prefix).has(false);
   }
 
-  /** Whether it is allowed for at least one name. */
+  /** Whether the rules grant the permission for at least one name. */
   allowsAny(permission: Permission): boolean {
     return this.#decisions(permission).has(true);
   }
 
-  /** The results that `allows` has for all possible names. */
+  /** Returns the set of answers that `allows` can give over all names: only true, only false, or both. */
   #decisions(permission: Permission): ReadonlySet<boolean> {
     const known = this.#decided.get(permission);
     if (known !== undefined) return known;
@@ -67,7 +70,7 @@ export class Authorizer {
     return decisions;
   }
 
-  /** The same for the names that begin with `prefix`. */
+  /** Returns the set of answers that `allows` can give for names that begin with `prefix`. */
   #decisionsBelow(permission: Permission, prefix: string): ReadonlySet<boolean> {
     const [resource, wanted] = permission.split(':') as [Resource, 'read' | 'write'];
     if (unnamedResources.has(resource)) return new Set([this.allows(permission, '')]);
@@ -81,11 +84,14 @@ export class Authorizer {
     return new Set([...below, above].map((rule) => this.#grants(rule?.[1], resource, wanted)));
   }
 
-  /** `found` is undefined if no rule applies. */
+  /**
+   * Whether the matching rule `found` grants the wanted access. If no rule matches (undefined), the default policy
+   * decides.
+   */
   #grants(found: Access | undefined, resource: Resource, wanted: 'read' | 'write'): boolean {
     if (found !== undefined) return found === 'write' || found === wanted;
-    // As in Consul, only a policy can allow to change the access control itself. A `check` rule is an exception to the node and
-    // service rules, so the default must not be one.
+    // The default policy `allow` does not cover two resources. As in Consul, only an explicit rule grants `acl`. A
+    // `check` rule overrides the node and service rules, so granting `check` by default would bypass those rules.
     return this.#default === 'allow' && resource !== 'acl' && resource !== 'check';
   }
 

@@ -2,7 +2,10 @@ import type { CheckRow } from '../schema/catalog.ts';
 import type { Access } from './access.ts';
 import { canReadService } from './event-access.ts';
 
-/** Throws PERMISSION_DENIED unless the token may read the node and the service of a check. An unknown check may have belonged to any service. */
+/**
+ * Throws PERMISSION_DENIED unless the token may read the node and the service of a check. A check that is not
+ * registered may have belonged to any service, so it requires `service:read` on all services.
+ */
 export function requireCheckRead(
   access: Access,
   node: string,

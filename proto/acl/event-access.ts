@@ -1,4 +1,7 @@
-/** Which events a token may read: those of the event log on the servers, and those that an agent got by gossip. */
+/**
+ * Decides which events a token may read. The rules apply both to the servers' event log and to events that an agent
+ * received by gossip.
+ */
 import type { HealthEvent } from '../schema/event.ts';
 import type { Access } from './access.ts';
 
@@ -7,7 +10,10 @@ type NamesOfEvent = Pick<HealthEvent, 'Node' | 'Service' | 'ServiceName'> & {
   readonly Evidence?: unknown;
 };
 
-/** Events without a node or service, such as `outage.started`, are about the whole cluster. */
+/**
+ * Whether the token may read the event. Events without a node or service, such as `outage.started`, are about the whole
+ * cluster and require `operator:read`.
+ */
 export function canReadEvent(access: Access, event: NamesOfEvent): boolean {
   const { Node, Service, ServiceName } = event;
   if (event.Kind === 'session.ended' && !canReadSessionEnd(access, event)) return false;
@@ -17,19 +23,28 @@ export function canReadEvent(access: Access, event: NamesOfEvent): boolean {
   return access.allows('node:read', Node) && canReadService(access, Service, ServiceName);
 }
 
-/** It names the session and its keys. */
+/**
+ * Whether the token may read a `session.ended` event. The event reveals the session and its keys, so the token must be
+ * allowed to read both.
+ */
 function canReadSessionEnd(access: Access, { Node, Evidence }: NamesOfEvent): boolean {
   const { Keys = [] } = (Evidence ?? {}) as { Keys?: readonly string[] };
   return access.allows('session:read', Node) && Keys.every((key) => access.allows('key:read', key));
 }
 
-/** For the service of an event or check; `id` is '' if it has none. A service whose name is unknown may be any service. */
+/**
+ * Whether the token may read the service of an event or check. `id` is '' if there is no service. If the name of the
+ * service is unknown, the token must be allowed to read all services.
+ */
 export function canReadService(access: Access, id: string, name: string): boolean {
   if (name !== '') return access.allows('service:read', name);
   return id === '' || access.allowsAll('service:read');
 }
 
-/** Throws PERMISSION_DENIED if the token may read no events. An empty stream would look like a healthy cluster. */
+/**
+ * Throws PERMISSION_DENIED if the token may not read any events. Returning an empty stream instead would make the
+ * cluster look healthy.
+ */
 export function requireEventRead(access: Access): void {
   if (access.allowsAny('node:read') || access.allows('operator:read')) return;
   throw access.denied('node:read', 'any node');

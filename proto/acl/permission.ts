@@ -1,4 +1,7 @@
-/** What a token can allow: reading or writing a kind of thing. The names are those of Consul's rule language, which has no `check`. */
+/**
+ * The resources that ACL rules can grant access to. The names are those of Consul's rule language, except `check`,
+ * which rollcall adds.
+ */
 
 export const resources = [
   'acl',
@@ -16,8 +19,8 @@ export const resources = [
 
 export type Resource = (typeof resources)[number];
 
-/** These have one level for everything: `operator = "read"`. */
+/** Resources whose rules take no name, as in `operator = "read"`. */
 export const unnamedResources: ReadonlySet<Resource> = new Set(['acl', 'keyring', 'operator']);
 
-/** As in Consul's messages: `service:write`. */
+/** A resource and an access level, written as in Consul's error messages: `service:write`. */
 export type Permission = `${Resource}:${'read' | 'write'}`;

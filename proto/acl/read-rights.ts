@@ -1,4 +1,7 @@
-/** Which tokens get the same rows from a table. Servers label their answers with it, and agents share answers by it. */
+/**
+ * Gives the same label to all ACL tokens that may see the same rows of a table. Servers attach the label to their
+ * answers, so that an agent can share one answer among all requests whose tokens have that label.
+ */
 import type { Access } from './access.ts';
 import type { Permission } from './permission.ts';
 
@@ -11,13 +14,16 @@ const permissions = {
 
 export type ReadTable = keyof typeof permissions;
 
-/** The rights of all tokens from which nothing of a table is hidden, whatever else they may do. */
+/** Label of tokens that may read every row of a table, whatever their other permissions are. */
 export const allRows = 'all';
 
-/** The rights of tokens that may read all nodes and the one service that a query names. */
+/** Label of tokens that may read all nodes and the one service that a query asks for. */
 export const wholeService = 'service';
 
-/** `service`: the exact name of the only service of which the result has rows, if there is one. */
+/**
+ * Returns the label that the token shares with all tokens that may see the same rows of a query on `table`. If the
+ * result can only contain one service, pass its exact name as `service`.
+ */
 export function readRights(table: ReadTable, access: Access, service?: string): string {
   if (permissions[table].every((permission) => access.allowsAll(permission))) return allRows;
   const isWhole =

@@ -1,31 +1,38 @@
 /**
- * How a host without the gossip key and without a certificate of the CA enrolls on the RPC port. It sends `enrollmentByte` and
- * starts TLS, with a self-signed certificate that proves that it has its private key. Each message is one line of JSON:
+ * The protocol by which a new host, which has neither the gossip key nor a certificate from the CA, enrolls on a
+ * server's RPC port. The host sends `enrollmentByte` and starts TLS with a self-signed certificate, which proves that
+ * the host holds its private key. Each message is one line of JSON:
  *
  *             ◀─ greeting
  *     request ─▶
  *             ◀─ answer
  *
- * The host first reads only the greeting, and compares the CA in it with the fingerprint in its token. Then
- * `node:tls` verifies further connections with that CA, and only such a connection gets the request with the secret.
+ * On its first connection the host only reads the greeting, and compares the CA in it with the fingerprint in its join
+ * token. The host then connects again, with `node:tls` verifying the server against that CA. It sends the request with
+ * the secret only over such a verified connection.
  *
- * An enrolled host uses the same exchange to rejoin the cluster, for example after it was off during a key rotation. It then shows
- * the certificate that the CA has signed, and sends a `RejoinRequest` instead of a secret.
+ * An enrolled host uses the same exchange to rejoin the cluster, for example after it was off during a key rotation. It
+ * then presents the certificate that the CA has signed, and sends a `RejoinRequest` instead of a secret.
  */
 import { ExpectedError } from '../errors.ts';
 import type { ByteStream } from '../rpc/byte-stream.ts';
 import { tryParseJson } from '../text/try-parse-json.ts';
 
-/** `E`. TLS begins with 0x16, and plain RPC with `R`. */
+/**
+ * First byte of an enrollment connection (`E`). It differs from the first byte of TLS (0x16) and of plain RPC (`R`).
+ */
 export const enrollmentByte = 0x45;
 
 export interface Greeting {
-  /** PEM */
+  /** The cluster's CA certificate, in PEM format. */
   readonly ca: string;
   readonly datacenter: string;
-  /** Unix milliseconds. */
+  /** The server's current time, in Unix milliseconds. */
   readonly nowWallMs: number;
-  /** The IP address from which the server has received this connection. Behind NAT it is not an address of the host. */
+  /**
+   * The IP address that this connection came from, as the server sees it. Behind NAT, this is not one of the host's own
+   * addresses.
+   */
   readonly seenAddress: string;
 }
 
@@ -35,7 +42,10 @@ export interface ServerAddresses {
   readonly rpc: string;
 }
 
-/** The agent that gossip has under the name of the asking host. If it runs elsewhere, one host is a copy of the other. */
+/**
+ * The gossip member that already has the node name of the requesting host. If that member runs on another host, one of
+ * the two hosts is a clone of the other.
+ */
 export interface RunningMember {
   readonly nodeId: string;
   /** Gossip address, `HOST:PORT`. */
@@ -44,36 +54,51 @@ export interface RunningMember {
 
 export interface Grant {
   readonly outcome: 'granted';
-  /** PEM */
+  /** The host's new certificate, in PEM format. */
   readonly certificate: string;
-  /** PEM; only for a server. */
+  /** The private key of the CA, in PEM format. Null unless the host enrolls as a server. */
   readonly caKey: string | null;
   readonly certificateTtlMs: number;
-  /** The primary key, in base64. */
+  /** The primary gossip key, in base64. */
   readonly gossipKey: string;
-  /** Without the enrolling host itself. */
+  /** Addresses of the servers, excluding the enrolling host itself. */
   readonly servers: readonly ServerAddresses[];
   readonly member: RunningMember | null;
 }
 
 export type Refusal =
-  /** `isEnrolled`: this key is enrolled under this name, and only the token is unusable. */
+  /**
+   * The server refused the request. `isEnrolled` is true if the host's key is already enrolled under this node name,
+   * and only the join token is unusable.
+   */
   | { readonly outcome: 'refused'; readonly message: string; readonly isEnrolled: boolean }
-  /** The token is valid, but this key is enrolled under the name `node`. Usually the host is a copy of that node. */
+  /**
+   * The join token is valid, but the host's key is already enrolled under another name, `node`. Usually the host is a
+   * clone of that node.
+   */
   | { readonly outcome: 'keyInUse'; readonly node: string }
-  /** The node of this key runs on another host, at this gossip address. So one host is a copy of the other. */
+  /**
+   * The node that owns this key is running on another host, at this gossip address. One of the two hosts is a clone of
+   * the other.
+   */
   | { readonly outcome: 'runsElsewhere'; readonly address: string }
-  /** The token is valid, but the key is that of a removed node. */
+  /** The join token is valid, but the host's key belongs to a node that was removed. */
   | { readonly outcome: 'keyRevoked' };
 
-/** `unavailable`: the host may or may not be enrolled now, and should repeat the request. */
+/**
+ * The server's answer to an enrollment request. After `unavailable`, the host may or may not be enrolled, and should
+ * repeat the request.
+ */
 export type Answer = Grant | Refusal | { readonly outcome: 'unavailable'; readonly message: string };
 
 export interface RejoinRequest {
   readonly rejoin: true;
-  /** From the data directory of the host; '' if it has never reached a server. */
+  /** The cluster ID stored in the host's data directory, or '' if the host has never reached a server. */
   readonly clusterId: string;
-  /** From a server: its own RPC address. The server that it asks may be the one with the old key, and may not know that address. */
+  /**
+   * The sender's own RPC address, if the sender is a server. The receiver may not know this address from gossip,
+   * because the receiver itself may be the server whose gossip key is outdated.
+   */
   readonly address?: string | undefined;
 }
 
@@ -82,13 +107,13 @@ export interface Admission {
   readonly outcome: 'admitted';
   /** Node name of the server that answers. */
   readonly server: string;
-  /** Whether that server has a leader. Without one, the server itself may have missed a key rotation. */
+  /** Whether the answering server knows a leader. If not, that server may itself have missed a key rotation. */
   readonly hasLeader: boolean;
-  /** In base64, the primary key first. */
+  /** All gossip keys in base64, with the primary key first. */
   readonly gossipKeys: readonly string[];
-  /** The higher of two versions belongs to the newer keys. */
+  /** Version of `gossipKeys`. A higher version means newer keys. */
   readonly keyringVersion: number;
-  /** Without the asking host itself. */
+  /** Addresses of the servers, excluding the rejoining host itself. */
   readonly servers: readonly ServerAddresses[];
   readonly member: RunningMember | null;
 }
@@ -112,10 +137,14 @@ export function sendMessage(stream: ByteStream, message: object): void {
   stream.write(Buffer.from(`${JSON.stringify(message)}\n`));
 }
 
-/** The next message; undefined if it is not JSON. Rejects with CONNECTION_LOST, or with TOO_LARGE and then closes the stream. */
+/**
+ * Reads the next message, or returns undefined if it is not valid JSON. Rejects with CONNECTION_LOST if the stream
+ * closes. If the message is too long, rejects with TOO_LARGE and closes the stream.
+ */
 export function readMessage(stream: ByteStream): Promise<unknown> {
   return new Promise((resolve, reject) => {
-    // One buffer, because a list of chunks of one byte each would take a hundred times the memory.
+    // Collect the data in one buffer. If the sender sent one byte at a time, a list of chunks would take a hundred
+    // times the memory.
     const line = Buffer.alloc(lineBytesMax);
     let bytes = 0;
     let isComplete = false;
@@ -126,7 +155,7 @@ export function readMessage(stream: ByteStream): Promise<unknown> {
           reject(new ExpectedError('TOO_LARGE', `the message has more than ${lineBytesMax} bytes`));
           return stream.destroy();
         }
-        // The other side waits after each message. Only the first end of a line causes work.
+        // Ignore data after the first newline. A correct sender waits for the reply before it sends more.
         if (isComplete) return;
         line.set(chunk, bytes - chunk.length);
         isComplete = chunk.includes(0x0a);

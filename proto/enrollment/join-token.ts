@@ -1,6 +1,7 @@
 /**
- * The text of a join token: `rollcall1-ROLE-DATA`. DATA is base64url of the SHA-256 fingerprint of the CA certificate, the secret,
- * the RPC addresses of servers, and a checksum, which tells a damaged token from an unknown one.
+ * Formats and parses join tokens: `rollcall1-ROLE-DATA`. DATA is the base64url encoding of the CA certificate's SHA-256
+ * fingerprint, the secret, the RPC addresses of servers, and a checksum. The checksum distinguishes a damaged token
+ * from an unknown token.
  */
 import { createHash, X509Certificate } from 'node:crypto';
 import { ExpectedError } from '../errors.ts';
@@ -10,13 +11,16 @@ export const roles = ['client', 'server'] as const;
 export type Role = (typeof roles)[number];
 
 export interface JoinToken {
-  /** Only tells the host what to expect: the servers have their own record of it. */
+  /**
+   * Whether the token enrolls a client agent or a server. This field only informs the host: the servers use the role
+   * that they stored when the token was created.
+   */
   readonly role: Role;
-  /** Hexadecimal. */
+  /** SHA-256 fingerprint of the CA certificate, in hexadecimal. */
   readonly caFingerprint: string;
-  /** Hexadecimal. */
+  /** The secret that allows a host to enroll, in hexadecimal. */
   readonly secret: string;
-  /** `HOST:PORT`; at least one. */
+  /** RPC addresses (`HOST:PORT`) of one or more servers. */
   readonly servers: readonly string[];
 }
 
@@ -28,7 +32,7 @@ export function makeJoinSecret(random: Random): string {
   return Buffer.from(random.bytes(secretBytes)).toString('hex');
 }
 
-/** The name of a token in lists. It does not reveal the secret. */
+/** Returns the ID under which a join token is listed. The ID does not reveal the secret. */
 export function joinTokenId(secretHash: string): string {
   return secretHash.slice(0, 12);
 }
@@ -43,7 +47,10 @@ export function formatJoinToken({ role, caFingerprint, secret, servers }: JoinTo
   return `rollcall1-${role}-${Buffer.concat([data, checksumOf(role, data)]).toString('base64url')}`;
 }
 
-/** Ignores white space, which a terminal may have added. Throws BAD_REQUEST; the message never has a part of the text. */
+/**
+ * Parses a join token, ignoring white space that a terminal may have added. Throws BAD_REQUEST if the token is invalid.
+ * The error message never quotes the token, which is secret.
+ */
 export function parseJoinToken(given: string): JoinToken {
   const text = given.replaceAll(/\s/g, '');
   if (!text.startsWith('rollcall1-')) {

@@ -1,4 +1,7 @@
-/** The `select` of a catalog query: Consul's `filter`, `tag`, `node-meta` and `passing`. It needs no state, only all rows of each node. */
+/**
+ * Applies the `select` part of a catalog query: Consul's `filter`, `tag`, `node-meta` and `passing` parameters. The
+ * functions keep no catalog state, but their input must contain all of the query's rows for each node.
+ */
 import type { CatalogQuery, CatalogRows, CatalogSelection, ServiceName } from '../rpc.ts';
 import type { CheckRow, NodeRow, ServiceRow } from '../schema/catalog.ts';
 import {
@@ -21,7 +24,7 @@ import {
 } from './catalog-fields.ts';
 import { type Expression, type Fields, parseFilter } from './filter.ts';
 
-/** Those of the HTTP response that is made from the query. */
+/** The fields that a filter may use for each kind of query. They are the fields of the query's HTTP response. */
 const fieldsOf: Readonly<Record<CatalogQuery['of'], Fields>> = {
   all: {},
   address: {},
@@ -37,17 +40,19 @@ const fieldsOf: Readonly<Record<CatalogQuery['of'], Fields>> = {
   serviceChecks: checkFields,
 };
 
-/** A watched query is applied after each change. */
+/** Caches the parsed filter of each query, because a watched query is evaluated again after every change. */
 const parsed = new WeakMap<CatalogQuery, Expression>();
 
-/** Null without a filter. Throws BAD_REQUEST for an invalid one. */
+/**
+ * Returns the parsed filter of the query, or null if the query has none. Throws BAD_REQUEST if the filter is invalid.
+ */
 export function filterOf(query: CatalogQuery): Expression | null {
   if (query.select?.filter === undefined) return null;
   if (!parsed.has(query)) parsed.set(query, parseFilter(query.select.filter, fieldsOf[query.of]));
   return parsed.get(query)!;
 }
 
-/** Whether the selection needs the rows of nodes, which the same query without `select` does not return. */
+/** Whether applying `select` requires node rows that the query would not otherwise return. */
 export function needsNodes({ of, select }: CatalogQuery): boolean {
   if (select === undefined) return false;
   return (
@@ -57,7 +62,10 @@ export function needsNodes({ of, select }: CatalogQuery): boolean {
   );
 }
 
-/** Returns the matching rows. Yields after each row, so that it can run in slices. Throws BAD_REQUEST as `compileFilter` and its filter do. */
+/**
+ * Returns the rows that match `query.select`. Yields after each row, so that the work can run in time slices. Throws
+ * BAD_REQUEST if the filter is invalid, or if a text is too long for its regular expressions.
+ */
 export function* applySelection(query: CatalogQuery, rows: CatalogRows): Work<CatalogRows> {
   const { select } = query;
   if (select === undefined) return rows;

@@ -1,6 +1,6 @@
 /**
- * Comparisons of filters, by operator and field type. For a path through a list, one matching element is
- * enough.
+ * Compiles a single comparison of a filter, according to its operator and field type. If the field's path goes through
+ * a list, the comparison is true when any element matches.
  */
 import { isExpected } from '../errors.ts';
 import type { FoundField, Operator } from './fields.ts';
@@ -12,20 +12,21 @@ export type Filter = (row: unknown) => boolean;
 export interface Condition {
   readonly field: FoundField;
   readonly operator: Operator;
-  /** `!=`, `not in`, `not matches` or `is not empty`. */
+  /** True for `!=`, `not in`, `not matches` and `is not empty`. */
   readonly isNegated: boolean;
   readonly value: string;
 }
 
 type Test = (value: unknown) => boolean;
 
-/** The condition, or an error message. */
+/** Returns a function that tests the condition on a row, or an error message if the condition is invalid. */
 export function compileCondition(condition: Condition, effort: RegexEffort): Filter | string {
   const { field, operator, isNegated } = condition;
   const test = compileTest(field, operator, condition.value, effort);
   if (typeof test === 'string') return test;
   if (!isNegated) return (row) => valuesAt(row, field.path).some(test);
-  // A missing value equals nothing and contains nothing, so `!=` and `not matches` are true.
+  // Negate the test of each value. A missing value fails every test, so `!=` and `not matches` are true for a missing
+  // value.
   return (row) => valuesAt(row, field.path).some((value) => !test(value));
 }
 

@@ -1,4 +1,7 @@
-/** Selects events for subscribers: lists of names and an expression, all of which must match. */
+/**
+ * Selects events for subscribers. A filter consists of lists (of kinds, nodes, services and so on) and an expression,
+ * and an event must match all of them.
+ */
 import { ExpectedError, isExpected } from '../errors.ts';
 import type { EventFilter } from '../rpc.ts';
 import { eventKinds } from '../schema/constants.ts';
@@ -6,7 +9,7 @@ import type { HealthEvent } from '../schema/event.ts';
 import type { Fields } from './filter.ts';
 import { compileFilter } from './filter.ts';
 
-/** Fields of events in expressions. */
+/** The event fields that a filter expression may use. */
 export const eventFields: Fields = {
   Offset: 'number',
   Time: 'string',
@@ -37,7 +40,7 @@ export const everyEvent: EventFilter = {
   expression: '',
 };
 
-/** True if the filter needs the current rows of services or checks. */
+/** Whether the filter selects by service tags or check labels, which must be looked up in the catalog. */
 export function needsCatalog({ tags, labels }: EventFilter): boolean {
   return tags.length > 0 || labels.length > 0;
 }
@@ -49,9 +52,10 @@ export type ServiceLookup = (node: string, id: string) => { readonly tags: reado
 export type LabelLookup = (node: string, check: string) => Readonly<Record<string, string>>;
 
 /**
- * `kinds` may end with `.*` (`node.*`); `services` are ids or names; a tag matches the current tags of the
- * service and ignores case; a label matches the current labels of the check. Throws BAD_REQUEST for an unknown kind, a label that is not
- * `NAME=VALUE`, or an invalid expression.
+ * Returns a function that tests whether an event matches the filter. `kinds` may end with `.*` (`node.*`), and
+ * `services` may be ids or names. Tags are compared with the service's current tags, ignoring case, and labels with the
+ * check's current labels. Throws BAD_REQUEST for an unknown kind, a label that is not `NAME=VALUE`, or an invalid
+ * expression.
  */
 export function compileEventFilter(
   filter: EventFilter,
@@ -66,7 +70,7 @@ export function compileEventFilter(
 
 type EventNames = Pick<HealthEvent, 'Kind' | 'Node' | 'Service' | 'ServiceName' | 'Check' | 'To'>;
 
-/** As `compileEventFilter`, without the expression. */
+/** Compiles only the lists of an event filter and ignores its expression. See `compileEventFilter`. */
 export function compileNameFilter(
   filter: EventFilter,
   serviceOf: ServiceLookup,
@@ -100,8 +104,8 @@ export function compileNameFilter(
 }
 
 /**
- * An event that is too long for a regular expression is delivered: one event too many is better than a
- * missing one.
+ * Wraps `test` so that an event matches if its text is too long for the filter's regular expressions. Delivering an
+ * unwanted event is better than dropping a wanted one.
  */
 function passWhenTooLong(test: (event: HealthEvent) => boolean): (event: HealthEvent) => boolean {
   return (event) => {

@@ -1,6 +1,9 @@
 /** Describes the fields of rows for filters. */
 
-/** A value, a list of strings, a map of strings, nested fields, or a list of rows with nested fields. */
+/**
+ * The type of a field: a scalar, a list of strings (`strings`), a map of strings (`texts`), an object, a list of
+ * objects, or a map of objects.
+ */
 export type Field =
   | 'string'
   | 'number'
@@ -19,11 +22,17 @@ export type Operator = '==' | 'in' | 'matches' | 'is empty';
 export interface FoundField {
   readonly kind: 'string' | 'number' | 'bool' | 'strings' | 'map' | 'list';
   readonly path: readonly string[];
-  /** A value in a map. If the key is missing, the value is not the empty string, as it is for other fields. */
+  /**
+   * True if the field is a value in a map, such as `Meta.zone`. A missing map value does not equal "", whereas other
+   * missing strings do.
+   */
   readonly isMapValue?: boolean;
 }
 
-/** `unknown` has the valid names, for the error message. */
+/**
+ * Looks up the field at `path`. If there is none, returns `unknown` with a hint for the error message, such as the
+ * valid names.
+ */
 export function findField(fields: Fields, path: readonly string[]): FoundField | { unknown: string } {
   let level = fields;
   for (const [i, name] of path.entries()) {

@@ -1,6 +1,7 @@
 /**
- * Consul's filter language: `Status == critical and (Node matches "^web-" or "prod" in ServiceTags)`. What may be asked
- * of a row is described by its fields, so that a misspelt name is an error with its column and not an empty answer.
+ * Parses Consul's filter language: `Status == critical and (Node matches "^web-" or "prod" in ServiceTags)`. The caller
+ * lists the fields that a filter may use, so that a misspelt name causes an error with its column instead of an empty
+ * result.
  *
  *     or  →  and ("or" and)*        not binds tighter than and, and tighter than or
  *     and →  not ("and" not)*
@@ -16,7 +17,10 @@ import { TokenReader } from './tokens.ts';
 export type { Filter } from './conditions.ts';
 export type { Field, Fields } from './fields.ts';
 
-/** A filter with its structure, from which a server sees which indexes it can use. */
+/**
+ * A compiled filter together with its syntax tree. A server inspects the tree to see which of the catalog's lookup
+ * indexes can narrow the search.
+ */
 export type Expression = { readonly matches: Filter } & (
   | { readonly kind: 'and' | 'or'; readonly parts: readonly Expression[] }
   | { readonly kind: 'not' }
@@ -36,7 +40,7 @@ export function compileFilter(expression: string, fields: Fields): Filter {
   return parseFilter(expression, fields).matches;
 }
 
-/** As `compileFilter`, with the structure of the expression. */
+/** Compiles an expression like `compileFilter`, and also returns its syntax tree. */
 export function parseFilter(expression: string, fields: Fields): Expression {
   const reader = new TokenReader(expression);
   if (expression.length > expressionLengthMax) {
@@ -67,7 +71,7 @@ const operators: ReadonlyArray<readonly [words: readonly string[], operator: Ope
 class Parser {
   readonly #reader: TokenReader;
   readonly #fields: Fields;
-  /** Shared by all regular expressions of the filter. */
+  /** The limit on size and matching work that all regular expressions of the filter share. */
   readonly #effort: RegexEffort;
 
   constructor(reader: TokenReader, fields: Fields, effort: RegexEffort) {
@@ -105,7 +109,7 @@ class Parser {
     return this.#comparison();
   }
 
-  /** `selector operator value`, or `value [not] in selector`. */
+  /** Parses a comparison: `selector operator value`, or `value [not] in selector`. */
   #comparison(): Expression {
     const reader = this.#reader;
     const subject = reader.take('a selector or a value');

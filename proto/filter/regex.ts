@@ -1,26 +1,35 @@
 /**
- * Regular expressions of clients and other agents, with the syntax of RE2, which Go, Consul and Serf use. The
- * regular expressions of JavaScript backtrack, so a short pattern could block a server for hours. RE2 takes
- * time proportional to pattern size × text length; both are limited here, because Raft and gossip run in the
- * same process.
+ * Runs regular expressions that come from API clients and other agents. They use the syntax of RE2, as Go, Consul and
+ * Serf do. JavaScript's own regular expressions backtrack, so a short pattern could block a server for hours. RE2 takes
+ * time proportional to pattern size × text length. Both are limited here, because Raft and gossip run in the same
+ * process.
  */
 import { createRequire } from 'node:module';
 import { ExpectedError, messageOf } from '../errors.ts';
 
 export interface Regex {
-  /** Whether the pattern matches anywhere in the text. Throws BAD_REQUEST if the limit is exceeded. */
+  /**
+   * Whether the pattern matches anywhere in the text. Throws BAD_REQUEST if matching would take more than `stepsMax`
+   * steps.
+   */
   test(text: string): boolean;
 }
 
 const patternLengthMax = 1_000;
-/** Instructions of a compiled pattern: one per character, and `{n}` repeats the preceding part. */
+/**
+ * Maximum number of instructions in a compiled pattern. Each character is one instruction, and `{n}` multiplies the
+ * preceding part by n.
+ */
 const sizeMax = 500;
-/** Instructions × characters. At about 25 ns each in the worst case, this takes 100 ms. */
+/**
+ * Maximum matching work, counted as pattern instructions × text characters. At about 25 ns per step in the worst case,
+ * this is 100 ms.
+ */
 const stepsMax = 4_000_000;
-/** Later characters have no upper and lower case. */
+/** The highest Unicode code point that has an upper or lower case form. */
 const casedCodePointMax = 0x1e943;
 
-/** A limit shared by several patterns. */
+/** Tracks the total size and matching work of several patterns, so that they share one limit. */
 export class RegexEffort {
   #size = 0;
   #steps = 0;
@@ -35,7 +44,7 @@ export class RegexEffort {
     );
   }
 
-  /** Throws BAD_REQUEST if the limit since the last `reset` is exceeded. */
+  /** Counts matching work. Throws BAD_REQUEST if the total since the last `reset` exceeds `stepsMax`. */
   addSteps(steps: number): void {
     this.#steps += steps;
     if (this.#steps <= stepsMax) return;
@@ -49,7 +58,10 @@ export class RegexEffort {
 
 const require = createRequire(import.meta.url);
 
-/** Throws BAD_REQUEST for an invalid or too large pattern. Without `effort` the pattern has its own limit. */
+/**
+ * Compiles a pattern, or throws BAD_REQUEST if it is invalid or too large. Pass the same `effort` to make several
+ * patterns share one limit.
+ */
 export function compileRegex(pattern: string, effort = new RegexEffort()): Regex {
   if (pattern.length > patternLengthMax) {
     throw new ExpectedError(
@@ -57,16 +69,16 @@ export function compileRegex(pattern: string, effort = new RegexEffort()): Regex
       `a regular expression may have ${patternLengthMax} characters, this one has ${pattern.length}`,
     );
   }
-  // A pattern that is far too large is not compiled, because compiling takes time too.
+  // Reject a pattern that is far too large before compiling it, because compiling takes time too.
   if (roughSize(pattern) > 2 * sizeMax) effort.addPattern(sizeMax + 1);
   effort.addPattern(unicodeSize(pattern));
-  // Loaded on first use: most agents need no patterns, and it takes several MiB.
+  // Load re2js on first use: it takes several MiB of memory, and most agents never need it.
   const { RE2JS } = require('re2js') as typeof import('re2js');
   let compiled: import('re2js').RE2JS;
   try {
     compiled = RE2JS.compile(pattern);
   } catch (error) {
-    // Starts like the message of Go: "error parsing regexp: missing closing ): `a(`".
+    // The message starts like Go's, for example "error parsing regexp: missing closing ): `a(`".
     throw new ExpectedError('BAD_REQUEST', messageOf(error), { cause: error });
   }
   const size = compiled.programSize();
@@ -80,8 +92,9 @@ export function compileRegex(pattern: string, effort = new RegexEffort()): Regex
 }
 
 /**
- * A character class is one instruction, but some take long to compile: Unicode classes, and ranges with the flag `i`, for which
- * the other case of each character is looked up.
+ * Returns how much to add to a pattern's size for character classes that are slow to compile, although each is only one
+ * instruction. Two kinds are slow: Unicode classes, and character ranges under the flag `i`, for which the compiler
+ * looks up the other case of every character.
  */
 function unicodeSize(pattern: string): number {
   let size = 2 * (pattern.match(/\\p/gi)?.length ?? 0);
@@ -93,7 +106,7 @@ function unicodeSize(pattern: string): number {
   return size;
 }
 
-/** An escape, a character class, a repetition, or another character. */
+/** Matches one part of a pattern: an escape, a character class, a repetition, or any other character. */
 const parts = /\\.|\[\^?\]?(?:\\.|\[:\^?\w+:\]|[^\]\\])*\]|\{(\d+)(?:,(\d*))?\}|./gs;
 
 /** Estimates the number of instructions from repetitions and groups. */

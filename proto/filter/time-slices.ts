@@ -1,14 +1,22 @@
-/** Slices for loops that also await other things. Plain computations use `runSliced`, whose budget these share. */
+/**
+ * Splits a long computation into time slices, so that it does not block the event loop. Use this for loops that also
+ * await other things, and `runSliced` for purely synchronous computations. Both share one time budget per turn of the
+ * event loop.
+ */
 import { ExpectedError } from '../errors.ts';
 import type { Clock } from '../host.ts';
 import { countTime, isBudgetUsed } from '../slices/scheduler.ts';
 
-/** Length of a slice. Raft heartbeats are 100 ms apart. */
+/** Maximum length of a time slice. It is well below the 100 ms between Raft heartbeats. */
 const sliceMsMax = 10;
-/** Length of the first slice in a busy turn, in which hundreds may begin. Enough for the newest events of a subscriber. */
+/**
+ * Length of a computation's first time slice if other computations have already used up the time budget of this event
+ * loop turn. The slice is short because hundreds of computations may start in one turn. It is still long enough to
+ * filter the newest events for a subscriber.
+ */
 const firstSliceMs = 0.25;
 
-/** Only one computation runs a slice per turn of the event loop. */
+/** End of the queue of waiting computations. The queue lets only one computation resume per turn of the event loop. */
 let lastTurn: Promise<void> = Promise.resolve();
 
 export class TimeSlices {
@@ -22,7 +30,7 @@ export class TimeSlices {
     this.#totalMsMax = totalMsMax;
   }
 
-  /** Time of all parts so far. */
+  /** Total time spent in `run` so far. */
   get usedMs(): number {
     return this.#totalMs + this.#sliceMs;
   }
@@ -38,8 +46,8 @@ export class TimeSlices {
   }
 
   /**
-   * Returns undefined within a slice, otherwise a promise for the next one. Throws BAD_REQUEST if all slices
-   * together exceed the limit.
+   * Returns undefined while the current slice has time left, and otherwise a promise that resolves when the next slice
+   * may start. Throws BAD_REQUEST if all slices together exceed `totalMsMax`.
    */
   next(): Promise<void> | undefined {
     if (this.#sliceMs < (this.#totalMs === 0 && isBudgetUsed() ? firstSliceMs : sliceMsMax)) return undefined;

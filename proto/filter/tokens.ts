@@ -7,7 +7,7 @@ export interface Token {
   readonly text: string;
   /** Parts of a word, separated by dots and `["keys"]`. */
   readonly path: readonly string[];
-  /** Starts at 1. */
+  /** Position of the token in the filter text, starting at 1. */
   readonly column: number;
 }
 
@@ -47,7 +47,9 @@ export class TokenReader {
     return token;
   }
 
-  /** Consumes all of these words and symbols in order, or none. */
+  /**
+   * If the next tokens are exactly these words or symbols, consumes them and returns true. Otherwise consumes nothing.
+   */
   takeAll(...texts: readonly string[]): boolean {
     const found = texts.every((text, i) => {
       const token = this.#tokens[this.#at + i];
@@ -66,7 +68,7 @@ export class TokenReader {
   }
 }
 
-/** Starts like Consul's message, which clients match. */
+/** Throws BAD_REQUEST for a syntax error. The message starts like Consul's, because API clients look for that text. */
 function refuse(column: number, why: string, text: string): never {
   const shown = text.length > 200 ? `${text.slice(0, 200)}…` : text;
   throw new ExpectedError(
@@ -102,7 +104,7 @@ function tokenAt(text: string, at: number): { token: Omit<Token, 'column'>; leng
   return wordAt(text, at);
 }
 
-/** `Node`, `Meta.zone`, `Meta["a-b"].x`. */
+/** Scans a word with its path, such as `Node`, `Meta.zone` or `Meta["a-b"].x`. */
 function wordAt(text: string, from: number): { token: Omit<Token, 'column'>; length: number } | null {
   const first = match(word, text, from);
   if (first === null) return null;

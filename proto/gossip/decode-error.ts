@@ -4,24 +4,24 @@
  */
 
 export const decodeErrorReasons = [
-  /** A packet, part, wrapper or user message without content. */
+  /** A packet or a message inside it has no content. */
   'empty',
-  /** Ends before the message is complete. */
+  /** The data ends before the message is complete. */
   'truncated',
   /** The label is missing, unexpected or a different one. */
   'bad-label',
-  /** Not encrypted, although this agent has keys. */
+  /** The message is not encrypted, although this agent has gossip keys. */
   'not-encrypted',
-  /** Encrypted, and this agent has no keys. */
+  /** The message is encrypted, but this agent has no gossip keys. */
   'no-keys',
   /** Encrypted with another key, or changed on the way. */
   'wrong-key',
   'bad-crc',
   /** Invalid LZW data. */
   'bad-compression',
-  /** Decompresses to more than the limit. */
+  /** The data decompresses to more than the size limit. */
   'bomb',
-  /** Wrappers or values are nested too deeply. */
+  /** Wrapper messages (such as compound or compressed messages) or MessagePack values are nested too deeply. */
   'too-deep',
   /** Too many messages, members or elements. */
   'too-many',
@@ -32,9 +32,9 @@ export const decodeErrorReasons = [
   'bad-type',
   /** A number does not fit its field. */
   'out-of-range',
-  /** A version vector that has neither 0 nor 6 bytes; it crashes old memberlist versions. */
+  /** The list of protocol versions (`Vsn`) has neither 0 nor 6 bytes. Such a list crashes old memberlist versions. */
   'bad-vsn',
-  /** A query that would crash stock agents if it were passed on. */
+  /** A query that would crash stock Serf agents if this agent forwarded it. */
   'bad-query',
 ] as const;
 
@@ -54,7 +54,10 @@ export type Decoded<T> =
   | { readonly message: T; readonly error?: undefined }
   | { readonly message?: undefined; readonly error: DecodeErrorReason };
 
-/** Returns the reason of a `DecodeError`. Other exceptions are bugs and are not caught. */
+/**
+ * Runs `decode` and returns its message, or the reason if it throws a `DecodeError`. Other exceptions are bugs and are
+ * not caught.
+ */
 export function decodeOrError<T>(decode: () => T): Decoded<T> {
   try {
     return { message: decode() };

@@ -15,7 +15,10 @@ export const nonceBytes = 12;
 const tagBytes = 16;
 const headBytes = 1 + nonceBytes;
 const blockBytes = 16;
-/** A longer message is first verified in pieces of this size, so that one with a wrong key needs no memory for its plaintext. */
+/**
+ * Longer messages are first decrypted in chunks of this size, only to verify their authentication tag. This avoids
+ * allocating the whole plaintext of a large message that was encrypted with the wrong key.
+ */
 const pieceBytes = 64 * 1024;
 
 export type SealVersion = 0 | 1;
@@ -24,13 +27,13 @@ export type SealVersion = 0 | 1;
 export interface Seal {
   readonly key: Uint8Array;
   readonly nonce: Uint8Array;
-  /** Default 1. Every member can decrypt both. */
+  /** Encryption format version. Default: 1. Every member can decrypt both versions. */
   readonly version?: SealVersion;
 }
 
 const ciphers = { 16: 'aes-128-gcm', 24: 'aes-192-gcm', 32: 'aes-256-gcm' } as const;
 
-/** 16, 24 or 32 bytes: AES-128, -192, -256. */
+/** Whether `key` has a valid length: 16, 24 or 32 bytes, for AES-128, AES-192 or AES-256. */
 export function isKey(key: Uint8Array): boolean {
   return key.length in ciphers;
 }
@@ -60,7 +63,7 @@ export function seal(plaintext: Uint8Array, { key, nonce, version = 1 }: Seal, a
   return sealed;
 }
 
-/** Tries the keys in order. Throws `DecodeError` with `not-encrypted`, `wrong-key` or `empty`. */
+/** Decrypts a message, trying the keys in order. Throws `DecodeError` with `not-encrypted`, `wrong-key` or `empty`. */
 export function open(sealed: Uint8Array, keys: readonly Uint8Array[], aad: Uint8Array): Uint8Array {
   const version = sealed[0];
   if ((version !== 0 && version !== 1) || sealed.length < sealOverhead(version)) {
@@ -124,7 +127,7 @@ function cipherOf(key: Uint8Array): (typeof ciphers)[keyof typeof ciphers] {
   return cipher;
 }
 
-/** Throws BAD_REQUEST. */
+/** Decodes a gossip key. Throws BAD_REQUEST unless the key has 16, 24 or 32 bytes. */
 export function keyFromBase64(text: string): Uint8Array {
   const key = new Uint8Array(Buffer.from(text, 'base64'));
   if (!isKey(key)) {

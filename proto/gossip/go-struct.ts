@@ -20,17 +20,17 @@ export interface Codec<V> {
 /** The values that a codec reads and writes. */
 export type ValueOf<C> = C extends Codec<infer V> ? V : never;
 
-/** Name in the program and type of a field. */
+/** One field of a struct: its property name in TypeScript, and its codec. */
 type Field = readonly [name: string, codec: Codec<unknown>];
 
-/** The fields of a struct by their names in the message, in alphabetical order. */
+/** The fields of a struct, keyed by their names on the wire, in alphabetical order. */
 type Fields = Readonly<Record<string, Field>>;
 
 type StructOf<F extends Fields> = { readonly [K in keyof F as F[K][0]]: ValueOf<F[K][1]> };
 
 /**
- * Largest value of 64-bit fields. Messages with a larger Lamport time are rejected, because the clock could not be incremented
- * after it.
+ * Largest value that is accepted in a 64-bit field. A message with a larger Lamport time is rejected, because
+ * JavaScript could not increment such a number exactly.
  */
 export const wideIntegerMax = Number.MAX_SAFE_INTEGER;
 
@@ -63,7 +63,9 @@ export const float: Codec<number> = {
 export const u8 = integer(0, 0xff);
 export const u16 = integer(0, 0xffff);
 export const u32 = integer(0, 0xffff_ffff);
-/** 64 bits in Go; larger values than 2^53 − 1 are rejected. */
+/**
+ * Codecs for Go's 64-bit integers. They reject values beyond 2^53 − 1, which JavaScript numbers cannot hold exactly.
+ */
 export const u64 = integer(0, wideIntegerMax);
 export const i64 = integer(-wideIntegerMax, wideIntegerMax);
 
@@ -103,7 +105,7 @@ export function list<V>(codec: Codec<V>, options?: { nilWhenEmpty: boolean }): C
   };
 }
 
-/** A map with text keys, written in the order of the Map. */
+/** Returns a codec for a map with string keys. Entries are written in the Map's insertion order. */
 export function mapCodec<V>(codec: Codec<V>): Codec<ReadonlyMap<string, V>> {
   return {
     zero: new Map(),
@@ -127,7 +129,10 @@ export function omitEmpty<V>(codec: Codec<V>): Codec<V> {
   return { ...codec, omitEmpty: true };
 }
 
-/** A struct whose type is not part of the message but added when reading. */
+/**
+ * Returns a struct codec that adds a constant `type` property to each decoded value. That property is not sent on the
+ * wire.
+ */
 export function message<const Type extends string, const F extends Fields>(
   type: Type,
   fields: F,

@@ -1,11 +1,12 @@
 /**
- * Collects the bytes of a stream. Beyond 16 KiB it grows in place, and `clear` returns the memory to the system at once. With ordinary
- * buffers, a flood of large streams would leave several times their size to the garbage collector.
+ * A buffer that collects the bytes of a stream. Above 16 KiB it grows in place instead of by copying, and `clear`
+ * returns the memory to the system immediately. With ordinary buffers, a flood of large streams would create several
+ * times their size in garbage.
  */
 
 const copiedBytesMax = 16 * 1024;
 
-/** Node.js 20 has these, but the types of ES2023 do not. */
+/** A resizable ArrayBuffer. Node.js 20 supports it, but the ES2023 type definitions lack it. */
 type Resizable = ArrayBuffer & { resize(bytes: number): void };
 const Resizable = ArrayBuffer as unknown as new (
   bytes: number,
@@ -22,7 +23,10 @@ export class GrowingBuffer {
     this.#bytesMax = bytesMax;
   }
 
-  /** Copies `chunk`, and returns all bytes. They are valid until `clear`, and must not be more than `bytesMax`. */
+  /**
+   * Appends a copy of `chunk` and returns all bytes collected so far, which stay valid until `clear`. The caller must
+   * keep the total within `bytesMax`.
+   */
   append(chunk: Uint8Array): Uint8Array {
     const needed = this.#length + chunk.length;
     if (needed > this.#storage.length)

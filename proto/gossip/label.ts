@@ -1,6 +1,7 @@
 /**
- * The label of a cluster (memberlist 0.3 and later): an unencrypted prefix of packets and streams that keeps clusters apart.
- * Packets without the same label are rejected. Encrypted messages authenticate it.
+ * The label of a cluster (memberlist 0.3 and later) is an unencrypted prefix of packets and streams that keeps clusters
+ * apart. An agent rejects packets that do not carry its own label. If gossip is encrypted, the label is also
+ * authenticated, so it cannot be changed on the way.
  */
 import { ExpectedError } from '../errors.ts';
 import { DecodeError } from './decode-error.ts';
@@ -11,7 +12,7 @@ export const labelBytesMax = 255;
 
 export const noLabel = new Uint8Array(0);
 
-/** Throws BAD_REQUEST when the label is too long. '' stands for no label. */
+/** Encodes a label name, where '' means no label. Throws BAD_REQUEST if the label is too long. */
 export function labelOf(name: string): Uint8Array {
   const label = encodeText(name);
   if (label.length <= labelBytesMax) return label;
@@ -37,7 +38,10 @@ export function withLabel(label: Uint8Array, message: Uint8Array): Uint8Array {
   return labelled;
 }
 
-/** Start of the message behind the label, or -1 when the header is incomplete. Throws `DecodeError` for another label. */
+/**
+ * Verifies the label header and returns the position of the message after it, or -1 if the header is incomplete. Throws
+ * `DecodeError` if the label does not match.
+ */
 export function skipLabel(bytes: Uint8Array, label: Uint8Array): number {
   if (bytes.length === 0) return -1;
   const hasLabel = bytes[0] === messageType.hasLabel;

@@ -1,7 +1,8 @@
 /**
- * Converts text that should be UTF-8 but may not be, without loss. An invalid byte becomes the lone surrogate U+DC00 + byte and is
- * written as the same byte again. So different names stay different, and messages are passed on unchanged. Valid UTF-8 never
- * contains lone surrogates. Python's `surrogateescape` does the same.
+ * Converts between strings and bytes that should be UTF-8 but may not be, without loss. An invalid byte is decoded as
+ * the lone surrogate U+DC00 + byte, which valid UTF-8 never contains, and is encoded as the same byte again. As a
+ * result, different names stay different, and messages are passed on unchanged. Python's `surrogateescape` does the
+ * same.
  */
 
 const escapeBase = 0xdc00;
@@ -57,7 +58,10 @@ function encodeInvalid(text: string): Uint8Array {
   return plainBytes(Buffer.concat(parts));
 }
 
-/** Bytes of the well-formed UTF-8 sequence at `position` (Unicode 15, table 3-7), or 0. */
+/**
+ * Returns the length in bytes of the UTF-8 sequence at `position`, or 0 if it is not well-formed (Unicode 15, table
+ * 3-7).
+ */
 function sequenceLength(bytes: Uint8Array, position: number, end: number): number {
   const lead = bytes[position]!;
   if (lead < 0x80) return 1;
@@ -79,7 +83,7 @@ function sequenceLength(bytes: Uint8Array, position: number, end: number): numbe
   return length;
 }
 
-/** A view of a Buffer without the Buffer methods. */
+/** Returns a plain Uint8Array view of a Buffer, without copying. */
 export function plainBytes(bytes: Uint8Array): Uint8Array {
   return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
 }

@@ -12,13 +12,16 @@ const endCode = 257;
 const firstWidth = 9;
 const lastWidth = 12;
 const codesMax = 1 << lastWidth;
-/** Never used for an entry: the writer clears the table instead. */
+/** The highest 12-bit code. The compressor never assigns it to a table entry, and clears the table instead. */
 const lastCode = codesMax - 1;
 
-/** Hash table from (prefix code, byte) to code, with open addressing. One word has prefix (12 bits), byte (8) and code (12). */
+/**
+ * The compressor's table: a hash table with open addressing that maps (prefix code, byte) to a code. Each 32-bit slot
+ * holds the prefix (12 bits), the byte (8) and the code (12).
+ */
 const pairSlots = new Uint32Array(1 << 14);
 
-/** The reader's table by code: prefix entry, last byte, and length of the whole entry. */
+/** The decompressor's table, indexed by code: the code of the entry's prefix, its last byte, and its total length. */
 const prefixes = new Uint16Array(codesMax);
 const suffixes = new Uint8Array(codesMax);
 const lengths = new Uint16Array(codesMax);
@@ -27,7 +30,10 @@ for (let literal = 0; literal < clearCode; literal++) {
   lengths[literal] = 1;
 }
 
-/** `initialClear`: begin with a clear code, as Go 1.17 and later do. Empty data is not allowed, because it crashes stock agents. */
+/**
+ * Compresses `data`, which must not be empty, because that crashes stock Serf agents. With `initialClear`, the output
+ * begins with a clear code, as in Go 1.17 and later.
+ */
 export function compress(data: Uint8Array, initialClear = true): Uint8Array {
   assert(data.length > 0, 'nothing to compress');
   const writer = new CodeWriter(data.length);
@@ -54,7 +60,10 @@ export function compress(data: Uint8Array, initialClear = true): Uint8Array {
   return writer.finish();
 }
 
-/** Throws `DecodeError`: `bomb` for more than `bytesMax` bytes, `empty` or `bad-compression`. */
+/**
+ * Decompresses `data`. Throws `DecodeError` with `bomb` if the result exceeds `bytesMax` bytes, with `empty` if it has
+ * no bytes, or with `bad-compression`.
+ */
 export function decompress(data: Uint8Array, bytesMax: number): Uint8Array {
   let output = new Uint8Array(Math.min(bytesMax, data.length * 4));
   let written = 0;
@@ -63,7 +72,10 @@ export function decompress(data: Uint8Array, bytesMax: number): Uint8Array {
   let position = 0;
   let width = firstWidth;
   let high = endCode;
-  /** The previous code; -1 when it gets no new entry: at the start, after a clear, with a full table. */
+  /**
+   * The previous code, which becomes the prefix of the next table entry. It is -1 when no entry is to be added: at the
+   * start, after a clear code, and while the table is full.
+   */
   let last = -1;
 
   for (;;) {
@@ -85,7 +97,8 @@ export function decompress(data: Uint8Array, bytesMax: number): Uint8Array {
     if (code === endCode) break;
     if (code > high) throw new DecodeError('bad-compression');
 
-    // The newest entry is not complete yet: it is the previous one plus its own first byte.
+    // The code may refer to the table entry that is still being built. That entry consists of the bytes of the previous
+    // code, plus a copy of the first of those bytes.
     const isNewest = code === high;
     const source = isNewest ? last : code;
     const length = lengths[source]! + (isNewest ? 1 : 0);
@@ -117,7 +130,10 @@ export function decompress(data: Uint8Array, bytesMax: number): Uint8Array {
   return output.subarray(0, written);
 }
 
-/** Slot of the pair, or the free slot for it. There always is one: at most 3,837 of 16,384 slots are used. */
+/**
+ * Returns the slot in `pairSlots` that holds (prefix, byte), or else a free slot for it. The search always ends,
+ * because at most 3,837 of the 16,384 slots are used.
+ */
 function slotOf(prefix: number, byte: number): number {
   const pair = (prefix << 8) | byte;
   let slot = ((pair >>> 12) ^ pair) & (pairSlots.length - 1);
@@ -158,7 +174,10 @@ class CodeWriter {
     }
   }
 
-  /** Counts a new entry. True when the table was full: then a clear code was written instead. */
+  /**
+   * Advances `high` to the code of the next table entry. If the table is full, writes a clear code instead and returns
+   * true.
+   */
   raiseHigh(): boolean {
     this.high += 1;
     if (this.high === 1 << this.#width) this.#width += 1;

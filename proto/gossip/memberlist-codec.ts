@@ -34,14 +34,14 @@ export const messageType = {
   hasLabel: 244,
 } as const;
 
-/** Followed by the nodes and the user state. */
+/** Header of a push/pull message. The node states and the user state follow it. */
 export const pushPullHeader = struct({
   Join: ['join', bool],
   Nodes: ['nodes', u64],
   UserStateLen: ['userStateLength', u64],
 });
 
-/** Precedes a user message on TCP. */
+/** Header that precedes a user message on TCP. */
 export const userHeader = struct({ UserMsgLen: ['length', u64] });
 
 /** The body of a compressed message. */
@@ -51,7 +51,7 @@ const structByType = new Map<number, Codec<StructMessage>>(
   Object.values(memberlistStructs).map((codec) => [messageType[codec.zero.type], codec]),
 );
 
-/** A message of a UDP packet. */
+/** Encodes a message for a UDP packet. */
 export function encodeMessage(message: PacketMessage): Uint8Array {
   if (message.type !== 'user') return encodeStruct(message);
   assert(message.payload.length > 0, 'an empty user message');
@@ -61,7 +61,7 @@ export function encodeMessage(message: PacketMessage): Uint8Array {
   return encoded;
 }
 
-/** A message of a TCP stream. */
+/** Encodes a message for a TCP stream. */
 export function encodeStreamMessage(message: StreamMessage): Uint8Array {
   switch (message.type) {
     case 'pushPull':
@@ -78,7 +78,7 @@ export function encodeStreamMessage(message: StreamMessage): Uint8Array {
   }
 }
 
-/** As in memberlist, extra bytes after the struct are ignored. */
+/** Decodes one message of a UDP packet. As in memberlist, extra bytes after the struct are ignored. */
 export function decodeMessage(encoded: Uint8Array): Decoded<PacketMessage> {
   return decodeOrError(() => readMessage(encoded));
 }
@@ -95,7 +95,10 @@ export function readMessage(encoded: Uint8Array): PacketMessage {
   return decodeStruct(type, new MsgpackReader(encoded, 1)) as PacketMessage;
 }
 
-/** Throws `DecodeError` for a message that is not a single struct. */
+/**
+ * Decodes the struct of a message with the given type byte. Throws `DecodeError` if messages of that type are not a
+ * single struct.
+ */
 export function decodeStruct(type: number, reader: MsgpackReader): StructMessage {
   const codec = structByType.get(type);
   if (codec === undefined) throw new DecodeError('unknown-type');

@@ -27,10 +27,16 @@ import {
   type ValueOf,
 } from './go-struct.ts';
 
-/** Incarnations have 32 bits. A suspicion at this incarnation cannot be refuted. */
+/**
+ * The highest incarnation number (32 bits). A member cannot refute a suspicion at this incarnation, because there is no
+ * higher number.
+ */
 export const incarnationMax = 0xffff_ffff;
 
-/** A vector of another length crashes memberlist before 0.2.4, so it is rejected and never sent. */
+/**
+ * Codec for the vector of protocol versions, which has 0 or 6 bytes. Any other length crashes memberlist before 0.2.4,
+ * so it is rejected and never sent.
+ */
 const vsn: Codec<Uint8Array> = {
   zero: bytes.zero,
   write(writer, value) {
@@ -44,7 +50,7 @@ const vsn: Codec<Uint8Array> = {
   },
 };
 
-/** `unknown`: a number that this version does not know. It is never sent. */
+/** The state of a member in a push/pull. An unrecognized state number is decoded as `unknown`, which is never sent. */
 type NodeStateName = 'alive' | 'suspect' | 'dead' | 'left' | 'unknown';
 
 const stateNames: readonly NodeStateName[] = ['alive', 'suspect', 'dead', 'left'];
@@ -58,9 +64,9 @@ const nodeState: Codec<NodeStateName> = {
   read: (reader) => stateNames[i64.read(reader)] ?? 'unknown',
 };
 
-/** The ack goes to this address. Members before memberlist 0.2.0 do not send these fields. */
+/** The fields of a ping that say where to send the ack. Members older than memberlist 0.2.0 do not send them. */
 const source = {
-  /** 4 or 16 bytes. Empty: reply to the source of the packet. */
+  /** IP address of 4 or 16 bytes. If it is empty, the ack goes to the source address of the packet. */
   SourceAddr: ['sourceAddr', omitEmpty(bytes)],
   SourceNode: ['sourceNode', omitEmpty(text)],
   SourcePort: ['sourcePort', omitEmpty(u16)],
@@ -74,37 +80,46 @@ const suspectOrDead = {
 
 /** memberlist's messages that are a single struct. */
 export const memberlistStructs = {
-  /** `node` is the name of the target. Empty: any member that receives the ping replies. */
+  /**
+   * A direct ping. `node` is the name of the member that should reply. If `node` is empty, whichever member receives
+   * the ping replies.
+   */
   ping: message('ping', { Node: ['node', text], SeqNo: ['seqNo', u32], ...source }),
   /** A request to ping another member. */
   indirectPing: message('indirectPing', {
-    /** Reply with a nack when the target does not answer. */
+    /** Whether the receiver should reply with a nack if the pinged member does not answer. */
     Nack: ['nack', bool],
     Node: ['node', text],
-    /** 0 means the receiver's own port. */
+    /** Port of the member to ping. 0 means the same port as the receiver's. */
     Port: ['port', u16],
     SeqNo: ['seqNo', u32],
     ...source,
     Target: ['target', bytes],
   }),
-  /** The payload is the sender's coordinate (`coordinate.ts`), or null. */
+  /** The reply to a ping. Its payload is the sender's network coordinate (`coordinate.ts`), or null. */
   ackResp: message('ackResp', { Payload: ['payload', nullable(bytes)], SeqNo: ['seqNo', u32] }),
-  /** Response to an indirect ping: the target did not answer. */
+  /** Response to an indirect ping request: the pinged member did not answer. */
   nackResp: message('nackResp', { SeqNo: ['seqNo', u32] }),
   suspect: message('suspect', suspectOrDead),
   alive: message('alive', {
-    /** Pass it on unchanged: the 4-byte and the 16-byte form of the same address count as different ones. */
+    /**
+     * IP address of the member. Forward it unchanged, because the 4-byte and 16-byte forms of one address count as
+     * different addresses.
+     */
     Addr: ['addr', bytes],
     Incarnation: ['incarnation', u32],
     /** Encoded tags (`tags.ts`). */
     Meta: ['meta', bytes],
     Node: ['node', text],
-    /** 0 means the receiver's own port. */
+    /** Gossip port of the member. 0 means the same port as the receiver's. */
     Port: ['port', u16],
     /** Protocol versions of memberlist (minimum, maximum, current), then of Serf. 6 bytes, or empty when the sender has none. */
     Vsn: ['vsn', vsn],
   }),
-  /** If `from` equals `node`, the member leaves. Otherwise the member `from` declares it dead. */
+  /**
+   * Announces that `node` is gone. If `from` equals `node`, the member is leaving voluntarily. Otherwise the member
+   * `from` has declared it dead.
+   */
   dead: message('dead', suspectOrDead),
   /** Response to a stream that could not be decoded. TCP only. */
   err: message('err', { Error: ['error', text] }),
@@ -133,7 +148,7 @@ export const pushNodeState = struct({
 });
 export type PushNodeState = ValueOf<typeof pushNodeState>;
 
-/** All node states of the sender. TCP only. */
+/** A full state exchange, with the state of every member that the sender knows. TCP only. */
 export interface PushPull {
   readonly type: 'pushPull';
   readonly join: boolean;
@@ -142,7 +157,7 @@ export interface PushPull {
   readonly userState: Uint8Array;
 }
 
-/** An encoded Serf message, which is passed on unchanged. */
+/** A memberlist user message. Its payload is an encoded Serf message, which is passed on unchanged. */
 export interface User {
   readonly type: 'user';
   readonly payload: Uint8Array;
@@ -162,10 +177,10 @@ export type RecentEvents = ValueOf<typeof recentEvents>;
 /** Bits of `SerfQuery.flags`. */
 export const queryFlagAck = 1;
 export const queryFlagNoBroadcast = 2;
-/** Bit of `SerfQueryResponse.flags`: an ack without a response. */
+/** Bit of `SerfQueryResponse.flags` that marks the message as a mere ack of the query, not an answer. */
 export const responseFlagAck = 1;
 
-/** The member that the responding node knows by the conflicting name. */
+/** Answer to a name conflict query: the member that the responding node knows under the disputed name. */
 const conflictMember = struct({
   Addr: ['addr', bytes],
   DelegateCur: ['delegateCur', u8],
@@ -176,19 +191,21 @@ const conflictMember = struct({
   ProtocolCur: ['protocolCur', u8],
   ProtocolMax: ['protocolMax', u8],
   ProtocolMin: ['protocolMin', u8],
-  /** 0 none, 1 alive, 2 leaving, 3 left, 4 failed. */
+  /** Serf's member status: 0 none, 1 alive, 2 leaving, 3 left, 4 failed. */
   Status: ['status', integer(0, 4) as Codec<0 | 1 | 2 | 3 | 4>],
   Tags: ['tags', mapCodec(text)],
 });
 export type ConflictMember = ValueOf<typeof conflictMember>;
 
-/** Inside the payload of a query response. `member` is null when the name is unknown. */
+/** The payload of a response to a name conflict query. `member` is null if the responder does not know the name. */
 interface SerfConflictResponse {
   readonly type: 'serf.conflictResponse';
   readonly member: ConflictMember | null;
 }
 
-/** The body is not a struct with this field but the member itself, or nil. */
+/**
+ * Codec for a conflict response. On the wire, the body is the member itself or nil, not a struct with a `member` field.
+ */
 const conflictResponse: Codec<SerfConflictResponse> = {
   zero: { type: 'serf.conflictResponse', member: null },
   write: (writer, { member }) => nullable(conflictMember).write(writer, member),
@@ -197,7 +214,7 @@ const conflictResponse: Codec<SerfConflictResponse> = {
 
 /** Serf's messages except `serf.relay`. */
 export const serfStructs = {
-  /** `prune`: remove the member from the member list. */
+  /** A leave intent. With `prune`, receivers also remove the member from their member lists. */
   'serf.leave': message('serf.leave', {
     LTime: ['ltime', u64],
     Node: ['node', text],
@@ -206,16 +223,21 @@ export const serfStructs = {
   'serf.join': message('serf.join', { LTime: ['ltime', u64], Node: ['node', text] }),
   'serf.pushPull': message('serf.pushPull', {
     EventLTime: ['eventLtime', u64],
-    /** Serf sends null for empty slots of its buffer; they may be left out. */
+    /**
+     * Recent user events. Serf sends null for each empty slot of its event buffer, but these slots may also be left
+     * out.
+     */
     Events: ['events', list(nullable(recentEvents))],
     LTime: ['ltime', u64],
     LeftMembers: ['leftMembers', list(text)],
     QueryLTime: ['queryLtime', u64],
-    /** Member name → Lamport time of the last intent about it. */
+    /** The Lamport time of the last join or leave intent for each member, keyed by member name. */
     StatusLTimes: ['statusLtimes', mapCodec(u64)],
   }),
   'serf.userEvent': message('serf.userEvent', {
-    /** Coalesce: of several events with this name only the newest has to be delivered. */
+    /**
+     * Whether the event may be coalesced: if several events have the same name, only the newest has to be delivered.
+     */
     CC: ['cc', bool],
     LTime: ['ltime', u64],
     Name: ['name', text],
@@ -224,17 +246,17 @@ export const serfStructs = {
   'serf.query': message('serf.query', {
     /** Address for responses. */
     Addr: ['addr', bytes],
-    /** Encoded (`query-filter.ts`). All of them must match. */
+    /** Encoded filters (`query-filter.ts`). A node answers only if it matches all of them. */
     Filters: ['filters', list(bytes, { nilWhenEmpty: true })],
     Flags: ['flags', u32],
-    /** Random. Serf uses 31 bits; any 32 bits are accepted. */
+    /** Random ID of the query. Serf generates 31 bits, but any 32-bit value is accepted. */
     ID: ['id', u32],
     LTime: ['ltime', u64],
     Name: ['name', text],
     Payload: ['payload', nullable(bytes)],
     Port: ['port', u16],
     RelayFactor: ['relayFactor', u8],
-    /** Empty before Serf 0.9.0. */
+    /** Name of the node that sent the query. Empty if the sender is older than Serf 0.9.0. */
     SourceNode: ['sourceNode', text],
     Timeout: ['timeoutNs', i64],
   }),
@@ -246,14 +268,14 @@ export const serfStructs = {
     Payload: ['payload', nullable(bytes)],
   }),
   'serf.conflictResponse': conflictResponse,
-  /** Inside the payload of a key query. The raw key; empty for `list`. */
+  /** The payload of a keyring query. `key` is the raw key, or empty for `list`. */
   'serf.keyRequest': message('serf.keyRequest', { Key: ['key', bytes] }),
-  /** Inside the payload of a query response. Keys are in Base64. */
+  /** The payload of a response to a keyring query. Keys are in base64. */
   'serf.keyResponse': message('serf.keyResponse', {
-    /** Null except for `list`. */
+    /** The responder's keys for a `list` query, and null for other queries. */
     Keys: ['keys', nullable(list(text))],
     Message: ['message', text],
-    /** Empty before Serf 0.9.4. */
+    /** The responder's primary key. Empty if the responder is older than Serf 0.9.4. */
     PrimaryKey: ['primaryKey', text],
     Result: ['result', bool],
   }),
@@ -270,14 +292,14 @@ export type SerfQueryResponse = SerfStruct<'serf.queryResponse'>;
 export type SerfKeyResponse = SerfStruct<'serf.keyResponse'>;
 export type SerfStructMessage = SerfStruct<keyof typeof serfStructs>;
 
-/** The receiver forwards `inner` as a user message to the address. */
+/** Asks the receiver to forward `inner`, as a user message, to the destination address. */
 export interface SerfRelay {
   readonly type: 'serf.relay';
   readonly destAddr: Uint8Array;
   readonly destPort: number;
   /** IPv6 zone, normally empty. */
   readonly destZone: string;
-  /** Empty before Serf 0.9.0. */
+  /** Node name of the destination. Empty if the sender is older than Serf 0.9.0. */
   readonly destName: string;
   /** An encoded Serf message. */
   readonly inner: Uint8Array;

@@ -4,30 +4,39 @@
  */
 import { DecodeError } from './decode-error.ts';
 
-/** Nested containers. Valid messages have at most five levels. */
+/** Maximum nesting depth of arrays and maps. Valid messages have at most five levels. */
 const depthMax = 16;
 
 /** Size of the content after the headers 0xca to 0xd8: numbers and small extension types. */
 const fixedSizes = [4, 8, 1, 2, 4, 8, 1, 2, 4, 8, 2, 3, 5, 9, 17];
-/** Size of the length after the headers 0xc4 to 0xc9 (bin, ext) and 0xd9 to 0xdf (str, array, map). */
+/**
+ * Size in bytes of the length field that follows the headers 0xc4 to 0xc9 (bin, ext) and 0xd9 to 0xdf (str, array,
+ * map).
+ */
 const binLengthSizes = [1, 2, 4, 1, 2, 4];
 const lengthSizes = [1, 2, 4, 2, 4, 2, 4];
 
 export class ValueScanner {
-  /** Number of missing values in each open container, innermost last. */
+  /** Number of values still to be scanned in each open array or map, innermost last. */
   readonly #open: number[] = [1];
   readonly #bytesMax: number;
   readonly #start: number;
   #position: number;
 
-  /** Throws `DecodeError` as soon as the value must be larger than `bytesMax`. */
+  /**
+   * Starts a scan at position `start`. `scan` throws `DecodeError` as soon as the headers show that the value is larger
+   * than `bytesMax`.
+   */
   constructor(start: number, bytesMax: number) {
     this.#start = start;
     this.#position = start;
     this.#bytesMax = bytesMax;
   }
 
-  /** Position after the value; -1 when it is incomplete. Then call it again with the same bytes and more. */
+  /**
+   * Returns the position after the value, or -1 if the value is incomplete. In that case, call it again with all bytes
+   * from the beginning once more have arrived.
+   */
   scan(bytes: Uint8Array, end = bytes.length): number {
     while (this.#open.length > 0) {
       if (!this.#skipHeader(bytes, end)) return -1;
@@ -35,7 +44,10 @@ export class ValueScanner {
     return this.#position <= end ? this.#position : -1;
   }
 
-  /** Skips a header and its content, but not the elements of a container. False when the header is incomplete. */
+  /**
+   * Skips one header and its content, but not the elements of an array or map. Returns false if the header is
+   * incomplete.
+   */
   #skipHeader(bytes: Uint8Array, end: number): boolean {
     const at = this.#position;
     if (at >= end) return false;
@@ -68,7 +80,10 @@ export class ValueScanner {
     return true;
   }
 
-  /** Counts a value of the innermost container; a value with children becomes the innermost container itself. */
+  /**
+   * Counts one value of the innermost container as scanned. If the value has children, it becomes the new innermost
+   * container.
+   */
   #count(children: number): void {
     const innermost = this.#open.length - 1;
     this.#open[innermost]! -= 1;
@@ -78,7 +93,7 @@ export class ValueScanner {
   }
 }
 
-/** Position after the value at `position`. Throws `DecodeError` when it is incomplete. */
+/** Returns the position after the value that starts at `position`. Throws `DecodeError` if the value is incomplete. */
 export function scanValue(bytes: Uint8Array, position: number): number {
   const end = new ValueScanner(position, Number.POSITIVE_INFINITY).scan(bytes);
   if (end < 0) throw new DecodeError('truncated');

@@ -1,7 +1,8 @@
 /**
- * MessagePack in the old format that memberlist's codec uses: text and bytes are the same type, and the schema decides
- * (`docs/gossip-protocol.md`, MessagePack). The writer produces the same bytes as memberlist. The reader accepts what memberlist
- * accepts. It never allocates memory for a length that the data only claims.
+ * Reads and writes MessagePack in the old format that memberlist uses (`docs/gossip-protocol.md`, MessagePack). That
+ * format has one type for both text and bytes, so the caller must know which one a field holds. The writer produces the
+ * same bytes as memberlist, and the reader accepts what memberlist accepts. The reader never allocates memory for a
+ * length in a header before it has seen that much data.
  */
 import { assert } from '../assert.ts';
 import { DecodeError } from './decode-error.ts';
@@ -10,7 +11,10 @@ import { scanValue } from './msgpack-scan.ts';
 
 const twoTo32 = 0x1_0000_0000;
 
-/** Limit for all elements of a message, because one byte of a message can become an object of 100 bytes. */
+/**
+ * Maximum total number of array and map elements in one message. It limits memory, because one byte of a message can
+ * decode to an object of 100 bytes.
+ */
 const elementsMax = 0x4_0000;
 
 export class MsgpackWriter {
@@ -21,7 +25,7 @@ export class MsgpackWriter {
     this.#bytes = new Uint8Array(bytesExpected);
   }
 
-  /** The bytes written so far. A view that is invalid after the next write. */
+  /** The bytes written so far, as a view that becomes invalid with the next write. */
   get bytes(): Uint8Array {
     return this.#bytes.subarray(0, this.#length);
   }
@@ -31,7 +35,7 @@ export class MsgpackWriter {
     this.#bytes[this.#length++] = value;
   }
 
-  /** Without a header. */
+  /** Appends bytes as they are, without a MessagePack header. */
   raw(bytes: Uint8Array): void {
     this.#reserve(bytes.length);
     this.#bytes.set(bytes, this.#length);
@@ -46,14 +50,14 @@ export class MsgpackWriter {
     this.byte(value ? 0xc3 : 0xc2);
   }
 
-  /** In the shortest format; unsigned unless negative. */
+  /** Writes an integer in the shortest format. Signed formats are used only for negative values. */
   int(value: number): void {
     assert(Number.isSafeInteger(value), `${value} is not an integer`);
     if (value >= 0) this.#unsigned(value);
     else this.#negative(value);
   }
 
-  /** Always nine bytes, also for 0. */
+  /** Writes a 64-bit float. It always takes nine bytes, even for 0. */
   float(value: number): void {
     this.byte(0xcb);
     this.#reserve(8);
@@ -100,7 +104,10 @@ export class MsgpackWriter {
     else this.#sized(0xdb, 4, length);
   }
 
-  /** `small`: format for up to 15 elements; `wide`: with a 16-bit count; `wide + 1`: with a 32-bit count. */
+  /**
+   * Writes an array or map header. The type byte is `small` for up to 15 elements, `wide` for a 16-bit count, and `wide
+   * + 1` for a 32-bit count.
+   */
   #header(count: number, small: number, wide: number): void {
     if (count < 16) this.byte(small | count);
     else if (count <= 0xffff) this.#sized(wide, 2, count);
@@ -120,7 +127,10 @@ export class MsgpackWriter {
     this.#length += 8;
   }
 
-  /** Fast path for names and keys. False when it does not apply; then nothing was written. */
+  /**
+   * Fast path that writes ASCII text of fewer than 32 characters, such as names and keys. For other text, it writes
+   * nothing and returns false.
+   */
   #shortAscii(text: string): boolean {
     if (text.length >= 32) return false;
     this.#reserve(1 + text.length);
@@ -143,7 +153,10 @@ export class MsgpackWriter {
   }
 }
 
-/** Reads one value after the other. All methods throw `DecodeError` for another type or incomplete data. */
+/**
+ * Reads MessagePack values in sequence. Every method throws `DecodeError` if the next value has the wrong type or is
+ * incomplete.
+ */
 export class MsgpackReader {
   readonly #bytes: Uint8Array;
   readonly #view: DataView;
@@ -160,14 +173,14 @@ export class MsgpackReader {
     return this.#position;
   }
 
-  /** Skips a nil and returns true if there is one. */
+  /** If the next value is nil, skips it and returns true. */
   takeNil(): boolean {
     if (this.#peek() !== 0xc0) return false;
     this.#position += 1;
     return true;
   }
 
-  /** Accepts the integers 0 and 1 too. */
+  /** Reads a boolean. The integers 0 and 1 are accepted too. */
   bool(): boolean {
     const head = this.#peek();
     if (head !== 0xc2 && head !== 0xc3) return this.int(0, 1) === 1;
@@ -175,26 +188,26 @@ export class MsgpackReader {
     return head === 0xc3;
   }
 
-  /** Accepts every integer format, but no floats, as memberlist does. */
+  /** Reads an integer between `min` and `max`. Like memberlist, it accepts every integer format, but no floats. */
   int(min: number, max: number): number {
     const value = this.#number(false);
     if (value < min || value > max) throw new DecodeError('out-of-range');
     return value;
   }
 
-  /** Accepts integers too. */
+  /** Reads a float. Integers are accepted too. */
   float(): number {
     return this.#number(true);
   }
 
-  /** Accepts raw and str, but not bin, as memberlist does. */
+  /** Reads a string. Like memberlist, it accepts the formats raw and str, but not bin. */
   text(): string {
     const length = this.#rawLength(false);
     const start = this.#take(length);
     return decodeText(this.#bytes, start, start + length);
   }
 
-  /** Accepts raw, str and bin, and an array of integers. */
+  /** Reads a byte string in the format raw, str or bin, or as an array of integers. */
   bin(): Uint8Array {
     const head = this.#peek();
     if ((head & 0xf0) === 0x90 || head === 0xdc || head === 0xdd) return this.#byteArray();
@@ -203,7 +216,10 @@ export class MsgpackReader {
     return this.#bytes.subarray(start, start + length);
   }
 
-  /** Returns the number of elements. It cannot be larger than the number of remaining bytes. */
+  /**
+   * Reads an array header and returns the number of elements. Throws if that number exceeds the number of remaining
+   * bytes.
+   */
   arrayHeader(): number {
     return this.#count(0x90, 0xdc, 1);
   }
@@ -212,7 +228,10 @@ export class MsgpackReader {
     return this.#count(0x80, 0xde, 2);
   }
 
-  /** Reads a map key and returns its index in `keys`, or -1. `guess` is compared first. */
+  /**
+   * Reads a map key and returns its index in `keys`, or -1 if it is unknown. For speed, the key at index `guess` is
+   * tried first.
+   */
   key(keys: readonly Uint8Array[], guess: number): number {
     const length = this.#rawLength(false);
     const start = this.#take(length);

@@ -16,14 +16,14 @@ import type { PacketMessage } from './messages.ts';
 import { MsgpackReader, MsgpackWriter } from './msgpack.ts';
 
 /**
- * Size of the largest UDP payload that rollcall sends, with label, encryption and checksum. With the headers of IPv6 (40 bytes) and UDP
- * (8 bytes) it fits an MTU of 1,280, which is the least that IPv6 allows and is common in VPNs. Larger packets are accepted:
- * memberlist sends 1,400 bytes and more.
+ * Default maximum size of a UDP payload that rollcall sends, including label, encryption and checksum. With the IPv6
+ * header (40 bytes) and the UDP header (8 bytes), it fits an MTU of 1,280, which is the minimum for IPv6 and is common
+ * in VPNs. Larger incoming packets are accepted, because memberlist sends 1,400 bytes and more.
  */
 export const packetBytesDefault = 1232;
-/** Additional bytes of a message in a compound. */
+/** Bytes that each message adds to a compound message, for its length field. */
 export const partOverhead = 2;
-/** memberlist up to 0.2.3 cannot decode a compound with more parts. */
+/** Maximum number of messages in one compound message. memberlist up to 0.2.3 cannot decode more. */
 export const partsMax = 127;
 
 /** Limit for all decompressed data of a packet. Valid packets have less than 2 KB. */
@@ -35,36 +35,39 @@ const crcBytes = 5;
 const compoundHeadBytes = 2;
 
 export interface PacketOptions {
-  /** See `label.ts`; empty for none. */
+  /** The cluster's label (see `label.ts`), or empty if it has none. */
   readonly label: Uint8Array;
-  /** Only for receivers that support memberlist protocol 5. */
+  /** Whether to add a checksum. Set it only for receivers that support memberlist protocol 5. */
   readonly crc: boolean;
-  /** Compresses only if that makes the packet smaller. */
+  /** Whether to try compression. The compressed form is sent only if it is smaller. */
   readonly compress: boolean;
   readonly seal: Seal | null;
-  /** See `compress` in `lzw.ts`. Default true. */
+  /** Whether compressed data begins with an LZW clear code (see `compress` in `lzw.ts`). Default: true. */
   readonly lzwInitialClear?: boolean;
 }
 
 export interface DecryptOptions {
   readonly label: Uint8Array;
-  /** Tried in order. Empty: packets must not be encrypted. */
+  /** Gossip keys, which are tried in order. If there are none, packets must be unencrypted. */
   readonly keys: readonly Uint8Array[];
 }
 
 export interface DecodedPacket {
   readonly messages: readonly PacketMessage[];
-  /** One for each part that could not be decoded. An invalid packet has one error and no messages. */
+  /**
+   * One error for each part that could not be decoded. A packet that is invalid as a whole has one error and no
+   * messages.
+   */
   readonly errors: readonly DecodeErrorReason[];
 }
 
 /**
- * Bytes that remain for broadcasts after the first messages, which have `firstBytes` bytes. Each broadcast also needs
- * `partOverhead`. Room for a checksum is always kept.
+ * Returns how many bytes of a packet remain for piggybacked broadcasts, after its first messages have taken
+ * `firstBytes` bytes. Each broadcast also needs `partOverhead`. Room for a checksum is always reserved.
  */
 export function packetRoom(options: {
   readonly label: Uint8Array;
-  /** Null when packets are not encrypted. */
+  /** Encryption format version, or null if packets are not encrypted. */
   readonly sealVersion: SealVersion | null;
   readonly firstBytes?: number;
   readonly packetBytesMax?: number;
@@ -74,7 +77,7 @@ export function packetRoom(options: {
   return packetBytesMax - firstBytes - compoundHeadBytes - crcBytes - sealing - labelOverhead(label);
 }
 
-/** `messages`: 1 to `partsMax` results of `encodeMessage`. */
+/** Builds a UDP packet from 1 to `partsMax` messages that `encodeMessage` has encoded. */
 export function encodePacket(messages: readonly Uint8Array[], options: PacketOptions): Uint8Array {
   let body = messages.length === 1 ? messages[0]! : compound(messages);
   assert(body.length > 0, 'an empty message crashes stock agents');
@@ -92,7 +95,7 @@ export function decodePacket(packet: Uint8Array, options: DecryptOptions): Decod
   reader.attempt(() => {
     const start = skipLabel(packet, options.label);
     if (start < 0) throw new DecodeError(packet.length === 0 ? 'empty' : 'truncated');
-    // A Uint8Array, although the socket passes Buffers.
+    // Use a plain Uint8Array view, even if the socket passed a Buffer.
     let body = new Uint8Array(packet.buffer, packet.byteOffset + start, packet.length - start);
     if (options.keys.length > 0) body = decrypt(body, options);
     reader.read(verifyCrc(body), 0);
@@ -109,7 +112,10 @@ export function encodeCompressed(body: Uint8Array, initialClear = true): Uint8Ar
   return writer.bytes;
 }
 
-/** Throws `DecodeError`. */
+/**
+ * Unwraps a compress message and returns its content. Throws `DecodeError` if the data is invalid or decompresses to
+ * more than `bytesMax` bytes.
+ */
 export function decodeCompressed(encoded: Uint8Array, bytesMax: number): Uint8Array {
   const { algorithm, buffer } = compressBody.read(new MsgpackReader(encoded, 1));
   if (algorithm !== 0) throw new DecodeError('bad-compression');
@@ -121,7 +127,10 @@ class PacketReader {
   readonly errors: DecodeErrorReason[] = [];
   #bytesLeft = decompressedBytesMax;
 
-  /** Records a `DecodeError`; the other parts of the packet are still decoded. */
+  /**
+   * Runs `read` and records a `DecodeError` instead of throwing it, so that the other parts of the packet are still
+   * decoded.
+   */
   attempt(read: () => void): void {
     try {
       read();
@@ -139,7 +148,10 @@ class PacketReader {
     } else this.messages.push(readMessage(body));
   }
 
-  /** After an error nothing more is decompressed, so that a packet with many bombs costs no more than one. */
+  /**
+   * Decompresses one part of the packet, and subtracts its size from the bytes that the packet may still decompress to.
+   * After a failure no bytes remain, so a packet with many decompression bombs costs no more than a packet with one.
+   */
   #decompress(body: Uint8Array): Uint8Array {
     const bytesLeft = this.#bytesLeft;
     this.#bytesLeft = 0;
@@ -148,7 +160,9 @@ class PacketReader {
     return decompressed;
   }
 
-  /** Complete parts are decoded even if later ones are missing. */
+  /**
+   * Decodes the parts of a compound message. If the message is truncated, the parts before the cut are still decoded.
+   */
   #readCompound(body: Uint8Array, depth: number): void {
     const count = body[1];
     if (count === undefined) throw new DecodeError('truncated');
@@ -208,7 +222,8 @@ function decrypt(body: Uint8Array, { keys, label }: DecryptOptions): Uint8Array 
     return open(body, keys, label);
   } catch (error) {
     if (!(error instanceof DecodeError)) throw error;
-    // An unencrypted ping begins like an encrypted packet. Report that encryption is missing, not a wrong key.
+    // An unencrypted ping has the same first byte as an encrypted packet. If the bytes are a valid plain message,
+    // report that encryption is missing instead of reporting a wrong key.
     throw decodeMessage(body).message === undefined ? error : new DecodeError('not-encrypted');
   }
 }

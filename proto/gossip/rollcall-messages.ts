@@ -1,6 +1,7 @@
 /**
- * The protocol extension between rollcall agents. The messages are sent as memberlist user messages, and only to members whose tags
- * show that they understand them. Format: a mark that no Serf message begins with, a message number, a MessagePack struct.
+ * The gossip messages that rollcall adds to Serf's protocol. They are sent as memberlist user messages, and only to
+ * members whose tags show that they understand them. Each consists of a first byte that no Serf message begins with
+ * (`rollcallMark`), a message number, and a MessagePack struct.
  */
 
 import { type Decoded, DecodeError, decodeOrError } from './decode-error.ts';
@@ -21,31 +22,42 @@ import { MsgpackReader, MsgpackWriter } from './msgpack.ts';
 /** First byte of the payload. Serf's message types are 0 to 9. */
 export const rollcallMark = 0xe7;
 
-/** The sender's next Lamport times. */
+/** Fields with the sender's next Lamport times for user events, membership and queries. */
 const clocks = {
   EventLTime: ['eventLtime', u64],
   LTime: ['ltime', u64],
   QueryLTime: ['queryLtime', u64],
 } as const;
 
-/** By message number. */
+/** The codec of each message, keyed by its message number. */
 const structs = {
-  /** Response to an indirect ping with this `seqNo`: the target's host refuses TCP connections to the gossip port. */
+  /**
+   * Response to the indirect ping request with this `seqNo`: the host of the pinged member refuses TCP connections to
+   * the gossip port.
+   */
   1: message('rollcall.portClosed', { From: ['from', text], SeqNo: ['seqNo', u32] }),
   /** Digest of the sender's member list. The receiver replies with `rollcall.buckets`. TCP only. */
   2: message('rollcall.digest', { Digest: ['digest', bytes], ...clocks }),
-  /** `buckets` has the hash of each bucket. `same`: both digests are equal, and `buckets` is empty. */
+  /**
+   * Reply to `rollcall.digest`. The member list is divided into buckets, and `buckets` contains the hash of each. If
+   * both digests are equal, `same` is true and `buckets` is empty.
+   */
   3: message('rollcall.buckets', { Buckets: ['buckets', bytes], ...clocks, Same: ['same', bool] }),
-  /** Node states of some buckets. The receiver replies with its own of the same buckets. TCP only. */
+  /**
+   * The states of the members in some buckets of the sender's member list (the list is divided into buckets, so that
+   * only the differing parts are exchanged). The receiver replies with its own states for the same buckets. TCP only.
+   */
   4: message('rollcall.nodeStates', {
-    /** One bit per bucket. */
+    /** Bitmap of the included buckets, with one bit per bucket. */
     Buckets: ['buckets', bytes],
-    /** Recent user events are included. */
+    /** Whether recent user events are included. */
     Events: ['events', bool],
-    /** An encoded push/pull message with these members. */
+    /** An encoded push/pull message with the members in the buckets that `buckets` selects. */
     Table: ['pushPull', bytes],
   }),
-  /** The receiver's packets arrive from another address than it announces. */
+  /**
+   * Tells the receiver that its packets arrive from this address, which differs from the address that it advertises.
+   */
   5: message('rollcall.observedAddress', {
     Addr: ['addr', bytes],
     From: ['from', text],

@@ -1,6 +1,7 @@
 /**
- * Decodes the message of a TCP stream while it arrives. It has no length prefix; its end follows from its parts: type, struct, and
- * for a push/pull the number of nodes and the length of the user state in the header.
+ * Decodes the message of a TCP stream incrementally, as its bytes arrive. The message has no length prefix, so the
+ * reader finds its end from its parts: the type byte and the struct, and for a push/pull also the node count and user
+ * state length in its header.
  */
 
 import { DecodeError } from './decode-error.ts';
@@ -11,11 +12,11 @@ import { MsgpackReader } from './msgpack.ts';
 import { ValueScanner } from './msgpack-scan.ts';
 
 export interface StreamLimits {
-  /** Members in a push/pull. */
+  /** Maximum number of members in a push/pull. */
   readonly nodesMax: number;
-  /** User state of a push/pull, or one user message. */
+  /** Maximum size in bytes of the user state of a push/pull, or of one user message. */
   readonly userBytesMax: number;
-  /** All bytes of one side, before and after decompression. */
+  /** Maximum number of bytes that one side of a stream may send. It applies both before and after decompression. */
   readonly bytesMax: number;
 }
 
@@ -25,12 +26,15 @@ export const streamLimits: StreamLimits = {
   bytesMax: 20 * 1024 * 1024,
 };
 
-/** For a single struct, such as a header or one node state. */
+/** Maximum size in bytes of a single struct, such as a header or one node state. */
 const structBytesMax = 0x1_0000;
 
 const structTypes: ReadonlySet<number> = new Set([messageType.ping, messageType.ackResp, messageType.err]);
 
-/** `read` is called again when more bytes have arrived, each time with all bytes from the start. It throws `DecodeError`. */
+/**
+ * Reads one stream message. Whenever more data arrives, call `read` again with all bytes from the start. `read` throws
+ * `DecodeError` for invalid data.
+ */
 export class BodyReader {
   readonly #limits: StreamLimits;
   readonly #nodes: PushNodeState[] = [];
@@ -43,7 +47,7 @@ export class BodyReader {
     this.#limits = limits;
   }
 
-  /** Undefined while the message is incomplete. */
+  /** Returns the message, or undefined while it is incomplete. */
   read(bytes: Uint8Array): StreamMessage | undefined {
     const type = bytes[0];
     if (type === undefined) return undefined;
@@ -82,7 +86,7 @@ export class BodyReader {
     return struct && codec.read(new MsgpackReader(struct));
   }
 
-  /** Undefined while the next struct is incomplete. */
+  /** Returns the bytes of the next struct, or undefined while it is incomplete. */
   #nextStruct(bytes: Uint8Array): Uint8Array | undefined {
     this.#scanner ??= new ValueScanner(this.#position, structBytesMax);
     const end = this.#scanner.scan(bytes);
@@ -100,7 +104,7 @@ export class BodyReader {
   }
 }
 
-/** The message must outlive the buffer of the stream. */
+/** Copies a range of bytes, because the decoded message is still used after the stream's buffer has been freed. */
 function copyOf(bytes: Uint8Array, start: number, end: number): Uint8Array {
   return new Uint8Array(bytes.subarray(start, end));
 }

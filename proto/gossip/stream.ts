@@ -23,13 +23,16 @@ const messageTypes: ReadonlySet<number> = new Set(Object.values(messageType));
 export type StreamSide = 'client' | 'server';
 
 export interface StreamOptions {
-  /** Only the client sends the label. The server's response authenticates it without sending it. */
+  /**
+   * Which side of the connection sends this message. Only the client sends the label. The server's response does not
+   * contain the label, but its encryption uses the label as additional authenticated data.
+   */
   readonly sender: StreamSide;
   readonly label: Uint8Array;
-  /** Compresses even if the result is larger, as memberlist does. */
+  /** Whether to compress. As in memberlist, the compressed form is sent even if it is larger. */
   readonly compress: boolean;
   readonly seal: Seal | null;
-  /** See `compress` in `lzw.ts`. Default true. */
+  /** Whether compressed data begins with an LZW clear code (see `compress` in `lzw.ts`). Default: true. */
   readonly lzwInitialClear?: boolean;
 }
 
@@ -40,7 +43,10 @@ export function encodeStream(message: StreamMessage, options: StreamOptions): Ui
   return options.sender === 'server' ? body : withLabel(options.label, body);
 }
 
-/** The response to a stream that could not be decrypted; undefined for other errors, which get none. */
+/**
+ * Returns the error message to send back when a stream could not be decrypted. Other errors get no reply, so the result
+ * is undefined.
+ */
 export function errorReply(reason: DecodeErrorReason): Err | undefined {
   switch (reason) {
     case 'not-encrypted':
@@ -61,21 +67,27 @@ export type StreamProgress =
 
 const incomplete: StreamProgress = { state: 'incomplete' };
 
-/** Call `push` with each chunk while the state is `incomplete`. Later chunks are ignored. */
+/**
+ * Decodes the message of one TCP stream. Call `push` with each chunk while the state is `incomplete`. Later chunks are
+ * ignored.
+ */
 export class StreamDecoder {
   readonly #sender: StreamSide;
   readonly #options: DecryptOptions;
   readonly #limits: StreamLimits;
-  /** Its size never depends on lengths in the message. */
+  /**
+   * The bytes received so far. The buffer grows only as data arrives, never because of a length that the message
+   * claims.
+   */
   readonly #buffer: GrowingBuffer;
   #length = 0;
-  /** Start of the message behind the client's label; -1 while the label is incomplete. */
+  /** Position at which the message starts, after the client's label. It is -1 while the label is incomplete. */
   #start: number;
   readonly #body: BodyReader;
   #scanner: ValueScanner | undefined;
   #progress: StreamProgress = incomplete;
 
-  /** `sender` is the other side. */
+  /** `sender` is the role of the remote side, whose data this decoder reads. */
   constructor(sender: StreamSide, options: DecryptOptions, limits: StreamLimits = streamLimits) {
     this.#sender = sender;
     this.#options = options;
@@ -99,7 +111,10 @@ export class StreamDecoder {
     return this.#progress;
   }
 
-  /** Frees the memory when the connection has closed. Undefined when that is no error: the message is complete, or nothing was sent. */
+  /**
+   * Call this when the connection has closed. Frees the buffer and returns the decode error, or undefined if the
+   * message was complete or nothing was sent.
+   */
   end(): DecodeErrorReason | undefined {
     this.#buffer.clear();
     if (this.#progress.state === 'invalid') return this.#progress.reason;
@@ -115,7 +130,7 @@ export class StreamDecoder {
       if (keys.length === 0) throw new DecodeError('no-keys');
       return this.#readSealed(framed);
     }
-    // The response of another protocol, such as HTTP, says nothing about keys.
+    // The server may speak another protocol, such as HTTP. Do not report its response as missing encryption.
     if (this.#sender === 'server' && !messageTypes.has(framed[0]!)) throw new DecodeError('unknown-type');
     if (keys.length > 0) throw new DecodeError('not-encrypted');
     if (framed[0] === messageType.compress) return this.#readCompressed(framed);
@@ -148,7 +163,8 @@ export class StreamDecoder {
     try {
       return this.#complete(bytes);
     } finally {
-      // A few KiB can become 20 MiB, and without a gossip key anybody can send them.
+      // Free the buffer right away. A few KiB can decompress to 20 MiB, and if gossip is not encrypted, anybody can
+      // send such a message.
       freeBuffer(new Uint8Array(bytes.buffer));
     }
   }

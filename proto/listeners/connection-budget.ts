@@ -1,51 +1,74 @@
 /**
- * Limits what callers can take from a listener before they have authenticated: connections, connections from one address, and bytes in
- * memory. A full budget never refuses the new connection, because a flood would then keep everybody out. It closes an old one, of the
- * address that takes the most. An honest caller authenticates within moments, and no longer counts from then on.
+ * Limits the resources that unauthenticated connections can use on a listening port: the number of connections, the
+ * number of connections from one address, and bytes in memory. When a limit is reached, a new connection is never
+ * refused, because a flood would then lock everybody out. Instead, the budget closes an old connection of the address
+ * that uses the most. A legitimate caller authenticates within moments, and then stops counting against the limits.
  */
 import { isIPv6, type Socket } from 'node:net';
 import type { Endpoint } from '../host.ts';
 import { formatAddress } from '../text/address.ts';
 
 export interface BudgetLimits {
-  /** One address may have three quarters of them. */
+  /** Maximum number of unauthenticated connections. A single address may use three quarters of them. */
   readonly connectionsMax: number;
-  /** For all connections together. */
+  /** Maximum memory in bytes for all unauthenticated connections together. */
   readonly bytesMax: number;
 }
 
-/** Gets each connection that a listener has closed. The same `source` means a repetition; `text` is a line for the log. */
+/**
+ * Called for each connection that a listener has closed. `text` is a line for the log. Calls with the same `source`
+ * count as repetitions of one message.
+ */
 export type OnRefused = (source: string, text: string) => void;
 
-/** A connection in a budget. After it has left the budget, its methods do nothing. */
+/**
+ * An unauthenticated connection that counts against the limits of a `ConnectionBudget`. Once the connection is closed
+ * or released, these methods do nothing.
+ */
 export interface BudgetedConnection {
-  /** Whether the budget has closed the connection, and has reported that. */
+  /** Whether the budget has closed the connection and reported the reason. */
   readonly isEvicted: boolean;
-  /** Counts `bytes` more bytes of memory, or fewer if it is negative. This may close any connection, also this one. */
+  /**
+   * Adds `bytes` to the memory counted for this connection (negative to subtract). If the budget is exceeded, this
+   * closes connections, possibly including this one.
+   */
   hold(bytes: number): void;
   /** Takes the connection out of the budget, because the caller has authenticated. */
   release(): void;
   /** Closes the connection, and reports the reason. */
   evict(reason: string): void;
   /**
-   * Calls `start` when there is room for the memory of TLS, and never if the connection is closed before. `received` are the bytes
-   * that were read so far; they are put back into the socket.
+   * Calls `start` once the budget has enough memory for a TLS handshake, unless the connection closes first. `received`
+   * is the data read so far, which is put back into the socket before `start` runs.
    */
   queueForTls(received: Buffer, start: () => void): void;
 }
 
-/** About the memory of a TLS connection in OpenSSL and Node.js. A budget of 16 MiB has room for 224. */
+/**
+ * Approximate memory of one TLS connection in OpenSSL and Node.js. With `tlsShare`, a budget of 16 MiB has room for 224
+ * connections.
+ */
 const tlsBytes = 64 * 1024;
-/** The rest of the budget is for the ClientHellos that wait. Otherwise each of them would close a handshake that has just begun. */
+/**
+ * Share of the memory budget that TLS connections may use. The rest is kept for the ClientHello messages of connections
+ * that wait for their handshake. Without this reserve, each new ClientHello would exceed the budget and cause a
+ * handshake that has just begun to be closed.
+ */
 const tlsShare = 7 / 8;
-/** A TLS connection has this time to authenticate before it is closed for one that waits. Otherwise none of a large burst would finish. */
+/**
+ * How long a TLS connection may take to authenticate before it can be closed to make room for a waiting connection.
+ * Without this grace period, no handshake in a large burst would finish.
+ */
 const tlsGraceMs = 2_000;
-/** A caller sends only its ClientHello, of 2 KiB or so, before it gets an answer. */
+/**
+ * Maximum data that a caller may send while it waits for its TLS handshake. A legitimate caller sends only its
+ * ClientHello, of about 2 KiB.
+ */
 const clientHelloBytesMax = 16 * 1024;
 
 interface Source {
   readonly name: string;
-  /** Oldest first. */
+  /** The connections from this address, oldest first. */
   readonly entries: Set<Entry>;
   bytes: number;
 }
@@ -63,16 +86,19 @@ interface Entry {
 export class ConnectionBudget {
   readonly #limits: () => BudgetLimits;
   readonly #onEvicted: (remote: Endpoint, reason: string) => void;
-  /** By `connectionKey`, oldest first. */
+  /** All connections in the budget, keyed by `connectionKey`, oldest first. */
   readonly #entries = new Map<string, Entry>();
   readonly #sources = new Map<string, Source>();
-  /** Both oldest first. The value starts the handshake. */
+  /**
+   * Connections that wait for their TLS handshake, each with the function that starts it. `#withTls` holds those whose
+   * handshake has started. Both are ordered oldest first.
+   */
   readonly #waitingForTls = new Map<Entry, () => void>();
   readonly #withTls = new Set<Entry>();
   #tlsTimer: NodeJS.Timeout | undefined;
   #bytes = 0;
 
-  /** `limits` is called each time, because a reload may change them. */
+  /** `limits` is a function because a configuration reload may change the limits. */
   constructor(limits: () => BudgetLimits, onEvicted: (remote: Endpoint, reason: string) => void) {
     this.#limits = limits;
     this.#onEvicted = onEvicted;
@@ -83,7 +109,8 @@ export class ConnectionBudget {
     const remote = { host: socket.remoteAddress ?? '', port: socket.remotePort ?? 0 };
     const name = sourceOf(remote.host);
     const key = connectionKey(socket);
-    // The kernel reuses the addresses only of a connection that has ended.
+    // The kernel reuses the same addresses and port only after a connection has ended. An existing entry with this key
+    // is therefore left over from a dead connection.
     const ended = this.#entries.get(key);
     if (ended !== undefined) this.#close(ended);
     this.#makeRoomForConnection(name);
@@ -103,7 +130,10 @@ export class ConnectionBudget {
     return connection;
   }
 
-  /** Finds the connection of a socket, or of the TLS socket on top of it. Undefined if it has left the budget. */
+  /**
+   * Finds the budgeted connection for a TCP socket, or for the TLS socket that wraps it. Returns undefined if the
+   * connection has left the budget.
+   */
   find(socket: Socket): BudgetedConnection | undefined {
     return this.#entries.size === 0 ? undefined : this.#entries.get(connectionKey(socket))?.connection;
   }
@@ -132,7 +162,9 @@ export class ConnectionBudget {
     entry.source.bytes += bytes;
     this.#bytes += bytes;
     while (this.#bytes > this.#limits().bytesMax) {
-      // Not simply the largest connection: among many small ones of a flood, that is the honest one.
+      // Close the oldest connection that holds memory. If one address holds more than half of the memory, choose among
+      // its connections. Closing the largest connection instead would hit the legitimate caller during a flood of small
+      // connections.
       const candidates = this.#sourceWithMostBytes()?.entries ?? this.#entries.values();
       this.#evictForBytes(first(candidates, (candidate) => candidate.bytes > 0));
     }
@@ -164,7 +196,8 @@ export class ConnectionBudget {
 
   #startTlsHandshakes(): void {
     while (this.#waitingForTls.size > 0) {
-      // The newest connection of the address with the fewest, so that an honest caller does not wait behind a flood.
+      // Serve the newest connection of the address with the fewest connections, so that a legitimate caller does not
+      // wait behind a flood.
       let next = first(this.#waitingForTls.keys());
       for (const entry of this.#waitingForTls.keys())
         if (entry.source.entries.size <= next.source.entries.size) next = entry;
@@ -230,7 +263,10 @@ export class ConnectionBudget {
   }
 }
 
-/** Makes the second argument of `ConnectionBudget` from `onRefused`. `port` is its name in the log: `the DNS port`. */
+/**
+ * Adapts `onRefused` to the `onEvicted` callback of `ConnectionBudget`. `port` names the listener in the log, for
+ * example `the DNS port`.
+ */
 export function reportTo(onRefused: OnRefused, port: string): (remote: Endpoint, reason: string) => void {
   return (remote, reason) =>
     onRefused(
@@ -239,7 +275,10 @@ export function reportTo(onRefused: OnRefused, port: string): (remote: Endpoint,
     );
 }
 
-/** What counts as one address: an IPv4 address, or an IPv6 network with a prefix of 64 bits, because one host can use all of that. */
+/**
+ * Returns the address that a connection is counted under: its IPv4 address, or its IPv6 /64 network, because a single
+ * host can use every address of such a network.
+ */
 export function sourceOf(host: string): string {
   if (!isIPv6(host)) return host;
   if (host.startsWith('::ffff:') && host.includes('.')) return host.slice('::ffff:'.length);
@@ -248,12 +287,14 @@ export function sourceOf(host: string): string {
   return `${[...before, ...zeros, ...after].slice(0, 4).join(':')}::/64`;
 }
 
-/** The same for a socket and for the TLS socket on top of it, as long as they are open. */
+/**
+ * Returns a key that identifies an open connection. A TCP socket and the TLS socket that wraps it have the same key.
+ */
 export function connectionKey({ remoteAddress, remotePort, localAddress }: Socket): string {
   return `${remoteAddress} ${remotePort} ${localAddress}`;
 }
 
-/** The caller knows that there is one. */
+/** Returns the first matching item. The caller must know that one exists, otherwise this throws. */
 function first<Item>(items: Iterable<Item>, matches: (item: Item) => boolean = () => true): Item {
   for (const item of items) if (matches(item)) return item;
   throw new Error('the budget has no such connection');

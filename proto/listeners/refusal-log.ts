@@ -1,20 +1,26 @@
-/** Logs the first refusals of each minute and counts the others, so that callers cannot fill the log. */
+/**
+ * Logs the first refused requests or connections of each minute and only counts the rest, so that callers cannot fill
+ * the log.
+ */
 import type { Clock, Timer } from '../host.ts';
 import type { Logger } from '../logger.ts';
 
 const periodMs = 60_000;
 
 export interface RefusalLogOptions {
-  /** What is refused, in the plural: `enrollments`. */
+  /** Plural noun for the refused requests in the summary line, for example `enrollments`. */
   readonly what: string;
-  /** Lines in a minute for one source. Default: 1. */
+  /** Maximum number of log lines per minute for one source. Default: 1. */
   readonly linesPerSourceMax?: number;
-  /** Lines in a minute for all sources, which also limits the number of stored sources. Default: 10. */
+  /**
+   * Maximum number of log lines per minute for all sources together. This also limits how many sources are tracked.
+   * Default: 10.
+   */
   readonly linesMax?: number;
 }
 
 export class RefusalLog {
-  /** All refusals since the start. */
+  /** Total number of refusals, including those that were not logged. */
   total = 0;
   readonly #clock: Clock;
   readonly #logger: Pick<Logger, 'warn'>;
@@ -37,8 +43,9 @@ export class RefusalLog {
   }
 
   /**
-   * Logs `text` as a warning. Refusals with the same `source`, such as an address with a reason, are repetitions. Those over the
-   * limit get one line together at the end of the minute.
+   * Logs `text` as a warning, unless the limit for this minute is reached. `source` groups repetitions of the same
+   * refusal, and may be an address with a reason. Refusals over the limit are summarized in one line at the end of the
+   * minute.
    */
   add(source: string, text: string): void {
     this.total += 1;
@@ -53,7 +60,10 @@ export class RefusalLog {
     this.#logger.warn(text);
   }
 
-  /** Logs the count, and stops the timer. The owner calls it when it stops. */
+  /**
+   * Logs how many refusals were omitted, and resets the counts and the timer. The owner also calls this when it shuts
+   * down.
+   */
   endPeriod(): void {
     if (this.#omitted > 0)
       this.#logger.warn(

@@ -8,7 +8,7 @@ import type { HandshakeError } from './handshake/handshake-error.ts';
 
 export interface ByteStreamEvents {
   onData(chunk: Uint8Array): void;
-  /** The buffered bytes were sent; more can be written. */
+  /** Called when the buffered bytes have been sent, so that more can be written. */
   onDrain(): void;
   /** Called exactly once. `error` is undefined when the other side closed the stream normally. */
   onClose(error?: Error): void;
@@ -21,29 +21,40 @@ export interface PeerCertificate {
   readonly isP256: boolean;
   /** Whether our CA has signed the certificate, and the certificate is valid at this time. */
   readonly isVerified: boolean;
-  /** Whether the certificate is verified and is one for servers. */
+  /** Whether the certificate is verified and was issued for a server, not for a client agent. */
   readonly isServer: boolean;
-  /** The node name in a certificate from enrollment; null in any other. */
+  /** The node name, if the certificate was issued when a host enrolled. Null for any other certificate. */
   readonly enrolledAs: string | null;
 }
 
 export interface ByteStream {
   readonly remote: Endpoint;
-  /** Of an accepted stream: its place in the budget of the listener, until the caller has authenticated. */
+  /**
+   * The stream's entry in the listener's `ConnectionBudget`, which limits unauthenticated connections. The stream
+   * counts against that limit until the caller has authenticated. Only incoming streams have this entry.
+   */
   readonly budgeted?: Pick<BudgetedConnection, 'release' | 'isEvicted'> | undefined;
   /** Written bytes that were not passed to the kernel yet. */
   readonly bufferedBytes: number;
-  /** False if the current TLS settings require a server's certificate from servers, and the other side showed none. Default: true. */
+  /**
+   * Whether the other side may act as a server. False if the current TLS settings require a server certificate and the
+   * other side presented none. Default: true.
+   */
   mayBeServer?(): boolean;
-  /** Null or missing if the other side showed none. */
+  /**
+   * Returns the TLS certificate of the other side. If it presented none, this returns null or the method is missing.
+   */
   certificate?(): PeerCertificate | null;
-  /** True if each chunk of `onData` is a new buffer that only the receiver has. */
+  /** True if each chunk passed to `onData` is a new buffer that no other code references. */
   readonly hasOwnChunks?: boolean;
   /** Starts the delivery of events. A later call replaces the receiver. */
   receive(events: ByteStreamEvents): void;
-  /** Stops or continues the delivery of data, so that the other side has to wait. Default: the stream cannot pause. */
+  /**
+   * Pauses or resumes the delivery of data, which applies backpressure to the other side. Missing if the stream cannot
+   * pause.
+   */
   setPaused?(isPaused: boolean): void;
-  /** Never blocks. Does nothing after the stream was closed. */
+  /** Queues bytes for sending, without blocking. Does nothing after the stream was closed. */
   write(bytes: Uint8Array): void;
   /** Closes the stream after the written bytes were sent. */
   end(): void;
@@ -52,19 +63,25 @@ export interface ByteStream {
 }
 
 export interface StreamServer {
-  /** The actual address, also when port 0 was requested. */
+  /** The address that the server listens on. If port 0 was requested, this contains the assigned port. */
   readonly address: Endpoint;
   /** Stops accepting, and closes the streams that have not authenticated. The others stay open. */
   close(): Promise<void>;
 }
 
-/** Called for connections that failed before they became a stream, and for those that the budget of the listener has closed. */
+/**
+ * Called for each connection that failed before it became a stream, or that the listener closed to stay within its
+ * limits for unauthenticated connections.
+ */
 export type OnRejected = (remote: Endpoint, error: HandshakeError) => void;
 
 export interface StreamNetwork {
-  /** Rejects with CONNECTION_LOST when the connection fails; `signal` cancels it. */
+  /** Connects to `to`. Rejects with CONNECTION_LOST if that fails. `signal` cancels the attempt. */
   dial(to: Endpoint, signal?: AbortSignal): Promise<ByteStream>;
-  /** Rejects with a Node.js error (`EADDRINUSE`, `EADDRNOTAVAIL` …). `onEnrollment` gets the streams of hosts that enroll, which are not verified. */
+  /**
+   * Starts listening, or rejects with a Node.js error (`EADDRINUSE`, `EADDRNOTAVAIL` …). Connections from enrolling
+   * hosts go to `onEnrollment` instead of `onStream`, and need no verified certificate.
+   */
   listen(
     at: Endpoint,
     onStream: (stream: ByteStream) => void,

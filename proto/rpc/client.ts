@@ -18,15 +18,21 @@ export const dialTimeoutMs = 5_000;
 
 export interface RpcHost extends HandshakeHost, ConnectionHost {
   readonly network: StreamNetwork;
-  /** Another server reports that a different process uses the id of this one. */
+  /** Called when another server reports that a different process is using this server's ID. */
   onIdInUse?(): void;
 }
 
-/** By default there are no gossip keys, so no proof is required, and no handlers. */
+/**
+ * The options of `makeRpcHost`. By default there are no handlers and no gossip keys. Without gossip keys, the handshake
+ * does not require the other side to prove that it knows one.
+ */
 export type RpcHostOptions = Omit<RpcHost, 'keys' | 'handlers' | 'defer' | 'instance' | 'seenNonces'> &
   Partial<Pick<RpcHost, 'keys' | 'handlers' | 'defer'>>;
 
-/** Creates the host of a process. Its random instance id distinguishes this process from the one before a restart. */
+/**
+ * Creates the `RpcHost` for this process. Its random instance ID lets peers tell this process from the one before a
+ * restart.
+ */
 export function makeRpcHost(options: RpcHostOptions): RpcHost {
   return {
     keys: () => [],

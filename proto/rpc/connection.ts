@@ -65,21 +65,24 @@ export interface ConnectionHost extends Pick<HandshakeHost, 'checkCertificate' |
   readonly defer: (run: () => void) => void;
   /** Called when a handler throws an error that is not an `ExpectedError`. */
   readonly onBug: (error: unknown, method: string) => void;
-  /** Secret of the token for calls without one. Servers have none: they trust each other. */
+  /**
+   * Returns the secret of the ACL token for calls that do not specify one. Servers need no token, because they trust
+   * each other.
+   */
   readonly ownToken?: () => string | undefined;
-  /** See `HandshakeHost`. */
+  /** The nonces received in handshakes that are still in progress; see `HandshakeHost`. */
   readonly seenNonces: Set<string>;
   /** Called after received bytes were handled. */
   readonly onData?: () => void;
-  /** See `DispatcherHost`. */
+  /** Called for each incoming call that has failed; see `DispatcherHost`. */
   readonly onRefused?: (method: string, bytes: number) => void;
 }
 
 export class RpcConnection implements Rpc {
   readonly remote: Endpoint;
-  /** See `HandshakeHost.instance`. */
+  /** Random ID of the remote process, which changes when it restarts; see `HandshakeHost.instance`. */
   readonly peerInstance: string;
-  /** Whether this side dialed. */
+  /** Whether this side opened the connection. */
   readonly dialed: boolean;
   /** Negotiated protocol version. */
   readonly protocol: number;
@@ -94,7 +97,10 @@ export class RpcConnection implements Rpc {
   readonly #calls: PendingCalls;
   readonly #keepalive: Keepalive;
   readonly #streams = new Map<number, ReceiveWindow>();
-  /** Ids in `#streams` that belong to calls. */
+  /**
+   * The IDs of the calls whose large answer is still arriving in `piece` frames. These calls have an entry in
+   * `#streams`, although they are not streams.
+   */
   readonly #largeAnswers = new Set<number>();
   #peer: RpcPeer;
   #resolveClosed: (reason: HandshakeError | ExpectedError | undefined) => void = () => {};
@@ -186,8 +192,10 @@ export class RpcConnection implements Rpc {
   }
 
   /**
-   * Whether the connected process received this nonce in a handshake that is still running. A copy of its virtual machine has
-   * the same memory but not the same connections. Rejects as `call`.
+   * Asks the connected process whether it received this nonce in a handshake that is still in progress. The answer
+   * tells whether this connection and that handshake lead to the same process: a cloned virtual machine has the same
+   * IDs in memory as the original, but has not seen the nonces that were sent to the original. Rejects with the same
+   * errors as `call`.
    */
   async hasSeen(nonce: string, signal: AbortSignal): Promise<boolean> {
     if (!this.usable) throw this.#closedError();
@@ -239,8 +247,8 @@ export class RpcConnection implements Rpc {
   }
 
   /**
-   * Closes the connection after pending calls have ended, at most after `drainMs`. Streams that the other side reads end with
-   * STOPPING at once, so that their readers connect to another server.
+   * Closes the connection once pending calls have ended, or after `drainMs` at the latest. Streams that the other side
+   * is reading end immediately with STOPPING, so that their readers switch to another server.
    */
   async close(drainMs = 0): Promise<void> {
     if (this.#open && this.#closing !== 'local') {
@@ -254,14 +262,16 @@ export class RpcConnection implements Rpc {
     await this.closed;
   }
 
-  /** Closes the connection at once, because its host has too many or they use too much memory. */
+  /**
+   * Closes the connection immediately. Used when this process has too many connections, or they use too much memory.
+   */
   drop(reason: string): void {
     this.#fail(new HandshakeError('too_many_connections', 'BUSY', reason));
   }
 
   #request(method: string, params: unknown, credit: number, given?: string): Uint8Array {
     const token = given ?? this.#host.ownToken?.();
-    // The server would close the connection for a larger frame.
+    // Enforce the server's frame limit here, because the server would close the whole connection on a larger frame.
     const isClient = this.dialed && this.#host.identity().kind !== 'server';
     const limit = isClient ? { bytesMax: agentFrameBytesMax - headerBytes } : undefined;
     if (token !== undefined) return encode([method, params, credit, token], limit);
@@ -286,7 +296,8 @@ export class RpcConnection implements Rpc {
   #drain(): void {
     this.#keepalive.received();
     try {
-      // A reload may have turned on the verification of servers, or the node may have been removed.
+      // Check the other side's certificate again: since the handshake, a reload may have turned on the verification of
+      // servers, or the node may have been removed.
       checkRole(this.#peer, this.#stream, this.#host);
       for (let frame = this.#nextFrame(); frame !== undefined; frame = this.#nextFrame())
         this.#dispatch(frame);
@@ -319,7 +330,8 @@ export class RpcConnection implements Rpc {
         this.#receiveLargeAnswer(id);
         return;
       case 'piece':
-        // It would use no credit.
+        // Reject empty `piece` frames. Flow control counts only their bytes, so the other side could send an unlimited
+        // number of them.
         if (body.length === 0) throw new HandshakeError('invalid', 'PROTOCOL', 'empty piece frame');
         this.#streams.get(id)?.push(new EncodedPiece(body), body.length);
         return;
@@ -370,7 +382,11 @@ export class RpcConnection implements Rpc {
     call.resolve(call.options?.relay ? answer : answer.decode(this.#valueBytesMax, call.options?.signal));
   }
 
-  /** Servers also call agents, which must not be able to fill their memory. */
+  /**
+   * Maximum size in bytes of a value that arrives in several `piece` frames. There is no limit if the sender is a
+   * server. Values from a client agent are limited, because servers also call client agents, and an agent must not be
+   * able to fill a server's memory.
+   */
   get #valueBytesMax(): number {
     return this.#peer.kind === 'server' ? Number.POSITIVE_INFINITY : frameBytesMax;
   }
@@ -390,12 +406,16 @@ export class RpcConnection implements Rpc {
 
   #startClosing(by: 'peer' | 'local'): void {
     const first = this.#closing === 'no';
-    // When both sides close at the same time, both end the stream.
+    // If both sides start closing at the same time, keep `local`. Only a side in the state `local` ends the byte
+    // stream, so each side would otherwise wait for the other.
     if (this.#closing !== 'local') this.#closing = by;
     if (first) this.#onUnusable();
   }
 
-  /** Only the side that began to close ends the stream, so that no answer is lost. */
+  /**
+   * Ends the byte stream once no calls or streams are running. Only the side that started closing does this, so that no
+   * answer is lost.
+   */
   #endWhenIdle(): void {
     if (
       this.#closing === 'local' &&

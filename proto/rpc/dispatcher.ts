@@ -19,7 +19,7 @@ export const callsServedMax = 4096;
 /** Maximum number of streams per connection; one agent can have ten thousand subscribers. */
 export const streamsServedMax = 16_384;
 
-/** Handlers of this side. Calls of other methods are rejected. */
+/** The RPC methods that this side of a connection implements. Calls of any other method are rejected. */
 export interface Handlers {
   readonly calls?: Partial<RpcHandlers['calls']>;
   readonly messages?: Partial<RpcHandlers['messages']>;
@@ -48,7 +48,7 @@ export class Dispatcher {
   readonly #writeBuffer: WriteBuffer;
   readonly #peer: () => RpcPeer;
   readonly #streams = new Map<number, RunningStream>();
-  /** Running calls. A cancelled one continues, but its answer is not sent. */
+  /** The running calls by ID. If a call is cancelled, its handler keeps running, but the answer is not sent. */
   readonly #calls = new Map<number, SendWindow>();
   readonly #results: ResultSender;
   #stopped = false;
@@ -69,7 +69,10 @@ export class Dispatcher {
     return this.#streams.size;
   }
 
-  /** Throws a `HandshakeError` for an invalid frame. `onIdle` is called whenever a call or stream has ended. */
+  /**
+   * Handles a frame from the calling side. Throws a `HandshakeError` if the frame is invalid. `onIdle` is called
+   * whenever a call or stream has ended.
+   */
   receive(frame: Frame, onIdle: () => void): void {
     const { kind, id, body } = frame;
     switch (kind) {
@@ -100,7 +103,7 @@ export class Dispatcher {
     }
   }
 
-  /** The connection is gone. */
+  /** Abandons all running calls and streams after the connection has closed. */
   stop(): void {
     this.#stopped = true;
     for (const window of this.#calls.values()) window.close();
@@ -194,7 +197,10 @@ interface Request {
   readonly method: string;
   readonly params: unknown;
   readonly token: string | undefined;
-  /** Credit of a stream in bytes; 0 for calls and messages. */
+  /**
+   * Number of bytes that may be sent on a new stream before its reader must grant more (flow control). 0 for calls and
+   * messages.
+   */
   readonly credit: number;
   readonly bytes: number;
 }
@@ -206,7 +212,8 @@ function decodeRequest(frame: Frame): Request {
   }
   const [method, params, credit, token] = body as [string, ...unknown[]];
   const bytes = frame.body.length;
-  // Large requests would otherwise pile up until the next garbage collection. Only byte fields are views of the frame.
+  // Free the buffer of a large request now, or such buffers would pile up until the next garbage collection. This is
+  // safe unless the parameters contain byte fields, which are views into the buffer.
   const hasOwnBuffer = bytes > ownBufferBytesMin && frame.body.byteOffset === headerBytes;
   if (hasOwnBuffer && !mayHaveBytes(params, 16)) freeBuffer(new Uint8Array(frame.body.buffer));
   return {
@@ -218,7 +225,10 @@ function decodeRequest(frame: Frame): Request {
   };
 }
 
-/** Also true for a value that is nested more than `depth` levels. */
+/**
+ * Whether `value` may contain a Uint8Array. To be safe, this also returns true if the value is nested more than `depth`
+ * levels.
+ */
 function mayHaveBytes(value: unknown, depth: number): boolean {
   if (typeof value !== 'object' || value === null) return false;
   if (value instanceof Uint8Array || depth === 0) return true;

@@ -1,15 +1,18 @@
 /**
- * Flow control of one stream. The reader grants credit in bytes, the writer stops when it is used up, and the reader grants
- * more as it consumes. A reader that stops costs one window of memory and does not block other streams.
+ * Flow control of one stream. The reader allows the writer to send a number of bytes (the credit). The writer pauses
+ * when the credit is used up, and the reader grants more as it consumes items. A reader that stops consuming therefore
+ * holds only about `windowBytes` of memory, and does not block other streams.
  */
 import { HandshakeError } from './handshake/handshake-error.ts';
 
 /** Maximum bytes that a reader buffers; the last item may exceed it. */
 export const windowBytes = 64 * 1024;
-/** The same for the pieces of a large answer. */
+/**
+ * Maximum number of bytes that the receiver buffers for an answer that is so large that it is sent in several frames.
+ */
 export const answerWindowBytes = 256 * 1024;
 
-/** Credit of the writer. */
+/** Tracks how many more bytes the writer of a stream may send (its credit). */
 export class SendWindow {
   #credit: number;
   #closed = false;
@@ -65,7 +68,7 @@ export class ReceiveWindow {
     this.#bytesMax = bytesMax;
   }
 
-  /** Throws a `HandshakeError` when the writer exceeds its credit. */
+  /** Buffers a received item. Throws a `HandshakeError` if the writer has sent more bytes than the reader allowed. */
   push(value: unknown, bytes: number): void {
     if (this.#heldBytes > this.#bytesMax) {
       throw new HandshakeError(
@@ -79,7 +82,10 @@ export class ReceiveWindow {
     this.#wake();
   }
 
-  /** Only the first call counts. Items received before are still returned. */
+  /**
+   * Marks the stream as ended, with an error or with null. Later calls have no effect. `take` still returns the items
+   * that were received before.
+   */
   end(reason: Error | null): void {
     if (this.#ending === undefined) this.#ending = reason;
     this.#wake();
@@ -104,7 +110,8 @@ export class ReceiveWindow {
   #account(bytes: number): void {
     this.#heldBytes -= bytes;
     this.#takenBytes += bytes;
-    // Grants half a window at a time: a credit frame for every item would double the traffic.
+    // Grant new credit only after half of the window has been consumed. A credit frame for every item would double the
+    // traffic.
     if (this.#takenBytes * 2 >= this.#bytesMax && this.#ending === undefined) {
       this.#grant(this.#takenBytes);
       this.#takenBytes = 0;

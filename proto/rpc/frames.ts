@@ -11,7 +11,10 @@
 import { ExpectedError } from '../errors.ts';
 import { freeBuffer } from '../listeners/free-buffer.ts';
 
-/** These numbers are the wire format. New ones can be added; existing ones never change. */
+/**
+ * The number that identifies each kind of frame on the wire. New kinds can be added, but existing numbers must never
+ * change.
+ */
 export const frameKinds = {
   hello: 1,
   proof: 2,
@@ -43,11 +46,17 @@ const lengthBytes = 4;
 const kindAndIdBytes = 5;
 export const headerBytes = lengthBytes + kindAndIdBytes;
 
-/** For calls and messages. Large answers and items are sent in pieces. */
+/**
+ * Maximum size of a frame in bytes. In practice this limits only calls and messages, because large answers and stream
+ * items are split into several frames.
+ */
 export const frameBytesMax = 64 * 1024 * 1024;
-/** For the requests of a client agent. The largest Raft command has 8 MiB, so a larger request could not succeed anyway. */
+/**
+ * Maximum size of a frame that a client agent sends to a server. A Raft command has at most 8 MiB, so a larger request
+ * could not succeed anyway.
+ */
 export const agentFrameBytesMax = 9 * 1024 * 1024;
-/** Limit before the handshake is complete, so that unknown callers cannot use much memory. */
+/** Maximum size of a frame during the handshake. It is small so that unauthenticated callers cannot use much memory. */
 export const handshakeFrameBytesMax = 4096;
 
 export interface Frame {
@@ -57,12 +66,17 @@ export interface Frame {
   readonly body: Uint8Array;
 }
 
-/** No later frame shares the buffer of a frame whose body is larger than this, so its reader may free that buffer. */
+/**
+ * A frame whose body is larger than this never shares its buffer with a later frame, so the code that handles the frame
+ * may free the buffer.
+ */
 export const ownBufferBytesMin = 256 * 1024;
 
 const nothing = new Uint8Array(0);
 
-/** Throws TOO_LARGE when the other side would reject the body. */
+/**
+ * Builds a frame. Throws TOO_LARGE if the frame would exceed `frameBytesMax`, because the other side would reject it.
+ */
 export function encodeFrame(kind: FrameKind, id: number, body: Uint8Array = nothing): Uint8Array {
   if (body.length + headerBytes > frameBytesMax) {
     throw new ExpectedError(
@@ -80,19 +94,25 @@ export function encodeFrame(kind: FrameKind, id: number, body: Uint8Array = noth
 
 /** Splits a byte stream into frames. After an error the stream cannot be used any more. */
 export class FrameReader {
-  /** Set it if nobody else uses the pushed chunks. Their memory is then freed as soon as they are copied into a frame. */
+  /**
+   * Whether to free pushed chunks as soon as they are copied into a frame. Set this only if no other code uses the
+   * chunks.
+   */
   freesChunks = false;
   #bytesMax: number;
   #chunks: Uint8Array[] = [];
   #bytes = 0;
-  /** Total bytes of the current frame; only the header until the length is known. */
+  /**
+   * Number of bytes to wait for: the size of the header until the frame's length is known, and then the size of the
+   * whole frame.
+   */
   #wanted = headerBytes;
 
   constructor(bytesMax: number) {
     this.#bytesMax = bytesMax;
   }
 
-  /** Bytes of an incomplete frame. */
+  /** Number of received bytes that have not been returned in a frame yet. */
   get pendingBytes(): number {
     return this.#bytes;
   }
@@ -130,14 +150,17 @@ export class FrameReader {
     return frame;
   }
 
-  /** Joins the received chunks: once for the header and once for the complete frame. */
+  /**
+   * Joins the received chunks into one buffer. This happens twice per frame: when its header has arrived, and when it
+   * is complete.
+   */
   #joined(): Buffer {
     const first = this.#chunks[0]!;
     const whole =
       this.#chunks.length === 1
         ? Buffer.from(first.buffer, first.byteOffset, first.byteLength)
         : Buffer.concat(this.#chunks, this.#bytes);
-    // Earlier frames may be views of the first chunk.
+    // Do not free the first chunk, because earlier frames may be views into it.
     if (this.freesChunks) for (const chunk of this.#chunks.slice(1)) freeBuffer(chunk);
     this.#chunks = [whole];
     return whole;

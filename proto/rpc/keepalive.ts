@@ -4,7 +4,7 @@
  */
 import type { Clock, Timer } from '../host.ts';
 
-/** Silence after which a ping is sent. */
+/** How long a connection may be silent before a ping is sent. */
 export const keepaliveMs = 5_000;
 export const missedPingsMax = 3;
 

@@ -1,4 +1,4 @@
-/** The receiving side of values that `result-sender.ts` sends in pieces. */
+/** Reassembles large RPC answers and stream items, which `result-sender.ts` splits into several `piece` frames. */
 import { decode } from '../codec.ts';
 import { ExpectedError, isExpected } from '../errors.ts';
 import type { Clock } from '../host.ts';
@@ -6,10 +6,13 @@ import { PieceJoiner } from '../slices/pieces.ts';
 import { runStep } from '../slices/scheduler.ts';
 import type { ReceiveWindow } from './flow-control.ts';
 
-/** Time from the start of a large answer to its end. */
+/** Maximum time that the transfer of one large answer may take. */
 export const transferMsMax = 120_000;
 
-/** The body of a `piece` frame. It is decoded when it is read, in a slice. */
+/**
+ * The body of a `piece` frame, which carries one part of a large value. The body is decoded only when it is read, so
+ * that the decoding can run in a time slice.
+ */
 export class EncodedPiece {
   readonly bytes: Uint8Array;
 
@@ -18,7 +21,10 @@ export class EncodedPiece {
   }
 }
 
-/** Reads the rest of the value that begins with `first`. Undefined if the window ends before that. Rejects with TOO_LARGE above `bytesMax`. */
+/**
+ * Reassembles a value from the piece `first` and the following pieces in `window`. Returns undefined if the stream ends
+ * before the value is complete. Rejects with TOO_LARGE if the pieces exceed `bytesMax`.
+ */
 export async function joinPieces(
   clock: Clock,
   first: unknown,
@@ -38,7 +44,10 @@ export async function joinPieces(
   return undefined;
 }
 
-/** An answer whose pieces are still arriving. If a handler returns it, they are passed on without decoding. */
+/**
+ * A large RPC answer that is split into several frames, which are still arriving. If an RPC handler returns this
+ * object, the frames are forwarded to the handler's caller without being decoded.
+ */
 export class LargeAnswer {
   readonly #clock: Clock;
   readonly #window: ReceiveWindow;
@@ -61,7 +70,7 @@ export class LargeAnswer {
     };
   }
 
-  /** The next encoded piece; undefined after the last. */
+  /** Returns the next part of the answer, still encoded, or undefined after the last part. */
   async next(): Promise<Uint8Array | undefined> {
     try {
       const piece = await this.#window.take();
@@ -88,7 +97,10 @@ export class LargeAnswer {
 
 const interrupted = 'relay interrupted';
 
-/** Whether a server lost the leader while it passed on an answer. The same server can answer again. */
+/**
+ * Whether the error means that a server lost its connection to the leader while it was forwarding the leader's answer.
+ * The call can be retried on the same server.
+ */
 export function isInterruptedRelay(error: unknown): boolean {
   return isExpected(error) && error.data === interrupted;
 }

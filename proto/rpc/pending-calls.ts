@@ -17,8 +17,8 @@ interface Waiting {
 }
 
 /**
- * All calls share one timer, which is set for the earliest deadline. Most calls end long before theirs, so under load the timer
- * is set about once in ten seconds.
+ * Tracks the calls that wait for an answer. All calls share one timer, which is set for the earliest deadline. Most
+ * calls are answered long before their deadline, so under load the timer is set only about once in ten seconds.
  */
 export class PendingCalls {
   readonly #clock: Clock;
@@ -34,7 +34,10 @@ export class PendingCalls {
     return this.#waiting.size;
   }
 
-  /** `onGivenUp` is called when the call timed out or `signal` was aborted. */
+  /**
+   * Registers a call and returns a promise for its answer. `onGivenUp` is called if the call times out or its `signal`
+   * aborts.
+   */
   wait(id: number, what: string, options: CallOptions | undefined, onGivenUp: () => void): Promise<unknown> {
     if (this.#waiting.size >= callsWaitingMax) {
       return Promise.reject(new ExpectedError('BUSY', `too many pending calls (limit ${callsWaitingMax})`));
@@ -59,7 +62,10 @@ export class PendingCalls {
     });
   }
 
-  /** Removes a call and returns its callbacks; undefined when the answer is too late. */
+  /**
+   * Removes a call and returns its callbacks. Returns undefined if the call is not pending any more, for example after
+   * a timeout.
+   */
   settle(id: number): Pick<Waiting, 'resolve' | 'reject' | 'options'> | undefined {
     const call = this.#waiting.get(id);
     if (call === undefined) return undefined;

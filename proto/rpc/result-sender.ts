@@ -1,9 +1,9 @@
 /**
- * Sends the answers and stream items of one connection, by size:
+ * Sends the answers and stream items of one connection. How a value is sent depends on its size:
  *
- *     small    at once, like Raft's messages: acknowledgements of journals, events, most reads
- *     medium   in a slice, when the write buffer has room
- *     large    in pieces, each like a medium value and only while the receiver grants credit
+ *     small    immediately, like Raft's messages (journal acknowledgements, events, most reads)
+ *     medium   in a time slice, once the write buffer has room
+ *     large    split into `piece` frames, each sent like a medium value, and only as fast as the receiver reads them
  */
 import { encode } from '../codec.ts';
 import { ExpectedError } from '../errors.ts';
@@ -18,16 +18,19 @@ import { LargeAnswer } from './large-answer.ts';
 import type { WriteBuffer } from './write-buffer.ts';
 
 /**
- * A connection transfers eight large answers at a time. This limits the bytes in front of a heartbeat. The receiver keeps whole answers in
- * memory, so the largest count three times: two of them leave room for two smaller ones.
+ * Limits how many large answers one connection transfers at a time, and therefore how many bytes can be queued ahead of
+ * a Raft heartbeat. Each answer counts 1 per 8 MiB, up to 3, toward this limit, because the receiver keeps whole
+ * answers in memory. For example, two very large answers (3 + 3) leave room for two answers of up to 8 MiB.
  */
 const transfersMax = 8;
 const weightMax = 3;
 const bytesPerWeight = 8 * 1024 * 1024;
-/** Large answers that wait or are being sent. Each keeps references to its rows. */
+/**
+ * Maximum number of large answers per connection that are waiting or being sent. Each of them keeps its rows in memory.
+ */
 export const answersPerConnectionMax = 256;
 const answersPerThreadMax = 1_024;
-/** An answer fails when its receiver grants no credit for this time. */
+/** How long to wait for the receiver of a large answer to accept more data (grant credit) before the answer fails. */
 export const stalledMsMax = 10_000;
 
 let answersOfThread = 0;
@@ -43,7 +46,10 @@ export class ResultSender {
     this.#writeBuffer = writeBuffer;
   }
 
-  /** Returns undefined if the value was sent at once. Stops when `window` is closed. An answer can reject with TOO_MANY_READS or TIMEOUT. */
+  /**
+   * Sends an answer or a stream item. Returns undefined if the value was sent immediately, and otherwise a promise.
+   * Sending stops when `window` is closed. For an answer, the promise can reject with TOO_MANY_READS or TIMEOUT.
+   */
   send(kind: 'answer' | 'item', id: number, value: unknown, window: SendWindow): Promise<void> | undefined {
     if (value instanceof LargeAnswer) return this.#relay(id, value, window);
     if (window.isClosed) return undefined;
@@ -76,7 +82,9 @@ export class ResultSender {
     this.#answers += 1;
     answersOfThread += 1;
     try {
-      // Before any wait: a follower would take a timeout for the loss of the leader.
+      // Send the `large` frame first, which tells the caller that its answer is coming. The steps below may have to
+      // wait. Without this frame, the call could time out, and a follower that forwarded the call would conclude that
+      // it has lost the leader.
       this.#write('large', id, undefined, window);
       const { pieces, bytes } = await runSliced(this.#clock, splitValue(value));
       await this.#admission.run(Math.min(weightMax, Math.ceil(bytes / bytesPerWeight)), async () => {
@@ -92,7 +100,10 @@ export class ResultSender {
     }
   }
 
-  /** Takes a piece only when it can pass it on, so the origin sends at the speed of the last receiver. */
+  /**
+   * Forwards a large answer from another connection. The next frame is read only when the final receiver accepts more
+   * data, so the original sender slows down to the speed of the final receiver.
+   */
   async #relay(id: number, answer: LargeAnswer, window: SendWindow): Promise<void> {
     try {
       this.#write('large', id, undefined, window);
@@ -129,7 +140,7 @@ export class ResultSender {
       if (window.isClosed) return true;
       if (this.#writeBuffer.isFull) return false;
       this.#write(kind, id, makeBody(), window);
-      // The system call and the encryption count as part of the slice.
+      // Flush now, so that the time for the system call and the encryption is counted in this time slice.
       this.#writeBuffer.flush();
       return true;
     };

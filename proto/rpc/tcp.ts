@@ -14,7 +14,7 @@ import type {
 } from './byte-stream.ts';
 import { HandshakeError } from './handshake/handshake-error.ts';
 
-/** Time for the other side to close after this side did. */
+/** How long to wait for the other side to close after this side has closed, before destroying the socket. */
 const lingerMs = 1_000;
 
 export const tcp: StreamNetwork = {
@@ -26,7 +26,7 @@ export const tcp: StreamNetwork = {
   },
 };
 
-/** Rejects with CONNECTION_LOST and the system's message. */
+/** Opens a TCP connection. On failure, rejects with CONNECTION_LOST and the system's error message. */
 export function dialTcp(to: Endpoint, signal?: AbortSignal): Promise<net.Socket> {
   return new Promise((resolve, reject) => {
     const socket = net.connect({ host: to.host, port: to.port, noDelay: true });
@@ -47,9 +47,15 @@ export function dialTcp(to: Endpoint, signal?: AbortSignal): Promise<net.Socket>
   });
 }
 
-/** The HTTP API, checks and files also need file descriptors. */
+/**
+ * Maximum number of accepted RPC connections: 40% of the file descriptors, because the HTTP API, checks and files need
+ * descriptors too.
+ */
 export const connectionsMax = Math.floor(openFilesMax() * 0.4);
-/** For callers that have not finished the handshake. After a restart of a server, all its agents reconnect at once. */
+/**
+ * Limits for connections that have not finished the handshake. They must allow for a restart of the server, after which
+ * all its agents reconnect at once.
+ */
 const limits = { connectionsMax: Math.min(1_024, connectionsMax / 2), bytesMax: 16 * 1024 * 1024 };
 
 export type OnSocket = (socket: net.Socket, budgeted: BudgetedConnection) => void;
@@ -70,7 +76,8 @@ export function listenTcp(at: Endpoint, onSocket: OnSocket, onRejected: OnReject
       const { address, port } = server.address() as net.AddressInfo;
       resolve({
         address: { host: address, port },
-        // Resolves when all accepted sockets are closed. Their owner closes them.
+        // Resolves once all accepted sockets are closed. The owners of authenticated sockets must close those
+        // themselves.
         close: () =>
           new Promise((closed) => {
             server.close(() => closed());
@@ -81,7 +88,10 @@ export function listenTcp(at: Endpoint, onSocket: OnSocket, onRejected: OnReject
   });
 }
 
-/** A connected socket as a byte stream. A close before `receive` is reported afterwards. */
+/**
+ * Adapts a connected socket to `ByteStream`. If the socket closes before `receive` is called, `onClose` is still called
+ * afterwards.
+ */
 export class SocketStream implements ByteStream {
   readonly hasOwnChunks = true;
   readonly remote: Endpoint;

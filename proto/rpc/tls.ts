@@ -1,8 +1,9 @@
 /**
- * RPC over TLS with certificates on both sides. It is another `StreamNetwork`, so the RPC code above does not change. The first
- * byte distinguishes TLS from plain RPC. While `verifyIncoming` is off both are accepted, so that a cluster can be moved to TLS
- * one agent at a time. Certificates are read for each connection: a reload affects new connections. It closes only
- * those of servers that the new settings would not accept as servers. A third first byte is that of hosts that enroll.
+ * RPC over mutual TLS. It is just another `StreamNetwork`, so the rest of the RPC code does not depend on it. The first
+ * byte of a connection distinguishes TLS, plain RPC and enrollment. While `verifyIncoming` is off, both TLS and plain
+ * RPC are accepted, so that a cluster can move to TLS one agent at a time. Certificates are read for each new
+ * connection. A reload leaves existing connections open, except those to servers that the new settings would not accept
+ * as servers.
  */
 import { X509Certificate } from 'node:crypto';
 import type net from 'node:net';
@@ -20,10 +21,10 @@ const tlsHandshakeByte = 0x16;
 /** Timeout for the first byte and for the TLS handshake. */
 const handshakeTimeoutMs = 5_000;
 
-/** Certificates as PEM and the rules for them; a new object after each reload. */
+/** The certificates (in PEM format) and TLS settings of this agent. Each reload creates a new object. */
 export interface TlsMaterial {
   readonly ca: string;
-  /** Our certificate; '' when an agent has none because the servers do not verify it. */
+  /** This agent's certificate. It may be '' on an agent whose servers do not verify client certificates. */
   readonly cert: string;
   readonly key: string;
   /** Require a certificate of our CA from callers, and reject plain RPC. */
@@ -31,18 +32,21 @@ export interface TlsMaterial {
   /** Connect with TLS and verify the server's certificate. */
   readonly verifyOutgoing: boolean;
   /**
-   * Require one of `serverNames` in a server's certificate, so that a client agent cannot pose as a server. With `verifyIncoming`,
-   * also of callers that say that they are servers.
+   * Require one of `serverNames` in a server's certificate, so that a client agent cannot pose as a server. With
+   * `verifyIncoming`, this also applies to incoming connections that claim to come from a server.
    */
   readonly verifyServerHostname: boolean;
-  /** See `serverNameOf`; at least one. */
+  /** The names that mark a certificate as a server's (see `serverNameOf`). There is at least one. */
   readonly serverNames: readonly string[];
   readonly minVersion: tls.SecureVersion;
-  /** '' for the default of Node.js. */
+  /** The allowed cipher suites, or '' for the default of Node.js. */
   readonly ciphers: string;
 }
 
-/** The name in a server's certificate. Certificates made for Consul end with its domain. */
+/**
+ * Returns the name that a server's certificate must contain. For certificates that were made for Consul, pass Consul's
+ * domain.
+ */
 export function serverNameOf(datacenter: string, domain = 'rollcall'): string {
   return `server.${datacenter}.${domain}`;
 }
@@ -50,7 +54,7 @@ export function serverNameOf(datacenter: string, domain = 'rollcall'): string {
 /** The organizational unit in certificates from enrollment, whose common name is the node name. */
 export const enrolledUnit = 'enrolled node';
 
-/** Parses the certificate at the first call. */
+/** Returns a function that returns the other side's certificate. The certificate is parsed only on the first call. */
 function certificateOf(socket: net.Socket, isServer: boolean): () => PeerCertificate | null {
   const { raw, subject } = (socket instanceof tls.TLSSocket && socket.getPeerCertificate()) || {};
   const isVerified = socket instanceof tls.TLSSocket && socket.authorized;
@@ -61,7 +65,8 @@ function certificateOf(socket: net.Socket, isServer: boolean): () => PeerCertifi
       const enrolledAs = subject?.OU === enrolledUnit ? String(subject.CN) : null;
       parsed ??= { ...describeKey(raw), isVerified, isServer, enrolledAs };
     } catch {
-      // Node.js cannot export every kind of key. No enrolled host has such a key.
+      // Node.js throws for public keys of a type that it cannot export. Enrolled hosts never use such keys, so treat
+      // the certificate as missing.
       return null;
     }
     return parsed;
@@ -76,7 +81,10 @@ function describeKey(raw: Buffer): Pick<PeerCertificate, 'publicKey' | 'isP256'>
   };
 }
 
-/** As `tls.checkServerIdentity`, but for several names of which one must match. */
+/**
+ * Verifies like `tls.checkServerIdentity` that the certificate is valid for at least one of the names. Returns an error
+ * if it is not.
+ */
 function checkServerNames(names: readonly string[], certificate: tls.PeerCertificate): Error | undefined {
   const wrong = names.map((name) => tls.checkServerIdentity(name, certificate));
   return wrong.includes(undefined) ? undefined : wrong[0];
@@ -91,7 +99,10 @@ function versionsOf({ minVersion, ciphers }: TlsMaterial): tls.SecureContextOpti
   return { minVersion, ...(ciphers === '' ? {} : { ciphers }) };
 }
 
-/** `material` returns null for plain TCP in both directions. */
+/**
+ * Creates the network for RPC. `material` returns the current TLS settings, or null to use plain TCP in both
+ * directions.
+ */
 export function tlsNetwork(material: () => TlsMaterial | null): StreamNetwork {
   const streamOf = (
     socket: net.Socket,
@@ -102,7 +113,8 @@ export function tlsNetwork(material: () => TlsMaterial | null): StreamNetwork {
     const mayBeServer = () => {
       const rules = material();
       if (isVerified || rules === null || !rules.verifyServerHostname) return true;
-      // While a cluster moves to TLS, other servers still call without a certificate.
+      // Require a server certificate only if TLS is enforced in this direction. While a cluster moves to TLS, other
+      // servers still connect without a certificate.
       return !(direction === 'incoming' ? rules.verifyIncoming : rules.verifyOutgoing);
     };
     return new SocketStream(socket, budgeted, mayBeServer, certificateOf(socket, isVerified));
@@ -164,10 +176,10 @@ function secure(
   });
 }
 
-/** An accepted connection that is not a stream yet. */
+/** An accepted connection that is still waiting for its first byte or for its TLS handshake. */
 interface Pending {
   readonly budgeted: BudgetedConnection;
-  /** Closes the connection, and reports the first failure. */
+  /** Closes the connection and reports the failure. Later calls have no effect. */
   reject(failure: Failure): void;
 }
 
@@ -190,9 +202,15 @@ class TlsListener {
   readonly #onSocket: OnSocket;
   readonly #onRejected: OnRejected;
   readonly #onEnrollment: OnSocket | undefined;
-  /** The TLS servers for the current rules. They do not listen themselves; they get the accepted sockets. */
+  /**
+   * The TLS servers for the current settings. They do not listen on a port: `accept` hands them sockets that are
+   * already accepted.
+   */
   #tls: { readonly rules: TlsMaterial; rpc?: tls.Server; enrollment?: tls.Server } | undefined;
-  /** By `connectionKey`, because the events of a TLS server do not name the accepted socket. */
+  /**
+   * The pending connections, keyed by `connectionKey`, because the events of a TLS server do not provide the original
+   * TCP socket.
+   */
   readonly #pending = new Map<string, Pending>();
 
   constructor(onSocket: OnSocket, onRejected: OnRejected, onEnrollment: OnSocket | undefined) {
@@ -202,7 +220,7 @@ class TlsListener {
   }
 
   accept(socket: net.Socket, budgeted: BudgetedConnection, rules: TlsMaterial): void {
-    // A closed socket no longer has its addresses.
+    // Read the addresses now, because they are unavailable once the socket is closed.
     const remote = { host: socket.remoteAddress ?? '', port: socket.remotePort ?? 0 };
     const key = connectionKey(socket);
     let whenClosed = closedWithoutData;

@@ -1,12 +1,18 @@
 /**
- * Buffers the frames of one connection. Frames that belong to the same event are written together, because system calls are
- * expensive. The buffer is bounded when the other side does not read.
+ * Buffers the outgoing frames of one connection. Frames that are sent while one event is handled are written together,
+ * because system calls are expensive. The buffer has a size limit, in case the other side stops reading.
  */
 import type { ByteStream } from './byte-stream.ts';
 
-/** Streams and all but small answers pause above this number of buffered bytes. */
+/**
+ * While more than this many bytes are buffered, streams and medium or large answers wait before they send more. Small
+ * answers never wait.
+ */
 export const highWaterMark = 1024 * 1024;
-/** Small answers and messages do not pause. The connection is closed when this many bytes are buffered. */
+/**
+ * The connection is closed once more than this many bytes are buffered. This limit is needed because small answers and
+ * messages are added even if the buffer is full.
+ */
 export const writeBufferBytesMax = 192 * 1024 * 1024;
 const joinBytesMax = 64 * 1024;
 
@@ -54,7 +60,7 @@ export class WriteBuffer {
     } else {
       for (const part of parts) this.#stream.write(part);
     }
-    // There is no drain event when the kernel accepts everything at once.
+    // Wake the waiting senders here, because there is no drain event if the kernel accepts everything at once.
     if (this.waitingBytes <= highWaterMark) this.#wakeAll();
   }
 
@@ -71,7 +77,7 @@ export class WriteBuffer {
     this.#wakeAll();
   }
 
-  /** Nothing is sent after this call. */
+  /** Discards the buffered frames. Nothing is sent after this call. */
   close(): void {
     this.#closed = true;
     this.#parts = [];

@@ -5,16 +5,22 @@ import { resources } from '../acl/permission.ts';
 import { boundedMap } from './bounded.ts';
 
 const text = z.string().max(1_024);
-/** Not `z.uuid()`: the built-in ids, and those that Consul generates, have no valid version digit. */
+/**
+ * A UUID. `z.uuid()` would be too strict, because the built-in IDs and those that Consul generates have no valid
+ * version digit.
+ */
 const id = z.guid().max(36);
-/** About 300 years, which is more than a duration in Consul's API can express. */
+/**
+ * Lifetime of a token in milliseconds. The maximum is about 300 years, which is more than a duration in Consul's API
+ * can express.
+ */
 const lifetimeMs = z.int().positive().max(1e13);
 const names = z.array(z.string().max(256)).max(100);
 
 /** One rule of a policy. An exact name wins over a prefix, and a longer prefix over a shorter one. */
 export const policyRule = z.object({
   resource: z.enum(resources),
-  /** '' for `acl`, `keyring` and `operator`, which have no names. */
+  /** The name or prefix that the rule applies to. It is '' for `acl`, `keyring` and `operator`, which take no names. */
   name: text,
   isPrefix: z.boolean(),
   access: z.enum(['deny', 'read', 'write']),
@@ -25,10 +31,10 @@ export const policyInput = z.object({
   id,
   name: text,
   description: text,
-  /** Text in Consul's rule language, and the same as a list. */
+  /** The rules as text in Consul's rule language. `parsedRules` holds the same rules as a list. */
   rules: z.string().max(262_144),
   parsedRules: z.array(policyRule).max(10_000),
-  /** Empty: all datacenters. */
+  /** The datacenters in which the policy applies. An empty list means all datacenters. */
   datacenters: names,
 });
 
@@ -39,13 +45,16 @@ export type AclPolicy = Readonly<z.infer<typeof aclPolicy>>;
 
 const identityName = text.min(1, 'must not be empty');
 
-/** Consul's shorthands for policies: all that an instance of the service, or the agent of the node, needs. */
+/**
+ * Consul's service and node identities. Each is a shorthand for a policy with everything that an instance of the
+ * service, or the agent of the node, needs.
+ */
 const identities = {
   serviceIdentities: z.array(z.object({ name: identityName, datacenters: names })).max(100),
   nodeIdentities: z.array(z.object({ name: identityName, datacenter: text })).max(100),
 };
 
-/** To policies or roles: by id, or by name if the id is ''. */
+/** References to policies or roles. Each link names a policy or role by `id`, or by `name` if `id` is ''. */
 const links = z.array(z.object({ id: text, name: text })).max(100);
 export type Link = z.infer<typeof links>[number];
 
@@ -62,7 +71,10 @@ export const tokenInput = z.object({
   roles: links.optional(),
   ...identities,
   local: z.boolean(),
-  /** Milliseconds from now; null: never, or as before. */
+  /**
+   * Time until the token expires, in milliseconds. With null, a new token never expires and an existing token keeps its
+   * expiry time.
+   */
   expiresInMs: lifetimeMs.nullable(),
 });
 export type TokenInput = z.infer<typeof tokenInput>;
@@ -70,24 +82,29 @@ export type TokenInput = z.infer<typeof tokenInput>;
 export const aclToken = tokenInput
   .omit({ secretHash: true, policies: true, roles: true, expiresInMs: true })
   .extend({
-    /** '' for the anonymous token. */
+    /** Hexadecimal SHA-256 of the secret, or '' for the anonymous token. */
     secretHash: z.string(),
     policyIds: z.array(z.string()),
     roleIds: z.array(z.string()).optional(),
-    /** Only for the tokens of a login: the name of the auth method, and a hash of the JWT. */
+    /** The name of the auth method and a hash of the JWT, if the token was created by a login. */
     login: z.object({ authMethod: z.string(), jwtHash: z.string() }).optional(),
-    /** Unix milliseconds. */
+    /** When the token was created, in Unix milliseconds like `expiresWallMs`. */
     createdWallMs: z.number(),
     expiresWallMs: z.number().nullable(),
-    /** The same in the time of the cluster. The row is deleted when both times have passed. */
+    /**
+     * The token's expiry time on the cluster's elapsed-time clock, which does not jump when a wall clock is changed.
+     * The token is deleted only when both this time and the wall-clock time `expiresWallMs` have passed.
+     */
     expiresClusterMs: z.number().optional(),
-    /** Only for the tokens of an enrolled host, which are deleted when its node is removed. */
+    /**
+     * The node and purpose of a token that was created by enrollment. Such tokens are deleted when the node is removed.
+     */
     enrolled: z.object({ node: z.string(), purpose: z.enum(['agent', 'dns', 'admin']) }).optional(),
     ...indexes,
   });
 export type AclToken = Readonly<z.infer<typeof aclToken>>;
 
-/** A name for policies and identities that several tokens share. */
+/** A role: a named set of policies and identities that several tokens can share. */
 export const roleInput = z.object({ id, name: text, description: text, policies: links, ...identities });
 
 export const aclRole = roleInput
@@ -95,7 +112,10 @@ export const aclRole = roleInput
   .extend({ policyIds: z.array(z.string()), ...indexes });
 export type AclRole = Readonly<z.infer<typeof aclRole>>;
 
-/** No HMAC: with it, whoever knows the public key could sign. */
+/**
+ * The accepted JWT signature algorithms. HMAC is excluded, because anybody who knows the public key could use it as the
+ * HMAC key and sign a JWT.
+ */
 const jwtAlgorithms = [
   'RS256',
   'RS384',
@@ -109,10 +129,13 @@ const jwtAlgorithms = [
   'EdDSA',
 ] as const;
 
-/** From the name of a claim, or a JSON pointer, to its name in binding rules. */
+/** Maps the name of a JWT claim, or a JSON pointer, to the name that binding rules use for it. */
 const claimMappings = boundedMap(text, 100, text);
 
-/** Keeps Consul's keys, because clients compare what they read with what they have written. */
+/**
+ * The configuration of a JWT auth method. It keeps Consul's key names, because API clients compare what they read with
+ * what they wrote.
+ */
 export const jwtConfig = z.strictObject({
   JWKSURL: text.optional(),
   JWKSCACert: z.string().max(65_536).optional(),
@@ -125,14 +148,17 @@ export const jwtConfig = z.strictObject({
 });
 export type JwtConfig = z.infer<typeof jwtConfig>;
 
-/** Of type `jwt`, the only one. */
+/** An auth method. Its type is always `jwt`, the only supported type. */
 export const authMethodInput = z.object({
   name: text,
   displayName: text,
   description: text,
-  /** Null: its tokens do not expire. */
+  /** Lifetime of the tokens that this method creates, or null if they do not expire. */
   maxTokenTtlMs: lifetimeMs.nullable(),
-  /** Decides only the field `Local` of its tokens: there are no other datacenters. */
+  /**
+   * Sets the field `Local` of the tokens that this method creates. It has no other effect, because there is only one
+   * datacenter.
+   */
   tokenLocality: z.enum(['', 'local', 'global']),
   config: jwtConfig,
 });
@@ -142,7 +168,10 @@ export type AclAuthMethod = Readonly<z.infer<typeof aclAuthMethod>>;
 
 export const bindTypes = ['service', 'node', 'role', 'policy'] as const;
 
-/** Gives the token of a login an identity, a role or a policy, if the claims match the selector. */
+/**
+ * A binding rule. If the claims of a login match the selector, the rule gives the new token an identity, a role or a
+ * policy.
+ */
 export const bindingRuleInput = z.object({
   id,
   description: text,
@@ -150,7 +179,7 @@ export const bindingRuleInput = z.object({
   /** A filter expression; '' matches every login. */
   selector: z.string().max(4_096),
   bindType: z.enum(bindTypes),
-  /** May have variables for claims. */
+  /** Name of the service, node, role or policy to bind. It may contain variables that are replaced with claims. */
   bindName: text,
 });
 export type BindingRuleInput = z.infer<typeof bindingRuleInput>;

@@ -11,7 +11,10 @@ import {
   unixMsMax,
 } from './limits.ts';
 
-/** Has the schemas whose limit is a function, so that a test can tell them from those without a limit. */
+/**
+ * Registry of the schemas that enforce their size limit with a custom function. A test uses it to tell them from
+ * schemas that have no limit.
+ */
 export const customLimits = z.registry();
 
 export const boundedName = z.string().max(nameLengthMax);
@@ -27,10 +30,13 @@ export function shortenedTo(lengthMax: number) {
     .max(lengthMax);
 }
 
-/** An output, notes or another text for people. */
+/** Free text for people, such as check output or notes. Text that is too long is shortened, not rejected. */
 export const shortenedText = shortenedTo(textLengthMax);
 
-/** A map whose keys a user chooses. The key `__proto__` is dropped. */
+/**
+ * Returns the schema of a map with user-chosen keys, of which there may be at most `keysMax`. The key `__proto__` is
+ * dropped.
+ */
 export function boundedMap<Value extends z.ZodType>(value: Value, keysMax = mapKeysMax, key = boundedName) {
   const map = z
     .record(key, value)
@@ -39,7 +45,7 @@ export function boundedMap<Value extends z.ZodType>(value: Value, keysMax = mapK
   return map;
 }
 
-/** Metadata, or the tagged addresses of a node. */
+/** A map of strings, such as metadata or the tagged addresses of a node. */
 export const boundedTexts = boundedMap(z.string().max(tagLengthMax));
 
 /** Bytes, at most `bytesMax` of them. */
@@ -52,5 +58,8 @@ export function boundedBytes(bytesMax: number) {
   return bytes;
 }
 
-/** A schema for each key of a type, also for the optional ones. A key that is added to the type alone does not compile. */
+/**
+ * Requires a schema for every key of `Type`, including optional keys. Adding a key to the type but not to its schema is
+ * then a compile error.
+ */
 export type ShapeOf<Type> = { readonly [Key in keyof Required<Type>]: z.ZodType<Type[Key]> };

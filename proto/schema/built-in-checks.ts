@@ -1,16 +1,22 @@
 /**
- * The checks that rollcall writes itself. Their ids are reserved, because notifications, DNS and the web page give them a meaning: a
- * registered check `_node_maintenance` would stop the notifications of its whole host.
+ * The checks that rollcall writes itself. Their IDs are reserved, because notifications, DNS and the web page treat
+ * them specially. For example, if a user could register a check `_node_maintenance`, it would suppress the
+ * notifications of the whole host.
  */
 import type { OwnCheck } from './catalog.ts';
 import { consulServiceName, nodeMaintenance, serfHealth, serviceMaintenancePrefix } from './constants.ts';
 
 export interface BuiltInCheck extends Pick<OwnCheck, 'id' | 'name' | 'notes' | 'type'> {
-  /** `agent`: that of the node, in its journal. `catalog`: an API client with `node:write`, as Consul's catalog API allows. */
+  /**
+   * Who may write this check. `agent` is the node's own agent, when it syncs its checks to the catalog. `catalog` is an
+   * API client with `node:write`, as Consul's catalog API allows.
+   */
   readonly writers: ReadonlyArray<'agent' | 'leader' | 'catalog'>;
 }
 
-/** All ids with this prefix are reserved, also for later versions. */
+/**
+ * Prefix of reserved check IDs. Every ID with this prefix is reserved, so that later versions can add built-in checks.
+ */
 export const agentPrefix = '_agent_';
 
 export const builtInChecks = {
@@ -29,7 +35,7 @@ export const builtInChecks = {
     type: 'maintenance',
     writers: ['agent', 'catalog'],
   },
-  /** The id of the service follows this id. */
+  /** Maintenance mode of one service. The full check ID is this prefix followed by the service ID. */
   serviceMaintenance: {
     id: serviceMaintenancePrefix,
     name: 'Service Maintenance Mode',
@@ -137,7 +143,10 @@ export function builtInRow(
   return { id, name, notes, status, output, serviceId: '', type, definition: {} };
 }
 
-/** Only the leader knows when these checks end, so anti-entropy leaves them alone. */
+/**
+ * Whether this is a built-in check that the leader maintains from its own observations. Anti-entropy must not remove or
+ * change these checks, because the node's agent cannot know when their cause has ended.
+ */
 export function isLivenessCheckId(id: string): boolean {
   return id === serfHealth || id === builtInChecks.reachability.id || id === builtInChecks.rateLimit.id;
 }
@@ -146,12 +155,18 @@ export function isMaintenanceId(id: string): boolean {
   return id === nodeMaintenance || id.startsWith(serviceMaintenancePrefix);
 }
 
-/** No definition in a file or in the agent API may have such an id. */
+/**
+ * Whether the ID is reserved for a built-in check. Check definitions in files or in the agent API may not use such an
+ * ID.
+ */
 export function isReservedCheckId(id: string): boolean {
   return id === serfHealth || id.startsWith(agentPrefix) || isMaintenanceId(id);
 }
 
-/** The service of a server, which changes of the Raft configuration write. */
+/**
+ * Whether this is the ID of the `consul` service, which represents a server. Only changes of the Raft configuration
+ * write that service.
+ */
 export function isReservedServiceId(id: string): boolean {
   return id === consulServiceName;
 }
@@ -162,7 +177,7 @@ export function reservedIdText(kind: 'check' | 'service', id: string): string {
   return `the ${kind} id "${id}" is reserved for a built-in ${kind}${advice}`;
 }
 
-/** True for all ids that are not reserved. */
+/** Whether `writer` may write the check with this ID. Every writer may use IDs that are not reserved. */
 export function mayWriteCheckId(writer: Writer, id: string): boolean {
   if (!isReservedCheckId(id)) return true;
   const listedId = id.startsWith(serviceMaintenancePrefix) ? serviceMaintenancePrefix : id;
@@ -170,7 +185,7 @@ export function mayWriteCheckId(writer: Writer, id: string): boolean {
   return all.some((check) => check.id === listedId && check.writers.includes(writer));
 }
 
-/** Why `writer` may not write this row; null if it may. */
+/** Returns the reason why `writer` may not write this check row, or null if the write is allowed. */
 export function checkRowError(
   writer: Writer,
   { id, type, serviceId, status }: Readonly<Record<'id' | 'type' | 'serviceId' | 'status', string>>,
@@ -181,7 +196,7 @@ export function checkRowError(
   if (!mayWriteCheckId(writer, id)) return reservedIdText('check', id);
   const owner = id.startsWith(serviceMaintenancePrefix) ? id.slice(serviceMaintenancePrefix.length) : '';
   if (serviceId !== owner) return `the reserved check "${id}" needs the ServiceID "${owner}"`;
-  // A passing one would stop notifications while everything looks healthy.
+  // A passing maintenance check would suppress notifications while the node or service looks healthy.
   if (isMaintenanceId(id) && status !== 'critical')
     return `the reserved check "${id}" needs the Status "critical"`;
   return null;

@@ -16,7 +16,7 @@ const index = z.number().int().nonnegative();
 
 /** The settings of an agent that the servers need. Those with their default value are omitted. */
 export const agentSettings = z.object({
-  /** Null: never. */
+  /** The agent's `missing_after` setting in milliseconds. Null means that the node is never reported as missing. */
   missingAfterMs: z.number().nonnegative().nullable().optional(),
   pendingStatus: z.enum(['passing', 'warning']).optional(),
   appliedChecks: z
@@ -37,13 +37,23 @@ export const nodeRow = z.object({
   state: nodeState,
   /** True for a node that was registered over HTTP and has no agent, so gossip does not know it. */
   external: z.boolean(),
-  /** Of an external node that `rollcall apply` has created. No other write changes it. */
+  /**
+   * The kind of definition from which `rollcall apply` created this external node: a target (a host or URL without an
+   * agent, checked by other agents) or a cron job. Only `rollcall apply` can change such a node.
+   */
   appliedAs: z.enum(['targets', 'cron_jobs']).optional(),
-  /** Incremented each time the node returns. A failure report for an older life has no effect. */
+  /**
+   * A counter that is incremented each time the node comes back. A failure report carries the value that its sender
+   * saw, and is ignored if the node has come back since then.
+   */
   life: index,
-  /** Incarnation in gossip when the leader last updated the row. */
+  /** The node's gossip incarnation number at the time when the leader last updated this row. */
   incarnation: index,
-  /** The agent's journal. Only `revision + 1` and later records are applied. A new journal id starts at 1. */
+  /**
+   * ID of the agent's journal, the file in which the agent records changes to its services and checks until the servers
+   * acknowledge them. `revision` is the number of the last journal record that the servers applied, so that no record
+   * is applied twice. A journal with a new ID starts again at 1.
+   */
   journalId: boundedName,
   revision: index,
   createIndex: index,
@@ -63,7 +73,10 @@ export const serviceRow = z.object({
   weights: z.object({ passing: z.number().int(), warning: z.number().int() }),
   enableTagOverride: z.boolean(),
   kind: boundedName,
-  /** A number of instances, or a share such as `50%`. */
+  /**
+   * The service's `min_passing` setting. If service discovery returns fewer instances than this, rollcall reports a
+   * problem. The value is a count, or a share such as `50%`.
+   */
   minPassing: z.union([index, boundedName.regex(/^\d{1,3}%$/)]).optional(),
   createIndex: index,
   modifyIndex: index,
@@ -75,7 +88,7 @@ export const checkRow = z.object({
   id: boundedCheckId.min(1),
   name: boundedCheckId,
   notes: shortenedText,
-  /** A `checkStatus`. External registrations may have any text, as in Consul. */
+  /** The status of the check, normally a `checkStatus`. As in Consul, external registrations may use any text. */
   status: z.union([checkStatus, boundedName]),
   /** Output at the last change of status. */
   output: shortenedText,
@@ -86,7 +99,10 @@ export const checkRow = z.object({
   serviceTags: boundedTags,
   /** Consul's `Type`: ttl, http, tcp, script … or ''. */
   type: boundedName,
-  /** Consul's `Definition` of a catalog check. For an agent's own, see `check-labels.ts`. */
+  /**
+   * Consul's `Definition` field, for checks that were registered through the catalog API. `check-labels.ts` describes
+   * what it holds for an agent's own checks.
+   */
   definition: catalogDefinition,
   createIndex: index,
   modifyIndex: index,

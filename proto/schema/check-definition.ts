@@ -1,12 +1,17 @@
 /**
- * The `Definition` of a check in the catalog. It comes from API clients and agents, and the state machine reads it, so it has only
- * known keys with known types: a value that makes the state machine throw would end every server, again at each start.
+ * The `Definition` of a check in the catalog. It comes from API clients and agents, and the state machine reads it, so
+ * only known keys with known types are allowed. A value that made the state machine throw would crash every server, and
+ * crash it again on each restart.
  */
 
 import { z } from 'zod';
 import { boundedMap } from './bounded.ts';
 
-/** An applied check has up to 32 labels and 64 dependencies of its own, and as many of its target or service. */
+/**
+ * Limits on the labels and dependencies of one check. A check from `rollcall apply` can have 32 labels and 64
+ * dependencies of its own, and can inherit the same numbers again from its service or from the agentless node (target)
+ * that it checks.
+ */
 const labelsMax = 128;
 const dependenciesMax = 256;
 const headersMax = 256;
@@ -52,7 +57,10 @@ export const catalogDefinition = z.strictObject({
   StartPeriodMs: z.number().nonnegative().optional(),
   AffectsDiscovery: flag,
   Scheduled: flag,
-  /** The agent runs this check because of `rollcall apply`. */
+  /**
+   * True if the check is a fleet check: one that `rollcall apply` has stored for many hosts, not one from the agent's
+   * own configuration.
+   */
   FleetCheck: flag,
   Labels: mapOf(z.string().max(4_096), labelsMax),
   DependsOn: z

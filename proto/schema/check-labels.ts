@@ -1,5 +1,6 @@
 /**
- * What the servers need of the definition of a check. Its catalog row has them in `definition`, as API clients may register them for external nodes:
+ * Reads and writes the parts of a check's definition that the servers need. They are stored in the `definition` of the
+ * check's catalog row, in the same form in which API clients can register them for external nodes:
  *
  *     Definition: { Labels: { team: shop }, DependsOn: [{ Node: router-1 }], StartPeriodMs: 0, AffectsDiscovery: false }
  */
@@ -9,9 +10,15 @@ import { startPeriodDefaultMs } from './constants.ts';
 
 type Row = Pick<CheckRow, 'definition'>;
 
-/** A node, a service, a check, or one of these on a certain node. Unused names are ''. */
+/**
+ * Something that a check depends on: a node, a service or another check. A service or check may be combined with the
+ * node on which it runs. Fields that are not used are ''.
+ */
 export interface Dependency {
-  /** '' with a check: the node of the dependent check. '' with a service: all its instances. */
+  /**
+   * Name of the node. If it is '', `check` refers to a check on the same node as the dependent check, and `service`
+   * refers to all instances of the service.
+   */
   readonly node: string;
   /** Name of the service. */
   readonly service: string;
@@ -29,7 +36,7 @@ export interface Labelled {
 
 const none = {};
 
-/** The `definition` of an agent's own check. */
+/** Builds the `definition` field of the catalog row for one of an agent's own checks. */
 export function withLabels({
   labels,
   dependsOn,
@@ -65,7 +72,10 @@ export function dependenciesOf(row: Row | undefined): readonly Dependency[] {
   }));
 }
 
-/** False for a check that only notifies. The built-in checks of an agent say nothing about the services of its host. */
+/**
+ * Whether a failure of this check affects service discovery. False for checks that are configured only to notify, and
+ * for the built-in `_agent_` checks, which say nothing about the services on the host.
+ */
 export function affectsDiscovery({
   id = '',
   definition,
@@ -73,7 +83,10 @@ export function affectsDiscovery({
   return isReservedCheckId(id) ? !id.startsWith(agentPrefix) : definition?.AffectsDiscovery !== false;
 }
 
-/** In milliseconds. Built-in checks have none, because they are added when they fail. */
+/**
+ * Returns the start period of a check in milliseconds: the time after registration or a reboot in which its failures
+ * are not notified. Built-in checks have no start period, because they are only added when they fail.
+ */
 export function startPeriodOf({ id, definition }: Pick<CheckRow, 'id' | 'definition'>): number {
   if (isReservedCheckId(id)) return 0;
   return definition.StartPeriodMs ?? startPeriodDefaultMs;

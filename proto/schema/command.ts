@@ -11,25 +11,28 @@ const count = z.number().int().nonnegative();
 export const cursorName = boundedName.refine(isCursorName);
 
 export const someBytes = z.custom<Uint8Array>((value) => value instanceof Uint8Array);
-/** Chosen by the client that restores the snapshot. */
+/** ID of a snapshot restore, chosen by the API client that requests the restore. */
 export const restoreId = z.string().min(1).max(256);
 
 /** Settings of autopilot with Consul's meanings. */
 export const autopilotConfig = z.object({
   /** Replace dead voters by new servers, and remove dead learners. */
   cleanupDeadServers: z.boolean(),
-  /** A server without contact to the leader for this time is unhealthy. */
+  /** Autopilot considers a server unhealthy if it has had no contact with the leader for this long. */
   lastContactThresholdMs: z.number().positive(),
   /** Number of log entries that a healthy server may be behind. */
   maxTrailingLogs: count,
-  /** Autopilot never reduces the number of voters, so this has no effect. */
+  /** Consul's minimum number of voters. It has no effect here, because autopilot never reduces the number of voters. */
   minQuorum: count,
   /** A new server becomes a voter after it has been healthy for this time. */
   serverStabilizationTimeMs: z.number().nonnegative(),
 });
 export type AutopilotConfig = z.infer<typeof autopilotConfig>;
 
-/** What the RPC `acl.write` accepts. With `create`, the row must be new; otherwise it must exist. */
+/**
+ * The commands that the RPC `acl.write` accepts. If `create` is true, the row must not exist yet, and otherwise it must
+ * exist.
+ */
 export const aclCommand = z.discriminatedUnion('kind', [
   z.object({ kind: z.literal('acl.token.put'), v: z.literal(1), token: tokenInput, create: z.boolean() }),
   z.object({ kind: z.literal('acl.token.delete'), v: z.literal(1), accessorId: z.string().max(64) }),
@@ -46,7 +49,9 @@ export const aclCommand = z.discriminatedUnion('kind', [
     create: z.boolean(),
   }),
   z.object({ kind: z.literal('acl.bindingRule.delete'), v: z.literal(1), id: z.string().max(64) }),
-  /** Allowed once, and again if `resetIndex` is the index of the last bootstrap. */
+  /**
+   * Bootstraps the ACL system. This is allowed only once, unless `resetIndex` equals the index of the last bootstrap.
+   */
   z.object({ kind: z.literal('acl.bootstrap'), v: z.literal(1), token: tokenInput, resetIndex: count }),
 ]);
 export type AclCommand = z.infer<typeof aclCommand>;
@@ -59,7 +64,7 @@ export const catalogCommand = z.discriminatedUnion('kind', [
     node: boundedName,
     life: count,
     cause: z.enum(['leave', 'operator']),
-    /** As in `node.failed`. */
+    /** When the node was seen to leave, in Unix milliseconds. */
     observedWallMs: unixMs.optional(),
   }),
   z.object({ kind: z.literal('node.reap'), v: z.literal(1), node: boundedName, life: count }),
@@ -83,7 +88,7 @@ export const catalogCommand = z.discriminatedUnion('kind', [
 ]);
 export type CatalogCommand = z.infer<typeof catalogCommand>;
 
-/** The body of one of these commands. */
+/** The type of the ACL or catalog command with the given `kind`. */
 export type WireBody<Kind extends (AclCommand | CatalogCommand)['kind']> = Extract<
   AclCommand | CatalogCommand,
   { kind: Kind }

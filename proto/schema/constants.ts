@@ -6,7 +6,7 @@
 /** Status of a check. `pending` until its first result; `stale` when the newest result is too old. */
 export const checkStatuses = ['pending', 'passing', 'warning', 'critical', 'stale'] as const;
 
-/** A new event kind needs a line here and a writer in `server/fsm`. */
+/** All event kinds. To add a kind, list it here and emit it in `server/fsm`. */
 export const eventKinds = [
   'node.enrolled',
   'node.joined',
@@ -52,22 +52,33 @@ export const consulServiceName = 'consul';
 export const nodeMaintenance = '_node_maintenance';
 export const serviceMaintenancePrefix = '_service_maintenance:';
 
-/** Defaults of `start_period` and `missing_after`. Rows omit these values. */
+/**
+ * Defaults of the settings `start_period` and `missing_after`. Catalog rows omit a setting that has its default value.
+ */
 export const startPeriodDefaultMs = 60_000;
 export const missingAfterDefaultMs = 10 * 60_000;
 
-/** For how many days the availability of services and nodes is kept. */
+/** Number of days for which the uptime data of services and nodes is kept. */
 export const availabilityDays = 400;
 
-/** A shorter failure before a restart is a part of stopping, and the restart gets a start period. */
+/**
+ * If a check fails for less than this time before its service restarts, the failure counts as part of the shutdown. The
+ * restarted service then gets a new start period, in which its failures are not notified.
+ */
 export const stoppingMs = 3_000;
 
 /** The top-level keys of a file for `rollcall apply`, which are also the kinds of its definitions. */
 export const fleetKinds = ['fleet_checks', 'targets', 'cron_jobs'] as const;
-/** Characters that are kept of what an agent saw of a target, and of what a cron job sent. */
+/**
+ * Maximum number of characters that are kept of the output that a cron job sends, or that an agent reports for its
+ * check of a target (a node without an agent).
+ */
 export const reportedLengthMax = 2_000;
 
-/** Identifies a check of a target among all checks of an agent. Names of nodes have no slash. */
+/**
+ * Returns the ID under which an agent runs a check of a target (a node without an agent): `TARGET/CHECK`. The ID is
+ * unambiguous, because node names contain no slash.
+ */
 export function targetCheckId(target: string, check: string): string {
   return `${target}/${check}`;
 }

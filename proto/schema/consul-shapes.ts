@@ -1,9 +1,10 @@
 /**
- * Rows in the JSON form of Consul, which agents send and to which servers apply filters.
- * The differences between null, `{}` and `[]` are intended: clients in typed languages depend on them.
- *
- * Consul has three check statuses. For its clients, a `stale` check and maintenance are `critical`, and a `pending` check has the status
- * that the configuration says (`pending_status`). The additional key `RollcallStatus` has the real status.
+ * Converts catalog rows to Consul's JSON format. Agents send this format to API clients, and servers apply filters to
+ * it.
+ * The differences between null, `{}` and `[]` are intentional, because API clients in typed languages depend on them.
+ * Consul has only three check statuses. Its clients therefore see a `stale` check and maintenance as `critical`, and a
+ * `pending` check with the status configured in `pending_status`. The additional key `RollcallStatus` holds the real
+ * status.
  */
 
 import { consulVersion } from '../version.ts';
@@ -51,7 +52,7 @@ export function shapeCheck(row: CheckRow, pending: PendingStatus) {
   };
 }
 
-/** The metadata of the service `consul`, which represents a server, as Consul's servers have it. */
+/** The metadata that Consul's servers report for the `consul` service, which represents a server. */
 const serverMeta = {
   non_voter: 'false',
   raft_version: '3',
@@ -65,7 +66,10 @@ export function metaOf({ id, meta }: ServiceRow): Readonly<Record<string, string
   return id === consulServiceName ? { ...serverMeta, ...meta } : meta;
 }
 
-/** For `/v1/catalog/node` and `/v1/health/service`: an empty `Meta` is null. */
+/**
+ * Converts a service row to the format of `/v1/catalog/node` and `/v1/health/service`, in which an empty `Meta` is
+ * null.
+ */
 export function shapeInstance(service: ServiceRow) {
   const meta = metaOf(service);
   return withKeys(service.kind === '' ? {} : { Kind: service.kind }, {
@@ -85,7 +89,7 @@ export function shapeInstance(service: ServiceRow) {
   });
 }
 
-/** For `/v1/catalog/service`: one object with the fields of the node and of the service. */
+/** Builds an entry of `/v1/catalog/service`: one flat object with the fields of the node and of the service. */
 export function shapeCatalogService(service: ServiceRow, node: NodeRow) {
   return {
     ID: node.id,
@@ -114,11 +118,14 @@ export function shapeCatalogService(service: ServiceRow, node: NodeRow) {
 export interface InstanceRows {
   readonly node: NodeRow;
   readonly service: ServiceRow;
-  /** As in Consul, the checks of the node come before those of the instance. */
+  /** The checks of the node, followed by the checks of the instance, in the same order as in Consul. */
   readonly checks: readonly CheckRow[];
 }
 
-/** Each service with its node and checks. A service whose node is not in the rows is left out. Rows must be sorted by node. */
+/**
+ * Yields each service instance together with its node and checks. An instance whose node is not among the rows is
+ * skipped. All rows must be sorted by node.
+ */
 export function* joinInstances({ nodes, services, checks }: CatalogRows): Generator<InstanceRows> {
   let nodeAt = 0;
   let checkAt = 0;
@@ -137,7 +144,9 @@ export function* joinInstances({ nodes, services, checks }: CatalogRows): Genera
   }
 }
 
-/** The checks of a node, which begin at `from`, by service id. */
+/**
+ * Groups the checks of `node` by service ID. These checks must be consecutive in `checks`, starting at index `from`.
+ */
 function groupByService(checks: readonly CheckRow[], from: number, node: string): Map<string, CheckRow[]> {
   const groups = new Map<string, CheckRow[]>();
   for (let at = from; checks[at]?.node === node; at++) {
@@ -149,7 +158,7 @@ function groupByService(checks: readonly CheckRow[], from: number, node: string)
   return groups;
 }
 
-/** For `/v1/health/service`. */
+/** Builds an entry of `/v1/health/service`. */
 export function shapeServiceHealth<Check>(
   { node, service, checks }: InstanceRows,
   serialize: (row: CheckRow) => Check,
@@ -157,7 +166,8 @@ export function shapeServiceHealth<Check>(
   return {
     Node: shapeNode(node),
     Service: shapeInstance(service),
-    // Many clients compute the health of an instance from these. `RollcallStatus` keeps the real status.
+    // Show checks that must not affect discovery as passing, because many API clients compute the health of an instance
+    // from this list. `RollcallStatus` keeps the real status.
     Checks: checks.map((row) =>
       affectsDiscovery(row) ? serialize(row) : { ...serialize(row), Status: 'passing' },
     ),

@@ -1,22 +1,28 @@
-/** Consul's clients, over HTTP and DNS, know neither `pending` nor `stale`. */
+/**
+ * Maps rollcall's check statuses to Consul's, because Consul's HTTP and DNS clients know neither `pending` nor `stale`.
+ */
 import { builtInChecks } from './built-in-checks.ts';
 import type { CheckRow } from './catalog.ts';
 import { affectsDiscovery } from './check-labels.ts';
 
-/** The status that they see for a check without a result (`pending_status`). */
+/** The status that Consul's clients see for a check that has no result yet (the setting `pending_status`). */
 export type PendingStatus = 'passing' | 'warning' | 'critical';
 
 type Check = Pick<CheckRow, 'status'> & Partial<Pick<CheckRow, 'id' | 'definition'>>;
 
 export function consulStatus({ id, status, definition }: Check, pending: PendingStatus): string {
-  // The host is healthy, and many clients leave out an instance with any warning.
+  // Report the reachability check as passing. It only warns that some members cannot reach the gossip port of a healthy
+  // host, and many API clients would skip the host's service instances because of any warning.
   if (id === builtInChecks.reachability.id) return 'passing';
-  // The first run of a cron check can be days away.
+  // A pending cron check counts as passing, because its first run can be days away.
   if (status === 'pending') return definition?.Scheduled === true ? 'passing' : pending;
   return status === 'stale' ? 'critical' : status;
 }
 
-/** The status with which a check counts for the health of an instance. */
+/**
+ * Returns the status that a check contributes to the health of an instance. A check that does not affect discovery
+ * always counts as passing.
+ */
 export function discoveryStatus(check: Check, pending: PendingStatus): string {
   return affectsDiscovery(check) ? consulStatus(check, pending) : 'passing';
 }

@@ -1,4 +1,7 @@
-/** Names of cursors: acknowledged offsets that the servers store. */
+/**
+ * Validates the names of cursors. A cursor is a subscriber's position in the event log, which the servers store under a
+ * name.
+ */
 
 const nameLengthMax = 128;
 

@@ -18,7 +18,7 @@ const emptyDraft: EventDraft = {
   Revision: 0,
 };
 
-/** Returns a complete draft; fields that are not given are empty. */
+/** Builds an event that has no offset and time yet; the event log adds those. Fields that are not given are empty. */
 export function draftEvent(fields: Partial<EventDraft> & Pick<EventDraft, 'Kind'>): EventDraft {
   return { ...emptyDraft, ...fields };
 }

@@ -28,8 +28,8 @@ export const eventCause = z.enum([
   'security',
   'raft',
   /**
-   * It happened while there was no leader. Agents detected it by gossip and reported it later; `ObservedAt`
-   * is the time when it happened.
+   * The change happened while there was no leader. Agents detected it by gossip and reported it later. `ObservedAt` is
+   * the time when it happened.
    */
   'late',
 ]);
@@ -136,10 +136,13 @@ const errorNotice = z.strictObject({
     .describe('The last record of a stream.'),
 });
 
-/** A record in an event stream that is not an event. */
+/**
+ * A message in an event stream that is not an event: a gap in the log, the offset that the stream has reached, or an
+ * error.
+ */
 export type StreamNotice = z.infer<typeof gapNotice | typeof positionNotice | typeof errorNotice>;
 
-/** Any record in an event stream. Events have an `Offset`. */
+/** Any message in an event stream. Only events have an `Offset`, which tells them from the other messages. */
 export const streamRecord = z.union([
   healthEvent.meta({ id: 'event' }),
   gapNotice.meta({ id: 'gap' }),

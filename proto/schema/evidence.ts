@@ -1,15 +1,18 @@
-/** The `Evidence` that an agent sends for an event: any JSON within limits, because every server stores, compares and prints it. */
+/**
+ * Schema of the `Evidence` that an agent sends with an event. It may be any JSON, but its size and depth are limited,
+ * because every server stores, compares and prints it.
+ */
 
 import { z } from 'zod';
 import { isRecord } from '../type-guards.ts';
 import { customLimits } from './bounded.ts';
 
-/** `{ probes: [{ at: 1 }] }` has the depth 3. */
+/** Maximum nesting depth of the JSON. For example, `{ probes: [{ at: 1 }] }` has a depth of 3. */
 const depthMax = 16;
 
 type Json = z.core.util.JSONType;
 
-/** `lengthMax`: characters of its JSON text. */
+/** Returns a schema for any JSON value whose text has at most `lengthMax` characters and at most `depthMax` levels. */
 export function boundedJson(lengthMax: number) {
   const json = z.custom<Json>(
     (value) => isJson(value, depthMax) && JSON.stringify(value).length <= lengthMax,

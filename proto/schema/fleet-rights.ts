@@ -1,10 +1,11 @@
 /**
- * What a host must allow before it runs a check that came from `rollcall apply`. The agent enforces these rules; the servers use them
- * only to choose agents and to warn. No schema library is imported, because every agent loads this file.
+ * The rights that a host must grant in `applied_checks.allow` before it runs a check from `rollcall apply`. The agent
+ * enforces these rights. The servers use them only to choose the agents for a check and to print warnings. This file
+ * does not import the schema library, because every agent loads it.
  */
 import type { CheckSpec } from './definitions.ts';
 
-/** The values of `applied_checks.allow`, with what a check does that needs them. */
+/** The possible values of `applied_checks.allow`, each with a description of the action that it permits. */
 const uses = {
   programs: 'runs a program',
   docker: 'runs a program in a container',
@@ -21,13 +22,19 @@ export const fleetRights = Object.keys(uses) as [FleetRight, ...FleetRight[]];
 /** The setting `applied_checks` of a host. */
 export interface FleetPolicy {
   readonly enabled: boolean;
-  /** A newer agent may have values that this version does not know. */
+  /**
+   * The rights that the host grants. They are plain strings, because a newer agent may report rights that this version
+   * does not know.
+   */
   readonly allow: readonly string[];
 }
 
 export const defaultFleetPolicy: FleetPolicy = { enabled: true, allow: [] };
 
-/** The rights that a check needs whatever its addresses are. `source` is its text before references are resolved. */
+/**
+ * Returns the rights that a check needs, except those that depend on the address it connects to. `source` is the
+ * check's text before references to files and variables are resolved.
+ */
 export function rightsNeeded(spec: CheckSpec, source: string): FleetRight[] {
   return [
     ...(spec.type === 'script' ? (['programs'] as const) : []),
@@ -37,12 +44,19 @@ export function rightsNeeded(spec: CheckSpec, source: string): FleetRight[] {
   ];
 }
 
-/** The kinds of references in a text. Only their start counts: in JSON, one that lacks its end would swallow the next. */
+/**
+ * Returns which kinds of references (`${env:…}`, `${file:…}`) a text contains. It looks only for the opening `${env:`
+ * or `${file:`. If it matched whole references, an unclosed reference in one JSON string would extend over the next
+ * reference and hide it.
+ */
 export function referencesIn(text: string): FleetRight[] {
   return (['env', 'file'] as const).filter((kind) => text.includes(`\${${kind}:`));
 }
 
-/** By the name of the field, so that the files of a future check type need the right too. */
+/**
+ * Whether a check's settings name a file to read. Any non-empty field whose name ends in `File` counts, so that the
+ * files of future check types are covered too.
+ */
 function namesFile(value: unknown): boolean {
   if (typeof value !== 'object' || value === null) return false;
   return Object.entries(value).some(([key, inner]) =>
@@ -50,7 +64,10 @@ function namesFile(value: unknown): boolean {
   );
 }
 
-/** Why a host with this policy refuses a check, as the end of a sentence; null if it runs it. */
+/**
+ * Returns the reason why a host with this policy refuses a check that needs these rights, or null if the host runs the
+ * check. The reason is worded as the end of a sentence.
+ */
 export function refusalOf({ enabled, allow }: FleetPolicy, needed: readonly FleetRight[]): string | null {
   if (!enabled) return 'the host has applied_checks.enabled: false';
   const missing = needed.filter((right) => !allow.includes(right));

@@ -1,6 +1,7 @@
 /**
- * Records of an agent's journal: changes that the servers have not acknowledged yet, in order. The pair of
- * journal id and revision makes delivery exactly-once.
+ * The records of an agent's journal. The journal is the ordered list of changes that the agent has made and the servers
+ * have not acknowledged yet. The servers identify each record by journal ID and revision, so that they apply it exactly
+ * once.
  */
 
 import { z } from 'zod';
@@ -10,9 +11,9 @@ import { evidence } from './evidence.ts';
 import { checkStatus } from './status.ts';
 
 const observed = {
-  /** Revision: 1, 2, 3 … */
+  /** Sequence number of the record in its journal: 1, 2, 3 … */
   revision: z.number().int().positive(),
-  /** Agent's wall clock in Unix milliseconds. */
+  /** When the change was observed, in Unix milliseconds on the agent's clock. */
   observedAtWallMs: z.number(),
   /** Age of the record when it was sent, in milliseconds, measured with the monotonic clock. */
   ageMs: z.number().nonnegative().optional(),
@@ -22,16 +23,28 @@ export const journalRecord = z.discriminatedUnion('kind', [
   z.object({
     kind: z.literal('check.status'),
     ...observed,
-    /** The id follows the rule of a row, because the record creates the row if the catalog has lost it. */
+    /**
+     * ID of the check. It is validated like the ID of a catalog row, because this record recreates the row if the
+     * catalog has lost it.
+     */
     check: ownCheck.shape.id,
-    /** Missing for a check of the node. The catalog may have lost the check, and access rules need its service. */
+    /**
+     * The service of the check, or missing for a node-level check. It is included because the ACL rules need it even if
+     * the catalog has lost the check.
+     */
     service: z.object({ id: boundedName, name: boundedName }).optional(),
-    /** Missing if it is empty. A row that is created again needs its labels, dependencies and start period to be notified as defined. */
+    /**
+     * The check's labels, dependencies and start period, or missing if it has none. They are included because this
+     * record recreates the check's row if the catalog has lost it, and notifications depend on them.
+     */
     definition: ownCheck.shape.definition.optional(),
     status: checkStatus,
     output: shortenedText,
     cause: z.enum(['check', 'ttl', 'stale', 'operator']),
-    /** Time since the agent started, if the check had its status from before and has not passed since. */
+    /**
+     * Time since the agent restarted, in milliseconds. It is set only if the check kept its status from before the
+     * restart and has not passed since.
+     */
     sinceRestartMs: z.number().nonnegative().optional(),
   }),
   z.object({ kind: z.literal('check.put'), ...observed, check: ownCheck }),
@@ -40,8 +53,8 @@ export const journalRecord = z.discriminatedUnion('kind', [
   z.object({ kind: z.literal('service.remove'), ...observed, service: boundedName }),
   z.object({
     /**
-     * Older records were dropped because the journal was full. This record has the revision of the last one
-     * and replaces `count` records.
+     * Stands in for `count` older records that were dropped because the journal was full. It has the revision of the
+     * last dropped record.
      */
     kind: z.literal('lost'),
     ...observed,
@@ -49,7 +62,7 @@ export const journalRecord = z.discriminatedUnion('kind', [
     sinceWallMs: z.number(),
   }),
   z.object({
-    /** An event that changes no row (`security.*`, `agent.*`). */
+    /** Asks the servers to add an event (`security.*`, `agent.*`) to the event log, without changing the catalog. */
     kind: z.literal('event'),
     ...observed,
     event: z.enum([
@@ -65,7 +78,7 @@ export const journalRecord = z.discriminatedUnion('kind', [
 ]);
 export type JournalRecord = z.infer<typeof journalRecord>;
 
-/** A record without a revision, which the journal adds. */
+/** A journal record before it is stored. The journal then assigns its `revision` (sequence number). */
 export type JournalDraft = JournalRecord extends infer R
   ? R extends JournalRecord
     ? Omit<R, 'revision'>

@@ -1,8 +1,11 @@
 /** Limits and rules of the key/value store that agents need too. The schemas are in `rpc/kv.ts` and `rpc/sessions.ts`. */
 
-/** Of a value, and of the JSON of a transaction. Consul's default, and the size of Terraform's chunks. */
+/**
+ * Maximum size in bytes of a value, and of the JSON of a transaction. This is Consul's default, and also the size of
+ * Terraform's state chunks.
+ */
 export const kvBytesMax = 512 * 1024;
-/** Of a transaction, as in Consul 1.8. */
+/** Maximum number of operations in one transaction, as in Consul 1.8. */
 export const operationsMax = 64;
 /** Default of `limits.kv_max_store_size`. */
 export const storeBytesDefault = 128 * 1024 * 1024;
@@ -17,12 +20,15 @@ export function isWrite({ verb }: { readonly verb: string }): boolean {
 
 export const urlRule = 'a key must not have "//", and must not be "." or ".."';
 
-/** Otherwise its URL leads to another key, or to all keys. */
+/**
+ * Whether a key can be addressed by a URL. If a key contains `//`, or is `.` or `..`, its URL would be normalized to
+ * that of a different key or of all keys.
+ */
 export function fitsUrl(key: string): boolean {
   return !`/${key}`.includes('//') && key !== '.' && key !== '..';
 }
 
-/** As in Consul's commands and watches, a slash at the beginning is not part of a key. */
+/** Removes a leading slash from a key, as Consul's commands and watches do. */
 export function withoutLeadingSlash(text: string): string {
   return text.replace(/^\//, '');
 }

@@ -1,30 +1,44 @@
 /**
- * Limits of single values in the catalog. Lengths are in characters (UTF-16 code units). Agents and servers use the same numbers, so
- * the servers accept whatever an agent has accepted. A name that is too long is refused. A text for people is shortened instead,
- * because a failure must be reported whatever its output is.
+ * Limits of single values in the catalog. Lengths are in characters (UTF-16 code units). Agents and servers use the
+ * same limits, so the servers accept whatever an agent has accepted. A name that is too long is refused. Free text such
+ * as check output is shortened instead, because a failure must be reported however long its output is.
  */
 
-/** Of a node, a service or a check, and of an id, an address or a key of a map that a user chooses. */
+/**
+ * Maximum length of the name of a node, service or check. It also applies to IDs, addresses and user-chosen map keys.
+ */
 export const nameLengthMax = 512;
-/** Ids and names of checks can be made from those of their service, such as `service:ID:2`. */
+/**
+ * Maximum length of a check's ID or name. It exceeds `nameLengthMax` because both can be derived from those of the
+ * service, as in `service:ID:2`.
+ */
 export const checkIdLengthMax = 1_024;
-/** Of an output, and of notes. The default output of 4 KiB fits, with the sentence that its check type adds. */
+/**
+ * Maximum length of check output and of notes. It leaves room for the default 4 KiB of output plus the sentence that
+ * the check type adds.
+ */
 export const textLengthMax = 8_192;
 export const tagsMax = 256;
-/** Of a tag or a value of metadata. Programs such as Traefik keep their routing rules in tags. */
+/**
+ * Maximum length of a tag or a metadata value. It is generous because programs such as Traefik keep their routing rules
+ * in tags.
+ */
 export const tagLengthMax = 4_096;
-/** Keys of one map, such as the metadata or the tagged addresses. */
+/** Maximum number of keys in one map, such as the metadata or the tagged addresses. */
 export const mapKeysMax = 256;
 /** The end of the year 9999 in Unix milliseconds. Later times have no form in RFC 3339. */
 export const unixMsMax = 253_402_300_799_999;
 
 const cutMark = '\n... cut ...\n';
 
-/** Returns at most `lengthMax` characters: the start of the text, which usually names the problem, a mark, and its end. */
+/**
+ * Shortens a text to at most `lengthMax` characters by replacing its middle with a mark. The start, which usually names
+ * the problem, and the end are kept.
+ */
 export function cutToLength(text: string, lengthMax = textLengthMax): string {
   if (text.length <= lengthMax) return text;
   const half = Math.floor((lengthMax - cutMark.length) / 2);
-  // Half of a surrogate pair has no form in UTF-8.
+  // Do not cut through a surrogate pair, because half of a pair cannot be encoded in UTF-8.
   const start = text.slice(0, half).replace(/[\ud800-\udbff]$/, '');
   const end = text.slice(-half).replace(/^[\udc00-\udfff]/, '');
   return start + cutMark + end;

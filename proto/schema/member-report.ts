@@ -1,9 +1,15 @@
 export type MemberState = 'alive' | 'suspect' | 'failed' | 'leaving' | 'left';
 
-/** A suspect member counts as reachable until its suspicion timeout has passed. */
+/**
+ * Whether a gossip member counts as reachable. A suspect member does, until its suspicion times out and it is declared
+ * failed.
+ */
 export function isReachable({ state }: { readonly state: MemberState }): boolean {
   return state === 'alive' || state === 'suspect';
 }
 
-/** Of a direct ping. `left`: the member answered that it leaves or exits. `refused`: its port is closed, or a firewall rejects the connection. */
+/**
+ * The result of a direct ping. `left` means that the member answered that it is leaving or exiting. `refused` means
+ * that its port is closed, or that a firewall rejected the connection.
+ */
 export type PingResult = 'answered' | 'left' | 'refused' | 'timeout';

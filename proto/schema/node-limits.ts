@@ -1,15 +1,21 @@
 /** How much one node may store in the catalog and write to the servers. The keys are in the `limits` block of the configuration. */
 export interface NodeLimits {
-  /** Number of services and checks. */
+  /** Maximum number of services and checks of one node, counted together. */
   readonly rowsMax: number;
-  /** Their total size in bytes, as `server/catalog/data-size.ts` counts it. */
+  /** Maximum total size of a node's services and checks in bytes, as `server/catalog/data-size.ts` counts it. */
   readonly bytesMax: number;
-  /** Long-term rates. A node may exceed them for a while; see `server/leader/rate-limits.ts`. */
+  /**
+   * Maximum sustained rates of events and bytes that a node may write. Short bursts may exceed them; see
+   * `server/leader/rate-limits.ts`.
+   */
   readonly eventsPerSecond: number;
   readonly bytesPerSecond: number;
 }
 
-/** A host with 2,000 checks that all have 4 KiB of output uses about three quarters of the size. */
+/**
+ * The default limits. For scale, a host with 2,000 checks that each have 4 KiB of output uses about three quarters of
+ * `bytesMax`.
+ */
 export const nodeLimitsDefault: NodeLimits = {
   rowsMax: 10_000,
   bytesMax: 12 * 1024 * 1024,

@@ -1,7 +1,10 @@
 /** Validates a value that a caller has sent. */
 import { z } from 'zod';
 
-/** As `schema.safeParse`, but an exception during the validation is also a result that says that the value is invalid. */
+/**
+ * Validates a value like `schema.safeParse`. If the validation itself throws, this returns a failed result instead of
+ * throwing.
+ */
 export function parseUntrusted<Schema extends z.ZodType>(
   schema: Schema,
   value: unknown,

@@ -1,7 +1,7 @@
 /**
- * SHA-256 digest of an agent's rows, so that agent and catalog can compare them without sending them. Output
- * is not included: the catalog has the output of the last change of status, which may be older than the
- * agent's.
+ * Computes a SHA-256 digest of an agent's services and checks, so that the agent and the servers can compare their
+ * copies without sending them. Check output is not included, because the catalog stores only the output of the last
+ * status change, which may be older than the agent's output.
  */
 
 import { createHash } from 'node:crypto';
@@ -11,7 +11,7 @@ import type { AgentIdentity } from './journal.ts';
 
 type Comparable = Omit<OwnCheck, 'output'>;
 
-/** Returns hex. The order of rows and keys does not matter. */
+/** Returns the digest in hexadecimal. It does not depend on the order of rows or keys. */
 export function hashRows(
   identity: AgentIdentity,
   services: readonly OwnService[],

@@ -1,7 +1,10 @@
-/** Position of a subscriber in the event log. */
+/** Tracks how far a subscriber has read the event log. */
 import type { StreamRecord } from './event.ts';
 
-/** Offset after which reading continues after this record; null if unknown. */
+/**
+ * Returns the offset after which a subscriber would resume once it has read this message of an event stream. `before`
+ * is the offset that it had reached earlier, or null if unknown.
+ */
 export function positionOf<Before extends number | null>(
   record: StreamRecord,
   before: Before,

@@ -1,4 +1,7 @@
-/** Limits how many reads or writes are in progress. The others wait, and are rejected when that takes too long. */
+/**
+ * Limits how many reads or writes run at the same time. Further tasks wait in a queue, and are rejected if they wait
+ * too long.
+ */
 import { ExpectedError } from '../errors.ts';
 import type { Clock } from '../host.ts';
 
@@ -10,9 +13,12 @@ interface Waiter {
 }
 
 export interface AdmissionOptions {
-  /** No task passes one that waits. Default: a light task may pass heavy ones. */
+  /**
+   * Whether tasks start strictly in order of arrival. By default, a light task may overtake heavier tasks that are
+   * waiting.
+   */
   readonly isOrdered?: boolean;
-  /** Highest sum of the weights of waiting tasks. Default: none. */
+  /** Maximum total weight of the waiting tasks. Default: no limit. */
   readonly waitingWeightMax?: number;
   /** The error for a task that is rejected. Default: TOO_MANY_READS. */
   readonly overload?: () => ExpectedError;
@@ -28,7 +34,7 @@ export class Admission {
   #waitingWeight = 0;
   #running = 0;
 
-  /** `capacity` is the highest sum of the weights of running tasks. A heavier task runs alone. */
+  /** `capacity` is the maximum total weight of running tasks. A task that is heavier than `capacity` runs alone. */
   constructor(
     clock: Clock,
     capacity: number,
@@ -44,7 +50,10 @@ export class Admission {
     this.#options = { isOrdered: false, waitingWeightMax: Number.POSITIVE_INFINITY, overload, ...options };
   }
 
-  /** Rejects with the error of `overload` or of `task`. */
+  /**
+   * Runs `task` once there is capacity for its weight. Rejects with the `overload` error if the queue is full or the
+   * wait is too long, and otherwise passes on the task's error.
+   */
   async run<Result>(weight: number, task: () => Promise<Result>): Promise<Result> {
     const isNext = !this.#options.isOrdered || this.#waiting.size === 0;
     if (isNext && this.#fits(weight)) this.#running += weight;

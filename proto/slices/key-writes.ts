@@ -1,6 +1,7 @@
 /**
- * Limits the bytes of key writes in progress. A change of health shares connections and the Raft log with them, and waits for all that are
- * ahead of it. So each agent and each server passes on one write of the largest size at a time, or several smaller ones.
+ * Limits the bytes of key/value writes in progress. Health changes use the same connections and the same Raft log, so
+ * they must wait behind every key/value write that is ahead of them. To keep that wait short, each agent and server
+ * passes on only one write of the maximum size at a time, or several smaller writes.
  */
 import { ExpectedError } from '../errors.ts';
 import type { Clock } from '../host.ts';
@@ -10,14 +11,23 @@ import { Admission } from './admission.ts';
 /** Writes up to this size, such as those of locks, have their own queue and do not wait for larger ones. */
 export const smallWriteBytesMax = 8 * 1024;
 const smallBytesMax = 256 * 1024;
-/** The largest value has 683 KiB in base64. */
+/**
+ * Maximum total size in bytes of the large key/value writes in progress. It has room for one value of the maximum size,
+ * which takes 683 KiB in base64.
+ */
 const largeBytesMax = 768 * 1024;
-/** Counted for each operation, since many short ones take time too. */
+/**
+ * Bytes that are added to the size of each operation of a write, so that a write with many tiny operations counts as
+ * the expensive write that it is.
+ */
 const operationBytes = 256;
-/** Of each queue. */
+/** Maximum bytes of waiting writes in each queue. */
 const waitingBytesMax = 64 * 1024 * 1024;
 const waitingMax = 16_384;
-/** With the 7 s for which a server then waits for the leader, this is less than the timeout of a call. */
+/**
+ * How long a write may wait in a server's queue. Together with the 7 s that the server may then wait for the leader,
+ * this stays below the timeout of an RPC call.
+ */
 export const serverWaitMs = 2_500;
 
 export class KeyWrites {
@@ -30,7 +40,10 @@ export class KeyWrites {
     this.#large = writeQueue(clock, largeBytesMax, waitMs);
   }
 
-  /** Rejects with BUSY if it has not called `write`, otherwise with the error of `write`. */
+  /**
+   * Calls `write` when it is the turn of these operations. Rejects with BUSY, without having called `write`, if the
+   * queue is full or the wait is too long.
+   */
   run<Result>(operations: readonly KeyOperation[], write: () => Promise<Result>): Promise<Result> {
     let bytes = 0;
     for (const { key, value } of operations) bytes += operationBytes + key.length + value.length;
@@ -38,7 +51,10 @@ export class KeyWrites {
   }
 }
 
-/** Weights are bytes. In order, or a steady load of shorter writes would keep the longest from ever starting. */
+/**
+ * Creates a queue for writes, weighted by their size in bytes. Writes start strictly in order, because otherwise a
+ * steady load of small writes would starve the largest.
+ */
 export function writeQueue(
   clock: Clock,
   bytesMax: number,

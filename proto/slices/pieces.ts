@@ -1,18 +1,27 @@
-/** Splits large plain data into pieces that can be encoded one at a time, and joins them again. The pieces only refer to the data. */
+/**
+ * Splits a large array or object into pieces that can be encoded one at a time, and joins the pieces again. Splitting
+ * does not copy the data; the pieces refer to it.
+ */
 import { ExpectedError } from '../errors.ts';
 import type { Work } from './scheduler.ts';
 import { estimateBytes } from './size.ts';
 
-/** Values up to this size, such as events, are encoded without waiting for a slice. */
+/** Values up to this size, such as events, are encoded immediately instead of waiting for a time slice. */
 export const smallBytesMax = 16 * 1024;
-/** Larger values are split. A chunk of a Raft snapshot is smaller, so it is never refused. */
+/**
+ * Values larger than this many bytes are sent in several pieces, and may be refused when a server is overloaded with
+ * large answers. The chunks of a Raft snapshot stay below this size, so that they are never refused.
+ */
 export const wholeBytesMax = 320 * 1024;
 const pieceBytes = 64 * 1024;
 const depthMax = 16;
 
 export type Container = unknown[] | Record<string, unknown>;
 
-/** `open` begins an array or object inside the current one; `key` counts only inside an object. `add` has its next entries. */
+/**
+ * One piece of a split value. `open` begins a nested array or object, whose `key` is used only if the parent is an
+ * object. `add` carries the next entries of the current array or object, and `close` ends it.
+ */
 export type Piece =
   | { readonly kind: 'open'; readonly key: string; readonly isArray: boolean }
   | { readonly kind: 'add'; readonly entries: Container }
@@ -20,16 +29,16 @@ export type Piece =
 
 export interface SplitValue {
   readonly pieces: Piece[];
-  /** An estimate for all pieces. */
+  /** Estimated encoded size of all pieces, in bytes. */
   bytes: number;
 }
 
-/** Strings and bytes are never split. */
+/** Whether the value is an array or object that can be split. Strings and byte arrays are never split. */
 export function isContainer(value: unknown): value is Container {
   return typeof value === 'object' && value !== null && !(value instanceof Uint8Array);
 }
 
-/** `value` must not change while its pieces are in use. */
+/** Splits a value into pieces. The pieces refer to `value`, so it must not change while they are in use. */
 export function* splitValue(value: Container): Work<SplitValue> {
   const split = { pieces: [], bytes: 0 };
   yield* addPieces(split, '', value, 1);
@@ -73,7 +82,10 @@ function* addPieces(split: SplitValue, key: string, value: Container, depth: num
 export class PieceJoiner {
   readonly #open: Container[] = [];
 
-  /** Returns the value with its last piece. Throws PROTOCOL for anything that `splitValue` does not make. */
+  /**
+   * Adds the next piece. Returns the complete value after the last piece, and undefined before. Throws PROTOCOL for
+   * input that `splitValue` would not produce.
+   */
   add(received: unknown): Container | undefined {
     const piece = received as Piece | null;
     const current = this.#open.at(-1);
@@ -94,6 +106,6 @@ export class PieceJoiner {
 
 function append(target: Container, entries: Container): void {
   if (Array.isArray(target)) for (const item of Object.values(entries)) target.push(item);
-  // An assignment to `__proto__` would change the prototype.
+  // Define the properties instead of assigning them, because assigning a key `__proto__` would change the prototype.
   else Object.defineProperties(target, Object.getOwnPropertyDescriptors<object>(entries));
 }

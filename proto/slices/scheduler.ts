@@ -1,6 +1,8 @@
 /**
- * Runs work for readers in slices, so that Raft, journals, notifications and checks run in between. All work of a thread shares one time
- * budget per turn of the event loop: a hundred readers delay a heartbeat no longer than one. In virtual time nothing ever waits.
+ * Runs the computations of read requests in short time slices, so that Raft, the sync with agents, notifications and
+ * checks can run in between. All computations in a thread share one time budget per turn of the event loop, so a
+ * hundred readers delay a heartbeat no more than one reader does. In the simulator's virtual time, a computation takes
+ * no time and therefore never has to wait.
  */
 import { ExpectedError } from '../errors.ts';
 import type { Clock } from '../host.ts';
@@ -9,24 +11,40 @@ import type { Clock } from '../host.ts';
 export type Work<Result> = Generator<void, Result, void>;
 export type SliceClock = Pick<Clock, 'nowMs'>;
 
-/** Per turn, for new work and again for paused work. A write needs several turns on each server. */
+/**
+ * Time budget per turn of the event loop. New computations get this much time together, and so do paused computations.
+ * The budget is small because a write takes several turns on each server, and each turn can be delayed by it.
+ */
 export const sliceMs = 3;
-/** Before a read starts, and again between its slices. Both together are shorter than a follower waits for the leader's answer. */
+/**
+ * Maximum time that a read may wait before it starts, and again between its time slices. Both waits together are
+ * shorter than the time for which a follower that forwarded the read waits for the leader's answer.
+ */
 export const readWaitMsMax = 3_000;
 export const readsWaitingMax = 16_384;
 
-/** Runs until the budget is used. Returns true when the work has ended. */
+/**
+ * A function that continues one computation until the time budget is used up. It returns true when the computation has
+ * finished.
+ */
 type Job = () => boolean;
 
-/** New work has its own queue, so that a small read does not wait for the end of large ones. */
+/**
+ * Computations that have not started yet. They have their own queue, so that a small read does not wait for large reads
+ * to finish.
+ */
 const newJobs: Job[] = [];
-/** Oldest first. */
+/** Jobs that have started but ran out of time, oldest first. */
 const pausedJobs: Job[] = [];
 let slicesOfPaused = 0;
 let usedMs = 0;
 let isTurnScheduled = false;
 
-/** Begins at once if this turn has time left, otherwise later. So `work` must read mutable state within one step. Rejects with its error. */
+/**
+ * Runs the computation `work` in time slices and resolves with its result, or rejects with its error. It starts
+ * immediately if this turn of the event loop has time left, and otherwise in a later turn. Other code can run at each
+ * `yield`, so `work` must read mutable state without a `yield` in between.
+ */
 export function runSliced<Result>(clock: SliceClock, work: Work<Result>): Promise<Result> {
   return new Promise((resolve, reject) => {
     const job = () => {
@@ -49,7 +67,7 @@ export function runSliced<Result>(clock: SliceClock, work: Work<Result>): Promis
   });
 }
 
-/** As `runSliced`, for work of one step. */
+/** Runs a single synchronous function under the same time budget as `runSliced`. */
 export function runStep<Result>(clock: SliceClock, step: () => Result): Promise<Awaited<Result>> {
   // biome-ignore lint/correctness/useYield: one step has no pause
   function* work(): Work<Result> {
@@ -58,7 +76,10 @@ export function runStep<Result>(clock: SliceClock, step: () => Result): Promise<
   return runSliced(clock, work()) as Promise<Awaited<Result>>;
 }
 
-/** As `runStep`, for the start of a read. Rejects with TOO_MANY_READS instead of running it if the queue is too long or too slow. */
+/**
+ * Runs the first step of a read under the time budget, like `runStep`. Rejects with TOO_MANY_READS, without running it,
+ * if too many reads are queued or this read has waited too long.
+ */
 export function startRead<Result>(clock: SliceClock, read: () => Result): Promise<Awaited<Result>> {
   if (newJobs.length >= readsWaitingMax) return Promise.reject(new ExpectedError('TOO_MANY_READS'));
   const deadlineMs = clock.nowMs() + readWaitMsMax;
@@ -68,7 +89,7 @@ export function startRead<Result>(clock: SliceClock, read: () => Result): Promis
   });
 }
 
-/** Computes each item of a generator as one step, when it is read. */
+/** Iterates over `items`, computing each item on demand under the same time budget as `runSliced`. */
 export async function* iterateSliced<Item>(clock: SliceClock, items: Iterable<Item>): AsyncGenerator<Item> {
   const iterator = items[Symbol.iterator]();
   for (;;) {
@@ -90,7 +111,7 @@ export function isBudgetUsed(): boolean {
   return usedMs >= sliceMs;
 }
 
-/** Subtracts from the budget of this turn. */
+/** Charges `ms` to the time budget of the current turn. */
 export function countTime(ms: number): void {
   usedMs += ms;
   if (ms > 0) scheduleTurn();
@@ -111,7 +132,10 @@ function scheduleTurn(): void {
   });
 }
 
-/** Every second slice goes to the oldest job. With equal shares, none would end in time under overload. */
+/**
+ * Continues paused jobs until the time budget is used up. Every second time slice goes to the oldest job. If all jobs
+ * got equal shares, none would finish in time under overload.
+ */
 function runPausedJobs(): void {
   usedMs = 0;
   while (pausedJobs.length > 0 && !isBudgetUsed()) {

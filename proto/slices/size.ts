@@ -1,4 +1,7 @@
-/** Approximate bytes of plain data when it is encoded. It stops counting above `bytesMax`, so the cost is bounded too. */
+/**
+ * Estimates the encoded size of plain data in bytes. It stops counting once the size exceeds `bytesMax`, which also
+ * bounds its cost.
+ */
 export function estimateBytes(value: unknown, bytesMax: number): number {
   if (typeof value === 'string') return value.length + 3;
   if (typeof value !== 'object' || value === null) return 6;

@@ -11,21 +11,26 @@ import {
   type Segment,
 } from './segment-files.ts';
 
-/** Creates the state at the start of a segment, which is stored in its marker. Called only when a segment is created. */
+/**
+ * Returns the data that the log's user wants to store at the start of a new segment file, such as the state that it
+ * needs once earlier segments are deleted. Called only when a segment is created.
+ */
 export type HeaderFactory = () => Uint8Array;
 
-/** Records of one `append`: after a crash all of them are there or none. */
+/** The records of one `append` call. They are atomic: after a crash, either all of them are in the log or none. */
 export interface Group {
   readonly records: readonly LogRecord[];
-  /** Size in the file. */
+  /** Size of the records in the file, including their headers. */
   readonly bytes: number;
   readonly head: HeaderFactory | undefined;
 }
 
 const nothing = new Uint8Array(0);
-/** A larger buffer is not kept after the write. */
+/** Maximum size of the write buffer that is kept for reuse. A larger write uses a temporary buffer. */
 const keptBufferBytes = 1024 * 1024;
-/** Maximum size of a marker without its `head`. */
+/**
+ * Maximum size of a segment's first record (the marker), not counting the `head` data that the log's user stores in it.
+ */
 const markerBytesMax = 4096;
 
 export class ActiveSegment {
@@ -40,7 +45,7 @@ export class ActiveSegment {
   #buffer = Buffer.allocUnsafeSlow(64 * 1024);
   #prepared: 'no' | 'yes' | Promise<void> = 'no';
 
-  /** `next` and `checksum` are those after the last record. */
+  /** `next` is the position of the next record to write, and `checksum` is the checksum of the last record. */
   constructor(
     place: LogLocation,
     segments: Segment[],
@@ -122,7 +127,8 @@ export class ActiveSegment {
   }
 
   async #beginSegment(head: Uint8Array, bytes: number): Promise<Segment> {
-    // If the prepared file is not yet complete, a new one is created instead of waiting.
+    // Use the preallocated file for the new segment only if it is ready. Otherwise create another file instead of
+    // waiting.
     const prepared = this.#prepared === 'yes';
     if (prepared) this.#prepared = 'no';
     const marker = {
@@ -146,7 +152,8 @@ export class ActiveSegment {
     const become = (state: 'yes' | 'no') => () => {
       this.#prepared = state;
     };
-    // After a failure the next segment is created without preparation, which reports the error.
+    // Ignore a failure of the preallocation. The next segment is then created from scratch, and that step reports the
+    // disk error.
     this.#prepared = prepareSegment(this.#place, this.#segmentBytes).then(become('yes'), become('no'));
   }
 }

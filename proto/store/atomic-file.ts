@@ -1,7 +1,10 @@
 /** Replaces small files atomically. */
 import type { Disk } from '../host.ts';
 
-/** After a crash the file has the old or the new content, which may be given in parts. Rejects with the error of the disk. */
+/**
+ * Replaces a file so that after a crash it has either the old or the new content. The content may be given in parts.
+ * Rejects with the error of the disk.
+ */
 export async function writeFileAtomically(
   disk: Disk,
   path: string,
@@ -9,7 +12,7 @@ export async function writeFileAtomically(
   options: { readonly mode?: number } = {},
 ): Promise<void> {
   const temporary = `${path}.tmp`;
-  // A temporary file left by a crash may have other permissions.
+  // Remove a temporary file left by a crash instead of reusing it, because it may have different permissions.
   await disk.remove(temporary);
   const file = await disk.open(temporary, { create: true, exclusive: true, ...options });
   try {

@@ -1,7 +1,10 @@
 /**
- * A file with the last acknowledged position of a log. It is written after the log, with a delay and without a flush, so it
- * may be too low but never too high. When the last record of a log is unreadable, it shows whether that record had been
- * acknowledged. Format: u32 "HINT", u48 position, u32 checksum of both.
+ * The commit hint: a small file that stores the position (record number) of the last record of a log whose write was
+ * acknowledged. It is written after the log, with a delay and without a flush, so the position may be too low but never
+ * too high. When the last record of a log is unreadable, the hint shows whether that record had been acknowledged or
+ * was only an incomplete write.
+ *
+ * Format: u32 "HINT", u48 position, u32 checksum of both.
  */
 import { crc32 } from 'node:zlib';
 import type { Clock, Disk, DiskFile, Timer } from '../host.ts';
@@ -28,7 +31,7 @@ export class CommitHint {
     this.#delayMs = delayMs;
   }
 
-  /** The stored position, or 0 when it is unknown. */
+  /** Returns the log position that is stored in the hint file, or 0 if the file is missing or invalid. */
   async read(): Promise<number> {
     const raw = await this.#disk.readFile(this.#path);
     if (raw?.length !== hintBytes) return 0;
@@ -37,18 +40,21 @@ export class CommitHint {
     return intact ? bytes.readUIntLE(4, 6) : 0;
   }
 
-  /** Writes the position after the delay. Later positions in that time share the write. */
+  /**
+   * Records an acknowledged position, and writes it to the file after a delay. If more positions arrive during the
+   * delay, only the latest is written.
+   */
   acknowledge(position: number): void {
     this.#position = position;
     if (!this.#clock || this.#timer) return;
     this.#timer = this.#clock.after(this.#delayMs, () => {
       this.#timer = null;
-      // A missing hint does no harm. The log itself reports errors of the disk.
+      // Ignore errors: a missing hint does no harm, and the log's own writes report disk errors.
       this.#writing = this.#write(false).catch(() => {});
     });
   }
 
-  /** Lowers the hint after damaged records were removed. */
+  /** Lowers the stored position, after damaged records were removed from the log. */
   async reset(position: number): Promise<void> {
     await this.#writing;
     this.#position = position;

@@ -18,27 +18,36 @@ import { readJson, writeJsonAtomically } from './atomic-file.ts';
 import { diskErrorAdvice, writeError } from './disk-errors.ts';
 import { verifiedContent, withChecksum, wrongChecksumText } from './json-checksum.ts';
 
-/** Increased when older versions can no longer read the directory. */
+/**
+ * Version of the data directory's layout. Increase it when older versions of rollcall cannot read the directory any
+ * more.
+ */
 export const layoutFormat = 2;
 
-/** Unknown keys, which a newer version may have added, are preserved. */
+/** The content of `meta.json`. Unknown keys, which a newer version may have added, are preserved. */
 export interface Meta {
   readonly [key: string]: unknown;
   readonly format: typeof layoutFormat;
   readonly nodeId: string;
-  /** Null until this node belongs to a cluster. */
+  /** ID of the cluster, or null until this node belongs to one. */
   readonly clusterId: string | null;
-  /** RFC 3339; informational. */
+  /** When the directory was created, in RFC 3339 format. For information only. */
   readonly createdAt: string;
-  /** The node id before `takeNewId`. */
+  /** The previous node ID, if the directory is a copy that was given a new ID by `takeNewId`. */
   readonly copyOf?: string;
-  /** Subfolders that `takeNewId` must still empty after a crash. */
+  /**
+   * Subfolders that `takeNewId` has not finished emptying. If the agent crashes before it has finished, the next start
+   * empties them.
+   */
   readonly emptying?: readonly Subfolder[];
 }
 
 /** Prevents two processes from using one directory. Not needed in the simulator. */
 export interface FolderLock {
-  /** Rejects with DISK_IN_USE, which names the other process. Resolves to a function that releases the lock. */
+  /**
+   * Locks the directory and resolves to a function that releases the lock. If another process holds the lock, rejects
+   * with DISK_IN_USE, naming that process.
+   */
   acquire(folder: string): Promise<() => Promise<void>>;
 }
 
@@ -47,23 +56,32 @@ export interface DataFolderPorts {
   readonly random: Random;
   readonly clock: Clock;
   readonly lock?: FolderLock;
-  /** Configured `node_id`. An existing directory must already have it. */
+  /** The configured `node_id`. If the directory already exists, its node ID must match. */
   readonly nodeId?: string;
 }
 
 export const subfolders = ['raft', 'events', 'snapshots', 'journal', 'local'] as const;
 type Subfolder = (typeof subfolders)[number];
-/** Emptied by `takeNewId`: votes and acknowledgements belong to the old node id. Events are the same on all servers. */
+/**
+ * The subfolders that `takeNewId` empties, because Raft votes and acknowledgements belong to the old node ID. The event
+ * log is kept, because it is the same on all servers.
+ */
 const boundToNodeId: readonly Subfolder[] = ['raft', 'snapshots'];
-/** Files that may exist in a directory that is not yet in use. It is also the home directory of the service's user, with `.ssh` and the like. */
+/**
+ * Files that do not prevent a directory from counting as empty. Dot files such as `.ssh` are allowed, because the
+ * directory is also the home of the service's user.
+ */
 const ignoredNames = /^(meta\.json\.tmp|address\.json(\.tmp)?|lost\+found|\..+)$/;
-/** It is written before the first start of the agent. */
+/** Subfolder with the results of enrollment. It is written before the agent first starts. */
 export const enrollmentFolder = 'enrollment';
-/** `rollcall init` writes it before the first start of the agent. */
+/** File with the address that the agent advertises. `rollcall init` writes it before the agent first starts. */
 export const savedAddressFile = 'address.json';
 
 export class DataFolder {
-  /** This process has called `takeNewId`, so no other agent can have the node id. */
+  /**
+   * True once this process has given the directory a new random node ID (`takeNewId`). No other agent can then have the
+   * same ID.
+   */
   hasNewId = false;
   readonly path: string;
   readonly #disk: Disk;
@@ -117,8 +135,8 @@ export class DataFolder {
   }
 
   /**
-   * Gives a copied directory a new node id. Deletes the Raft log and snapshots, which belong to the server with the old id. No
-   * other part may use the directory in that time. Rejects with CANNOT_WRITE.
+   * Gives a copied data directory a new node ID. Deletes the Raft log and snapshots, which belong to the server with
+   * the old ID. No other code may use the directory until this resolves. Rejects with CANNOT_WRITE.
    */
   async takeNewId(): Promise<void> {
     const { nodeId: copyOf } = this.#meta;
@@ -174,7 +192,7 @@ async function readMeta(disk: Disk, folder: string): Promise<Meta | undefined> {
   }
   const wrong = wrongKeyOf(raw);
   if (wrong !== undefined) throw unreadableMeta(path, `${wrong} is missing or invalid`);
-  // An operator who repairs the file removes the checksum.
+  // The checksum is optional, so that an operator can repair the file by hand and delete the checksum.
   const meta = 'checksum' in raw ? verifiedContent(raw) : raw;
   if (meta === undefined) throw unreadableMeta(path, wrongChecksumText);
   return meta as Meta;
@@ -194,7 +212,10 @@ function unreadableMeta(path: string, reason: string): ExpectedError {
   return new ExpectedError('DISK_DAMAGED', text);
 }
 
-/** Writes nothing. Undefined for a directory that no agent has used yet. Rejects with DISK_FOREIGN or DISK_DAMAGED, as `open` would with this `nodeId`. */
+/**
+ * Reads the metadata of a data directory without writing anything. Returns undefined if no agent has used the directory
+ * yet. Rejects with DISK_FOREIGN or DISK_DAMAGED if `open` would do so with this `nodeId`.
+ */
 export async function inspectDataDir(disk: Disk, folder: string, nodeId?: string): Promise<Meta | undefined> {
   const meta = await readMeta(disk, folder);
   if (meta === undefined) await requireUnused(disk, folder);

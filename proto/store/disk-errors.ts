@@ -1,13 +1,13 @@
 /** Errors of the disk, with advice for the operator. */
 import { type ErrorCode, ExpectedError, messageOf } from '../errors.ts';
 
-/** Records that were durable and can no longer be read. */
+/** Describes damage in a log: records that had been written durably and cannot be read any more. */
 export interface LogCorruption {
   readonly file: string;
   /** Position in the file at which the damage starts. */
   readonly byte: number;
   readonly reason: string;
-  /** First and last lost position. */
+  /** Log positions of the first and last lost record. */
   readonly from: number;
   readonly to: number;
 }
@@ -29,7 +29,10 @@ export function diskErrorAdvice(error: unknown): string {
   return (typeof code === 'string' ? advice[code] : undefined) ?? messageOf(error);
 }
 
-/** Final for this process: after a failed flush the kernel may have dropped the data (docs/raft.md, Durability). */
+/**
+ * Wraps a failed write in a CANNOT_WRITE error. The process must not retry, because after a failed flush the kernel may
+ * have dropped the data (docs/raft.md, Durability).
+ */
 export function writeError(path: string, cause: unknown): ExpectedError {
   return fault('CANNOT_WRITE', `cannot write ${path}: ${diskErrorAdvice(cause)}`, cause);
 }
@@ -38,13 +41,16 @@ export function readError(path: string, cause: unknown): ExpectedError {
   return fault('DISK_DAMAGED', `cannot read ${path}: ${diskErrorAdvice(cause)}`, cause);
 }
 
-/** `what` is the name of the positions: `records`, `entries` or `events`. */
+/**
+ * Creates the DISK_DAMAGED error for a corrupt log. `what` names the lost items in the message: `records`, `entries` or
+ * `events`.
+ */
 export function damaged(damage: LogCorruption, what = 'records'): ExpectedError {
   const text = `${damage.file}: ${damage.reason}; ${what} ${damage.from} to ${damage.to} are lost on this disk`;
   return new ExpectedError('DISK_DAMAGED', text, { data: damage });
 }
 
-/** An `ExpectedError` is returned unchanged. */
+/** Wraps `cause` in an `ExpectedError`, unless it already is one. */
 function fault(code: ErrorCode, text: string, cause: unknown): ExpectedError {
   return cause instanceof ExpectedError ? cause : new ExpectedError(code, text, { cause });
 }

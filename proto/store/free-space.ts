@@ -1,12 +1,15 @@
-/** When the file system of a data directory is nearly full. */
+/** Decides when the file system of a data directory counts as nearly full. */
 import { ExpectedError } from '../errors.ts';
 import type { Disk, DiskSpace } from '../host.ts';
 
 const mebibyte = 2 ** 20;
 
 /**
- * A tenth of the disk. At most 2 GiB, because a tenth of a large disk is far more than a server needs. At least 64 MiB, because log
- * segments of 16 MiB are allocated at once, or half of a tiny disk, but always one segment. 0 if the size is unknown.
+ * Returns the free space below which a disk counts as nearly full, or 0 if its size is unknown.
+ *
+ * The threshold is a tenth of the disk. It is at most 2 GiB, which is more than a server needs. It is at least 64 MiB,
+ * because log segments of 16 MiB are allocated whole. For a disk under 128 MiB, the threshold is half of the disk
+ * instead, but at least 16 MiB.
  */
 export function freeBytesMin({ totalBytes }: DiskSpace): number {
   if (totalBytes === 0) return 0;

@@ -1,4 +1,7 @@
-/** A checksum inside a JSON object: most changed bytes leave a file valid JSON. */
+/**
+ * Stores a checksum inside a JSON object. Parsing alone would not detect corruption, because a file usually remains
+ * valid JSON when a byte changes.
+ */
 import { crc32 } from 'node:zlib';
 import { isRecord } from '../type-guards.ts';
 
@@ -8,12 +11,12 @@ export function withChecksum(content: object): object {
   return { ...content, checksum: crc32(JSON.stringify(content)) };
 }
 
-/** About the size of a part. */
+/** Approximate length of each part that `partsWithChecksum` yields. */
 const partLength = 262_144;
 
 /**
- * The JSON of `withChecksum({ value })` in parts, so that a long array is never in memory as one text. `value` must be defined, and must not
- * change until the last part was read.
+ * Yields the JSON text of `withChecksum({ value })` in parts, so that a long array is never in memory as one string.
+ * `value` must be defined, and must not change until the last part was read.
  */
 export function* partsWithChecksum(value: unknown): Generator<Buffer> {
   let text = '{"value":';
@@ -29,7 +32,7 @@ export function* partsWithChecksum(value: unknown): Generator<Buffer> {
   yield Buffer.from(`${text},"checksum":${crc32(`${text}}`, checksum)}}\n`);
 }
 
-/** The text of `JSON.stringify`, for plain data. Each element of an array is one piece. */
+/** Yields the same text as `JSON.stringify` for plain data, in pieces. Each element of an array is one piece. */
 function* piecesOf(value: unknown): Generator<string> {
   if (Array.isArray(value)) {
     yield '[';
@@ -49,7 +52,10 @@ function* piecesOf(value: unknown): Generator<string> {
   }
 }
 
-/** The content that was passed to `withChecksum`; undefined if `parsed` is anything else. */
+/**
+ * Verifies the checksum of an object made by `withChecksum`, and returns the object without it. Returns undefined if
+ * the checksum is missing or wrong.
+ */
 export function verifiedContent(parsed: unknown): Readonly<Record<string, unknown>> | undefined {
   if (!isRecord(parsed)) return undefined;
   const { checksum, ...content } = parsed;

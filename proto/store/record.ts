@@ -9,16 +9,17 @@
  *     22  u8   type, 1 to 126; 127 is the marker at the start of a file. 0x80 is set on the last record of a group
  *     23  body
  *
- * `ahead` distinguishes damage from an incomplete write: if a readable record says that everything up to 40 was durable, an
- * unreadable record 38 is damage. A group is written by one `append`, and is valid only as a whole.
+ * `ahead` distinguishes damage from an incomplete write. For example, if a readable record says that everything up to
+ * position 40 was durable, an unreadable record 38 must be damage. A group consists of the records of one `append`
+ * call, and is valid only as a whole.
  *
- * CRC-32 is used because Node.js has it built in, which is faster than CRC-32C in JavaScript.
+ * CRC-32 is used because the implementation built into Node.js is faster than CRC-32C written in JavaScript.
  */
 import { crc32 } from 'node:zlib';
 import { assert } from '../assert.ts';
 
 export interface LogRecord {
-  /** 1 to 126; defined by the owner of the log. */
+  /** Type of the record, from 1 to 126. The owner of the log defines what the types mean. */
   readonly type: number;
   readonly body: Uint8Array;
 }
@@ -31,14 +32,14 @@ export const recordHeaderBytes = 23;
 export const markerType = 127;
 const groupEnd = 0x80;
 
-/** A record in a file, with the fields that `scan.ts` checks. */
+/** A record as it was read from a log file, with the header fields that `scan.ts` checks. */
 export interface ParsedRecord extends StoredRecord {
   readonly checksum: number;
   readonly previous: number;
-  /** Last position that was durable before this record was written. */
+  /** Position of the last record of the log that was already durable when this record was written. */
   readonly durable: number;
   readonly endsGroup: boolean;
-  /** Offset of the next record. */
+  /** Byte offset at which the next record starts. */
   readonly next: number;
 }
 
@@ -84,15 +85,19 @@ export function parseRecord(bytes: Buffer, at: number, end: number): ParsedRecor
   };
 }
 
-/** End of the record at `at` according to its header, which may be after `end`; undefined without a complete header. */
+/**
+ * Returns the offset at which the record at `at` ends according to its header, which may be beyond `end`. Returns
+ * undefined if there is no complete header.
+ */
 export function recordEnd(bytes: Buffer, at: number, end: number): number | undefined {
   if (at + recordHeaderBytes > end || (bytes[at + 22]! & ~groupEnd) === 0) return undefined;
   return at + recordHeaderBytes + bytes.readUInt32LE(at + 8);
 }
 
 /**
- * Searches for readable records after `at`. Returns the highest position that they prove to have been durable, or 0. Every
- * byte is tried, because the size of the unreadable record is unknown.
+ * Searches for readable records after an unreadable record at byte `at`. Each record stores how much of the log was
+ * durable when it was written. Returns the highest such position, or 0 if no record is found. Every byte offset is
+ * tried, because the size of the unreadable record is unknown.
  */
 export function findDurableBehind(
   bytes: Buffer,
@@ -102,7 +107,7 @@ export function findDurableBehind(
 ): number {
   let end = bytes.length;
   while (end > at && bytes[end - 1] === 0) end--;
-  // A body may end with zeros, which the loop above has skipped.
+  // Search a little beyond the last non-zero byte, because the last record may itself end with zeros.
   const last = Math.min(bytes.length, end + recordHeaderBytes);
   let proven = 0;
   for (let from = at; from + recordHeaderBytes <= last; from++) {

@@ -17,7 +17,10 @@ import {
 } from './segment-files.ts';
 
 export interface RecoveryVisitor extends ScanVisitor {
-  /** Called before the records of a segment, with the `head` of its marker. */
+  /**
+   * Called before the records of each segment, with the data that the log's user stored at the start of that segment
+   * (`Marker.head`).
+   */
   head?(head: Uint8Array): void;
 }
 
@@ -25,18 +28,20 @@ export interface RecoveryOptions {
   readonly owner: Readonly<Record<string, string>>;
   /** `all` reads every segment. `last` reads only the last one; the others are verified when they are first used. */
   readonly scan: 'all' | 'last';
-  /** Acknowledged position according to the commit hint. */
+  /**
+   * Position of the last record that is known to have been acknowledged, as stored in the hint file (`commit-hint.ts`).
+   */
   readonly acknowledged: number;
 }
 
 export interface Recovered {
   readonly segments: Segment[];
-  /** Position of the next record; 0 when there is no log. */
+  /** Position (record number) of the next record to be written; 0 if the log has no files. */
   next: number;
   /** Checksum of the last valid record. */
   checksum: number;
   readonly damage: LogCorruption | null;
-  /** Describes an incomplete write that was removed from the end. */
+  /** Describes an incomplete write that was removed from the end of the log, or is null if there was none. */
   torn: string | null;
 }
 
@@ -59,7 +64,8 @@ export async function recover(
     return { ...result, next: 1, damage: { file, byte: 0, reason: 'the files are missing', from: 1, to } };
   }
 
-  // A segment is created only when everything before it is durable.
+  // All records before a broken segment must have been durable, because a segment is created only after everything
+  // before it is durable.
   const acknowledged = Math.max(options.acknowledged, broken ? broken.first - 1 : 0);
   for (const [at, segment] of segments.entries()) {
     const following = segments[at + 1] ?? null;
@@ -89,20 +95,26 @@ export async function recover(
   return result;
 }
 
-/** The first segment that does not continue the previous ones. */
+/**
+ * Describes the first segment that cannot be used, because its first record (the marker) is unreadable or the segment
+ * file before it is missing.
+ */
 interface Broken {
   readonly first: number;
   readonly reason: string;
 }
 
 interface Heads {
-  /** The segments before the broken one. */
+  /** The usable segments, up to but not including the `broken` segment. */
   readonly segments: Segment[];
   readonly markers: ScannedMarker[];
   readonly broken: Broken | null;
 }
 
-/** Reads all markers first, because they show missing segments and where each segment must end. */
+/**
+ * Reads the first record (the marker) of every segment. This comes before reading the other records, because the
+ * markers show which segments are missing and where each segment must end.
+ */
 async function readHeads(place: LogLocation, owner: Readonly<Record<string, string>>): Promise<Heads> {
   const segments: Segment[] = [];
   const markers: ScannedMarker[] = [];
@@ -142,7 +154,10 @@ async function describeBroken(
   return { next: first, damage: { file, byte: 0, reason, from: first, to } };
 }
 
-/** Rejects files of another node or cluster. An empty id matches any. */
+/**
+ * Throws DISK_FOREIGN if the segment file belongs to another node or cluster. An ID that is '' on either side matches
+ * any ID.
+ */
 function refuseForeign(path: string, marker: ScannedMarker, owner: Readonly<Record<string, string>>): void {
   for (const [name, id] of Object.entries(owner)) {
     const found = marker.owner[name] ?? '';
@@ -153,7 +168,10 @@ function refuseForeign(path: string, marker: ScannedMarker, owner: Readonly<Reco
   }
 }
 
-/** Fills the rest with zeros, because leftovers of an incomplete write could later look like a record. */
+/**
+ * Overwrites everything after the last valid record with zeros, because leftovers of an incomplete write could later
+ * look like a record.
+ */
 async function cutTail(place: LogLocation, segment: Segment): Promise<void> {
   await changeFile(segment, place, async (file) => {
     await file.truncate(segment.end);
@@ -162,8 +180,9 @@ async function cutTail(place: LogLocation, segment: Segment): Promise<void> {
 }
 
 /**
- * Records that were just read may exist only in the kernel's cache. They are written and flushed again before anything relies
- * on them: after a write error a flush alone would skip them (docs/raft.md, Durability).
+ * Writes and flushes the last records of a segment again, before anything relies on them. They may have been read from
+ * the kernel's cache without ever reaching the disk. A flush alone is not enough, because after a write error the
+ * kernel skips the affected pages (docs/raft.md, Durability).
  */
 async function makeDurable(
   place: LogLocation,

@@ -1,11 +1,12 @@
 /**
- * Checks the records of one segment file (docs/raft.md, Damaged disks):
+ * Checks the records of one segment file (docs/raft.md, Damaged disks). The result is one of:
  *
- *   clean    all records are valid, followed by zeros
- *   torn     the end is unreadable and was probably never durable: it can be removed
- *   damaged  records are missing that were durable: they must not be removed without a decision of the owner
+ *     clean    all records are valid, followed by zeros
+ *     torn     the end is unreadable and was probably never durable, so it can be removed
+ *     damaged  records that were durable are missing; only the user of the log may decide to remove the damage
  *
- * A record was durable if a later record or segment says so, or the commit hint.
+ * A record is known to have been durable if a later record, a later segment or the hint file (`commit-hint.ts`) says
+ * so.
  */
 import { decode, encode } from '../codec.ts';
 import { ExpectedError } from '../errors.ts';
@@ -17,21 +18,30 @@ import {
   type StoredRecord,
 } from './record.ts';
 
-/** Increased when the format changes. */
+/** Version of the segment file format. Increase it when the format changes. */
 const segmentFormat = 1;
-/** The index has the offset of every 64th record. */
+/** Distance between the records in a segment's index: the index stores the byte offset of every 64th record. */
 export const indexStride = 64;
 
-/** First record of each segment. */
+/** The marker is the first record of each segment, and describes the segment. */
 export interface Marker {
-  /** Ids of the owner by name (`node`, `cluster`, `journal` …); '' when not yet known. */
+  /**
+   * The IDs of the node, cluster or journal that the log belongs to, keyed by name (`node`, `cluster`, `journal` …). An
+   * ID is '' if it was not known yet.
+   */
   readonly owner: Readonly<Record<string, string>>;
-  /** Position of the first record of this segment, and of the previous segment (0 without one). */
+  /**
+   * Log position of the first record of this segment. `previousFirst` is the same for the previous segment, or 0 if
+   * there is none.
+   */
   readonly first: number;
   readonly previousFirst: number;
   /** Checksum of the last record of the previous segment. */
   readonly previousChecksum: number;
-  /** State of the log's owner at the start of this segment. Needed after earlier segments were deleted. */
+  /**
+   * Data that the log's user stores at the start of this segment: the state that it could not rebuild once the earlier
+   * segments are deleted.
+   */
   readonly head: Uint8Array;
 }
 
@@ -40,45 +50,66 @@ export interface ScannedMarker extends Marker {
   readonly end: number;
 }
 
-/** What other files say about this segment. */
+/**
+ * What is known about a segment before its records are scanned, from its file name, the next segment and the hint file
+ * (`commit-hint.ts`).
+ */
 export interface SegmentContext {
   /** Position of the first record, from the file name. */
   readonly first: number;
-  /** The next segment, or null. It was created only when this one was durable. */
+  /**
+   * The first record (marker) of the next segment, or null if there is none. A segment is created only after all
+   * earlier records are durable, so if a next segment exists, all of this segment was durable.
+   */
   readonly following: Pick<Marker, 'first' | 'previousChecksum'> | null;
-  /** Acknowledged position according to the commit hint; 0 when unknown. */
+  /**
+   * Position of the last record that is known to have been acknowledged, as stored in the hint file (`commit-hint.ts`);
+   * 0 if unknown.
+   */
   readonly acknowledged: number;
 }
 
 export interface Scan {
-  /** Position after the last valid record, and the offset of its end. */
+  /** Log position after the last valid record. `end` is the byte offset at which that record ends. */
   readonly next: number;
   readonly end: number;
   readonly checksum: number;
-  /** Offsets in the file of the records first, first + 64, first + 128 … */
+  /** Byte offsets of every 64th record: those at the positions first, first + 64, first + 128 … */
   readonly index: number[];
-  /** Offset from which on no later record proves durability; `end` when everything is proven. */
+  /**
+   * Byte offset from which the records may not be durable, because no later record proves that they were flushed. Equal
+   * to `end` if all are proven.
+   */
   readonly unproven: number;
   readonly result: 'clean' | 'torn' | 'damaged';
   /** Explains the result; '' when clean. */
   readonly reason: string;
-  /** For damage: last position that is known to have been durable. */
+  /** The last position that is known to have been durable, if the result is `damaged`. */
   readonly lostTo: number;
 }
 
-/** Record bodies share memory with the whole file: copy what you keep. */
+/**
+ * Callbacks that receive the records of a scan. Record bodies are views into the buffer of the whole file, so copy any
+ * body that you keep.
+ */
 export interface ScanVisitor {
   record?(record: StoredRecord): void;
   /** Called for readable records after the damage. They are not part of the log. */
   salvaged?(record: StoredRecord): void;
 }
 
-/** The format number comes first, so that every version can read it. */
+/**
+ * Encodes a marker, the first record of a segment. The format number is the first byte, so that every version of
+ * rollcall can find it.
+ */
 export function encodeMarker(marker: Marker): Uint8Array {
   return Buffer.concat([Uint8Array.of(segmentFormat), encode(marker)]);
 }
 
-/** Returns undefined without a readable marker. Throws DISK_FOREIGN for a newer format. */
+/**
+ * Parses the marker at the start of a segment, or returns undefined if it is unreadable. Throws DISK_FOREIGN if the
+ * file has a newer format.
+ */
 export function readMarker(bytes: Buffer): ScannedMarker | undefined {
   const record = parseRecord(bytes, 0, bytes.length);
   if (record?.type !== markerType) return undefined;
@@ -147,7 +178,7 @@ export function scanSegment(
   const restIsEmpty = group.length === 0 && isZero(bytes, at);
   if (restIsEmpty && !following && acknowledged < position) return scanned('clean');
 
-  // Records of an incomplete group are invalid, but they show what was lost.
+  // The records of an incomplete `append` call are not part of the log, but they show what was lost.
   const salvaged: StoredRecord[] = [...group];
   const proven = findDurableBehind(bytes, at, position, (record) => salvaged.push(record));
   const lostTo = Math.max(proven, acknowledged, following ? following.first - 1 : 0);

@@ -13,7 +13,7 @@ export interface Segment {
   capacity: number;
   /** Offset after the last valid record. */
   end: number;
-  /** Offsets of every 64th record; null before the segment is first read. */
+  /** Byte offsets of every 64th record, or null until the segment is first read. */
   index: number[] | null;
 }
 
@@ -30,12 +30,18 @@ export function segmentPath({ folder, prefix }: LogLocation, first: number): str
   return `${folder}/${prefix}${String(first).padStart(16, '0')}${suffix}`;
 }
 
-/** `zeros` is a prepared file, `next` a segment that is being created. */
+/**
+ * Returns the path of a temporary file: `zeros` is a preallocated file for a future segment, and `next` is a segment
+ * that is being created.
+ */
 function temporaryPath({ folder, prefix }: LogLocation, name: 'zeros' | 'next'): string {
   return `${folder}/${prefix}${name}.tmp`;
 }
 
-/** First positions of all segments, ascending. Deletes incomplete files. */
+/**
+ * Returns the log position of each segment's first record, in ascending order. It also deletes leftover temporary
+ * files.
+ */
 export async function listSegments(place: LogLocation): Promise<number[]> {
   const firsts: number[] = [];
   for (const name of await place.disk.list(place.folder)) {
@@ -57,7 +63,10 @@ export async function readWhole(disk: Disk, path: string): Promise<Buffer> {
   }
 }
 
-/** Enough for most markers. */
+/**
+ * Number of bytes to read from the start of a segment in order to get its first record (the marker). This covers most
+ * markers; a longer marker is read again in full.
+ */
 const markerReadBytes = 4096;
 
 export async function readHead(disk: Disk, path: string): Promise<{ bytes: Buffer; size: number }> {
@@ -88,8 +97,8 @@ export function removePrepared(place: LogLocation): Promise<void> {
 }
 
 /**
- * Creates a segment atomically and opens it for durable writes. Also returns the checksum of its marker. `prepared` is true
- * after a successful `prepareSegment`.
+ * Creates a segment atomically and opens it for durable writes. Also returns the checksum of its first record (the
+ * marker). Pass true as `prepared` to use the file that `prepareSegment` has preallocated.
  */
 export async function makeSegment(
   place: LogLocation,

@@ -18,7 +18,10 @@ import type { LogLocation, Segment } from './segment-files.ts';
 import { readSegment, verifySegment } from './segment-reader.ts';
 
 export interface SegmentLogOptions {
-  /** Ids that are stored in each segment and must match when the log is opened; '' when not yet known. */
+  /**
+   * IDs of the node, cluster or journal that the log belongs to. They are stored in each segment and must match when
+   * the log is opened. An ID is '' if it is not known yet.
+   */
   readonly owner?: Readonly<Record<string, string>>;
   /** First part of the file names, so that several logs can share a folder. Default ''. */
   readonly prefix?: string;
@@ -26,13 +29,22 @@ export interface SegmentLogOptions {
   readonly segmentBytes?: number;
   /** Position of the first record of a new log. Default 1. */
   readonly firstPosition?: number;
-  /** Segments that are read by `open`; the others are verified when they are first used. Default `all`. */
+  /**
+   * Which segments `open` reads and verifies. With `last`, the earlier segments are verified when they are first used.
+   * Default: `all`.
+   */
   readonly scan?: 'all' | 'last';
-  /** For the commit hint. Without it the hint is written only by `close`. */
+  /**
+   * Clock for the delayed writes of the hint file, which stores the last acknowledged position (`commit-hint.ts`).
+   * Without a clock, that file is written only by `close`.
+   */
   readonly clock?: Clock;
-  /** Delay of the commit hint in milliseconds. Default 1,000. */
+  /**
+   * How long to wait before writing the last acknowledged position to the hint file (`commit-hint.ts`), in
+   * milliseconds. Default: 1,000.
+   */
   readonly hintDelayMs?: number;
-  /** Bytes of waiting records. Beyond it, `append` rejects with BUSY. Default 256 MiB. */
+  /** Maximum bytes of records waiting to be written. Beyond this, `append` rejects with BUSY. Default: 256 MiB. */
   readonly queueBytesMax?: number;
 }
 
@@ -72,9 +84,9 @@ export class SegmentLog {
   }
 
   /**
-   * Opens or creates a log and passes its records to the visitor. Rejects with CANNOT_WRITE, DISK_FOREIGN, or DISK_DAMAGED for a
-   * read error of the disk. Damaged records are reported in `damage` instead; then the records before them can be read, but
-   * nothing can be written.
+   * Opens or creates a log and passes its records to the visitor. Rejects with CANNOT_WRITE, with DISK_FOREIGN, or with
+   * DISK_DAMAGED if the disk reports a read error. Corrupt records do not cause a rejection, but are reported in
+   * `damage`. The records before them can then be read, but nothing can be written.
    */
   static async open(
     disk: Disk,
@@ -102,7 +114,7 @@ export class SegmentLog {
     return this.#next;
   }
 
-  /** Last durable position; `first - 1` without one. */
+  /** Position of the last durable record, or `first - 1` if there is none. */
   get flushed(): number {
     return this.#tail.next - 1;
   }
@@ -111,7 +123,7 @@ export class SegmentLog {
     return this.#damage;
   }
 
-  /** Describes an incomplete write that `open` removed from the end; null without one. */
+  /** Describes an incomplete write that `open` removed from the end of the log, or is null if there was none. */
   get torn(): string | null {
     return this.#torn;
   }
@@ -121,7 +133,7 @@ export class SegmentLog {
     return this.#broken;
   }
 
-  /** Resolves when all records are durable. After a crash all of them are there or none. */
+  /** Appends records, and resolves when they are durable. After a crash, either all of them are in the log or none. */
   append(records: readonly LogRecord[], head?: HeaderFactory): Promise<void> {
     const refused = this.#closedReason();
     if (refused) return Promise.reject(refused);
@@ -136,7 +148,7 @@ export class SegmentLog {
     this.#queueBytes += bytes;
     return new Promise<void>((resolve, reject) => {
       this.#queue.push({ records, bytes, head, resolve, reject });
-      // In a microtask, so that records appended in the same turn share the flush.
+      // Start the flush in a microtask, so that records appended in the same turn share it.
       this.#flushing ??= Promise.resolve().then(() => this.#flushAll());
     });
   }
@@ -147,8 +159,8 @@ export class SegmentLog {
   }
 
   /**
-   * Returns durable records, at least one, at most `countMax` and `bytesMax` (bodies); `[]` after the end. Rejects with
-   * OFFSET_TRIMMED or DISK_DAMAGED.
+   * Reads durable records starting at `position`, up to `countMax` records and `bytesMax` bytes of bodies. Returns at
+   * least one record, or `[]` if `position` is past the end. Rejects with OFFSET_TRIMMED or DISK_DAMAGED.
    */
   async read(position: number, countMax: number, bytesMax: number): Promise<StoredRecord[]> {
     const found: StoredRecord[] = [];
@@ -191,7 +203,7 @@ export class SegmentLog {
         const [gone] = this.#segments.splice(0, 1);
         try {
           await this.#place.disk.remove(gone!.path);
-          // After each file, so that a crash cannot leave a gap between segments.
+          // Sync after each removal, so that a crash cannot leave a gap between the remaining segments.
           await this.#place.disk.syncFolder(this.#place.folder);
         } catch (error) {
           throw writeError(gone!.path, error);
@@ -211,7 +223,8 @@ export class SegmentLog {
     assert(damage, 'the log is damaged');
     await setAsideFiles(this.#place, this.#segments, damage);
     try {
-      // Otherwise the hint would report the same loss again.
+      // Lower the acknowledged position in the hint file. Otherwise the next start would report the removed records as
+      // lost again.
       await this.#hint.reset(this.#segments.length === 0 ? 0 : damage.from - 1);
     } catch (error) {
       throw writeError(damage.file, error);
@@ -232,8 +245,8 @@ export class SegmentLog {
   }
 
   /**
-   * Deletes the log. The commit hint goes first: after a crash in between it would report the deleted records as lost. Rejects
-   * with CANNOT_WRITE.
+   * Deletes the log. The hint file with the last acknowledged position is deleted first: if only that file survived a
+   * crash, the deleted records would look lost. Rejects with CANNOT_WRITE.
    */
   async destroy(): Promise<void> {
     await this.close();
@@ -298,7 +311,10 @@ export class SegmentLog {
     this.#flushing = null;
   }
 
-  /** Groups for the next write: at most half a segment, but at least one group. */
+  /**
+   * Takes the queued `append` calls that the next write will contain: up to half a segment of data, but at least one
+   * call.
+   */
   #takeGroups(): WaitingGroup[] {
     const bytesMax = this.#segmentBytes / 2;
     let bytes = 0;

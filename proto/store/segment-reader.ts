@@ -8,16 +8,16 @@ import { indexStride, readMarker, scanSegment } from './scan.ts';
 import { asBuffer, readWhole, type Segment } from './segment-files.ts';
 
 export interface ReadRange {
-  /** First position, and the position after the last. Both are in the segment. */
+  /** The positions to read, from `from` (inclusive) to `until` (exclusive). The range lies within one segment. */
   readonly from: number;
   readonly until: number;
-  /** Reading stops after this size of bodies; at least one record is returned. */
+  /** Reading stops once the record bodies reach this many bytes. At least one record is returned. */
   readonly bytesMax: number;
 }
 
 const chunkBytes = 256 * 1024;
 
-/** `following` is the next segment, or null for the last one. */
+/** Reads a range of records from a segment. `following` is the next segment, or null if this is the last. */
 export async function readSegment(
   disk: Disk,
   segment: Segment,
@@ -90,7 +90,10 @@ function isCutOff(chunk: Buffer, at: number): boolean {
   return end === undefined ? chunk.length - at < recordHeaderBytes : end > chunk.length;
 }
 
-/** The segment may have been trimmed since the caller chose it. */
+/**
+ * Converts a failure to open a segment. A missing file becomes OFFSET_TRIMMED, because the segment may have been
+ * trimmed since the caller chose it.
+ */
 function openError({ path }: Segment, error: unknown): ExpectedError {
   if ((error as { code?: unknown }).code !== 'ENOENT') return readError(path, error);
   return new ExpectedError('OFFSET_TRIMMED', `${path} has been trimmed in the meantime`);

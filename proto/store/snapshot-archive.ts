@@ -24,9 +24,9 @@ const textBytesMax = 1024 ** 2;
 
 export interface ArchiveContent {
   readonly meta: SnapshotMeta;
-  /** Bytes of `state.bin`. */
+  /** Size of `state.bin` in bytes. */
   readonly size: number;
-  /** Of `state.bin`, in hexadecimal. */
+  /** SHA-256 of `state.bin`, in hexadecimal. */
   readonly sha256: string;
   readonly bytes: AsyncIterable<Uint8Array>;
 }
@@ -43,8 +43,9 @@ export function writeArchive(content: ArchiveContent): Readable {
 }
 
 /**
- * Reads a compressed archive. The pieces may only take effect after it has resolved, because the checksums are at the end.
- * Rejects with BAD_REQUEST when the archive is damaged, or larger than `bytesMax` after decompression.
+ * Reads a compressed archive and passes its content to `handler`. The handler must not apply that content until the
+ * returned promise has resolved, because the checksums are at the end of the archive. Rejects with BAD_REQUEST if the
+ * archive is damaged, or larger than `bytesMax` after decompression.
  */
 export async function readArchive(
   bytes: AsyncIterable<Uint8Array>,
@@ -102,7 +103,10 @@ function metaJson({ index, term, membership, membershipIndex }: SnapshotMeta, Si
   };
 }
 
-/** A small upload can decompress to any size, so the decompressed bytes are counted. */
+/**
+ * Passes the decompressed chunks through, and throws once they exceed `bytesMax`. A small upload could otherwise
+ * decompress to any size.
+ */
 async function* limitSize(chunks: AsyncIterable<Uint8Array>, bytesMax: number): AsyncGenerator<Uint8Array> {
   let size = 0;
   for await (const chunk of chunks) {
@@ -119,7 +123,8 @@ async function readFiles(
 ): Promise<void> {
   const meta = await readText(files, 'meta.json');
   const { header: file, body } = await nextFile(files, 'state.bin');
-  // Checked before the first piece, so that no part of an oversized snapshot is written to the Raft log.
+  // Check the size before passing any content to the handler, so that no part of an oversized snapshot is written to
+  // the Raft log.
   if (file.size > bytesMax) throw tooLarge(bytesMax);
   const state = new StateFile(body, file.size);
   const { reader, header } = await SnapshotReader.from(state);
@@ -133,7 +138,7 @@ async function readFiles(
     const line = sums.find((each) => each.endsWith(` ${name}`));
     if (line?.split(' ')[0] !== hash) throw new Error(`hash check failed for "${name}"`);
   }
-  // Reads to the end, where gzip has its checksum.
+  // Read to the end of the archive, so that the gzip checksum is verified too.
   const extra = await files.next();
   if (!extra.done) throw new Error(`unexpected file ${JSON.stringify(extra.value.header.name)}`);
 }
@@ -200,7 +205,7 @@ function tooLarge(bytesMax: number): ExpectedError {
   return archiveError(`snapshot is too large: more than ${bytesMax} bytes after decompression`);
 }
 
-/** Consul answers 500 when it cannot read an archive. */
+/** Creates the error for an unreadable archive. Its HTTP status is 500, as in Consul. */
 function archiveError(message: string): ExpectedError {
   return new ExpectedError('BAD_REQUEST', message, { status: 500 });
 }

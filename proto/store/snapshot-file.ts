@@ -16,26 +16,32 @@ import type { SnapshotMeta } from '../raft.ts';
 
 export interface SnapshotHeader {
   readonly meta: SnapshotMeta;
-  /** Id of the event log, and the offsets that it has. It is empty when `lastOffset` is smaller than `firstOffset`. */
+  /**
+   * ID of the event log. `firstOffset` and `lastOffset` are the offsets of its first and last event. The log is empty
+   * if `lastOffset` is less than `firstOffset`.
+   */
   readonly logId: string;
   readonly firstOffset: number;
   readonly lastOffset: number;
   /** Time of the newest command in Unix milliseconds. */
   readonly wallMs: number;
-  /** Origin of the snapshot; informational. */
+  /** The cluster and node that created the snapshot. For information only. */
   readonly clusterId: string;
   readonly nodeId: string;
 }
 
 const magic = Buffer.from('RCSNAP');
-/** Increased when the format changes. */
+/** Version of the snapshot file format. Increase it when the format changes. */
 const snapshotFormat = 1;
 const prefaceBytes = magic.length + 2;
 const frameHeaderBytes = 8;
 const hashBytes = 32;
-/** A larger length is treated as damage. */
+/** Maximum size of a frame. A frame that claims to be larger is treated as damage. */
 const frameBytesMax = 64 * 1024 * 1024;
-/** Frequent flushes, so that the last one does not delay the logs on the same disk. */
+/**
+ * While a snapshot is written, the file is flushed after every this many bytes. One large flush at the end would delay
+ * the writes of the logs on the same disk.
+ */
 const bytesBetweenSyncs = 4 * 1024 * 1024;
 
 /** The snapshot is damaged; the message says where. */
@@ -107,7 +113,10 @@ export class SnapshotReader {
     this.#file = file;
   }
 
-  /** The caller must close the reader. Throws `CorruptSnapshotError`, or the error of the disk. */
+  /**
+   * Opens a snapshot file and reads its header. The caller must close the reader. Throws `CorruptSnapshotError`, or the
+   * error of the disk.
+   */
   static async open(disk: Disk, path: string): Promise<{ reader: SnapshotReader; header: SnapshotHeader }> {
     return SnapshotReader.from(await disk.open(path));
   }

@@ -16,7 +16,7 @@ export function isHost(host: string): boolean {
   const name = host.endsWith('.') ? host.slice(0, -1) : host;
   if (name === '' || name.length > hostBytesMax) return false;
   const labels = name.split('.');
-  // `300.1.2.3` is neither an address nor meant as a name.
+  // Reject a numeric last label: `300.1.2.3` is a mistyped IP address, not a host name.
   return labels.every((part) => label.test(part)) && !/^\d+$/.test(labels.at(-1)!);
 }
 
@@ -59,7 +59,7 @@ function bad(text: string, reason: string): ExpectedError {
   return new ExpectedError('BAD_REQUEST', `"${text}" is not a valid HOST[:PORT]: ${reason}`);
 }
 
-/** `10.0.0.1:8301`, `[::1]:8301`. */
+/** Formats an endpoint as `10.0.0.1:8301` or `[::1]:8301`. */
 export function formatAddress(endpoint: Endpoint): string {
   return `${bracketed(endpoint.host)}:${endpoint.port}`;
 }
@@ -74,7 +74,8 @@ function bracketed(host: string): string {
 }
 
 /**
- * An address such as `0.0.0.0` or `::`. An agent can listen on it, but other members cannot connect to it.
+ * Whether the host is an unspecified address, such as `0.0.0.0` or `::`. An agent can listen on such an address, but
+ * other members cannot connect to it.
  */
 export function isUnspecified(host: string): boolean {
   return host === '0.0.0.0' || (isIPv6(host) && /^[0:]+$/.test(host));

@@ -9,12 +9,13 @@ export type ParsedCron =
   | { readonly ok: true; readonly next: NextTime }
   | { readonly ok: false; readonly message: string };
 
-/** `timezone` is an IANA name (`Europe/Berlin`). */
+/** Parses a cron expression. `timezone` is an IANA name, such as `Europe/Berlin`. */
 export function parseCron(expression: string, timezone: string): ParsedCron {
   try {
     const cron = new Cron(expression, { timezone });
     const next: NextTime = (afterWallMs) => cron.nextRun(new Date(afterWallMs))?.getTime() ?? null;
-    // Only the calculation finds an invalid time zone or a date such as February 31.
+    // Compute one run time now, because only that reveals an invalid time zone or an impossible date such as February
+    // 31.
     if (next(0) === null) return { ok: false, message: `"${expression}" never comes` };
     return { ok: true, next };
   } catch (error) {

@@ -15,7 +15,7 @@ const unitMs: Readonly<Record<string, number>> = {
   h: 3_600_000,
 };
 
-/** Go stores nanoseconds in 63 bits: about 292 years. */
+/** The longest duration that Go can represent, with nanoseconds in 63 bits: about 292 years. */
 const durationMsMax = (2 ** 63 - 1) / 1e6;
 const nanosecondsPerMs = 1e6;
 
@@ -47,7 +47,7 @@ export function parseDuration(text: string): ParsedDuration {
   return ms > durationMsMax ? invalid : { ok: true, ms: sign * ms };
 }
 
-/** Converts a JSON number, which is in nanoseconds, as in Go. */
+/** Converts nanoseconds to milliseconds. In Go's JSON, a duration that is given as a number is in nanoseconds. */
 export function durationFromNanoseconds(nanoseconds: number): number {
   return nanoseconds / nanosecondsPerMs;
 }
@@ -67,7 +67,7 @@ export function formatDuration(ms: number): string {
   return minutes > 0 ? `${sign}${minutes}m${seconds}` : `${sign}${seconds}`;
 }
 
-/** Without an exponent and trailing zeros. Nine digits are enough for nanoseconds. */
+/** Formats a number without an exponent or trailing zeros. Nine decimal places are enough for nanoseconds. */
 function decimal(value: number): string {
   return String(Number(value.toFixed(9)));
 }

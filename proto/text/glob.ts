@@ -1,12 +1,14 @@
 /** Patterns for names: `*` stands for any characters, `?` for one. Case is ignored. */
 
-/** Takes at most as many steps as the product of both lengths, whatever the pattern is. */
+/**
+ * Whether `text` matches the pattern. For any pattern, the number of steps is at most the product of the two lengths.
+ */
 export function matchesGlob(pattern: string, text: string): boolean {
   const wanted = pattern.toLowerCase();
   const given = text.toLowerCase();
   let at = 0;
   let to = 0;
-  /** The last `*`, and the end of the text that it stands for. */
+  /** Position of the last `*` in the pattern. `starEnd` is where the text that this `*` currently matches ends. */
   let star = -1;
   let starEnd = 0;
   while (to < given.length) {
@@ -18,7 +20,7 @@ export function matchesGlob(pattern: string, text: string): boolean {
       at += 1;
       to += 1;
     } else if (star >= 0) {
-      // The last `*` stands for one more character.
+      // Backtrack: let the last `*` match one more character, and try again from there.
       starEnd += 1;
       to = starEnd;
       at = star + 1;
@@ -28,7 +30,9 @@ export function matchesGlob(pattern: string, text: string): boolean {
   return at === wanted.length;
 }
 
-/** For values that are not names: only `*` is special, and case counts. */
+/**
+ * Matches a value that is not a name against a pattern. Unlike in `matchesGlob`, only `*` is special, and case matters.
+ */
 export function matchesStars(pattern: string, text: string): boolean {
   const literals = pattern.split('*');
   if (literals.length === 1) return text === literals[0];
@@ -53,8 +57,9 @@ export function splitPatterns(patterns: readonly string[]): { included: string[]
 }
 
 /**
- * True if no value matches a pattern with `!`, and one matches one of the other patterns, if there are any.
- * A missing value, '', matches no pattern: `*` does not select it, and `!api` does not exclude it.
+ * Whether `values` are selected by a list of patterns: some value must match an including pattern (if there are any),
+ * and no value may match an excluding pattern, which starts with `!`. A missing value ('') matches no pattern, so `*`
+ * does not select it and `!api` does not exclude it.
  */
 export function matchesPatterns(patterns: readonly string[], values: readonly string[]): boolean {
   const { included, excluded } = splitPatterns(patterns);

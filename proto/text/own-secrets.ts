@@ -1,22 +1,28 @@
 /**
- * The secrets that rollcall makes itself can be recognized by their form. So every agent can hide them, also those that it does not
- * know, such as the URL of a cron job or the token of a person.
+ * Generates and recognizes rollcall's own secrets, such as a person's ACL token or the secret in a cron job's URL. They
+ * have a recognizable form, so that every agent can hide them in output without knowing their values.
  */
 import type { Random } from '../host.ts';
 import { makeUuid } from './uuid.ts';
 
-/** "secret" in hexadecimal digits. One of 16 million other UUIDs begins with it too, and is hidden needlessly. */
+/**
+ * Prefix of every generated secret: the word "secret" spelled in hexadecimal digits. One in 16 million ordinary UUIDs
+ * starts the same way, and is then mistaken for a secret and hidden in output.
+ */
 const prefix = '5ec2e7';
 
-/** The secret of an ACL token or a cron job: a UUID, as in Consul and Healthchecks, with a fixed beginning and 98 random bits. */
+/**
+ * Generates the secret of an ACL token or a cron job. It is a UUID, as in Consul and Healthchecks.io, with a fixed
+ * prefix and 98 random bits.
+ */
 export function makeSecret(random: Random): string {
   return prefix + makeUuid(random).slice(prefix.length);
 }
 
-/** Matches each such secret, also if its end is cut off. It has the flag `g`. */
+/** Global regular expression that matches every secret that rollcall generates, even if its end is cut off. */
 export const ownSecrets = new RegExp(
   [
-    // From `makeSecret`, and the same in base64.
+    // A secret from `makeSecret`, as plain text and in base64.
     String.raw`${prefix}[\da-f]{2}-[\da-f-]{1,27}`,
     String.raw`${btoa(prefix)}[\w+/-]{1,40}`,
     // A join token.

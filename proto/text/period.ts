@@ -1,11 +1,14 @@
-/** Days and months in a time zone, and the times that people write for them. All results are Unix milliseconds. */
+/**
+ * Calculates days and months in a time zone, and parses the dates and times that users write. Points in time are in
+ * Unix milliseconds.
+ */
 import { parseDuration } from './duration.ts';
 
 const dayMs = 86_400_000;
 
 /** The name of this host's time zone. */
 export function localTimezone(): string {
-  // Undefined or Etc/Unknown if `TZ` has no known name.
+  // The name is undefined or Etc/Unknown if `TZ` is set to an unknown time zone.
   const name: string | undefined = new Intl.DateTimeFormat().resolvedOptions().timeZone;
   return name === undefined || name === 'Etc/Unknown' ? 'UTC' : name;
 }
@@ -20,34 +23,37 @@ export class Calendar {
     this.#format = new Intl.DateTimeFormat('en-US', { timeZone, ...numeric, ...clock });
   }
 
-  /** `2026-11-22 03:12:00` */
+  /** Formats a time in this time zone, as in `2026-11-22 03:12:00`. */
   text(wallMs: number): string {
     return new Date(this.#local(wallMs)).toISOString().slice(0, 19).replace('T', ' ');
   }
 
-  /** `2026-11-22` */
+  /** Formats the date of a time in this time zone, as in `2026-11-22`. */
   date(wallMs: number): string {
     return this.text(wallMs).slice(0, 10);
   }
 
-  /** The start of the day that is `days` after that of this time. */
+  /** Returns the start of the day that contains `wallMs`, or of the day `days` days later. */
   dayStart(wallMs: number, days = 0): number {
     return this.#instant((Math.floor(this.#local(wallMs) / dayMs) + days) * dayMs);
   }
 
-  /** `sinceWallMs`, and the start of each later day before `untilWallMs`. */
+  /** Returns `sinceWallMs`, followed by the start of each later day before `untilWallMs`. */
   dayStarts(sinceWallMs: number, untilWallMs: number): number[] {
     const starts: number[] = [];
     for (let atWallMs = sinceWallMs; atWallMs < untilWallMs; ) {
       starts.push(atWallMs);
-      // Most days have 24 hours, which is five times faster to confirm.
+      // Most days have 24 hours. Confirming that is five times faster than computing the start of the next day.
       const isUsual = atWallMs !== sinceWallMs && this.#local(atWallMs + dayMs) % dayMs === 0;
       atWallMs = isUsual ? atWallMs + dayMs : this.dayStart(atWallMs, 1);
     }
     return starts;
   }
 
-  /** The start and end of `2026-11`, or of `last`, the month before that of `nowWallMs`. Null for other texts. */
+  /**
+   * Returns the start and end of a month, given as `2026-11` or as `last` (the month before that of `nowWallMs`). Returns
+   * null for any other text.
+   */
   month(text: string, nowWallMs: number): readonly [sinceWallMs: number, untilWallMs: number] | null {
     const isLast = text === 'last';
     const [, year, month] =
@@ -58,8 +64,9 @@ export class Calendar {
   }
 
   /**
-   * A duration before `nowWallMs` (`12h`, or `30d` with days of 24 hours), a day (`2026-11-22`: its start), or a time with or without an
-   * offset (`2026-11-22T03:00`). Null for other texts.
+   * Parses a point in time, or returns null if the text is invalid. The text can be a duration before `nowWallMs` (`12h`,
+   * or `30d` with days of 24 hours), a date (`2026-11-22`, meaning its start), or a time with or without a UTC offset
+   * (`2026-11-22T03:00`).
    */
   parse(text: string, nowWallMs: number): number | null {
     const [, date, time = '00:00', offset] =
@@ -69,12 +76,12 @@ export class Calendar {
       return duration.ok && duration.ms > 0 ? Math.max(0, Math.floor(nowWallMs - duration.ms)) : null;
     }
     const wallMs = Date.parse(`${date}T${time}${offset ?? 'Z'}`);
-    // `Date.parse` reads the 31st of November as the 1st of December.
+    // Reject days that do not exist. `Date.parse` would read November 31 as December 1.
     if (!(wallMs >= 0) || new Date(`${date}T00:00Z`).getUTCDate() !== Number(date.slice(8))) return null;
     return offset === undefined ? this.#instant(wallMs) : wallMs;
   }
 
-  /** What a clock in this zone shows, as if it were UTC. */
+  /** Converts a time to this zone's local time, encoded as if that local time were UTC. */
   #local(wallMs: number): number {
     const parts = this.#format.formatToParts(wallMs);
     const of = (type: string) => Number(parts.find((part) => part.type === type)!.value);
@@ -82,7 +89,10 @@ export class Calendar {
     return wholeMs + (wallMs - Math.floor(wallMs / 1_000) * 1_000);
   }
 
-  /** The first time at which a clock in this zone shows `localMs`. If it skips that, the time as if it had not. */
+  /**
+   * Converts a local time back to Unix milliseconds. If daylight saving time repeats that local time, this returns the
+   * first occurrence. If it skips that time, the offset from before the change is used.
+   */
   #instant(localMs: number): number {
     const candidates = [localMs - dayMs, localMs + dayMs].map(
       (nearMs) => localMs - this.#local(nearMs) + nearMs,

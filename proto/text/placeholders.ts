@@ -3,7 +3,9 @@ import { suggest } from './suggest.ts';
 
 const marks = /\$?\$\{([^}\n]*)(\}?)/g;
 
-/** Known names; one that ends with `.` is a prefix, such as `labels.`. */
+/**
+ * The allowed placeholder names. A name that ends with a dot, such as `labels.`, allows every name with that prefix.
+ */
 export type Names = readonly string[];
 
 /** What is wrong with the first invalid placeholder, or null. */
@@ -27,12 +29,15 @@ function isKnown(name: string, names: Names): boolean {
   );
 }
 
-/** The text must be valid. */
+/**
+ * Replaces each placeholder with the value that `read` returns for its name. The text must have passed
+ * `findInvalidPlaceholder`.
+ */
 export function replacePlaceholders(text: string, read: (name: string) => string): string {
   return text.replace(marks, (mark, name: string) => (mark.startsWith('$$') ? mark.slice(1) : read(name)));
 }
 
-/** A line in which all placeholders are empty is left out. The text must be valid. */
+/** Replaces placeholders like `replacePlaceholders`, and drops each line whose placeholders are all empty. */
 export function fillPlaceholders(text: string, read: (name: string) => string): string {
   return text
     .split('\n')

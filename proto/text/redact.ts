@@ -1,24 +1,36 @@
-/** Hides secrets in text from outside: the output of a check and the answer of a receiver may repeat what they were sent. */
+/**
+ * Hides secrets in text that comes from outside. The output of a check or the answer of a receiver may echo the
+ * credentials that were sent with the request.
+ */
 import { ownSecrets } from './own-secrets.ts';
 
 const replacement = '(hidden)';
-/** Shorter values occur in most texts. */
+/** Minimum length of a secret that is hidden. Shorter values would occur by chance in most texts. */
 const secretCharsMin = 4;
-/** A shorter secret is not hidden where a word continues: `prod` in `production`. */
+/**
+ * A secret shorter than this is not hidden if it is only the start of a longer word, such as `prod` in `production`.
+ */
 const unambiguousCharsMin = 8;
-/** For example a URL in JSON, which a proxy quotes in JSON again. */
+/**
+ * How many layers of escaping are undone when searching for a secret. For example, a secret may be in a URL inside
+ * JSON, which a proxy quotes in JSON again.
+ */
 const encodingsMax = 3;
 const fragmentCharsMax = 1_024;
 
 /**
- * Call it before a text is truncated. If the text was truncated while it was read, `cuts` (with the flag `g`) matches those places, and
- * the words next to them are hidden too.
+ * A function that hides the secrets in a text. Call it before truncating the text, because a partial secret is not
+ * recognized. If the text was already truncated while it was read, pass a global regular expression `cuts` that matches
+ * the places where text was removed. The words next to those places are then hidden too.
  */
 export type Redact = (text: string, cuts?: RegExp) => string;
 
 type Range = readonly [start: number, end: number];
 
-/** Hides the secrets in upper or lower case, in base64, and with the escapes of URLs, JSON and HTML. Also hides passwords in all URLs, and what `hideOwnSecrets` hides. */
+/**
+ * Returns a function that hides these secrets in upper or lower case, in base64, and with URL, JSON or HTML escapes.
+ * The function also hides the password in any URL, and the secrets that rollcall generates (`hideOwnSecrets`).
+ */
 export function redactor(allSecrets: readonly string[]): Redact {
   const secrets = allSecrets.map((secret) => secret.trim()).filter(({ length }) => length >= secretCharsMin);
   if (secrets.length === 0) return (text) => hideUrlPasswords(hideOwnSecrets(text));
@@ -37,7 +49,7 @@ export function hideOwnSecrets(text: string): string {
   return hide(text, find(text, [], encodingsMax));
 }
 
-/** `http://user:***@host/`, as in Go. */
+/** Hides the password in each URL as Go does: `http://user:***@host/`. */
 export function hideUrlPasswords(text: string): string {
   if (!text.includes('@')) return text;
   return text.replaceAll(/(:\/\/[^\s/?#:@]*:)[^\s/?#]*@/g, '$1***@');
@@ -47,7 +59,10 @@ function base64(text: string): string {
   return Buffer.from(text).toString('base64').replace(/=+$/, '');
 }
 
-/** Keeps all positions: only `İ` is longer in lower case. Forms write a space as `+`. */
+/**
+ * Normalizes a text for comparison without shifting any position. `İ` is replaced first, because it is the only letter
+ * that gets longer in lower case. `+` becomes a space, because form encoding writes spaces as `+`.
+ */
 function foldCase(text: string): string {
   return text.replaceAll('İ', 'i').toLowerCase().replaceAll('+', ' ');
 }
@@ -70,7 +85,10 @@ function find(text: string, wanted: readonly string[], encodings: number): Range
   return [...ranges, ...encoded.map(([start, end]): Range => [origins[start]!, origins[end]!])];
 }
 
-/** One character each. In URLs, that is a first byte of UTF-8 with the bytes that continue it. */
+/**
+ * Matches an escape sequence of a URL, JSON or HTML that stands for one character. In a URL, this is a leading UTF-8
+ * byte with its continuation bytes.
+ */
 const escapes =
   /%[\da-f]{2}(?:%[89ab][\da-f]){0,3}|\\u[\da-f]{4}|\\["'\\/nrt]|&(?:#\d{1,5}|#x[\da-f]{1,4}|amp|lt|gt|quot|apos);/gi;
 const namedEscapes: Readonly<Record<string, string>> = {
@@ -84,7 +102,9 @@ const namedEscapes: Readonly<Record<string, string>> = {
   '&apos;': "'",
 };
 
-/** `origins` has the position in `encoded` of each character of `text`, and of its end. */
+/**
+ * Undoes one layer of escapes. `origins` maps each position in `text`, including its end, to the position in `encoded`.
+ */
 function decode(encoded: string): { text: string; origins: number[] } {
   const origins: number[] = [];
   let next = 0;
@@ -107,11 +127,12 @@ function characterOf(sequence: string): string {
 }
 
 /**
- * Where a part of a secret may be. It is not compared with the secrets: a service that can read the output of its own check could then
- * guess them one character at a time.
+ * Returns the parts of the text next to each place where it was truncated, because a fragment of a secret may remain
+ * there. These parts are hidden whether or not they match a secret. If only matching fragments were hidden, a service
+ * that can read the output of its own check could guess a secret one character at a time.
  */
 function nextToCuts(text: string, cuts: RegExp, secrets: readonly string[]): Range[] {
-  // In a URL, a character can take three.
+  // Allow three times the length of the secret, because URL encoding can turn one character into three.
   const chars = Math.min(fragmentCharsMax, 3 * Math.max(...secrets.map(({ length }) => length)));
   const words = Math.max(...secrets.map((secret) => secret.split(/\s/).length));
   return [...text.matchAll(cuts)].flatMap(({ index: start, 0: mark }): Range[] => {
@@ -125,7 +146,7 @@ function nextToCuts(text: string, cuts: RegExp, secrets: readonly string[]): Ran
   });
 }
 
-/** Ranges that overlap get one replacement. */
+/** Replaces each range with `(hidden)`. Overlapping ranges are merged into one replacement. */
 function hide(text: string, ranges: readonly Range[]): string {
   let result = '';
   let next = 0;

@@ -1,18 +1,30 @@
 /** Which values in the settings of checks and receivers are secret. `redact.ts` hides them. */
 import { unescape as percentDecode } from 'node:querystring';
 
-/** Only the end of a name counts: `PASSWORD_FILE` and `KEYSPACE` are not secret. */
+/**
+ * Matches the names of headers, variables and settings that hold a secret. Only the end of the name counts, so
+ * `PASSWORD_FILE` and `KEYSPACE` do not match.
+ */
 const secretName =
   /(?:auth|authorization|community|cookie|credentials?|key|pass|passphrase|passwd|password|_pwd|secret|sig|signature|token)$/i;
 const publicHeader = /^(?:accept.*|connection|content-.*|host|user-agent)$/i;
-/** Usual in the URLs of receivers, and also in their error messages. */
+/**
+ * Matches words that are not treated as secret in a receiver's URL. They are common in such URLs, and also appear in
+ * the receivers' error messages.
+ */
 const publicWord =
   /^(?:.{0,3}|alertmanager|alerts?|enqueue|events?|incoming|notify|ping|rollcall|services|slack|(?:web)?hooks?)$/i;
 const flag = /^(?:true|false|none)$/i;
-/** A part of a request with this length does not occur by chance in the output of a check. */
+/**
+ * Minimum length at which a URL part or header value is hidden everywhere. A value this long does not occur by chance
+ * in the output of a check.
+ */
 const tokenCharsMin = 20;
 
-/** Of headers, variables or settings: the values whose name says that they are secret, and the credentials in URLs. */
+/**
+ * Returns the secrets among headers, variables or settings: values whose name marks them as secret, and credentials
+ * inside URLs.
+ */
 export function credentialsIn(pairs: Iterable<readonly [name: string, value: unknown]>): string[] {
   return [...pairs].flatMap(([name, value]) => {
     if (typeof value !== 'string' || flag.test(value)) return [];
@@ -23,7 +35,10 @@ export function credentialsIn(pairs: Iterable<readonly [name: string, value: unk
   });
 }
 
-/** The scheme, such as `Bearer`, is not secret. */
+/**
+ * Returns the secrets in an Authorization header, without the scheme, such as `Bearer`. For Basic authentication, the
+ * decoded password is included too.
+ */
 function ofAuthorization(value: string): string[] {
   const credentials = value.replace(/^\S+\s+(?=\S)/, '');
   if (!/^basic\s/i.test(value)) return [credentials];
@@ -31,7 +46,10 @@ function ofAuthorization(value: string): string[] {
   return [credentials, password.join(':') || user];
 }
 
-/** A user without a password is a token, in HTTP. */
+/**
+ * Returns the secrets in a URL: its password and secret query parameters. In an HTTP URL, a user name without a
+ * password counts as a token.
+ */
 function ofUrl({ protocol, username, password, searchParams }: URL): string[] {
   const inQuery = credentialsIn([...searchParams].filter(([name]) => secretName.test(name)));
   if (password === '' && (username === '' || !protocol.startsWith('http'))) return inQuery;
@@ -50,19 +68,25 @@ export interface Destination {
   readonly password?: string | undefined;
 }
 
-/** What is hidden in all texts, also in those of checks. */
+/**
+ * Returns the secrets of a notification receiver or of the heartbeat that must be hidden in all texts, including the
+ * output of checks.
+ */
 export function secretsOf(destination: Destination): string[] {
   const { urls = [], args = [], headers = {}, env = {}, username, password } = destination;
   return [
     ...[destination, urls, headers, env].flatMap((values) => credentialsIn(Object.entries(values))),
     ...credentialsInArgs(args),
-    // SMTP's AUTH PLAIN.
+    // The form in which SMTP's AUTH PLAIN sends the credentials.
     ...(password === undefined ? [] : [Buffer.from(`\0${username}\0${password}`).toString('base64')]),
     ...possibleSecretsOf(destination).filter(({ length }) => length >= tokenCharsMin),
   ];
 }
 
-/** Finds `--token=VALUE`, `--token VALUE`, `Authorization: VALUE` and URLs. */
+/**
+ * Returns the secrets in command-line arguments of the forms `--token=VALUE`, `--token VALUE` and `Authorization:
+ * VALUE`, and in URLs.
+ */
 export function credentialsInArgs(args: readonly string[]): string[] {
   return credentialsIn(
     args.map((arg, index) => {
@@ -74,7 +98,10 @@ export function credentialsInArgs(args: readonly string[]): string[] {
   );
 }
 
-/** Any header and any part of a URL may be a token. They may also be normal words, so they are hidden only in this destination's answers. */
+/**
+ * Returns the header values and URL parts of a notification receiver or of the heartbeat that might be tokens. They
+ * might also be ordinary words, so the short ones are hidden only in the responses of that receiver, not in all texts.
+ */
 export function possibleSecretsOf({
   url = '',
   urls = [],

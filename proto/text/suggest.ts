@@ -29,7 +29,7 @@ function isSwap(one: string, other: string): boolean {
   return swapped === other;
 }
 
-/** Ignores `_` and case. */
+/** Normalizes a word for comparison: lower case, without underscores. */
 function plain(word: string): string {
   return word.toLowerCase().replaceAll('_', '');
 }

@@ -3,12 +3,12 @@ import type { Random } from '../host.ts';
 
 const form = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i;
 
-/** Accepts all versions and any case, because operators may choose their own. */
+/** Whether the value is a UUID. Any version and letter case is accepted, because operators may choose their own IDs. */
 export function isUuid(value: unknown): value is string {
   return typeof value === 'string' && form.test(value);
 }
 
-/** Version 4, from the given source of randomness. */
+/** Generates a version 4 UUID from the given source of randomness. */
 export function makeUuid(random: Random): string {
   const bytes = random.bytes(16);
   const marked = [...bytes].map((byte, at) => {

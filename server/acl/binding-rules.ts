@@ -6,13 +6,19 @@ import { type AclState, linkedId } from '../fsm/acl/state.ts';
 
 type Claims = Readonly<Record<string, unknown>>;
 
-/** What selectors see. Claims that the JWT does not have are missing. */
+/**
+ * The claims of a JWT, renamed by the auth method's `ClaimMappings` and `ListClaimMappings`. The selectors of binding
+ * rules are evaluated on this object. Claims that the JWT does not contain are left out.
+ */
 interface MappedClaims {
   readonly value: Readonly<Record<string, string>>;
   readonly list: Readonly<Record<string, readonly string[]>>;
 }
 
-/** For each type: as many as a token may have. */
+/**
+ * Maximum number of policies, of roles, of service identities and of node identities that one login may receive. A
+ * token cannot hold more.
+ */
 const bindingsMax = 100;
 
 const variable = /\$\{\s*value\.([^\s}]+)\s*\}/g;
@@ -20,7 +26,10 @@ const identityName = /^[a-z0-9](?:[a-z0-9_-]{0,254}[a-z0-9])?$/;
 const linkName = /^[\w-]{1,256}$/;
 const validNames = { service: identityName, node: identityName, role: linkName, policy: linkName };
 
-/** Throws BAD_REQUEST for a selector or `BindName` that cannot work. The state machine refuses an unknown auth method. */
+/**
+ * Throws BAD_REQUEST if the selector or `BindName` of a rule cannot work. A rule with an unknown auth method passes
+ * here, and the state machine refuses it.
+ */
 export function checkBindingRule(acl: AclState, rule: BindingRuleInput): void {
   const config = acl.authMethods.get(rule.authMethod)?.config;
   if (config === undefined) return;
@@ -41,7 +50,11 @@ export function checkBindingRule(acl: AclState, rule: BindingRuleInput): void {
   );
 }
 
-/** Roles and policies that do not exist are left out. Throws PERMISSION_DENIED if nothing remains, or if a claim makes a name invalid. */
+/**
+ * Applies the binding rules to the claims of a JWT, and returns the policies, roles and identities for its token. Roles
+ * and policies that do not exist are left out. Throws PERMISSION_DENIED if nothing remains, or if a claim produces an
+ * invalid name.
+ */
 export function bind(
   acl: AclState,
   { name: authMethod, config }: AclAuthMethod,
@@ -63,7 +76,8 @@ export function bind(
       throw denied(`${JSON.stringify(name)} is not a valid ${rule.bindType} name`);
     names[rule.bindType].add(name);
   }
-  // Sorted, because the order of the rules depends on when this server has loaded a snapshot.
+  // Sort the names, so that every server builds the same token. The order of the binding rules can differ between
+  // servers, depending on when they loaded a snapshot.
   const sorted = (type: keyof typeof names) => [...names[type]].sort();
   const existing = (type: 'role' | 'policy', rows: AclState['roles' | 'policies']) =>
     sorted(type)
@@ -91,7 +105,10 @@ function compileSelector({ selector }: BindingRuleInput, { ListClaimMappings = {
   return compileFilter(selector, { value: 'texts', list: { fields: Object.fromEntries(lists) } });
 }
 
-/** False also if the selector fails, for example because the auth method no longer maps its list. */
+/**
+ * Whether the claims match the selector of a binding rule. A selector that throws an error counts as not matching. This
+ * happens, for example, if it uses a list claim that was removed from the auth method.
+ */
 function matches(rule: BindingRuleInput, config: JwtConfig, mapped: MappedClaims): boolean {
   try {
     return compileSelector(rule, config)(mapped);
@@ -101,7 +118,10 @@ function matches(rule: BindingRuleInput, config: JwtConfig, mapped: MappedClaims
   }
 }
 
-/** Null if a claim is missing: `shop${value.suffix}` must not become `shop`. Claims are put in lower case, as in Consul. */
+/**
+ * Fills the claims into a rule's `BindName`, in lower case as in Consul. Returns null if a claim is missing, because
+ * `shop${value.suffix}` must not become `shop`.
+ */
 function boundName({ bindName }: BindingRuleInput, values: MappedClaims['value']): string | null {
   if ([...bindName.matchAll(variable)].some(([, name]) => !Object.hasOwn(values, name!))) return null;
   return bindName.replace(variable, (_, name: string) => values[name]!.toLowerCase());
@@ -121,13 +141,16 @@ function mapClaims(claims: Claims, { ClaimMappings = {}, ListClaimMappings = {} 
   };
 }
 
-/** Refuses other types, because a selector with `!=` or `not in` would match if the claim were left out. */
+/**
+ * Converts a scalar claim to a string. For an object or list, it throws PERMISSION_DENIED to refuse the login. Just
+ * leaving the claim out would be unsafe, because a selector with `!=` or `not in` would then match.
+ */
 function textOf(value: unknown, claim: string): string {
   if (typeof value !== 'object') return String(value);
   throw denied(`the claim ${JSON.stringify(claim)} is not a string, a number or a boolean`);
 }
 
-/** `claim` is a name, or a JSON pointer (RFC 6901) if it begins with a slash. */
+/** Returns the value of a claim. `claim` is its name, or a JSON pointer (RFC 6901) if it begins with a slash. */
 function claimAt(claims: Claims, claim: string): unknown {
   const steps = claim.split('/').map((step) => step.replaceAll('~1', '/').replaceAll('~0', '~'));
   return (claim.startsWith('/') ? steps.slice(1) : [claim]).reduce<unknown>(

@@ -1,4 +1,7 @@
-/** Verifies the JWTs of logins. Anybody can send them, so the work for each and the number that wait are limited. */
+/**
+ * Verifies the JWTs of logins. Anybody can send a login request, so both the work per JWT and the number of waiting
+ * JWTs are limited.
+ */
 import type { JWK, JWTPayload } from 'jose';
 import { ExpectedError, messageOf } from '../../proto/errors.ts';
 import { lazyImport } from '../../proto/lazy-import.ts';
@@ -7,17 +10,23 @@ import { loadKeys, SigningKeys, type SigningKeysPorts } from './signing-keys.ts'
 
 const loadJose = lazyImport(() => import('jose'));
 
-/** Logins that wait for their signature to be verified. Further ones are refused. */
+/** Maximum number of logins that wait for their signature to be verified. Further logins are refused. */
 const queuedMax = 1_024;
-/** Keys that are tried for one JWT. */
+/** Maximum number of keys that are tried for one JWT. */
 const attemptsMax = 10;
-/** Both are Consul's defaults: the difference between clocks that is accepted, and how long a JWT without `exp` is valid. */
+/**
+ * How far the issuer's clock may differ from this server's. `lifetimeSeconds` is how long a JWT without an `exp` claim
+ * is valid. Both values are Consul's defaults.
+ */
 const clockSkewSeconds = 60;
 const lifetimeSeconds = 150;
 
 export class JwtVerifier {
   readonly #ports: SigningKeysPorts;
-  /** A change of an auth method replaces its row, so that its keys are loaded again. */
+  /**
+   * The cached signing keys of each auth method. The map is keyed by the method's row object. Changing an auth method
+   * replaces that object, so the keys are then loaded again.
+   */
   readonly #keys = new WeakMap<AclAuthMethod, SigningKeys>();
   #queue: Promise<unknown> = Promise.resolve();
   #queued = 0;
@@ -33,7 +42,10 @@ export class JwtVerifier {
     });
   }
 
-  /** Resolves with the claims. Rejects with PERMISSION_DENIED and the reason, or with BUSY. */
+  /**
+   * Verifies a JWT and resolves with its claims. Rejects with PERMISSION_DENIED and the reason if it is invalid, or
+   * with BUSY.
+   */
   async verify(method: AclAuthMethod, jwt: string): Promise<JWTPayload> {
     const { decodeProtectedHeader } = await loadJose();
     const { kid } = await Promise.resolve(jwt).then(decodeProtectedHeader).catch(refuse);
@@ -41,7 +53,8 @@ export class JwtVerifier {
     this.#keys.set(method, known);
     const keys = await known.find(kid);
     if (this.#queued >= queuedMax) throw new ExpectedError('BUSY', 'too many logins are waiting');
-    // One at a time: signatures are verified in the thread pool that also writes the Raft log.
+    // Verify one JWT at a time. Signatures are verified in the same thread pool that writes the Raft log, so a flood of
+    // logins would otherwise delay those writes.
     const verified = this.#queue.then(() => verifyJwt(jwt, keys, method.config, this.#ports.clock.wallMs()));
     this.#queued++;
     this.#queue = verified.catch(() => {}).then(() => this.#queued--);
@@ -70,7 +83,8 @@ async function verifyJwt(
   };
   for (const key of keys.slice(0, attemptsMax)) {
     const verified = await jwtVerify(jwt, key, options).catch((error: unknown) => {
-      // Other errors say that this key is not the right one, or not of the type that the algorithm needs.
+      // These errors reject the JWT whichever key is used. Any other error means that this key is the wrong one or has
+      // the wrong type for the algorithm, so the next key is tried.
       const final = [
         errors.JWTExpired,
         errors.JWTClaimValidationFailed,
@@ -83,7 +97,7 @@ async function verifyJwt(
     });
     if (verified === null) continue;
     const { aud = [], exp, iat = 0, nbf = 0 } = verified.payload;
-    // It was issued for another recipient.
+    // If the auth method expects no audience, a JWT that names an audience was issued for a different recipient.
     if (BoundAudiences.length === 0 && aud?.length !== 0)
       throw new Error('it has an "aud" claim, but the auth method has no BoundAudiences');
     const ageSeconds = nowWallMs / 1_000 - Math.max(iat, nbf);

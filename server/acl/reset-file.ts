@@ -1,15 +1,16 @@
 /**
- * Access control can be bootstrapped once. If the management token is lost, an operator allows it again as in Consul: by writing the index
- * that the refusal names into the file `acl-bootstrap-reset` in the data directory of the leader.
+ * The file that allows a second ACL bootstrap. Normally access control can be bootstrapped only once. If the management
+ * token is lost, an operator proceeds as in Consul: they write the index from the error message into the file
+ * `acl-bootstrap-reset` in the leader's data directory.
  */
 import { dirname } from 'node:path';
 import type { Disk } from '../../proto/host.ts';
 import type { ServerFolder } from '../host.ts';
 
 export interface AclReset {
-  /** The index in the file; 0 without a file. */
+  /** Returns the index in the file, or 0 if the file is missing or invalid. */
   read(): Promise<number>;
-  /** Each file allows one bootstrap. */
+  /** Deletes the file, so that it allows only one bootstrap. */
   remove(): Promise<void>;
 }
 

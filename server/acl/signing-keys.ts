@@ -18,20 +18,32 @@ export interface SigningKeysPorts {
   readonly stopping: AbortSignal;
 }
 
-/** With the pause, less than the 7 s for which a follower waits for the leader. */
+/**
+ * Timeout for fetching the keys from a JWKS URL. Together with `fetchPauseMs`, it stays below the 7 s for which a
+ * follower that forwarded the login waits for the leader.
+ */
 const fetchTimeoutMs = 4_000;
-/** Between two requests to a URL. Anybody can cause one, with an unknown key id. */
+/**
+ * Minimum time between two requests to a JWKS URL. It is needed because anybody can trigger a request by sending a JWT
+ * with an unknown key ID.
+ */
 const fetchPauseMs = 1_000;
-/** A key that was removed from the key set works for this long. */
+/**
+ * How long loaded keys are used before they are fetched again. A key that was removed from the key set keeps working
+ * for up to this long.
+ */
 const keysAgeMsMax = 5 * 60_000;
-/** Logins that wait for the keys of one auth method. Further ones are refused. */
+/** Maximum number of logins that wait for the keys of one auth method. Further logins are refused. */
 const waitingMax = 256;
 
 const keySet = z.object({
   keys: z.array(z.looseObject({ kty: z.string(), kid: z.string().optional() })).max(100),
 });
 
-/** Rejects with BAD_REQUEST and the name of the field. */
+/**
+ * Loads the public keys of an auth method from its configuration or its JWKS URL. Rejects with BAD_REQUEST and a
+ * message that names the faulty field.
+ */
 export async function loadKeys(config: JwtConfig, request: HttpRequester): Promise<JWK[]> {
   const { JWKSURL: url = '', JWKSCACert: caPem, JWTValidationPubKeys: pems = [] } = config;
   if ((url === '') === (pems.length === 0)) {
@@ -47,7 +59,8 @@ export async function loadKeys(config: JwtConfig, request: HttpRequester): Promi
 }
 
 function parsePem(pem: string): JWK {
-  // `createPublicKey` accepts it, and every token with `acl:read` could then read it.
+  // Reject private keys. `createPublicKey` would accept one, and every token with `acl:read` could then read it from
+  // the auth method.
   if (pem.includes('PRIVATE KEY')) throw new Error('one of them is a private key');
   if (!pem.includes('-----BEGIN')) throw new Error('one of them is not in PEM format');
   return createPublicKey(pem).export({ format: 'jwk' }) as JWK;
@@ -72,7 +85,10 @@ async function fetchKeys(url: string, caPem: string | undefined, request: HttpRe
   }
 }
 
-/** For one version of an auth method. While its URL fails, the last keys stay in use, as in Consul. */
+/**
+ * Caches the public keys of one version of an auth method. While its JWKS URL fails, the last loaded keys stay in use,
+ * as in Consul.
+ */
 export class SigningKeys {
   readonly #method: AclAuthMethod;
   readonly #ports: SigningKeysPorts;
@@ -88,18 +104,21 @@ export class SigningKeys {
     this.#ports = ports;
   }
 
-  /** The keys that may have signed a JWT with this key id. Rejects with BUSY if too many logins wait, or if no keys were ever loaded. */
+  /**
+   * Returns the public keys that may have signed a JWT with this key ID. Rejects with BUSY if too many logins are
+   * waiting, or if the keys could never be loaded.
+   */
   async find(keyId: string | undefined): Promise<readonly JWK[]> {
-    // Keys in PEM format have no id.
+    // A key without an ID, such as one given in PEM format, matches every key ID.
     const matching = () => this.#keys?.filter(({ kid }) => !kid || !keyId || kid === keyId);
     const isOld = this.#ports.clock.nowMs() - this.#loadedMs > keysAgeMsMax;
     if (!matching()?.length) await this.#waitForLoad();
-    // Old keys are used at once if the URL is known to fail or hang.
+    // If the last fetch failed, use the old keys right away and reload in the background, because the URL may hang.
     else if (isOld && this.#hasFailed) void this.#startLoad();
     else if (isOld) await this.#waitForLoad();
     const keys = matching();
     if (keys !== undefined) return keys;
-    // The reason may name internal hosts, and the caller has no token.
+    // Do not reveal the reason: it may name internal hosts, and the caller is not authenticated.
     throw new ExpectedError(
       'BUSY',
       'the keys of the auth method cannot be loaded: see the log of the leader',

@@ -1,4 +1,4 @@
-/** Finds the rights of a secret in the replicated state of this server. */
+/** Looks up the rights of an ACL token by its secret, in this server's replicated state. */
 
 import { LRUCache } from 'lru-cache';
 import { Access, anonymousId, anonymousSecret } from '../../proto/acl/access.ts';
@@ -10,7 +10,10 @@ import type { ResolvedToken } from '../../proto/rpc.ts';
 import type { AclToken, PolicyRule } from '../../proto/schema/acl.ts';
 import type { AclState } from '../fsm/acl/state.ts';
 
-/** Compiled rules, for different rights. The least recently used are compiled again when they are needed. */
+/**
+ * Maximum number of compiled rule sets in the cache. The least recently used are evicted, and compiled again when they
+ * are needed.
+ */
 const compiledMax = 1_000;
 
 export interface TokenAccessPorts {
@@ -28,7 +31,10 @@ export class TokenAccess {
     this.#ports = ports;
   }
 
-  /** '' is the secret of the anonymous token. Throws TOKEN_UNKNOWN. */
+  /**
+   * Returns the rules of the token with this secret, where '' means the anonymous token. Throws TOKEN_UNKNOWN if there
+   * is no such token or it has expired.
+   */
   resolve(secret: string): ResolvedToken {
     const { clock, defaultPolicy, datacenter } = this.#ports;
     const acl = this.#ports.state();
@@ -55,7 +61,10 @@ export class TokenAccess {
     };
   }
 
-  /** For streams: returns the rights at the time of each call. It throws TOKEN_UNKNOWN once the token is deleted or expired. */
+  /**
+   * Returns a function that gives the token's current rights on each call, for long-running streams. That function
+   * throws TOKEN_UNKNOWN once the token is deleted or has expired.
+   */
   follow(secret: string): () => Access {
     const { clock, state } = this.#ports;
     let known: { access: Access; index: number; expiresWallMs: number } | null = null;
@@ -69,7 +78,10 @@ export class TokenAccess {
     };
   }
 
-  /** Throws TOKEN_UNKNOWN. */
+  /**
+   * Returns the `Access` of the token with this secret. Throws TOKEN_UNKNOWN if there is no such token or it has
+   * expired.
+   */
   accessOf(secret: string): Access {
     const { accessorId, rules, rightsKey, defaultPolicy } = this.resolve(secret);
     let authorizer = this.#compiled.get(rightsKey);
@@ -81,7 +93,10 @@ export class TokenAccess {
   }
 }
 
-/** What Consul grants to a service identity and to a node identity, and the right of the administrator of an enrolled host. */
+/**
+ * Returns the rules that Consul grants to service identities and node identities. The admin token of an enrolled host
+ * also gets `agent:write` on that host.
+ */
 function identityRules(
   holder: Pick<AclToken, 'serviceIdentities' | 'nodeIdentities' | 'enrolled'>,
   isHere: (datacenters: readonly string[]) => boolean,

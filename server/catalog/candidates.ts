@@ -1,9 +1,9 @@
 /**
- * Finds the nodes that can have rows for the `select` of a query, in the secondary indexes. It may find too many, never too few:
- * `applySelection` tests each row afterwards.
+ * Uses the secondary indexes to find the nodes that can have rows matching a query's `select`. It may find too many
+ * nodes but never too few, because `applySelection` tests each row afterwards.
  *
- * Which of its readable nodes a token gets must not depend on services that it may not read. Otherwise a filter that is slow or fails on a
- * readable row would show what else runs on that node.
+ * The candidates must not depend on services that the token may not read. Otherwise a filter that is slow, or fails, on
+ * a readable row would reveal what else runs on that node.
  */
 import type { Access } from '../../proto/acl/access.ts';
 import { filterOf } from '../../proto/filter/catalog-selection.ts';
@@ -13,13 +13,19 @@ import type { CatalogQuery } from '../../proto/rpc.ts';
 import { type Lookups, metaPair } from './lookups.ts';
 import type { NodeSet } from './value-index.ts';
 
-/** The nodes are those of `keys` for which `has` is true; `keys` may repeat names. Null: any node. */
+/**
+ * The nodes that may match: the names from `keys` for which `has` is true. `keys` may repeat names. Null means that any
+ * node may match.
+ */
 export type Candidates = NodeSet | null;
 
-/** Each condition can find all nodes, and this search is not done in slices. Further conditions use no index. */
+/**
+ * Maximum number of filter conditions that are looked up in an index. Each lookup can return all nodes, and this search
+ * does not yield to other work.
+ */
 const conditionsMax = 32;
 
-/** Throws BAD_REQUEST for an invalid filter. */
+/** Returns the nodes that may match the query. Throws BAD_REQUEST for an invalid filter. */
 export function candidatesOf(lookups: Lookups, query: CatalogQuery, access: Access): Candidates {
   if (query.select === undefined) return null;
   const { nodeMeta = [], tags = [] } = query.select;
@@ -33,7 +39,7 @@ export function candidatesOf(lookups: Lookups, query: CatalogQuery, access: Acce
     return lookUp(lookups, expression.condition, hasInstances, access);
   };
   const filter = filterOf(query);
-  // The row of the node is returned even if none of its services match.
+  // A query for one node returns that node even if none of its services match the filter.
   if (query.of === 'node') return null;
   return intersection([
     ...nodeMeta.slice(0, conditionsMax).map(([key, value]) => lookups.nodeMeta.nodes(metaPair(key, value))),
@@ -77,7 +83,8 @@ function lookUp(
       return readsAllServices && hasInstances ? lookups.serviceTag.nodes(value.toLowerCase()) : null;
     case 'Status ==':
     case 'Checks.Status ==':
-      // Filters see `consulStatus`, by which a check with any status can be passing.
+      // Filters compare Consul's view of the status (`consulStatus`), in which a check with any stored status can
+      // appear as passing. So the index cannot be used for `passing`.
       if (!readsAllServices || value === 'passing') return null;
       return union([value, 'pending', 'stale'].map((status) => lookups.checkStatus.nodes(status)));
     default:

@@ -11,16 +11,19 @@ import { Lookups } from './lookups.ts';
 import { NodeRows } from './node-rows.ts';
 import { ServiceNames } from './service-names.ts';
 
-/** Sorted names. */
+/** The nodes and services that have changed in the catalog, as sorted names. */
 export interface CatalogChanges {
-  /** Their row, a service or a check was written. */
+  /** The nodes whose own row, or one of whose services or checks, was written. */
   readonly nodes: readonly string[];
-  /** An instance has changed, or a check that keeps one out of service discovery. */
+  /**
+   * The services in which something has changed that matters to service discovery: an instance, or a failing check that
+   * excludes an instance.
+   */
   readonly services: readonly string[];
 }
 
 export class Catalog {
-  /** As of the last `takeChanges`. */
+  /** Which instances are in service discovery, as of the last call of `takeChanges`. */
   readonly discovery = new Discovery();
   readonly #changedNodes = new Set<string>();
   readonly indexes = new Indexes();
@@ -40,7 +43,7 @@ export class Catalog {
     return this.#nodes.get(name);
   }
 
-  /** Node ids are unique. External nodes without an id cannot be found this way. */
+  /** Finds a node by its unique id. External nodes without an id cannot be found this way. */
   nodeById(id: string): NodeRow | undefined {
     const name = this.#nameOfId.get(id);
     return name === undefined ? undefined : this.#nodes.get(name);
@@ -51,7 +54,7 @@ export class Catalog {
     return found === undefined ? undefined : this.#nodes.get(found);
   }
 
-  /** All nodes, by name. */
+  /** Returns all nodes, sorted by name. */
   nodes(): NodeRow[] {
     return this.names().map((name) => this.#nodes.get(name)!);
   }
@@ -66,7 +69,7 @@ export class Catalog {
     return this.#services.get(node, id);
   }
 
-  /** Services of one node, by id. */
+  /** Returns the services of one node, sorted by id. */
   servicesOf(node: string): readonly ServiceRow[] {
     return this.#services.of(node);
   }
@@ -75,12 +78,15 @@ export class Catalog {
     return this.#checks.get(node, id);
   }
 
-  /** Checks of one node, by id. */
+  /** Returns the checks of one node, sorted by id. */
   checksOf(node: string): readonly CheckRow[] {
     return this.#checks.of(node);
   }
 
-  /** Faster than `checksOf` after a change. The order differs between servers. */
+  /**
+   * Returns the checks of one node unsorted, which is faster than `checksOf` after a change. The order differs between
+   * servers.
+   */
   unsortedChecksOf(node: string): Iterable<CheckRow> {
     return this.#checks.unsorted(node);
   }
@@ -93,12 +99,15 @@ export class Catalog {
     };
   }
 
-  /** The name of a service as it was registered: this one, or one that differs only in case. */
+  /**
+   * Returns the spelling under which a service is registered: either `name` itself, or a name that differs only in
+   * case.
+   */
   findServiceName(name: string): string {
     return this.#serviceNames.find(name);
   }
 
-  /** All services with their tags, by name. */
+  /** Returns all services with their tags, sorted by name. */
   serviceNames(): ServiceName[] {
     return this.#serviceNames.list();
   }
@@ -124,7 +133,7 @@ export class Catalog {
     else if (before.id !== row.id) this.#removeId(before.id, row.modifyIndex);
     if (row.id !== '' && this.#nameOfId.get(row.id) !== row.name) {
       this.#nameOfId.set(row.id, row.name);
-      // Queries by this node id now find the node.
+      // Wake the blocking queries for this node id, which now find the node.
       this.indexes.wake(topicOf('node', row.id));
       this.indexes.wake(topicOf('nodeChecks', row.id));
     }
@@ -137,14 +146,17 @@ export class Catalog {
     }
   }
 
-  /** Stores the last applied revision of the node's journal. API clients do not see it, so no index changes. */
+  /**
+   * Stores the number (`revision`) of the last change that was applied from the agent's journal of changes. API clients
+   * do not see this number, so no index is raised.
+   */
   advanceJournal(name: string, journalId: string, revision: number): void {
     const row = this.#nodes.get(name);
     assert(row !== undefined, () => `the journal of an unknown node ${name}`);
     this.#nodes.set(name, { ...row, journalId, revision });
   }
 
-  /** Stores the incarnation that the leader last saw in gossip. No index changes. */
+  /** Stores the incarnation that the leader last saw in gossip. This raises no index, so it wakes no blocking query. */
   noteIncarnation(name: string, incarnation: number): void {
     const row = this.#nodes.get(name);
     assert(row !== undefined, `the incarnation of an unknown node ${name}`);
@@ -207,7 +219,7 @@ export class Catalog {
     this.indexes.change(topicOf('node', name), index, this.#nodes.has(name));
   }
 
-  /** Queries by this node id find nothing any more. */
+  /** Removes a node id, and wakes the blocking queries for that id, which now find nothing. */
   #removeId(id: string, index: number): void {
     if (id === '') return;
     this.#nameOfId.delete(id);
@@ -220,7 +232,9 @@ export class Catalog {
     this.#changedNodes.add(node);
     this.indexes.change('services', index, true, name);
     this.indexes.change(topicOf('node', node), index, this.#nodes.has(node));
-    // The first instance can replace all rows: until then, queries may have found a service whose name differs in case.
+    // If the service runs on other nodes too, report that only this node's rows have changed. If this is the service's
+    // first node, a query's whole result may change, because until now the query may have matched a service whose name
+    // differs only in case.
     const key = this.lookups.serviceName.nodes(name).size > 1 ? node : undefined;
     this.indexes.change(topicOf('instances', name), index, exists, key);
     this.indexes.change(topicOf('health', name), index, exists, key);
@@ -233,7 +247,7 @@ export class Catalog {
     this.indexes.change('checks', index, true, node);
     this.indexes.change(statusTopic(status), index, true, node);
     this.indexes.change(topicOf('nodeChecks', node), index, row !== undefined);
-    // A node that left is listed only while it has checks.
+    // A node that has left is listed only while it has checks, so changing its checks can change the list of nodes.
     if (row?.state === 'left') this.#nodeChanged(node, index);
     if (serviceName !== '') {
       const exists = this.#hasService(serviceName);

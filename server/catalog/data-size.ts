@@ -1,4 +1,4 @@
-/** Every value counts with at least this many bytes, so that a list of empty strings is not free. */
+/** Bytes that are counted for every value in addition to its content, so that a list of empty strings is not free. */
 const valueBytes = 8;
 
 /**

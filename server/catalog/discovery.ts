@@ -1,16 +1,19 @@
-/** Which instances of each service are in service discovery. It follows from the catalog, and only changed nodes are read again. */
+/**
+ * Tracks which instances of each service are in service discovery. This is derived from the catalog, and only the nodes
+ * that have changed are examined again.
+ */
 import { isMaintenanceId, isReservedServiceId } from '../../proto/schema/built-in-checks.ts';
 import type { CheckRow, NodeRow, ServiceRow } from '../../proto/schema/catalog.ts';
 import { discoveryStatus } from '../../proto/schema/consul-status.ts';
 
 export interface Instance {
   readonly row: ServiceRow;
-  /** The checks that keep it out of service discovery. */
+  /** The checks that keep this instance out of service discovery. */
   readonly blockers: readonly CheckRow[];
   readonly state: 'up' | 'down' | 'maintenance';
 }
 
-/** The order within the sets differs between servers. */
+/** The instances of one service, grouped by state. The order within the sets differs between servers. */
 export interface ServiceInstances extends Record<Instance['state'], Set<Instance>> {
   /** The values of `min_passing`, each with the number of instances that have it. */
   readonly minimums: Map<number | string, number>;
@@ -20,7 +23,7 @@ export class Discovery {
   readonly #ofNode = new Map<string, readonly Instance[]>();
   readonly #ofService = new Map<string, ServiceInstances>();
 
-  /** Undefined if it has no instances. */
+  /** Returns the instances of a service; undefined if it has none. */
   of(serviceName: string): ServiceInstances | undefined {
     return this.#ofService.get(serviceName);
   }

@@ -1,19 +1,23 @@
 /**
- * Consul's X-Consul-Index: the Raft index of the last change of everything that a query can read. Each query reads one topic
- * (`topicsOf` in `query.ts`), for example `checks` or `health web`. A topic whose rows were removed keeps its index, so that a
- * blocking query for them returns.
+ * Provides Consul's X-Consul-Index: the Raft index of the last change to the data that a query reads. That data is
+ * identified by a topic (`topicsOf` in `query.ts`), for example `checks` or `health web`. A topic keeps its index after
+ * its rows were removed, so that a blocking query for them returns.
  */
 
 import { RecentChanges } from './recent-changes.ts';
 
-/** Removed topics that keep their own index. Older ones share one, which is at least as high. */
+/**
+ * A topic (the data that one kind of query reads) keeps its own index even after all its rows were removed. This is the
+ * maximum number of such empty topics. Older ones share the index `floor`, which is at least as high as their own index
+ * was.
+ */
 const removedMax = 10_000;
 
 export class Indexes {
   readonly #indexes = new Map<string, number>();
-  /** Oldest first. */
+  /** The topics (sets of rows that queries read) whose rows were all removed, oldest first. */
   readonly #removed = new Set<string>();
-  /** For all topics without an index of their own. */
+  /** The index that is reported for data that has no index of its own, such as an unknown service. */
   #floor = 0;
   #changed = new Set<string>();
   #allChanged = false;
@@ -23,12 +27,15 @@ export class Indexes {
     return this.#floor;
   }
 
-  /** Index of the last change of a topic. */
+  /** Returns the Raft index of the last change to a topic, that is, to the data that one kind of query reads. */
   of(topic: string): number {
     return this.#indexes.get(topic) ?? this.#floor;
   }
 
-  /** Sorted keys whose rows in these topics have changed after this index. Null if that is not known. */
+  /**
+   * Returns the sorted names of the nodes whose rows in these topics have changed after the Raft index `index`. For the
+   * topic `services`, returns service names instead. Returns null if those changes are no longer known.
+   */
   keysChangedAfter(topics: readonly string[], index: number): string[] | null {
     const keys = new Set<string>();
     for (const topic of topics) {
@@ -39,12 +46,17 @@ export class Indexes {
     return [...keys].sort();
   }
 
-  /** `exists`: whether the topic still has rows. `key`: only the rows of this key have changed; in the catalog, of this node, and in the topic `services`, of this service name. */
+  /**
+   * Records that a topic (the data that one kind of query reads) changed at this Raft index. `exists` tells whether the
+   * topic still has rows. If `key` is given, only the rows of that key have changed. The key is a node name, or a
+   * service name for the topic `services`.
+   */
   change(topic: string, index: number, exists = true, key?: string): void {
     this.#recent.add(topic, this.of(topic), exists ? key : undefined);
     this.#changed.add(topic);
     this.#removed.delete(topic);
-    // Removed topics are listed in the order of their removal, also in a snapshot.
+    // If the topic has no rows left, delete its entry before setting it, which moves it to the end of the map. A
+    // snapshot then lists the empty topics in the order in which they became empty.
     if (!exists) this.#indexes.delete(topic);
     this.#indexes.set(topic, index);
     if (exists) return;
@@ -56,17 +68,21 @@ export class Indexes {
     this.#indexes.delete(oldest);
   }
 
-  /** Queries that read this topic look for their index again: they now read another topic, or their table has its own indexes. */
+  /**
+   * Wakes the blocking queries that wait on this topic without raising the topic's index, so that they compute their
+   * index again. This is needed when such a query now reads a different topic, and for tables that keep their own
+   * indexes, such as the KV store.
+   */
   wake(topic: string): void {
     this.#changed.add(topic);
   }
 
-  /** As `wake`, for all topics. */
+  /** Wakes the blocking queries on all topics without raising any index. */
   wakeAll(): void {
     this.#allChanged = true;
   }
 
-  /** The whole catalog was replaced by this entry. */
+  /** Sets all topics to this index, because the Raft entry has replaced the whole catalog. */
   changeAll(index: number): void {
     this.#indexes.clear();
     this.#removed.clear();
@@ -75,7 +91,7 @@ export class Indexes {
     this.#allChanged = true;
   }
 
-  /** The topics that have changed since the last call. */
+  /** Returns the topics (the data that queries read) that have changed since the last call, or `all`. */
   takeChanged(): ReadonlySet<string> | 'all' {
     const changed = this.#allChanged ? 'all' : this.#changed;
     this.#allChanged = false;
@@ -83,7 +99,10 @@ export class Indexes {
     return changed;
   }
 
-  /** For a snapshot, as arguments of `change`. Servers that applied the same entries return the same list. */
+  /**
+   * Returns the indexes for a snapshot, each as the arguments of `change`. Servers that have applied the same entries
+   * return the same list.
+   */
   save(): Array<[topic: string, index: number, exists: boolean]> {
     return Array.from(this.#indexes, ([topic, index]) => [topic, index, !this.#removed.has(topic)]);
   }
@@ -91,12 +110,18 @@ export class Indexes {
 
 const statuses: ReadonlySet<string> = new Set(['passing', 'warning', 'critical', 'pending', 'stale']);
 
-/** The topic of all checks with this status. Other statuses, which only external checks have, share one. */
+/**
+ * Returns the key (topic) under which changes to the checks with this status are tracked for blocking queries.
+ * Nonstandard statuses, which only external checks can have, share one key.
+ */
 export function statusTopic(status: string): string {
   return `checks ${statuses.has(status) ? status : 'other'}`;
 }
 
-/** What one kind of query reads of a node or service. Names that differ only in case share a topic, because queries ignore case. */
+/**
+ * Returns the key (topic) under which changes are tracked for one kind of blocking query about a node or service. Names
+ * that differ only in case share a key, because queries ignore case.
+ */
 export function topicOf(
   kind: 'node' | 'nodeChecks' | 'instances' | 'health' | 'serviceChecks',
   name: string,

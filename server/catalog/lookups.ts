@@ -1,28 +1,31 @@
-/** The secondary indexes of the catalog. They follow from its rows, so snapshots do not contain them. */
+/** The secondary indexes of the catalog. They are derived from its rows, so snapshots do not contain them. */
 import type { CheckRow, NodeRow, ServiceRow } from '../../proto/schema/catalog.ts';
 import { metaOf } from '../../proto/schema/consul-shapes.ts';
 import { ValueIndex } from './value-index.ts';
 
-/** In each update, `before` is undefined for a new row, and `after` for a removed one. */
+/**
+ * Finds nodes by the values in their rows. In the update methods, `before` is undefined for a new row and `after` is
+ * undefined for a removed row.
+ */
 export class Lookups {
-  /** In lower case. */
+  /** Nodes by their name in lower case. */
   readonly nodeName = new ValueIndex();
   readonly nodeState = new ValueIndex();
   readonly nodeAddress = new ValueIndex();
-  /** By `metaPair`. */
+  /** Nodes by their metadata entries, each encoded with `metaPair`. */
   readonly nodeMeta = new ValueIndex();
   readonly serviceName = new ValueIndex();
   readonly serviceAddress = new ValueIndex();
-  /** In lower case. */
+  /** Nodes by the tags of their services, in lower case. */
   readonly serviceTag = new ValueIndex();
-  /** By `metaPair`, as clients see it. */
+  /** Nodes by the metadata of their services as API clients see it, each entry encoded with `metaPair`. */
   readonly serviceMeta = new ValueIndex();
   readonly checkStatus = new ValueIndex();
-  /** The name of the check's service, or ''. */
+  /** Nodes by the service names of their checks; a node check has the service name ''. */
   readonly checkService = new ValueIndex();
   #namesByState: Record<NodeRow['state'], readonly string[]> | null = null;
 
-  /** The same object until a node has changed its state. */
+  /** Returns the node names grouped by state. The same object is returned until a node changes its state. */
   namesByState(): Record<NodeRow['state'], readonly string[]> {
     const names = (state: NodeRow['state']) => [...this.nodeState.nodes(state).keys()];
     this.#namesByState ??= { alive: names('alive'), failed: names('failed'), left: names('left') };

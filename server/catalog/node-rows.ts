@@ -29,7 +29,9 @@ export class NodeRows<Row extends { readonly node: string; readonly id: string }
     return list;
   }
 
-  /** Faster than `of` after a change. The order differs between servers. */
+  /**
+   * Returns the rows of a node unsorted, which is faster than `of` after a change. The order differs between servers.
+   */
   unsorted(node: string): Iterable<Row> {
     return this.#byNode.get(node)?.values() ?? [];
   }
@@ -42,7 +44,7 @@ export class NodeRows<Row extends { readonly node: string; readonly id: string }
     this.#lists.delete(row.node);
   }
 
-  /** Returns the removed row. */
+  /** Removes a row and returns it; undefined if it did not exist. */
   remove(node: string, id: string): Row | undefined {
     const rows = this.#byNode.get(node);
     const row = rows?.get(id);

@@ -1,6 +1,6 @@
 /**
- * Catalog queries. Rows are sorted by node name, then by id. A node that left without services and checks is not returned,
- * although its row still stores the journal revision.
+ * Runs catalog queries. Rows are sorted by node name, then by id. A node that has left and has no checks is not
+ * returned. The catalog keeps its row only to remember which of the agent's changes were already applied.
  */
 
 import type { Access } from '../../proto/acl/access.ts';
@@ -12,8 +12,8 @@ import type { Catalog } from './catalog.ts';
 import { statusTopic, topicOf } from './indexes.ts';
 
 /**
- * The rows of a query before access control and `applySelection`. `access` only decides which indexes may be used. Throws BAD_REQUEST
- * for an invalid filter.
+ * Returns the rows of a query, before ACL filtering and `applySelection`. `access` only decides which secondary indexes
+ * may be used. Throws BAD_REQUEST for an invalid filter.
  */
 export function selectRows(catalog: Catalog, query: CatalogQuery, access: Access): CatalogRows {
   if (query.of === 'serviceNames' && query.select === undefined) {
@@ -22,7 +22,7 @@ export function selectRows(catalog: Catalog, query: CatalogQuery, access: Access
   return rowsOfNodes(catalog, query, nodesOf(catalog, query, candidatesOf(catalog.lookups, query, access)));
 }
 
-/** Sorted names of those candidates that can have rows of the query, whatever its `select`. */
+/** Returns the sorted names of the `candidates` that can have rows for the query, ignoring its `select`. */
 export function nodesOf(
   catalog: Catalog,
   query: CatalogQuery,
@@ -31,12 +31,12 @@ export function nodesOf(
   const found = intersection([indexedNodes(catalog, query), candidates]);
   if (found === null) return catalog.names();
   const isFound = (name: string) => found.has(name);
-  // Sorting many names takes longer than testing all of them.
+  // If many nodes were found, filtering the sorted list of all names is faster than sorting the found names.
   if (found.size > catalog.nodeCount / 4) return catalog.names().filter(isFound);
   return [...new Set(found.keys())].filter(isFound).sort();
 }
 
-/** As `selectRows`, for these nodes only. The names may be of any nodes, also of removed ones. */
+/** Returns the rows that the given nodes contribute to the query. `names` may include any nodes, even removed ones. */
 export function rowsOfNodes(catalog: Catalog, query: CatalogQuery, names: Iterable<string>): CatalogRows {
   const nodes: NodeRow[] = [];
   const services: ServiceRow[] = [];
@@ -55,7 +55,7 @@ export function rowsOfNodes(catalog: Catalog, query: CatalogQuery, names: Iterab
   return { nodes, services, checks };
 }
 
-/** What the query reads: see `Indexes`. */
+/** Returns the keys (topics) in `Indexes` under which the changes that affect this query's result are tracked. */
 export function topicsOf(catalog: Catalog, query: CatalogQuery): readonly string[] {
   const topics = topicsOfRows(catalog, query);
   return needsNodes(query) ? [...topics, 'nodes'] : topics;
@@ -106,7 +106,7 @@ function indexedNodes(catalog: Catalog, query: CatalogQuery): Candidates {
 
 /** What one node adds to a result. */
 interface NodePart {
-  /** Whether its own row is returned even without services and checks. */
+  /** Whether the node's own row is returned even if the node contributes no services or checks. */
   readonly hasNode?: boolean;
   readonly services?: readonly ServiceRow[];
   readonly checks?: readonly CheckRow[];

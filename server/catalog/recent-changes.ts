@@ -1,27 +1,34 @@
 /**
- * Which keys of a topic have changed recently, so that a view gets only their rows. This is not replicated: a server that does not
- * know all changes since the index of a view sends the whole result.
+ * Remembers which nodes or services have changed recently in each topic (the data that one kind of query reads). An
+ * agent's cached query result can then be updated with only those rows. This data is not replicated. If a server does
+ * not know all changes since the index of the cached result, it sends the whole result instead.
  */
 
-/** About 1 MB, and a minute at 50 changes of checks a second. Only the changes that a view has missed must be this recent. */
+/**
+ * Number of changes that are remembered. They take about 1 MB, and cover a minute at 50 check changes per second. An
+ * agent whose cached query result is further behind is sent the whole result.
+ */
 export const changesMax = 16_384;
 
 interface KeyChange {
   readonly topic: string;
   readonly key: string;
-  /** Index of the topic before this change. */
+  /** Raft index at which the same data (`topic`) had last changed before this change. */
   readonly indexBefore: number;
-  /** Number of the previous change of this topic; -1 if it is unknown. */
+  /** Sequence number of the previous change of this topic; -1 if it is unknown. */
   readonly previous: number;
 }
 
 export class RecentChanges {
   readonly #ring: KeyChange[] = [];
-  /** Topic → number of its last change. */
+  /** Sequence number of the last change of each topic. */
   readonly #last = new Map<string, number>();
   #count = 0;
 
-  /** Without `key`, any row of the topic may have changed. */
+  /**
+   * Records that the rows of one node or service (`key`) have changed in the data that `topic` names. If `key` is
+   * undefined, any row of that data may have changed.
+   */
   add(topic: string, indexBefore: number, key: string | undefined): void {
     if (key === undefined) {
       this.#last.delete(topic);
@@ -40,7 +47,10 @@ export class RecentChanges {
     this.#last.clear();
   }
 
-  /** For a topic that has changed after this index. Null if some of these changes are unknown. */
+  /**
+   * Returns the names of the nodes or services whose rows in `topic` have changed after the Raft index `index`, or null
+   * if some of those changes are unknown. Call it only for a topic that has changed after `index`.
+   */
   keysAfter(topic: string, index: number): string[] | null {
     const keys: string[] = [];
     let number = this.#last.get(topic) ?? -1;

@@ -1,4 +1,6 @@
-/** What Consul's catalog API may do with built-in checks and with the service of a server. */
+/**
+ * Restricts what writes through Consul's catalog API may do to built-in checks and to the servers' `consul` service.
+ */
 import { ExpectedError } from '../../proto/errors.ts';
 import {
   checkRowError,
@@ -13,7 +15,10 @@ import type { Catalog } from './catalog.ts';
 
 type Write = Extract<CatalogCommand, { kind: 'catalog.register' | 'catalog.deregister' }>;
 
-/** Such a write needs `node:write`, whichever service it names. */
+/**
+ * Whether the write names a reserved check id or service id. Such a write needs `node:write`, whichever service it
+ * names.
+ */
 export function hasReservedId(body: Write): boolean {
   const { serviceId, checkIds } = idsOf(body);
   return isReservedServiceId(serviceId) || checkIds.some(isReservedCheckId);
@@ -28,7 +33,8 @@ export function refuseReservedWrite(body: CatalogCommand, catalog: Catalog): voi
 
 function writeError(body: Write, catalog: Catalog): string | null {
   const { node, serviceId, checkIds } = idsOf(body);
-  // On the node of an agent these two show gossip and Raft, and anti-entropy would not repair them.
+  // Protect the `consul` service and `serfHealth` on a node with an agent. They reflect Raft and gossip, and
+  // anti-entropy would not repair them.
   if (catalog.node(node)?.external === false) {
     if (isReservedServiceId(serviceId)) return reservedIdText('service', serviceId);
     if (checkIds.includes(serfHealth)) return reservedIdText('check', serfHealth);

@@ -3,9 +3,9 @@ import type { ServiceName } from '../../proto/rpc.ts';
 
 export class ServiceNames {
   readonly #tagsOf: (name: string) => readonly string[];
-  /** Null: the tags must be read again. */
+  /** Each service with its tags, by name. Null means that the tags must be read from the catalog again. */
   readonly #rows = new Map<string, ServiceName | null>();
-  /** By name in lower case. */
+  /** The registered spellings of each service name, by the name in lower case. */
   readonly #spellings = new Map<string, readonly string[]>();
   #sorted: readonly string[] | null = null;
 
@@ -13,18 +13,24 @@ export class ServiceNames {
     this.#tagsOf = tagsOf;
   }
 
-  /** Sorted by name. */
+  /** Returns all services with their tags, sorted by name. */
   list(): ServiceName[] {
     this.#sorted ??= [...this.#rows.keys()].sort();
     return this.#sorted.map((name) => this.#rows.get(name) ?? this.#read(name));
   }
 
-  /** This name, or if no service has it, the first one that differs only in case. */
+  /**
+   * Returns `name` if a service has exactly that name. Otherwise returns the first registered name that differs only in
+   * case, or `name` if there is none.
+   */
   find(name: string): string {
     return this.#rows.has(name) ? name : (this.#spellings.get(name.toLowerCase())?.[0] ?? name);
   }
 
-  /** An instance was added or removed, or has other tags. `exists`: whether the service still has instances. */
+  /**
+   * Records that an instance of the service was added or removed, or that its tags changed. `exists` tells whether the
+   * service still has instances.
+   */
   update(name: string, exists: boolean): void {
     const existed = this.#rows.has(name);
     if (exists) this.#rows.set(name, null);

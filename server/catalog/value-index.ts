@@ -1,7 +1,7 @@
 /** A secondary index of the catalog: which nodes have a row with a certain value. */
 import { assert } from '../../proto/assert.ts';
 
-/** Names of nodes. Their order differs between servers. */
+/** A set of node names. Their order differs between servers. */
 export interface NodeSet {
   /** The number of names in `keys`. */
   readonly size: number;
@@ -15,7 +15,10 @@ interface Entry {
 }
 
 export class ValueIndex {
-  /** Many values, such as addresses, are in only one row. The name of its node needs much less memory than an entry. */
+  /**
+   * The nodes for each value. A value that occurs in only one row, as most addresses do, is stored as just the node's
+   * name, which takes much less memory than an `Entry`.
+   */
   readonly #entries = new Map<string, Entry | string>();
 
   /** Number of rows with this value. */
@@ -29,20 +32,23 @@ export class ValueIndex {
     return Array.from(this.#entries.keys(), (value) => [value, this.count(value)]);
   }
 
-  /** Valid until the next change. */
+  /** Returns the nodes that have a row with this value. The set is valid only until the next change. */
   nodes(value: string): NodeSet {
     const entry = this.#entries.get(value);
     return typeof entry === 'string' ? new Set([entry]) : (entry?.rowsByNode ?? new Set());
   }
 
-  /** A row of the node has another value. Undefined: it had or has none. */
+  /**
+   * Records that the value in one of the node's rows changed from `before` to `after`. Undefined means that the row has
+   * no value.
+   */
   replace(node: string, before: string | undefined, after: string | undefined): void {
     if (before === after) return;
     if (after !== undefined) this.#add(node, after);
     if (before !== undefined) this.#remove(node, before);
   }
 
-  /** For a row with several values. */
+  /** Records a change of a row that has several values, such as tags. */
   replaceAll(node: string, before: readonly string[], after: readonly string[]): void {
     for (const value of after) this.#add(node, value);
     for (const value of before) this.#remove(node, value);

@@ -1,21 +1,25 @@
 /**
- * Under load, delays appends without entries. They only carry the commit index, and the next append with entries carries it too, so
- * they are dropped when one follows. This halves the messages between servers. The commit of a single write is not delayed, because
- * subscribers and blocking queries at the followers wait for it.
+ * Delays Raft append messages without entries while the cluster is under load. Such a message only carries the commit
+ * index, so it is dropped if an append with entries follows, which carries that index too. This halves the number of
+ * messages between servers. The commit of a single write is not delayed, because subscribers and blocking queries on
+ * the followers are waiting for it.
  */
 import type { Clock, Timer } from '../../proto/host.ts';
 import type { RaftMessage, ServerId } from '../../proto/raft.ts';
 
-/** Roughly the time after which a client sends its next write. */
+/** How long an append without entries is held back: roughly the time until an API client sends its next write. */
 const delayMs = 5;
-/** Two appends with entries within this time count as load. */
+/** The cluster counts as under load when two append messages with entries are sent to a follower within this time. */
 const loadMs = 20;
 
 export class AppendCoalescer {
   readonly #clock: Clock;
   readonly #send: (to: ServerId, messages: readonly RaftMessage[]) => void;
   readonly #held = new Map<ServerId, RaftMessage>();
-  /** The last append with entries to each follower. */
+  /**
+   * For each follower, when the last append message with entries was sent, and whether it followed the previous one
+   * within `loadMs`.
+   */
   readonly #lastEntries = new Map<ServerId, { readonly sentMs: number; readonly isLoad: boolean }>();
   #timer: Timer | null = null;
 
@@ -24,7 +28,9 @@ export class AppendCoalescer {
     this.#send = send;
   }
 
-  /** Sends the batch at once, unless there is load and all of it is appends without entries. */
+  /**
+   * Sends the batch at once, unless the cluster is under load and the batch consists only of appends without entries.
+   */
   send(to: ServerId, batch: readonly RaftMessage[]): void {
     const newest = batch.at(-1);
     const last = this.#lastEntries.get(to);
@@ -41,7 +47,7 @@ export class AppendCoalescer {
     this.#send(to, batch);
   }
 
-  /** Drops the delayed messages: the server's role has changed. */
+  /** Drops the delayed messages. Called when the server's Raft role changes. */
   drop(): void {
     this.#timer?.cancel();
     this.#timer = null;

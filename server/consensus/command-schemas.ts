@@ -1,10 +1,11 @@
 /**
- * The schema of each Raft command. `RaftNode.propose` checks every command with it, because a committed value that makes the state
- * machine throw ends all servers. Each schema names all its keys, and each string, list and map has a limit. A command or a field that
- * is missing here does not compile.
+ * The schema of each Raft command. `RaftNode.propose` validates every command with it, because a committed value that
+ * makes the state machine throw would crash all servers. Each schema lists all its keys, and every string, list and map
+ * has a size limit. Forgetting a command or a field here is a compile error.
  *
- * The parameters of RPC methods use the same parts, so a caller gets its error there, with the name of the field. What the leader makes
- * by itself has shortened texts and wide limits, so that it is never refused.
+ * The parameters of RPC methods are built from the same schemas, so a caller gets its error there, with the name of the
+ * field. Commands that the leader creates itself have generous limits, and their long texts are shortened, so that they
+ * are never refused.
  */
 import { z } from 'zod';
 import { ExpectedError } from '../../proto/errors.ts';
@@ -40,9 +41,13 @@ import { notifyRecord, recordKey } from '../notify/record-schemas.ts';
 
 const flag = z.boolean();
 const number = z.number();
-/** The size limit of a command is reached long before. */
+/** Schema of a list. Its length limit is only formal, because a command reaches its size limit long before. */
 const list = <Item extends z.ZodType>(item: Item) => z.array(item).max(1_000_000);
-/** The leader combines what several agents have sent. A failure is written without its evidence, and never refused because of it. */
+/**
+ * Schema of an event's `Evidence` field, which holds details such as the probes that showed a node's failure. The
+ * leader combines it from the reports of several agents. An invalid value is replaced by null, so that a failure is
+ * never refused because of these details.
+ */
 const evidence = boundedJson(1024 * 1024).catch(null);
 
 const tokenFields = { accessorIds: enrolledNode.shape.accessorIds, datacenter: name };
@@ -52,11 +57,14 @@ const fleetNode = z.object({
   meta: boundedTexts,
   checks: list(ownCheck.pick({ id: true, name: true, notes: true, type: true, definition: true })),
 });
-/** The leader adds the size limit of a node, so that all servers apply the same one. */
+/** The size limit of a node, which the leader adds to the command so that all servers apply the same limit. */
 const limit = z.object({ rowsMax: count, bytesMax: count }).optional();
 const outage = { scope: text, failing: count, total: count };
 
-/** `cron.ping` has two forms, and the others are declared with their RPC method. */
+/**
+ * The commands that are not listed in `fields` below: `cron.ping`, which has two forms, and the ACL and catalog
+ * commands, whose schemas are declared with their RPC methods.
+ */
 type Declared = z.infer<typeof aclCommand | typeof catalogCommand>['kind'] | 'cron.ping';
 
 const fields: { [Kind in Exclude<CommandKind, Declared>]: ShapeOf<Omit<Body<Kind>, 'kind' | 'v'>> } = {
@@ -161,7 +169,8 @@ const fields: { [Kind in Exclude<CommandKind, Declared>]: ShapeOf<Omit<Body<Kind
     ),
   },
   'restore.begin': { id: restoreId },
-  // `recordsIn` has checked the records with the schemas of their tables.
+  // The snapshot's records are opaque bytes here, because `recordsIn` has already validated them with the schemas of
+  // their tables.
   'restore.piece': { id: restoreId, number: count, records: boundedBytes(8 * 1024 * 1024) },
   'restore.finish': { id: restoreId, pieces: count },
 };
@@ -173,7 +182,7 @@ const cronPing = z.union([
   ping.extend({ status: z.enum(['passing', 'critical']), output: text, dueWallMs: number }),
 ]);
 
-/** By command kind. */
+/** The schemas of all commands, by command kind. */
 export const commandSchemas: ReadonlyMap<string, z.ZodType> = new Map<string, z.ZodType>([
   ...Object.entries(fields).map(([kind, shape]) => [kind, z.object({ ...head, ...shape })] as const),
   ...[...aclCommand.options, ...catalogCommand.options].map((each) => {
@@ -183,7 +192,9 @@ export const commandSchemas: ReadonlyMap<string, z.ZodType> = new Map<string, z.
   ['cron.ping', cronPing],
 ]);
 
-/** Compiled at the first use, because most servers never propose most kinds. */
+/**
+ * Cache of the compiled schemas. Each is compiled on first use, because a server never proposes most kinds of command.
+ */
 const compiled = new Map<string, z.ZodType>();
 
 /** Returns the command without unknown keys and with long texts shortened, or a BAD_REQUEST error that names the field. */
@@ -191,7 +202,9 @@ export function checkCommand(body: CommandBody): CommandBody | ExpectedError {
   const { kind } = body;
   if (!compiled.has(kind)) compiled.set(kind, z.compile(commandSchemas.get(kind)!));
   const { data, error } = compiled.get(kind)!.safeParse(body);
-  // Parsing reorders keys, and the next leader must repeat a notification with the same bytes. No caller writes these records.
+  // Return a `notify.save` command as it was given instead of the parsed copy. Parsing reorders keys, and the next
+  // leader must be able to resend a notification with exactly the same bytes. This is safe because only the leader
+  // itself creates this command.
   if (error === undefined) return kind === 'notify.save' ? body : (data as CommandBody);
   const { path, message } = error.issues[0]!;
   return new ExpectedError(

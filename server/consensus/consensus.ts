@@ -48,20 +48,23 @@ export interface ConsensusPorts {
   readonly logger: Logger;
   readonly skipped: SkippedEntries;
   send(to: ServerId, messages: readonly RaftMessage[]): void;
-  /** See `RaftNodePorts`. */
+  /** Whether this server has no connection to the given server; see `RaftNodePorts`. */
   isDisconnected?(server: ServerId): boolean;
   rpc(server: ServerId): Rpc;
   defer(run: () => void): void;
   onHalt(error: Error): void;
-  /** See `RaftNodePorts`. */
+  /** Called for each applied entry, for metrics and tests. */
   onApplied?(entry: Entry, applied: Applied, fsm: Fsm): void;
 }
 
-/** Bytes of committed entries that are applied at once: this takes a few milliseconds. */
+/** Maximum bytes of committed entries that are applied in one batch. Applying this much takes a few milliseconds. */
 const applyBytesMax = 512 * 1024;
-/** See `RaftOptions.noVoteTicks`. */
+/** Number of ticks after a restart in which this server grants no votes; see `RaftOptions.noVoteTicks`. */
 const noVoteTicks = 10;
-/** Short, because the election after a crash of the leader waits for its end. Each heartbeat renews it. */
+/**
+ * Length of the leader lease in Raft ticks; each heartbeat renews it. It is short because the election after a leader's
+ * crash must wait until the lease has expired.
+ */
 const leaseTicks = 2;
 
 export class Consensus {
@@ -75,7 +78,10 @@ export class Consensus {
   readonly history: History;
   readonly indexNotifier: IndexNotifier;
   readonly lastLeader: LastLeader;
-  /** This moment, for a read of the recorded availability. */
+  /**
+   * Returns the current wall clock time and cluster time, and since when there has been no leader. Reading the uptime
+   * history needs all three.
+   */
   readonly now: () => Now;
 
   private constructor(parts: Omit<Consensus, 'stop' | 'isDamaged'>) {
@@ -92,7 +98,10 @@ export class Consensus {
     this.now = parts.now;
   }
 
-  /** Rejects with CANNOT_WRITE, DISK_FOREIGN, DISK_DAMAGED, or PROTOCOL when a newer version has written the files. */
+  /**
+   * Opens a server's snapshots, Raft log and event log. Rejects with CANNOT_WRITE, DISK_FOREIGN or DISK_DAMAGED, or
+   * with PROTOCOL if a newer version has written the files.
+   */
   static async open(
     identity: ClusterIdentity,
     ports: ConsensusPorts,

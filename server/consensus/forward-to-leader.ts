@@ -1,6 +1,7 @@
 /**
- * Runs a request on the leader, whichever server received it: here when this server leads, otherwise it is forwarded once.
- * Without a leader it waits and tries again, because most elections take less than two seconds.
+ * Runs a request on the leader, whichever server received it. The request runs locally if this server is the leader,
+ * and is otherwise forwarded at most once. If there is no leader, the server waits and retries, because most elections
+ * take less than two seconds.
  */
 import { type ErrorCode, ExpectedError, isExpected } from '../../proto/errors.ts';
 import type { Clock, Timer } from '../../proto/host.ts';
@@ -11,14 +12,14 @@ import type { Consensus } from './consensus.ts';
 export interface ForwardToLeaderPorts {
   readonly id: ServerId;
   readonly clock: Clock;
-  /** Null while this server is in no cluster. */
+  /** Returns this server's Raft parts; null while it does not belong to a cluster. */
   consensus(): Consensus | null;
   rpc(server: ServerId): Rpc;
 }
 
-/** Consul's rpc_hold_timeout. */
+/** How long a request waits for a leader, the same as Consul's `rpc_hold_timeout`. */
 export const holdMs = 7_000;
-/** Between two attempts, unless the leader changes earlier. */
+/** Delay between two attempts. A change of leader ends the delay early. */
 const retryMs = 100;
 
 /**
@@ -64,16 +65,19 @@ const meaning: Readonly<Record<ErrorCode, 'notWritten' | 'unknown' | 'rejected' 
   CANNOT_LISTEN: 'final',
 };
 
-/** `read` changes nothing. `idempotent` has the same effect when it runs twice, as a write with a key or a journal. */
+/**
+ * Whether a request is safe to repeat. A `read` changes nothing. An `idempotent` write has the same effect when it runs
+ * twice, such as a write with an Idempotency-Key or a batch of an agent's numbered changes.
+ */
 export type Idempotency = 'read' | 'idempotent' | 'notIdempotent';
 
 export interface LeaderRequest<T> {
-  /** It comes from another server. */
+  /** Whether another server has forwarded the request to this server. */
   readonly wasForwarded: boolean;
   readonly idempotency: Idempotency;
-  /** Runs it on this server, which leads. May still reject with NOT_LEADER. */
+  /** Runs the request on this server, which is the leader. May still reject with NOT_LEADER. */
   local(consensus: Consensus): Promise<T>;
-  /** Sends it to the leader. */
+  /** Sends the request to the leader. */
   remote(leader: Rpc, timeoutMs: number): Promise<T>;
 }
 
@@ -86,7 +90,10 @@ export class ForwardToLeader {
     this.#holdMs = hold;
   }
 
-  /** Rejects with NO_LEADER after `holdMs`, with OUTCOME_UNKNOWN, or with the error of the request itself. */
+  /**
+   * Runs the request on the leader. Rejects with NO_LEADER after `holdMs`, with OUTCOME_UNKNOWN, or with the error of
+   * the request itself.
+   */
   async run<T>(request: LeaderRequest<T>): Promise<T> {
     const { clock } = this.#ports;
     const deadlineMs = clock.nowMs() + this.#holdMs;
@@ -95,7 +102,7 @@ export class ForwardToLeader {
       try {
         return await this.#attempt(request, deadlineMs);
       } catch (error) {
-        // The server that forwarded the request does the waiting.
+        // Do not retry a forwarded request here, because the server that forwarded it does the waiting and retrying.
         if (request.wasForwarded || !isExpected(error)) throw error;
         const isUnknown = meaning[error.code] === 'unknown';
         mayBeWritten ||= isUnknown && request.idempotency !== 'read';
@@ -124,7 +131,10 @@ export class ForwardToLeader {
     return request.remote(this.#ports.rpc(leader), timeoutMs);
   }
 
-  /** The leader's disk has failed and it steps down. Nothing was written, and the remaining servers elect a new leader. */
+  /**
+   * Whether the error means that the leader's disk has failed. Nothing was written then, and a retry can succeed once
+   * the remaining servers have elected a new leader.
+   */
   #leaderFailed(error: ExpectedError): boolean {
     return error.code === 'CANNOT_WRITE' && this.#ports.consensus()?.raftNode.halted === null;
   }
@@ -144,7 +154,10 @@ export class ForwardToLeader {
   }
 }
 
-/** API clients get NO_LEADER for NOT_LEADER. A rejected retry does not prove that an earlier attempt was not written. */
+/**
+ * Returns the error to report to the API client. NOT_LEADER becomes NO_LEADER. If an earlier attempt may have been
+ * written, the error is OUTCOME_UNKNOWN, because a rejected retry does not prove otherwise.
+ */
 function errorForClient(error: ExpectedError, mayBeWritten: boolean): ExpectedError {
   if (meaning[error.code] === 'final') return error;
   if (mayBeWritten) return new ExpectedError('OUTCOME_UNKNOWN', undefined, { cause: error });

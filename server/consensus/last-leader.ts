@@ -1,6 +1,7 @@
 /**
- * When this server last had a leader. It is saved, because a cluster in which nothing changes writes nothing to its log: after a
- * restart of all servers, the whole time since the last command would count as a time without a leader.
+ * Tracks when this server last had a leader, and saves that time to a file. An idle cluster writes nothing to its Raft
+ * log, so without the file, a restart of all servers would make the whole time since the last command count as
+ * leaderless.
  */
 import type { Clock, Disk } from '../../proto/host.ts';
 import { readJson } from '../../proto/store/atomic-file.ts';
@@ -9,11 +10,14 @@ import { every } from '../../proto/tasks.ts';
 
 const intervalMs = 1_000;
 const saveEveryMs = 10_000;
-/** Every content has this length, so that one write replaces it. */
+/** Size to which the file's content is always padded, so that one write overwrites all of it. */
 const fileBytes = 256;
 
 export interface LeaderMoment {
-  /** Unix milliseconds, and the time of the cluster. Both are 0 if it never had one. */
+  /**
+   * When this server last had a leader, in Unix milliseconds and (`clusterMs`) in cluster time. Both are 0 if it never
+   * had a leader.
+   */
   readonly wallMs: number;
   readonly clusterMs: number;
 }
@@ -30,7 +34,10 @@ export class LastLeader {
     this.#logId = logId;
   }
 
-  /** Never rejects: without the file, more time is unknown. */
+  /**
+   * Loads the saved time at which this server last had a leader. Never rejects, because a missing file only makes more
+   * time count as unknown in the uptime history.
+   */
   static async open(disk: Disk, folder: string, logId: string): Promise<LastLeader> {
     const last = new LastLeader(disk, folder, logId);
     const saved = verifiedContent(await readJson(disk, last.#path).catch(() => undefined));
@@ -42,7 +49,10 @@ export class LastLeader {
     return this.#moment;
   }
 
-  /** A background task. `clusterMs` returns the time of the cluster, or null while there is no leader. */
+  /**
+   * Updates and saves the time in the background until `signal` aborts. `clusterMs` returns the cluster time, or null
+   * while there is no leader.
+   */
   async follow(clock: Clock, clusterMs: () => number | null, signal: AbortSignal): Promise<void> {
     let savedMs = Number.NEGATIVE_INFINITY;
     let saving: Promise<void> | null = null;
@@ -50,7 +60,7 @@ export class LastLeader {
       const nowClusterMs = clusterMs();
       if (nowClusterMs === null) return;
       this.#moment = { wallMs: Math.round(clock.wallMs()), clusterMs: nowClusterMs };
-      // A disk that hangs gets only one write.
+      // Start no new write while one is pending, so that writes do not pile up on a hanging disk.
       if (saving !== null || clock.nowMs() - savedMs < saveEveryMs) return;
       savedMs = clock.nowMs();
       saving = this.#save().then(() => {
@@ -60,7 +70,10 @@ export class LastLeader {
     await (saving ?? this.#save());
   }
 
-  /** Not synced: an older or damaged file only makes more time unknown. Other parts report a disk that fails. */
+  /**
+   * Writes the file without fsync, and ignores errors. An outdated or damaged file only makes more time count as
+   * unknown in the uptime history, and other code reports a failing disk.
+   */
   async #save(): Promise<void> {
     const text = JSON.stringify(withChecksum({ logId: this.#logId, moment: this.#moment }));
     try {

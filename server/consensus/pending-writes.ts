@@ -12,14 +12,16 @@ export class PendingWrites {
     this.#writes.push({ token, messages: [...messages] });
   }
 
-  /** The messages wait for the newest write. Returns false when there is none. */
+  /** Holds the messages back until the newest pending write is durable. Returns false if no write is pending. */
   hold(messages: readonly RaftMessage[]): boolean {
     const newest = this.#writes.at(-1);
     newest?.messages.push(...messages);
     return newest !== undefined;
   }
 
-  /** This write and all earlier ones are durable. Returns the messages that can be sent now, one list per write. */
+  /**
+   * Marks this write and all earlier ones as durable. Returns the messages that can be sent now, one list per write.
+   */
   end(token: number): RaftMessage[][] {
     const count = this.#writes.findLastIndex((write) => write.token <= token) + 1;
     return this.#writes.splice(0, count).map(({ messages }) => messages);

@@ -1,9 +1,10 @@
 /**
- * Commands that wait to be appended or applied. While a write is pending, new commands are collected for the next one, so a
- * slow disk means larger writes and not a longer queue.
+ * The proposed commands that are waiting to be appended to the Raft log or applied. While a disk write is pending, new
+ * commands are collected for the next write, so a slow disk leads to larger writes rather than a longer queue.
  *
- * A proposal is applied, or rejected without being written (not the leader, queue full), or ends with OUTCOME_UNKNOWN when
- * this server stops being leader: the next leader may still commit it.
+ * A proposal ends in one of three ways: it is applied; it is rejected without being written (not the leader, queue
+ * full); or it fails with OUTCOME_UNKNOWN because this server lost its leadership and the next leader may still commit
+ * it.
  */
 import { encode } from '../../proto/codec.ts';
 import { ExpectedError } from '../../proto/errors.ts';
@@ -11,9 +12,9 @@ import type { Entry, ServerId } from '../../proto/raft.ts';
 import type { Command } from '../fsm/command.ts';
 import type { CommandResult } from '../fsm/outcome.ts';
 
-/** Commands that are queued or not yet applied. Beyond it, new ones are rejected with BUSY. */
+/** Maximum number of commands that are queued or not yet applied. Further commands are rejected with BUSY. */
 export const proposalsMax = 20_000;
-/** Size of an encoded command. The largest is a full sync of an agent with thousands of checks. */
+/** Maximum size of an encoded command. The largest command is the full sync of an agent with thousands of checks. */
 export const commandBytesMax = 8 * 1024 * 1024;
 
 interface QueuedProposal {
@@ -35,12 +36,15 @@ export class ProposalQueue {
   #queue: QueuedProposal[] = [];
   readonly #appended = new Map<number, AppendedProposal>();
 
-  /** Commands that are not yet appended. */
+  /** Number of commands that have not been appended to the Raft log yet. */
   get queued(): number {
     return this.#queue.length;
   }
 
-  /** Rejects with BUSY, or with TOO_LARGE beyond `bytesMax`. */
+  /**
+   * Queues a command, and resolves with its result once it is applied. Rejects with BUSY if the queue is full, or with
+   * TOO_LARGE if the command exceeds `bytesMax`.
+   */
   add(command: Command, bytesMax: number = commandBytesMax): Promise<CommandResult> {
     if (this.#queue.length + this.#appended.size >= proposalsMax) {
       return Promise.reject(new ExpectedError('BUSY', `${proposalsMax} writes are waiting at the leader`));
@@ -67,7 +71,7 @@ export class ProposalQueue {
     }
   }
 
-  /** The state machine has applied this entry. */
+  /** Settles the proposal that was waiting for this entry, which the state machine has just applied. */
   applied(entry: Entry, outcome: CommandResult | null): void {
     const placed = this.#appended.get(entry.index);
     if (placed === undefined) return;
@@ -80,12 +84,15 @@ export class ProposalQueue {
     } else placed.resolve(outcome);
   }
 
-  /** This server is no longer leader. The next leader may or may not commit the appended commands. */
+  /**
+   * Rejects all proposals because this server is no longer the leader. Appended commands get OUTCOME_UNKNOWN, since the
+   * next leader may or may not commit them.
+   */
   leadershipLost(leader: ServerId | null): void {
     this.#reject(refusalOf('notLeader', leader), new ExpectedError('OUTCOME_UNKNOWN'));
   }
 
-  /** This server has stopped. */
+  /** Rejects all proposals because this server has stopped. */
   stop(error: ExpectedError): void {
     this.#reject(
       error,

@@ -30,7 +30,7 @@ import type { Snapshotter } from './snapshotter.ts';
 import { Ticker } from './ticker.ts';
 
 export interface RaftNodePorts {
-  /** Time of the cluster when this server last had a leader, before its start. */
+  /** Cluster time at which this server last had a leader, as saved before it was started. */
   readonly savedClusterMs?: number;
   readonly id: ServerId;
   readonly clock: Clock;
@@ -45,32 +45,42 @@ export interface RaftNodePorts {
   isDisconnected?(server: ServerId): boolean;
   /** Runs the function at the end of this turn of the event loop. */
   defer(run: () => void): void;
-  /** Why this command must not be appended; null if it may be. Default: every command may be. */
+  /** Returns why this command must not be appended, or null if it may be. By default every command is allowed. */
   refusalOf?(command: Command): ExpectedError | null;
   /** Called once when this server cannot continue: its disk failed, a command needs a newer version, or an entry threw. */
   onHalt(error: Error): void;
-  /** For metrics and tests. */
+  /** Called for each applied entry, for metrics and tests. */
   onApplied?(entry: Entry, applied: Applied): void;
 }
 
 export interface RaftNodeLimits {
   /** Length of a tick in milliseconds. Default 100, which means an election timeout of 1 to 2 s. */
   readonly tickMs: number;
-  /** Commands applied in one turn of the event loop. Default 1,000. */
+  /**
+   * After applying a batch with at least this many entries, the server lets the event loop run before it applies the
+   * next batch. Default 1,000.
+   */
   readonly appliedPerTurnMax: number;
   /**
-   * With this many queued commands they are appended at once, not at the end of the turn of the event loop. Then followers
-   * already write them while this server reads further requests. Default 128.
+   * Once this many commands are queued, they are appended to the Raft log at once instead of at the end of the event
+   * loop's turn. Followers can then write them while this server reads further requests. Default 128.
    */
   readonly earlyBatch: number;
 }
 
 const defaults: RaftNodeLimits = { tickMs: 100, appliedPerTurnMax: 1_000, earlyBatch: 128 };
 
-/** With more pending writes than this the disk is the bottleneck, and more and smaller writes would not help. */
+/**
+ * While this many disk writes are pending, queued commands are never appended early (see `earlyBatch`). The disk is
+ * then the bottleneck, and more, smaller writes would not help.
+ */
 const pendingWritesMax = 16;
 
-/** Half of the largest batch of committed entries, since a full batch can end far below its limit. */
+/**
+ * After applying a batch of at least this many bytes, the server lets the event loop run before it applies the next
+ * batch. The value is half the maximum batch size, because a batch that is cut off at that maximum can be well below
+ * it.
+ */
 const appliedBytesPerTurnMax = 256 * 1024;
 
 /** The longest election timeout, in ticks. */
@@ -89,9 +99,9 @@ export class RaftNode {
   #appendScheduled = false;
   readonly #ticker: Ticker;
   readonly #coalescer: AppendCoalescer;
-  /** When the leader was last heard; the start time before that. */
+  /** When this server last heard from a leader; initially the time at which it started. */
   #lastContactMs: number;
-  /** Not null while a snapshot replaces the log. The core must not read the log in that time. */
+  /** Set while a snapshot is replacing the Raft log, during which the Raft core must not read the log. */
   #paused: { resolve: () => void; reject: (reason: ExpectedError) => void } | null = null;
   #halted: ExpectedError | null = null;
   readonly #clusterClock: ClusterClock;
@@ -165,7 +175,7 @@ export class RaftNode {
     return this.#clusterClock.ms;
   }
 
-  /** Milliseconds since a message of a leader, or since the start; 0 on the leader. */
+  /** Milliseconds since the last message from a leader, or since the start if there was none; 0 on the leader. */
   get lastContactMs(): number {
     return this.isLeader ? 0 : this.#ports.clock.nowMs() - this.#lastContactMs;
   }
@@ -195,9 +205,9 @@ export class RaftNode {
   }
 
   /**
-   * Resolves with the result when the command has been applied here. Rejects with the error of the state machine, or with
-   * BAD_REQUEST (see `checkCommand`), NOT_LEADER, BUSY (queue full, or a server is too old for the command), TOO_LARGE, CANNOT_WRITE (not written) or
-   * OUTCOME_UNKNOWN.
+   * Proposes a command, and resolves with its result once this server has applied it. Rejects with the state machine's
+   * error, or with BAD_REQUEST (see `checkCommand`), NOT_LEADER, BUSY (queue full, or a server is too old for the
+   * command), TOO_LARGE, CANNOT_WRITE (not written) or OUTCOME_UNKNOWN.
    */
   propose<Body extends CommandBody>(
     body: Body,
@@ -237,16 +247,22 @@ export class RaftNode {
     if (!this.isLeader) return Promise.reject(this.#notLeader());
     return this.#barriers.wait((context) => {
       this.#input((raft) => {
-        // After a pause, this read can arrive before the overdue tick. There may be a new leader by now.
+        // After a pause of this process, a read can arrive before the overdue tick. Do not trust the lease then,
+        // because there may be a new leader.
         if (this.#ticker.isLate) raft.expireLease();
-        // Followers wait for the end of a lease in their own ticks, and may have a lower `raft_multiplier`.
+        // Do not use the leader lease if this server's ticks are longer than the default. Followers measure the lease
+        // in their own ticks. With a lower `raft_multiplier` their ticks are shorter, so they could elect a new leader
+        // while this server still trusts its lease.
         const usesLease = mode === 'default' && this.#limits.tickMs <= defaults.tickMs;
         raft.read(context, usesLease ? 'lease' : 'index');
       });
     });
   }
 
-  /** Returns the result of the core. A started change is visible in `status().membership`. */
+  /**
+   * Starts a membership change, and returns the Raft core's result. A change that has started is visible in
+   * `status().membership`.
+   */
   changeMembership(target: MembershipTarget): ReturnType<Raft['changeMembership']> {
     return this.#call((raft) => raft.changeMembership(target));
   }
@@ -255,7 +271,7 @@ export class RaftNode {
     return this.#call((raft) => raft.transferLeadership(to));
   }
 
-  /** A single voter does not wait for the election timeout. */
+  /** Starts an election at once if this server is the only voter, instead of waiting for the election timeout. */
   #campaignIfSingleVoter(raft: Raft): void {
     const { membership } = raft.status();
     const isAlone = membership.outgoing === null && membership.voters.length === 1;
@@ -263,7 +279,9 @@ export class RaftNode {
     for (let tick = 0; tick < electionTicksMax && raft.status().role === 'follower'; tick++) raft.tick();
   }
 
-  /** As `#input`, with a result. Throws the reason when this server has stopped. */
+  /**
+   * Calls the Raft core like `#input`, but returns the call's result. If this server has stopped, throws the reason.
+   */
   #call<T>(call: (raft: Raft) => T): T {
     if (this.#halted !== null) throw this.#halted;
     try {
@@ -286,7 +304,10 @@ export class RaftNode {
     this.#drain();
   }
 
-  /** Inputs that arise while a batch is handled are drained after it, not inside it. */
+  /**
+   * Handles all pending output of the Raft core. It is not reentrant: output caused while a batch is being handled is
+   * processed after that batch.
+   */
   #drain(): void {
     this.#drainAgain = true;
     if (this.#draining) return;
@@ -356,7 +377,7 @@ export class RaftNode {
       return result;
     });
     this.#clusterClock.learn(fsm.state.clusterMs);
-    // Events are published before clients get their answers, so a client always finds the event of its own change.
+    // Publish the events before answering API clients, so that a client always finds the event of its own change.
     this.#publish(applied);
     this.#ports.indexNotifier.notify();
     const firstKept = applied.findLast((each) => each.trimmedTo !== null)?.trimmedTo;
@@ -367,7 +388,7 @@ export class RaftNode {
     }
     this.#barriers.applied(last.index);
     snapshotter.applied(committed);
-    // With many or large entries, other work of this process gets a turn before the next batch.
+    // After many or large entries, let other work in this process run before the next batch is applied.
     const bytes = committed.reduce((sum, { data }) => sum + data.length, 0);
     if (committed.length < this.#limits.appliedPerTurnMax && bytes < appliedBytesPerTurnMax)
       this.#ports.raft.applied(last.index);
@@ -399,13 +420,17 @@ export class RaftNode {
       this.#proposals.leadershipLost(softState.leader);
     }
     const nowMs = this.#ports.clock.nowMs();
-    // A leader without a quorum steps down after at most this time. There may have been a newer leader since then.
+    // Backdate the last contact by the longest election timeout. A leader without a quorum takes up to that long to
+    // step down, and a newer leader may have existed in that time.
     if (before.role === 'leader') this.#lastContactMs = nowMs - electionTicksMax * this.#limits.tickMs;
     if (softState.leader !== null) this.#lastContactMs = nowMs;
     for (const listener of this.#listeners) listener(softState);
   }
 
-  /** While a write is pending, proposals are collected for the next one. */
+  /**
+   * Schedules the queued proposals to be appended at the end of this turn of the event loop. While a disk write is
+   * pending, they wait for it to finish instead.
+   */
   #appendSoon(): void {
     if (this.#appendScheduled || this.#writes.count > 0) return;
     this.#appendScheduled = true;
@@ -423,7 +448,10 @@ export class RaftNode {
     this.#proposals.append((data) => this.#ports.raft.propose(data));
   }
 
-  /** Ignores messages and ticks from now on. Resolves when no write is pending; rejects when this server stops. */
+  /**
+   * Makes the node ignore messages and ticks from now on. Resolves when no write is pending; rejects if this server
+   * stops.
+   */
   #pause(): Promise<void> {
     return new Promise((resolve, reject) => {
       this.#paused = { resolve, reject };

@@ -14,7 +14,7 @@ export class ReadBarrier {
   /** Confirmed reads whose index is not yet applied. */
   #confirmed: Array<{ readonly index: number; readonly barrier: Barrier }> = [];
 
-  /** `ask` passes the number of the read to the core. */
+  /** Resolves when a read may be answered. `ask` must pass the given read id to the Raft core. */
   wait(ask: (context: number) => void): Promise<void> {
     this.#lastContext += 1;
     const context = this.#lastContext;
@@ -24,7 +24,7 @@ export class ReadBarrier {
     });
   }
 
-  /** Handles `Ready.reads`. */
+  /** Handles the Raft core's answers to read requests (`Ready.reads`). */
   answered(reads: readonly ReadState[], applied: number, leader: ServerId | null): void {
     for (const { context, index } of reads) {
       const barrier = this.#asked.get(context);

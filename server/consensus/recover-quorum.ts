@@ -34,7 +34,7 @@ import { loadState } from './snapshotter.ts';
 export interface DiskReport {
   readonly nodeId: ServerId;
   readonly clusterId: string;
-  /** This server and the servers that a recovery would remove. */
+  /** The servers in the Raft configuration: this server, and the others that a recovery would remove. */
   readonly servers: ReadonlyArray<{ readonly id: ServerId; readonly name: string; readonly voter: boolean }>;
   readonly hardState: HardState;
   readonly lastIndex: number;
@@ -49,20 +49,23 @@ export interface DiskReport {
 const skipReason =
   'the servers were recovered without a quorum and the latest changes may be lost: read the catalog again';
 
-/** The members of the recovered cluster. */
+/** The servers that make up the recovered cluster. */
 export interface RemainingServers {
   /** New RPC address of this server; '' keeps the old one. */
   readonly address: string;
-  /** Servers that will join: learners until they have the log. Node id → address. */
+  /** The addresses of the servers that will join, by node id. They are learners until they have copied the log. */
   readonly learners: Readonly<Record<ServerId, string>>;
 }
 
-/** Key in `meta.json` that records the progress of the swap. */
+/** Key in `meta.json` that records how far the swap of the old and new Raft log has come. */
 const recoveringKey = 'recovering';
 
 const identityKey = 'clusterIdentity';
 
-/** Reads the disk of a stopped server. It may write to it, so pass a copy. Rejects with BAD_REQUEST if there is no server. */
+/**
+ * Reads the disk of a stopped server. This may write to the disk, so pass a copy. Rejects with BAD_REQUEST if the data
+ * directory does not belong to a server.
+ */
 export async function inspectDisk(folder: ServerFolder, disk: Disk): Promise<DiskReport> {
   const { identity, storage, snapshots } = await open(folder, disk);
   try {
@@ -108,7 +111,7 @@ export function isRecovering(folder: ServerFolder): boolean {
   return typeof folder.meta[recoveringKey] === 'string';
 }
 
-/** Where the old log is kept. */
+/** Returns the folder in which a recovery keeps the old Raft log. */
 export function oldLogFolder(folder: ServerFolder): string {
   return `${folder.part('raft')}.before-recovery`;
 }
@@ -148,7 +151,8 @@ async function prepare(
     const uncertain = entries.filter(({ index }) => index > committed);
     const made: Entry[] = [
       ...certain,
-      // Terms do not decrease along a log, so the uncertain entries get the new term.
+      // The entries that may not be committed (`uncertain`) are moved behind this new entry. They get the new term too,
+      // because terms must not decrease along a Raft log.
       { index: committed + 1, term, kind: 'command', data: skip },
       ...uncertain.map((entry) => ({ ...entry, index: entry.index + 1, term })),
       { index: storage.lastIndex() + 2, term, kind: 'membership', data: encodeMembership(membership) },
@@ -218,7 +222,11 @@ interface Replayed {
   readonly wallMs: number;
 }
 
-/** `seenOffset` is the last event on this disk. All stored events are from committed entries. */
+/**
+ * Applies the whole Raft log to a fresh state machine, and finds the last entry known to be committed. `seenOffset` is
+ * the last event on this disk. Only committed entries produce stored events, so the entries up to that event are
+ * committed.
+ */
 async function replay(
   folder: ServerFolder,
   identity: ClusterIdentity,
@@ -230,7 +238,8 @@ async function replay(
   const fsm = new Fsm({ logId: identity.logId, membership: firstMembership(identity) }, (index) =>
     skipped.has(index),
   );
-  // Only committed entries are skipped, and a recovery must not change their index.
+  // Count the skipped entries as committed. Only a committed entry can have been skipped, and the recovery must not
+  // change its index.
   const commit = Math.max(storage.hardState.commit, ...skipped.list.map(({ index }) => index));
   if (snapshots.newest !== null) fsm.replace(await loadState(snapshots, snapshots.newest));
   const entries = storage.slice(fsm.state.index + 1, storage.lastIndex() + 1, Number.MAX_SAFE_INTEGER);

@@ -1,11 +1,12 @@
 /**
- * Lets the servers continue without a Raft entry whose application throws, all with the same state.
+ * Lets the servers skip a Raft entry that throws when it is applied, while keeping their states identical.
  *
- *     the entry throws ──▶ the server notes it in meta.json and exits ──▶ the operator skips it ──▶ the server starts again
+ *   the entry throws ──▶ the server notes it in meta.json and exits ──▶ the operator skips it ──▶ the server starts again
  *
- * The decision cannot be a Raft command, because no later entry can be applied. So each server has the list of skipped entries in
- * `meta.json`, and sends it with its Raft messages. A server takes over the entries of another server's list unless it has
- * applied them, and it ignores Raft messages while the lists differ. So the servers of a quorum have skipped the same entries.
+ * The decision to skip cannot be a Raft command, because no later entry can be applied. So each server keeps the list
+ * of skipped entries in `meta.json`, and sends it with its Raft messages. A server adopts the entries in another
+ * server's list unless it has already applied them, and ignores Raft messages while the two lists differ. As a result,
+ * all servers in a quorum have skipped the same entries.
  */
 import { ExpectedError } from '../../proto/errors.ts';
 import type { Logger } from '../../proto/logger.ts';
@@ -13,11 +14,11 @@ import type { RaftMessage, SkippedEntry } from '../../proto/raft.ts';
 import { type EntryFailure, repetitionKey } from '../fsm/entry-failure.ts';
 import type { ServerFolder } from '../host.ts';
 
-/** The entry at which this server has stopped. */
+/** The Raft entry that threw when it was applied, and so stopped this server. */
 export interface FailedEntry extends SkippedEntry {
   /** Why the entry must not be skipped; '' if it may be. */
   readonly obstacle: string;
-  /** Receivers that have got the alarm. */
+  /** The notification receivers that have been sent the alarm about this entry. */
   readonly notified: readonly string[];
 }
 
@@ -45,12 +46,15 @@ export class SkippedEntries {
     return this.#list;
   }
 
-  /** Null once the entry has been applied or skipped. */
+  /** The entry at which this server has stopped; null if there is none, or once it has been applied or skipped. */
   get failed(): FailedEntry | null {
     return this.#failed;
   }
 
-  /** Why this server ignores the leader; '' if it does not. */
+  /**
+   * Why this server ignores the leader's Raft messages, which it does while the two have skipped different entries; ''
+   * if it accepts them.
+   */
   get problem(): string {
     return this.#problem;
   }
@@ -59,7 +63,10 @@ export class SkippedEntries {
     return this.#list.some((entry) => entry.index === index);
   }
 
-  /** Notes the entry for `skip`. `lastOffset` is the last event in this server's event log. Rejects with CANNOT_WRITE. */
+  /**
+   * Saves the failed entry, so that an operator can `skip` it. `lastOffset` is the last event in this server's event
+   * log. Rejects with CANNOT_WRITE.
+   */
   noteFailure({ entry, offset, body }: EntryFailure, lastOffset: number): Promise<void> {
     const { index } = entry;
     let obstacle = '';
@@ -71,19 +78,25 @@ export class SkippedEntries {
     return this.#save();
   }
 
-  /** Notes that this receiver has got the alarm about the failed entry. Rejects with CANNOT_WRITE. */
+  /** Saves that this receiver has been sent the alarm about the failed entry. Rejects with CANNOT_WRITE. */
   noteNotified(receiver: string): Promise<void> {
     this.#failed &&= { ...this.#failed, notified: [...this.#failed.notified, receiver] };
     return this.#save();
   }
 
-  /** Forgets the failed entry when the server is past it, for example with a corrected version. Rejects with CANNOT_WRITE. */
+  /**
+   * Forgets the failed entry once the server has got past it, for example after an upgrade that fixes the bug. Rejects
+   * with CANNOT_WRITE.
+   */
   forgetFailure(): Promise<void> {
     this.#failed = null;
     return this.#save();
   }
 
-  /** The operator's decision on a stopped server. Can be repeated. Rejects with BAD_REQUEST unless the server has stopped at this entry. */
+  /**
+   * Marks the failed entry as skipped, on an operator's request while the server is stopped. Repeating the call is
+   * harmless. Rejects with BAD_REQUEST unless the server has stopped at this entry and it can be skipped.
+   */
   async skip(index: number): Promise<void> {
     if (this.has(index)) return;
     const failed = this.#failed;
@@ -100,15 +113,16 @@ export class SkippedEntries {
     await this.#save();
   }
 
-  /** Adds the list to a batch of messages for another server. */
+  /** Attaches the list of skipped entries to a batch of messages for another server. */
   attachTo(messages: readonly RaftMessage[]): readonly RaftMessage[] {
     if (this.#list.length === 0) return messages;
     return messages.map((message) => ({ ...message, skipped: this.#list }));
   }
 
   /**
-   * Whether Raft may get this message. Takes over the sender's skipped entries if this server has applied none of them. Raft
-   * repeats the messages that are ignored until they are saved; `onFault` is called if that fails.
+   * Whether this message may be passed to Raft, which requires that both servers skip the same entries. Adopts the
+   * sender's skipped entries if this server has applied none of them. Messages are ignored until the new list is saved,
+   * and Raft sends them again. `onFault` is called if saving fails.
    */
   admit(
     message: RaftMessage,
@@ -118,7 +132,8 @@ export class SkippedEntries {
   ): boolean {
     const theirs = message.skipped ?? [];
     const missing = theirs.filter(({ index }) => !this.has(index));
-    // After a restart, the event log can show that an entry was applied before the state machine has come to it again.
+    // Also compare the event offset. After a restart, the event log can show that an entry was applied before the state
+    // machine has replayed that far.
     const applied = missing.find(({ index, offset }) => position.index >= index || position.offset > offset);
     if (applied === undefined && missing.length > 0) {
       for (const { index } of missing)
@@ -136,7 +151,10 @@ export class SkippedEntries {
     return applied === undefined && onlyOwn === undefined && this.#pendingSaves === 0;
   }
 
-  /** One write at a time, because each replaces the whole file. */
+  /**
+   * Saves the skipped entries and the failed entry to `meta.json`. Writes run one at a time, because each replaces the
+   * whole file.
+   */
   #save(): Promise<void> {
     this.#pendingSaves += 1;
     const saved = this.#saved.then(async () => {

@@ -24,21 +24,21 @@ export interface SnapshotterPorts {
   readonly events: Pick<EventLog, 'flushed' | 'reset'>;
   readonly fsm: Fsm;
   readonly logger: Logger;
-  /** Written into the header of each snapshot. */
+  /** The ids of the cluster and of this server, which are written into the header of each snapshot. */
   readonly origin: { readonly clusterId: string; readonly nodeId: string };
   rpc(server: ServerId): Rpc;
 }
 
 export interface SnapshotLimits {
-  /** Number of entries after which a new snapshot is taken; more for a large state. Default 16,384. */
+  /** Number of entries after which a new snapshot is taken. Default 16,384. The limit grows when the state is large. */
   readonly entriesMax: number;
-  /** Bytes of entries after which a new snapshot is taken; more for a large state. Default 64 MiB. */
+  /** Bytes of entries after which a new snapshot is taken. Default 64 MiB. The limit grows when the state is large. */
   readonly bytesMax: number;
 }
 
 /** The part of `RaftNode` that is used here. */
 export interface SnapshotHost {
-  /** Resolves when no write is pending. Raft is paused until `installed` is called. */
+  /** Pauses Raft until `installed` is called. Resolves when no write is pending. */
   pause(): Promise<void>;
   installed(meta: SnapshotMeta): void;
   failed(): void;
@@ -49,8 +49,9 @@ export interface SnapshotHost {
 const defaults: SnapshotLimits = { entriesMax: 16_384, bytesMax: 64 * 1024 * 1024 };
 
 /**
- * When the last snapshot is larger than these sizes, the limit of the same name grows in proportion. So the cost of snapshots per write
- * does not grow with the state.
+ * The limits that trigger a snapshot (`entriesMax` and `bytesMax`) grow in proportion once the last snapshot is larger
+ * than these sizes in bytes. For example, after a snapshot of 32 MiB, `entriesMax` doubles. This keeps the cost of
+ * snapshots per write from growing with the state.
  */
 const scalesFrom = { entriesMax: 16 * 1024 * 1024, bytesMax: 128 * 1024 * 1024 };
 
@@ -82,14 +83,14 @@ export class Snapshotter {
     this.#host = host;
   }
 
-  /** Waits for the current snapshot. */
+  /** Cancels any fetch, and waits until the snapshot in progress has finished. */
   async stop(): Promise<void> {
     this.#stopped = true;
     this.#fetching?.abort(new ExpectedError('STOPPING'));
     await this.#work;
   }
 
-  /** These entries were applied. */
+  /** Counts the entries that were just applied, and takes a snapshot when a limit is reached. */
   applied(entries: readonly Entry[]): void {
     for (const entry of entries) {
       this.#bytes += entry.data.length;
@@ -130,7 +131,7 @@ export class Snapshotter {
     this.#fetching?.abort(new ExpectedError('NOT_LEADER', 'the leader has changed'));
   }
 
-  /** Handles `snapshot.read`. */
+  /** Handles the RPC `snapshot.read`: returns one chunk of a snapshot to a server that is fetching it. */
   async serve(
     { meta, position }: { readonly meta: SnapshotMeta; readonly position: number },
     peer: ServerId,
@@ -172,13 +173,13 @@ export class Snapshotter {
       state = await loadState(this.#ports.snapshots, await this.#pull(from, meta, signal));
       signal.throwIfAborted();
     } catch (error) {
-      // Nothing has changed here, and the leader will offer a snapshot again.
+      // A failed fetch is harmless: nothing on this server has changed, and the leader will offer a snapshot again.
       const reason = messageOf(signal.aborted ? signal.reason : error);
       logger.warn(`cannot fetch the snapshot at index ${meta.index} from server ${from}: ${reason}`);
       if (!signal.aborted) this.#host?.failed();
       return;
     }
-    // While Raft is paused, the leader cannot change before the snapshot is installed.
+    // Pause Raft, so that this server cannot follow a new leader before the snapshot is installed.
     await this.#host?.pause();
     await events.reset(state.events);
     await log.installSnapshot(meta);

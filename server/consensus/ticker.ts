@@ -1,6 +1,6 @@
 /**
- * Ticks for the Raft core. After a pause of the process there is only one late tick, however long the pause was: no messages
- * could be received in that time, so missing heartbeats mean nothing.
+ * Generates the ticks for the Raft core. After a pause of the process there is only one late tick, however long the
+ * pause was. No messages could be received in that time, so the missing heartbeats must not trigger an election.
  */
 import type { Clock, Timer } from '../../proto/host.ts';
 

@@ -5,7 +5,10 @@ import type { ServerId } from '../../proto/raft.ts';
 import type { PeerStatus } from '../raft/ready.ts';
 import type { RaftNode } from './raft-node.ts';
 
-/** Enough for the transfer, which the core gives up after an election timeout, and the election. */
+/**
+ * Timeout of a leadership transfer. It covers the transfer itself, which the Raft core abandons after an election
+ * timeout, and the election that follows.
+ */
 const transferMs = 3_000;
 
 /**

@@ -1,6 +1,7 @@
 /**
- * Keeps the sender of a skipped entry from stopping the servers again: agents, API clients and tasks of the leader all repeat a
- * write that got no answer. The leader applies such a command to a copy of the state first, and refuses it if that throws.
+ * Prevents a retry of a skipped Raft entry from stopping the servers again, since agents, API clients and the leader's
+ * tasks all retry a write that got no response. The leader first applies such a command to a copy of the state, and
+ * refuses the command if that throws.
  */
 import { ExpectedError } from '../../proto/errors.ts';
 import type { SkippedEntry } from '../../proto/raft.ts';
@@ -8,7 +9,9 @@ import { type Command, type CommandBody, encodeCommand } from '../fsm/command.ts
 import { EntryFailure, repetitionKey } from '../fsm/entry-failure.ts';
 import type { Fsm } from '../fsm/fsm.ts';
 
-/** The error (BAD_REQUEST) for a command that resembles a skipped entry and throws too; null for any other command. */
+/**
+ * Returns a BAD_REQUEST error if the command resembles a skipped entry and also throws in a trial run; otherwise null.
+ */
 export function refusalAfterTrial(
   fsm: Fsm,
   skipped: readonly SkippedEntry[],
@@ -21,13 +24,16 @@ export function refusalAfterTrial(
   if (similar === undefined || firstFailure(fsm, command, [body]) === -1) return null;
   const text = `this write is refused because it would stop the servers, as the skipped Raft log entry ${similar.index} did`;
   if (body.kind !== 'journal') return new ExpectedError('BAD_REQUEST', text);
-  // The agent sets aside the record that the error names, and delivers the other records.
+  // The command is a batch of an agent's changes. Find the change that throws and name it in the error, so that the
+  // agent can set it aside and deliver its other changes.
   const singles = body.records.map((record) => ({ ...body, records: [record] }));
   const at = Math.max(0, firstFailure(fsm, command, singles));
   return new ExpectedError('BAD_REQUEST', `records.${at}: ${text}`);
 }
 
-/** Applies the bodies to one copy of the state. Returns the position of the first that throws, or -1. */
+/**
+ * Applies the commands in order to one copy of the state. Returns the position of the first command that throws, or -1.
+ */
 function firstFailure(fsm: Fsm, command: Command, bodies: readonly CommandBody[]): number {
   const copy = fsm.copy();
   return bodies.findIndex((body) => {

@@ -14,9 +14,12 @@ export interface Authority {
   readonly caKey: string;
   readonly datacenter: string;
   readonly certificateTtlMs: number;
-  /** Null on all servers but the first. */
+  /** The enrollment data that `rollcall init` prepared for the first server. Null on all other servers. */
   readonly initial: InitialEnrollment | null;
-  /** Resolves with PEM. `publicKey` is the SubjectPublicKeyInfo of a P-256 key, in base64. */
+  /**
+   * Issues a certificate for a node and returns it in PEM format. `publicKey` is the SubjectPublicKeyInfo of a P-256
+   * key, in base64.
+   */
   issue(subject: { node: string; role: Role; publicKey: string }): Promise<string>;
 }
 
@@ -24,12 +27,18 @@ export function makeAccessorIds(random: Random): EnrolledNode['accessorIds'] {
   return { agent: makeUuid(random), dns: makeUuid(random), admin: makeUuid(random) };
 }
 
-/** Throws NO_LEADER in the moment between the first election and the first write, so that the caller tries again. */
+/**
+ * Throws NO_LEADER until the first leader has written the initial enrollment data. That takes only a moment after the
+ * first election, and the error makes the caller retry.
+ */
 export function requireInitialized(state: Readonly<EnrollmentState>): void {
   if (state.caFingerprint === '') throw new ExpectedError('NO_LEADER', 'the first server is still starting');
 }
 
-/** Throws a `HandshakeError` if the certificate is that of a removed node or of another one. `state` is null outside of a cluster. */
+/**
+ * Throws a `HandshakeError` if the certificate belongs to a removed node, or to a node other than `node`. `state` is
+ * null while this server is in no cluster.
+ */
 export function checkCertificate(
   state: Readonly<EnrollmentState> | null,
   node: string,

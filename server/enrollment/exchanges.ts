@@ -1,4 +1,7 @@
-/** Answers hosts that enroll or rejoin; see `proto/enrollment/exchange.ts`. A caller without a valid token causes no write and no signature. */
+/**
+ * Answers hosts that enroll or rejoin; see `proto/enrollment/exchange.ts`. For a caller without a valid join token, the
+ * server writes nothing to the Raft log and signs no certificate.
+ */
 
 import { hashSecret } from '../../proto/acl/secret.ts';
 import {
@@ -30,7 +33,10 @@ export interface EnrollmentExchangesPorts extends RejoinPorts {
   onBug(error: unknown, where: string): void;
 }
 
-/** In a minute. Further refusals are neither logged one by one nor sent to the leader. */
+/**
+ * Number of refused enrollments per minute, from one address and in total, that are logged individually. Beyond these
+ * limits, the server only counts further refusals, and refuses invalid requests without asking the leader.
+ */
 export const refusalsPerAddressMax = 5;
 export const refusalsMax = 50;
 const requestTimeoutMs = 5_000;
@@ -50,7 +56,10 @@ export class EnrollmentExchanges {
     });
   }
 
-  /** Never rejects. The stream stays in the budget of the RPC port, which limits their number. */
+  /**
+   * Handles one enrollment connection, and never rejects. The connection keeps counting against the RPC port's limit
+   * for unauthenticated connections, which bounds how many enrollments are open.
+   */
   async accept(stream: ByteStream): Promise<void> {
     if (this.#isStopped) return stream.destroy();
     const { authority, clock } = this.#ports;
@@ -70,7 +79,7 @@ export class EnrollmentExchanges {
       sendMessage(stream, await (rejoin ? this.#rejoin(rejoin, stream) : this.#answer(request, stream)));
       stream.end();
     } catch (error) {
-      // Each host closes its first connections after the greeting.
+      // Expected errors are normal here, because every host closes its first connections right after the greeting.
       if (!isExpected(error)) this.#ports.onBug(error, 'enrollment');
       stream.destroy();
     } finally {
@@ -86,8 +95,10 @@ export class EnrollmentExchanges {
   }
 
   /**
-   * The leader decides, because this server may not have the newest token yet. After too many refusals it is asked only if this
-   * server has no objection, so that valid hosts behind the same address still enroll.
+   * Decides whether a host may enroll, and returns the refusal or null. Normally the leader decides, because this
+   * server may not have the newest join token yet. After too many refusals, this server protects the leader: it first
+   * checks each request against its own state, and forwards only the requests that pass. It does not block the address,
+   * because valid hosts may share it.
    */
   async #decide(params: ParamsOf<'enrollment.enroll'>, address: string): Promise<Refusal | null> {
     const { state, clock, rpc } = this.#ports;
@@ -118,7 +129,8 @@ export class EnrollmentExchanges {
       return { outcome: 'refused', message, isEnrolled: false };
     }
     const host = { ...request.host, publicKey: certificate.publicKey };
-    // A copy has the key and the name of its original. Its request would count as a repetition, and replace the original's tokens.
+    // Detect a cloned host, which has the same key and name as the original. Its request would otherwise count as a
+    // repeated enrollment, and replace the original's tokens.
     const member = runningMember(this.#ports, host.node);
     const hasEnrolled = this.#ports.state()?.enrolledNodes.get(host.node)?.publicKey === host.publicKey;
     if (

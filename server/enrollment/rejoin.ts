@@ -1,11 +1,13 @@
 /**
- * Gives an enrolled host the current gossip keys and servers. The certificate of the host is its only proof, because a host that
- * was off during a key rotation has no gossip key that still works.
+ * Gives an enrolled host the current gossip keys and server addresses. The host proves its identity only with its
+ * certificate, because a host that was off during a key rotation has no gossip key that still works.
  *
- * A removed host must not get a new key, and this server may not have heard of the removal yet. So the leader is asked. Without a
- * leader, this server gives a client agent only the keys that it had under its last leader: newer keys may be from a rotation after
- * a removal that it has missed. Another server gets newer keys too, and also before Raft runs here: that server has the
- * key of the CA anyway, and may be needed for a quorum.
+ * A removed host must not receive a new key. This server may not have heard of the removal yet, so it asks the leader
+ * first. Without a leader, this server answers a client agent only if its own keys have not changed since it last had a
+ * leader: newer keys may come from a rotation after a removal that this server has missed.
+ *
+ * A requesting server does receive newer keys, even before Raft runs on this server. It has the private key of the CA
+ * anyway, and may be needed for a quorum.
  */
 import type {
   RejoinAnswer,
@@ -26,24 +28,30 @@ export interface RejoinPorts {
   /** Node name of this server. */
   readonly name: string;
   readonly gossip: Pick<GossipView, 'members'>;
-  /** Whether the Raft configuration has this node id. Any member can announce that it is a server. */
+  /**
+   * Whether this node ID is in the Raft configuration. Gossip cannot be trusted for this, because any member can
+   * announce that it is a server.
+   */
   isServer(nodeId: string): boolean;
-  /** Of this server; null until Raft runs. */
+  /** Returns this server's replicated state, or null until Raft is running. */
   state(): Readonly<State> | null;
-  /** Null while this server is in no cluster. */
+  /** Returns the identity of the cluster, or null while this server is in no cluster. */
   cluster(): Pick<ClusterIdentity, 'clusterId' | 'formerly'> | null;
   hasLeader(): boolean;
-  /** Whether this server has had a leader while it had its current gossip keys. */
+  /** Whether this server has had a leader at any time since it received its current gossip keys. */
   hadLeaderWithKeys(): boolean;
-  /** Another server of this cluster has asked, and listens at this RPC address. */
+  /** Called with the RPC address of another server of this cluster when that server asks to rejoin. */
   onServerAsked(address: string): void;
-  /** The methods of this server. */
+  /** Returns an RPC client for this server's own methods. */
   rpc(): Pick<Rpc, 'call'>;
   /** The gossip keys, the primary key first, and their version. */
   keyring(): { readonly keys: readonly Uint8Array[]; readonly version: number };
 }
 
-/** Causes no write and no signature. A caller without a valid certificate learns nothing, and causes no call to the leader. */
+/**
+ * Answers a rejoin request, without writing to the Raft log or signing anything. A caller without a valid certificate
+ * learns nothing and causes no call to the leader.
+ */
 export async function answerRejoin(
   ports: RejoinPorts,
   request: RejoinRequest,
@@ -51,14 +59,15 @@ export async function answerRejoin(
 ): Promise<RejoinAnswer> {
   if (!certificate?.isVerified || certificate.enrolledAs === null) return { outcome: 'invalidCertificate' };
   const node = certificate.enrolledAs;
-  // Read first: keys from after the answer of the leader could be from after a removal of this host.
+  // Read the keys before asking the leader. Keys read after its answer could come from a rotation that followed this
+  // host's removal.
   const { keys, version } = ports.keyring();
   const hasLeader = ports.hasLeader();
   try {
     const host = { node, publicKey: certificate.publicKey };
     const state = ports.state();
     const own = state && rejoinRefusalOf(state, host);
-    // A removal is final, so a removed host cannot keep the leader busy.
+    // A removal is final, so refuse without asking the leader. That way a removed host cannot keep the leader busy.
     if (own === 'removed') return { outcome: own };
     if (!isSameCluster(ports, request, certificate)) return { outcome: 'otherCluster' };
     if (certificate.isServer && request.address !== undefined) ports.onServerAsked(request.address);
@@ -89,7 +98,10 @@ export function runningMember({ gossip }: RejoinPorts, node: string): RunningMem
   return member === undefined ? null : { nodeId: member.id, address: formatAddress(member) };
 }
 
-/** The servers of the cluster except `node`, in a stable order. Those that are down are included, because they may return. */
+/**
+ * Returns the addresses of all servers of the cluster except `node`, in a stable order. Servers that are down are
+ * included, because they may return.
+ */
 export function otherServers({ gossip, isServer }: RejoinPorts, node: string): ServerAddresses[] {
   return gossip
     .members()
@@ -101,7 +113,10 @@ export function otherServers({ gossip, isServer }: RejoinPorts, node: string): S
     .sort((one, other) => (one.gossip < other.gossip ? -1 : 1));
 }
 
-/** As in the RPC handshake, client agents follow a cluster through a recovery of the quorum, and servers do not. */
+/**
+ * Whether the requesting host belongs to this cluster. A cluster gets a new ID when it is recovered after losing its
+ * quorum. As in the RPC handshake, a client agent may still have an earlier ID, but a server may not.
+ */
 function isSameCluster(
   ports: RejoinPorts,
   { clusterId }: RejoinRequest,

@@ -1,6 +1,7 @@
 /**
- * Fetches missing events from another server: those before a snapshot that this server received, and those that its disk has
- * lost. Until then, subscribers get them through this server from a server that has them.
+ * Fetches the events that this server is missing from another server: events from before a snapshot that it received,
+ * and events that its disk has lost. Until they are fetched, this server relays them to its subscribers from a server
+ * that has them.
  */
 
 import { isExpected, messageOf } from '../../proto/errors.ts';
@@ -21,8 +22,8 @@ export interface OtherServers {
 }
 
 /**
- * The events after `after` without interruption, from the first server that has them. Ends when that server disconnects or has
- * a gap, and without events when no server has them.
+ * Streams the consecutive events after the offset `after` from the first server that has them. The stream ends when
+ * that server disconnects or reaches offsets that the log has skipped. It is empty if no server has the events.
  */
 export async function* fetchFromPeers(
   { otherServers, rpc }: OtherServers,
@@ -95,7 +96,10 @@ async function fetchRange(
   if (batch.length > 0) await keep(events, batch);
 }
 
-/** False when the missing range has changed, because events were trimmed or the log was reset. */
+/**
+ * Stores a batch of fetched events. Returns false if the batch no longer fits the missing range, because events were
+ * trimmed or the log was reset.
+ */
 async function keep(events: EventLog, batch: readonly StoredEvent[]): Promise<boolean> {
   const missing = events.missing;
   const fitting = batch.filter(

@@ -34,7 +34,7 @@ export interface PageLimits {
 
 export class EventCache {
   readonly #bytesMax: number;
-  /** Ascending by offset. Offsets are missing where the log has a gap. */
+  /** The cached events in ascending order of offset. Offsets are missing where the log has a gap. */
   readonly #events: StoredEvent[] = [];
   #bytes = 0;
 
@@ -54,7 +54,10 @@ export class EventCache {
     this.#bytes += event.json.length;
   }
 
-  /** Removes the oldest events when the cache is full, but none that is not on disk yet. `flushed` is the last offset on disk. */
+  /**
+   * Removes the oldest events when the cache is full, but keeps those that are not on disk yet. `flushed` is the last
+   * offset on disk.
+   */
   shrink(flushed: number): void {
     if (this.#bytes <= this.#bytesMax) return;
     // Removes a tenth more than necessary, so that the array is not moved for every single event.
@@ -71,7 +74,7 @@ export class EventCache {
     return this.#events[this.#indexOf(offset)];
   }
 
-  /** Consecutive events from an offset on; undefined when that one is not cached. */
+  /** Returns consecutive events starting at `offset`, or undefined if the event at `offset` is not cached. */
   read(offset: number, { limit, bytesMax }: PageLimits): StoredEvent[] | undefined {
     const start = this.#indexOf(offset);
     if (start === -1) return undefined;
@@ -84,7 +87,7 @@ export class EventCache {
     return this.#events.slice(start, end);
   }
 
-  /** Binary search; -1 when the event is not cached. */
+  /** Finds the position of an event by binary search; -1 if the event is not cached. */
   #indexOf(offset: number): number {
     let low = 0;
     let high = this.#events.length - 1;

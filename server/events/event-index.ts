@@ -17,11 +17,17 @@ import type { EventSource } from './subscription.ts';
 export type IndexSource = Pick<EventSource, 'logId' | 'first' | 'last' | 'read'>;
 
 const page: PageLimits = { limit: 1_000, bytesMax: 1024 * 1024 };
-/** 120 MB. Of a longer log, the oldest events are not indexed. */
+/**
+ * Default for the maximum number of indexed events, which take 120 MB. If the log is longer, its oldest events are not
+ * indexed.
+ */
 const eventsMaxDefault = 5_000_000;
-/** So short that the new events are usually still in memory. */
+/** Interval at which new events are indexed. It is short enough that they are usually still in memory. */
 const intervalMs = 10_000;
-/** Shorter periods without a leader are ignored: gossip needs longer to detect a failure. */
+/**
+ * Minimum length of a period without a leader for it to be listed. Shorter periods cannot hide a failure, because
+ * gossip needs longer to detect one.
+ */
 const leaderlessMsMin = 10_000;
 /** Maximum number of stored periods without a leader; the oldest are removed first. */
 const leaderlessMax = 1_000;
@@ -32,7 +38,7 @@ export class EventIndex {
   readonly #eventsMax: number;
   #columns = new IndexColumns(1);
   #logId = '';
-  /** `first` of the source when it was last read. */
+  /** The event log's first offset when the index last read it. */
   #sourceFirst = 1;
   #last = 0;
   #leaderless: LeaderLossTime[] = [];
@@ -44,7 +50,7 @@ export class EventIndex {
     this.#eventsMax = eventsMax;
   }
 
-  /** Replaced when the index is built again. */
+  /** The indexed events. This object is replaced when the index is rebuilt. */
   get columns(): IndexColumns {
     return this.#columns;
   }
@@ -59,7 +65,7 @@ export class EventIndex {
     return this.#leaderless;
   }
 
-  /** Reads the log to its end, unless `signal` aborts. Simultaneous calls share the work. */
+  /** Indexes the events up to the end of the log, unless `signal` aborts. Simultaneous calls share the work. */
   async catchUp(signal?: AbortSignal): Promise<void> {
     this.#working ??= this.#readOn(signal).finally(() => {
       this.#working = null;
@@ -67,7 +73,7 @@ export class EventIndex {
     return this.#working;
   }
 
-  /** A background task. */
+  /** Keeps the index up to date in the background until `signal` aborts. */
   follow(clock: Clock, signal: AbortSignal): Promise<void> {
     return every({ clock, signal, intervalMs }, () => this.catchUp(signal));
   }
@@ -82,7 +88,7 @@ export class EventIndex {
     }
   }
 
-  /** Null when the event has been trimmed. */
+  /** Reads one event; null if it has been trimmed. */
   async event(offset: number): Promise<HealthEvent | null> {
     const [stored] = await this.read(offset - 1, { limit: 1, bytesMax: 1 });
     return stored?.event ?? null;
@@ -91,7 +97,7 @@ export class EventIndex {
   async #readOn(signal: AbortSignal | undefined): Promise<void> {
     const source = this.#source;
     while (!signal?.aborted) {
-      // The log was replaced, or missing events were fetched.
+      // Rebuild the index if the log was replaced, or if older events were fetched from another server.
       if (source.logId !== this.#logId || source.first < this.#sourceFirst) this.#begin();
       this.#sourceFirst = source.first;
       this.#columns.trim(source.first, this.#eventsMax);

@@ -1,9 +1,9 @@
 /**
- * All health events in order, with the consecutive offsets that the state machine gives them: 1, 2, 3 …
+ * The event log: all health events in order, with the consecutive offsets 1, 2, 3 … that the state machine assigns.
  *
- * An event can be read as soon as it was appended, before it is on disk: it is committed, and the Raft log is durable. A
- * snapshot waits for `flushed`. After a restart the state machine applies the end of the Raft log again: events that are
- * already stored are compared and not written twice.
+ * An event can be read as soon as it is appended, even before it is on disk, because it is committed in the durable
+ * Raft log. A snapshot waits for `flushed`. After a restart the state machine applies the end of the Raft log again.
+ * Events that are already stored are then compared with the stored copy instead of being written twice.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { assert } from '../../proto/assert.ts';
@@ -15,10 +15,10 @@ import { type Gap, gapAt, nextOffsetAfterGap } from '../fsm/offset-gaps.ts';
 import { EventCache, type PageLimits, StoredEvent } from './event-cache.ts';
 import { LogRanges, type LogRangesOptions, type OffsetRange } from './log-ranges.ts';
 
-/** Position of the state machine: `State.events` of a snapshot or of a new cluster. */
+/** The event offsets as the state machine knows them: `State.events` of a snapshot or of a new cluster. */
 export interface LogPosition {
   readonly logId: string;
-  /** First offset that retention keeps. */
+  /** Offset of the oldest event that retention has not removed. */
   readonly first: number;
   /** Last offset; 0 before the first event. */
   readonly last: number;
@@ -26,15 +26,15 @@ export interface LogPosition {
 }
 
 export interface EventLogOptions extends LogRangesOptions {
-  /** Bytes of JSON of the newest events in memory. Default 4 MiB. */
+  /** Size of the in-memory cache of the newest events, in bytes of JSON. Default 4 MiB. */
   readonly memoryBytesMax?: number;
 }
 
-/** Events that are read at once to compare them with repeated ones. */
+/** How many stored events are read at once, to compare them with events that are appended again after a restart. */
 const comparedPage: PageLimits = { limit: 500, bytesMax: 1024 * 1024 };
 
 export class EventLog {
-  /** Called once, when the log cannot be written or contains another event than the servers agreed on. */
+  /** Called once if the log cannot be written, or if it contains an event that differs from the committed one. */
   onFault: ((error: ExpectedError) => void) | null = null;
 
   readonly #disk: Disk;
@@ -45,9 +45,12 @@ export class EventLog {
   #recent!: EventCache;
   #position!: LogPosition;
   #fault: ExpectedError | null = null;
-  /** Resolves when the newest events are durable or have failed. */
+  /** Resolves when the write of the newest events has become durable or has failed. */
   #written: Promise<void> = Promise.resolve();
-  /** Events on disk that were appended again and have not been compared yet. */
+  /**
+   * Events that were appended again although they are already on disk, and still have to be compared with the stored
+   * copy.
+   */
   #repeated: StoredEvent[] = [];
   #comparing: Promise<void> | null = null;
 
@@ -76,12 +79,18 @@ export class EventLog {
     return this.#position.logId;
   }
 
-  /** First offset from which on this server has all events. Rises with retention and falls when missing events were fetched. */
+  /**
+   * The lowest offset from which this server has every event. It rises when retention trims the log, and falls when
+   * missing events are fetched.
+   */
   get first(): number {
     return Math.max(this.#position.first, this.#ranges.firstContiguous(this.#position.gaps));
   }
 
-  /** Last offset; 0 before the first event. Ahead of the state machine while that applies the Raft log again. */
+  /**
+   * Offset of the newest event; 0 before the first event. It is ahead of the state machine while that replays the Raft
+   * log after a restart.
+   */
   get last(): number {
     return this.#ranges.last;
   }
@@ -91,7 +100,7 @@ export class EventLog {
     return this.#ranges.flushed;
   }
 
-  /** Damage found so far. The files were renamed to `….damaged`; their events are missing. */
+  /** The corruption found so far. The affected files were renamed to `….damaged`, and their events count as missing. */
   get damage(): readonly LogCorruption[] {
     return this.#ranges.damage;
   }
@@ -101,12 +110,12 @@ export class EventLog {
     return this.#ranges.missing(this.#position.first, this.#position.gaps);
   }
 
-  /** The gap that contains this offset. */
+  /** Returns the gap (a range of skipped offsets) that contains this offset, or undefined. */
   gapAt(offset: number): Gap | undefined {
     return gapAt(this.#position.gaps, offset);
   }
 
-  /** The state machine skipped these offsets; the next event follows them. */
+  /** Records a range of offsets that the state machine has skipped. The next event follows that gap. */
   skip(gap: Gap): void {
     if (this.#fault) throw this.#fault;
     const { gaps } = this.#position;
@@ -133,7 +142,10 @@ export class EventLog {
     this.#notify();
   }
 
-  /** Resolves when all appended events are durable and all repeated ones have been compared. Rejects after a fault. */
+  /**
+   * Resolves when all appended events are durable, and all events that were appended again have been compared with
+   * their stored copy. Rejects after a fault.
+   */
   async flushed(): Promise<void> {
     await this.#written;
     await this.#comparing;
@@ -141,9 +153,9 @@ export class EventLog {
   }
 
   /**
-   * The events that follow `after`, possibly fewer than `limits` allow; `[]` at the end of the log. Skips a gap: `gapAt` tells
-   * where there is one. Rejects with OFFSET_TRIMMED when this server does not have the next event; `data.first` is the first
-   * offset from which on it has all.
+   * Reads the events after the offset `after`, possibly fewer than `limits` allow; `[]` at the end of the log. Gaps are
+   * skipped silently, and `gapAt` tells where they are. Rejects with OFFSET_TRIMMED if this server does not have the
+   * next event. The error's `data.first` is the first offset from which this server has all events.
    */
   async read(after: number, limits: PageLimits): Promise<readonly StoredEvent[]> {
     const recent = this.readRecent(after, limits);
@@ -154,7 +166,10 @@ export class EventLog {
     return events;
   }
 
-  /** As `read`, without waiting; undefined when the next event has to be read from disk. */
+  /**
+   * Reads events like `read`, but synchronously from memory. Returns undefined if the next event must be read from
+   * disk.
+   */
   readRecent(after: number, limits: PageLimits): readonly StoredEvent[] | undefined {
     const next = nextOffsetAfterGap(this.#position.gaps, after + 1);
     if (next > this.last) return [];
@@ -175,7 +190,10 @@ export class EventLog {
     return () => this.#listeners.delete(listener);
   }
 
-  /** Removes the events before `firstRetained`. Readers no longer get them at once; resolves when the files are deleted. */
+  /**
+   * Removes the events before `firstKept`. They become unreadable immediately, and the promise resolves when their
+   * files are deleted.
+   */
   async trim(firstKept: number): Promise<void> {
     if (firstKept <= this.#position.first) return;
     const gaps = this.#position.gaps.filter(({ to }) => to >= firstKept);
@@ -183,7 +201,10 @@ export class EventLog {
     await this.#ranges.trim(firstKept).catch((error: unknown) => this.#fail(error));
   }
 
-  /** Stores events of another server at the beginning of `missing`. Resolves when they are durable. */
+  /**
+   * Stores events fetched from another server, which must start at the beginning of `missing`. Resolves when they are
+   * durable.
+   */
   async backfill(events: readonly StoredEvent[]): Promise<void> {
     if (events.length === 0) return;
     const { missing } = this;
@@ -191,7 +212,10 @@ export class EventLog {
     await this.#ranges.backfill(missing, events);
   }
 
-  /** Follows a snapshot that replaced the state. With another log id, all stored events are deleted. */
+  /**
+   * Makes the event log continue from the offsets of a snapshot that has replaced the state. If the snapshot belongs to
+   * another event log, all stored events are deleted.
+   */
   async reset(position: LogPosition): Promise<void> {
     await this.flushed();
     if (position.logId === this.logId) {
@@ -217,7 +241,7 @@ export class EventLog {
       recent.shrink(event.offset);
     });
     this.#recent = recent;
-    // A copy, because the state machine changes its own.
+    // Copy the position, because the state machine keeps changing the original object.
     this.#position = { ...position };
     await this.#ranges.trim(position.first);
   }
@@ -233,7 +257,10 @@ export class EventLog {
     for (const listener of this.#listeners) listener();
   }
 
-  /** The same event again is normal after a restart; a different event with its offset is a fault. */
+  /**
+   * Compares an event that is appended again with the stored copy. The same event is normal after a restart, but a
+   * different event at that offset is a fault.
+   */
   #compareLater(event: StoredEvent): void {
     const known = this.#recent.get(event.offset);
     if (known) {
@@ -246,7 +273,7 @@ export class EventLog {
 
   async #compareRepeated(): Promise<void> {
     let page: readonly StoredEvent[] = [];
-    // The list can grow while a page is read.
+    // More events can be added to `#repeated` while a page is being read, and this loop handles those too.
     for (const event of this.#repeated) {
       let stored = page[event.offset - (page[0]?.offset ?? 0)];
       if (!stored) {
@@ -260,7 +287,7 @@ export class EventLog {
   }
 
   #compare(stored: StoredEvent, again: StoredEvent): void {
-    // An updated program may write the keys in another order, which is no difference.
+    // Also compare the parsed events, because a newer version of rollcall may write the same keys in another order.
     if (Buffer.compare(stored.json, again.json) === 0 || isDeepStrictEqual(stored.event, again.event)) return;
     const text = `${this.#folder}: event ${again.offset} on this disk differs from the committed event`;
     this.#fail(new ExpectedError('DISK_DAMAGED', text, { data: { from: again.offset, to: again.offset } }));
@@ -272,7 +299,10 @@ export class EventLog {
     return new ExpectedError('OFFSET_TRIMMED', text, { data: { first } });
   }
 
-  /** Reading finds damage, and a damaged file that cannot be renamed is a fault. */
+  /**
+   * Awaits a read, and reports CANNOT_WRITE as a fault of the log. A read fails that way when it finds a damaged file
+   * and cannot rename it.
+   */
   async #orFault<T>(reading: Promise<T>): Promise<T> {
     try {
       return await reading;

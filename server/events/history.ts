@@ -17,7 +17,7 @@ import { type Timeline, timelinesOf } from './timelines.ts';
 const spansMax = 10_000;
 /** Number of newest spans that include the output, which is read from the log. */
 const outputsMax = 1_000;
-/** Statuses of a check that count neither as up nor as down. */
+/** Statuses of a check that count as neither up nor down. */
 const unknownStatuses = new Set(['', 'pending', 'unknown']);
 
 export interface HistoryPorts {
@@ -30,10 +30,10 @@ export interface HistoryPorts {
   };
 }
 
-/** Current status in the catalog, which also covers changes before the first stored event. */
+/** The current status in the catalog. It is known even if the last change is older than the first stored event. */
 interface Present {
   readonly status: string;
-  /** Null when the catalog does not store it. */
+  /** Since when the status has applied, in Unix milliseconds; null if the catalog does not store that. */
   readonly sinceWallMs: number | null;
   readonly output: string;
 }
@@ -42,7 +42,7 @@ interface Present {
 interface Span {
   readonly status: string;
   readonly fromWallMs: number;
-  /** Offset of the event that began it; 0 when unknown. */
+  /** Offset of the event that began this span; 0 if it is unknown. */
   readonly offset: number;
 }
 
@@ -60,7 +60,10 @@ export class History {
     this.index = new EventIndex(ports.source, ports.clock);
   }
 
-  /** The id of the check may have belonged to another service before: `access` decides about each output. */
+  /**
+   * Returns the history of a check or node. `access` is checked for each output separately, because the check's id may
+   * have belonged to another service earlier.
+   */
   async read(query: HistoryQuery, access: Access = fullAccess): Promise<HistoryAnswer> {
     const { source, clock } = this.#ports;
     await this.index.catchUp();
@@ -90,7 +93,11 @@ export class History {
     };
   }
 
-  /** The uptime is the recorded one. A node without an agent is always alive, so its spans are the recorded ones too. */
+  /**
+   * Builds the status history of a node. The uptime comes from the stored uptime history (`server/fsm/availability/`).
+   * For a node without an agent, the periods of each status come from there too, because the node's events show it as
+   * always alive.
+   */
   #ofNode({ node: name, sinceWallMs }: HistoryQuery, own: Statuses) {
     const state = this.#ports.state();
     const query = { kind: 'node', name, sinceWallMs, dayStartsWallMs: [] } as const;
@@ -114,7 +121,10 @@ export class History {
     return { spans, statusSinceWallMs: recorded.statusSinceWallMs, changes: spans.length - 1, ...uptime };
   }
 
-  /** A check has no results while its node is failed, although the catalog keeps its last status. */
+  /**
+   * Builds the history of a check. The check counts as unknown while its node is failed, even though the catalog keeps
+   * its last status.
+   */
   #ofCheck({ node, sinceWallMs }: HistoryQuery, own: Statuses, ofNode: Statuses, untilWallMs: number) {
     const spans = unknownWhileFailed(own.spans, ofNode.spans);
     const last = spans.at(-1);
@@ -122,7 +132,8 @@ export class History {
       last?.fromWallMs === ofNode.spans.at(-1)?.fromWallMs && spans.length > 1 ? last!.fromWallMs : null;
     const statusSinceWallMs =
       last?.status === 'unknown' ? ofNode.statusSinceWallMs : (changedWallMs ?? own.statusSinceWallMs);
-    // Nobody checks a node without an agent whose checks are stale.
+    // On a node without an agent, `stale` only means that no agent is checking it, so that time counts as unknown
+    // rather than down.
     const isStaleUnknown = this.#ports.state().catalog.node(node)?.external === true;
     return {
       spans,
@@ -148,8 +159,10 @@ export class History {
   }
 
   /**
-   * Corrects times from a clock that was ahead, which would hide all later changes. The time of the cluster tells how old an event is
-   * at least. An event with a later time gets the latest possible one, or that of the next change.
+   * Corrects event times that came from a clock that was ahead, because a time in the future would hide all later
+   * changes. The cluster time, which is stored for one event per hour, tells how old each event must at least be. An
+   * event whose time is too recent for that age is moved back to the latest possible time, but not past the next
+   * change.
    */
   #possibleTimes(
     { offsets, timesWallMs }: Pick<Timeline, 'offsets' | 'timesWallMs'>,
@@ -168,7 +181,7 @@ export class History {
     return times;
   }
 
-  /** Start of the known history; 0 when all events are stored. */
+  /** Returns the time of the oldest indexed event, where the known history starts; 0 if no event has been removed. */
   async #knownFromMs(): Promise<number> {
     const { first } = this.index.columns;
     if (first === 1) return 0;
@@ -178,7 +191,10 @@ export class History {
     return this.#possibleTimes(change, this.#ports.clock.wallMs())[0]!;
   }
 
-  /** A restored snapshot changes the status without an event. The new status begins at the time of the gap. */
+  /**
+   * A snapshot restore can change a status without writing an event. If that has happened, returns a span with the
+   * current status that begins at the time of the restore. Otherwise returns null.
+   */
   #restored(timeline: Timeline | undefined, present: Present | null): Span | null {
     const status = present?.status ?? '';
     const lastOffset = timeline?.offsets.at(-1);
@@ -234,7 +250,8 @@ function unknownWhileFailed(ofCheck: readonly Span[], ofNode: readonly Span[]): 
   let own: Span | undefined;
   for (const { span, isOwn } of changes) {
     if (isOwn) own = span;
-    // An agent that was only cut off reports its results later.
+    // The check's own changes count even while the node is failed, because an agent that was only cut off reports its
+    // results later.
     const isFailed = !isOwn && span.status === 'failed';
     if (own === undefined) continue;
     const shown = isFailed && own.status !== '' ? { status: 'unknown', offset: 0 } : own;
@@ -245,12 +262,18 @@ function unknownWhileFailed(ofCheck: readonly Span[], ofNode: readonly Span[]): 
   return spans;
 }
 
-/** The status has not changed as far as the log shows. */
+/**
+ * Returns the spans for a status that has not changed as far as the event log shows: one span, or none if the status is
+ * ''.
+ */
 function unchanged(status: string, statusSinceWallMs: number, sinceWallMs: number): Span[] {
   return status === '' ? [] : [{ status, fromWallMs: Math.max(sinceWallMs, statusSinceWallMs), offset: 0 }];
 }
 
-/** Wrong clocks can produce times that go backwards. The order of the log counts. */
+/**
+ * Converts the status changes of a check or node to spans of time with one status each. Wrong clocks can produce times
+ * that go backwards, in which case the order of the event log wins.
+ */
 function spansOf(
   timeline: Pick<Timeline, 'before' | 'offsets' | 'timesWallMs' | 'statuses' | 'removedWallMs'>,
   isThere: boolean,

@@ -1,27 +1,33 @@
-/** What the index knows of each event, in typed arrays: 24 bytes for an event, and each distinct name once. */
+/**
+ * Stores the indexed fields of each event compactly in typed arrays. An event takes 24 bytes, and each distinct name is
+ * stored only once.
+ */
 import type { HealthEvent } from '../../proto/schema/event.ts';
 
 type Subject = Pick<HealthEvent, 'Service' | 'ServiceName' | 'Check'>;
 type Change = Pick<HealthEvent, 'Kind' | 'From' | 'To'>;
 
 export interface IndexedEvent extends Subject, Change, Pick<HealthEvent, 'Offset' | 'Node'> {
-  /** Unix milliseconds at which an agent observed it, if one did: events can be delivered late. */
+  /**
+   * When the event happened, in Unix milliseconds. It is the time at which an agent observed it, if known, because
+   * events can be delivered late.
+   */
   readonly atWallMs: number;
 }
 
 const blockEvents = 4_096;
 
-/** Has the events of `blockEvents` consecutive offsets. The node 0 means that there is no event. */
+/** Holds the events of `blockEvents` consecutive offsets. A 0 in `nodes` means that the offset has no event. */
 class Block {
   readonly nodes = new Uint32Array(blockEvents);
   readonly subjects = new Uint32Array(blockEvents);
   readonly changes = new Uint32Array(blockEvents);
-  /** Distance to the previous event of the same node; 0 if there is none. */
+  /** Distance in offsets to the previous event of the same node; 0 if there is none. */
   readonly previous = new Uint32Array(blockEvents);
   readonly timesWallMs = new Float64Array(blockEvents);
 }
 
-/** Gives numbers from 1 to values that many events share. */
+/** Assigns a numeric id, starting at 1, to each value that many events share. */
 class Dictionary<Value> {
   readonly #ids = new Map<string, number>();
   readonly #values: Array<Value | undefined> = [undefined];
@@ -47,7 +53,7 @@ class Dictionary<Value> {
     return this.#values[id]!;
   }
 
-  /** Of the newest event with this key; 0 if there is none. */
+  /** Returns the offset of the newest event with this key; 0 if there is none. */
   lastOffset(key: string): number {
     return this.#lastOffsets[this.#ids.get(key) ?? 0]!;
   }
@@ -63,7 +69,10 @@ class Dictionary<Value> {
 }
 
 export class IndexColumns {
-  /** By `offset / blockEvents`, ascending. A gap of the log has no blocks. */
+  /**
+   * The blocks of indexed events by block number, `offset / blockEvents`, in ascending order. No blocks are created for
+   * offsets that the log has skipped.
+   */
   readonly #blocks = new Map<number, Block>();
   readonly #nodes = new Dictionary<string>();
   readonly #subjects = new Dictionary<Subject>();
@@ -74,7 +83,7 @@ export class IndexColumns {
     this.#first = first;
   }
 
-  /** No event before this offset is returned. */
+  /** First offset of the index. Earlier events are never returned. */
   get first(): number {
     return this.#first;
   }
@@ -84,7 +93,7 @@ export class IndexColumns {
     return this.#nodes.size + this.#subjects.size;
   }
 
-  /** In the order of the offsets. */
+  /** Adds an event. Events must be added in the order of their offsets. */
   add({ Offset, Node, Service, ServiceName, Check, Kind, From, To, ObservedAt, Time }: HealthEvent): void {
     const number = Math.floor(Offset / blockEvents);
     if (!this.#blocks.has(number)) this.#blocks.set(number, new Block());
@@ -99,7 +108,7 @@ export class IndexColumns {
     block.timesWallMs[at] = Date.parse(ObservedAt || Time);
   }
 
-  /** Frees the oldest blocks until at most `eventsMax` events are left, and those that end before `first`. */
+  /** Frees the blocks that end before `first`, and further old blocks until at most `eventsMax` events are left. */
   trim(first: number, eventsMax: number): void {
     this.#first = Math.max(this.#first, first);
     const countBefore = this.#blocks.size;
@@ -124,7 +133,10 @@ export class IndexColumns {
     }
   }
 
-  /** As `ofNode`, for all events up to this offset. */
+  /**
+   * Yields the events of all nodes up to the offset `last`, newest first. Events may be added and trimmed during the
+   * iteration.
+   */
   *upTo(last: number): Generator<IndexedEvent> {
     for (const [number, block] of [...this.#blocks].reverse()) {
       const start = number * blockEvents;

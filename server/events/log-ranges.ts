@@ -1,12 +1,13 @@
 /**
- * Events on disk. Each range of offsets is a segment log whose positions are the offsets. Usually there is one range. Another
- * one begins after a snapshot that was ahead of this server, after a gap, and after a damaged segment. Events that are missing
- * between two ranges are fetched from another server (`backfill.ts`):
+ * Stores the events on disk. Each contiguous range of offsets is stored as one `SegmentLog`, in which the position of a
+ * record is the event's offset. Usually there is only one range. A new range begins after a snapshot that was ahead of
+ * this server, after skipped offsets (a gap), and after a damaged segment. Events that are missing between two ranges
+ * are fetched from another server (`backfill.ts`):
  *
- *     ├── 1 … 500 ──┤   missing: 501 … 800   ├── 801 …… live ──▶
+ *   ├── 1 … 500 ──┤   missing: 501 … 800   ├── 801 …… live ──▶
  *
- * New events go to the live range. Changes of the other files (trim, backfill, damage) run one after the other in a queue;
- * appending never waits for them.
+ * New events are appended to the last range, called the live range. Other changes to the files (trimming, storing
+ * fetched events, handling damage) run one at a time in a queue, and appending never waits for them.
  */
 import { crc32 } from 'node:zlib';
 import { assert } from '../../proto/assert.ts';
@@ -18,20 +19,20 @@ import { SegmentLog } from '../../proto/store/segment-log.ts';
 import { type Gap, nextOffsetAfterGap } from '../fsm/offset-gaps.ts';
 import { type PageLimits, StoredEvent } from './event-cache.ts';
 
-/** Type of a record that holds one event as JSON. Files contain it, so it never changes. */
+/** Record type of an event stored as JSON. The value is written to files, so it must never change. */
 const eventType = 1;
 
 export interface LogRangesOptions {
   /** Size of a segment file. Default 8 MiB. */
   readonly segmentBytes?: number;
   /**
-   * Clock for the delayed write of the commit hint. Without it, the hint is written only when the log is
-   * closed.
+   * Clock for the delayed write of the commit hint, the file that tells how far the log is durable. Without a clock,
+   * the hint is written only when the log is closed.
    */
   readonly clock?: Clock;
 }
 
-/** Both ends included. */
+/** A range of offsets that includes both ends. */
 export interface OffsetRange {
   readonly from: number;
   readonly to: number;
@@ -42,13 +43,18 @@ export class LogRanges {
   readonly #folder: string;
   readonly #options: LogRangesOptions;
   readonly #logId: string;
-  /** Ascending and never empty; the last one is live. */
+  /**
+   * The stored events as one `SegmentLog` per contiguous range of offsets, in ascending order. There is always at least
+   * one, and new events are appended to the last.
+   */
   #ranges: SegmentLog[] = [];
-  /** The range that appended events go to. Pending while a new one is created. */
+  /**
+   * The `SegmentLog` that new events are appended to. The promise is pending while a new `SegmentLog` is being created.
+   */
   #live!: Promise<SegmentLog>;
   /** Last offset that was appended or skipped; the files may not have it yet. */
   #last = 0;
-  /** Number of the next range, for its file names. */
+  /** Number to use in the file names of the next `SegmentLog` that is created. */
   #nextNumber = 1;
   readonly #damage: LogCorruption[] = [];
   #changes: Promise<unknown> = Promise.resolve();
@@ -82,7 +88,7 @@ export class LogRanges {
     return log;
   }
 
-  /** Damage found so far. The files were renamed to `….damaged`; their events are missing. */
+  /** The corruption found so far. The affected files were renamed to `….damaged`, and their events count as missing. */
   get damage(): readonly LogCorruption[] {
     return this.#damage;
   }
@@ -101,12 +107,15 @@ export class LogRanges {
     return this.#rangeOf(offset) !== undefined;
   }
 
-  /** First offset from which on no event is missing. */
+  /** Returns the first offset from which this disk has all events. */
   firstContiguous(gaps: readonly Gap[]): number {
     return this.#ranges[this.#lowestContiguous(gaps)]!.first;
   }
 
-  /** The newest missing events from `firstRetained` on, without a gap in between; null when none is missing. */
+  /**
+   * Returns the newest contiguous range of offsets, at or after `firstKept`, whose events this disk lacks. Returns null
+   * if no event is missing. Offsets that the log has skipped (`gaps`) have no events, and are never part of the result.
+   */
   missing(firstKept: number, gaps: readonly Gap[]): OffsetRange | null {
     const lowest = this.#lowestContiguous(gaps);
     let from = Math.max(firstKept, (this.#ranges[lowest - 1]?.flushed ?? 0) + 1);
@@ -119,26 +128,35 @@ export class LogRanges {
     return from <= to ? { from, to } : null;
   }
 
-  /** The next event gets the offset `next`, unless the log already has that one. */
+  /**
+   * Makes the log continue at the offset `next`, in a new `SegmentLog`. Does nothing if the log has already reached
+   * that offset.
+   */
   async begin(next: number): Promise<void> {
     if (this.last + 1 < next) await this.#replaceLive(next);
   }
 
-  /** Resolves when the events are durable. */
+  /** Appends events to the newest `SegmentLog`, and resolves when they are durable. */
   append(events: readonly StoredEvent[]): Promise<void> {
     assert(this.last + 1 === events[0]?.offset, 'appended events follow the last one');
     this.#last = events.at(-1)!.offset;
     return this.#live.then((live) => appendTo(live, events));
   }
 
-  /** Like `begin`, but events can be appended before the new range exists. Resolves when all earlier events are durable. */
+  /**
+   * Skips the offsets before `next`, and continues in a new `SegmentLog`. Unlike with `begin`, the caller may append
+   * events without waiting for this call. Resolves when all earlier events are durable.
+   */
   async skip(next: number): Promise<void> {
     assert(this.last + 1 < next, 'a gap has at least one offset');
     this.#last = next - 1;
     await this.#replaceLive(next);
   }
 
-  /** Stores events of another server at the beginning of a missing range. Resolves when they are durable. */
+  /**
+   * Stores events fetched from another server, which must start at the beginning of `missing`. Resolves when they are
+   * durable.
+   */
   async backfill(missing: OffsetRange, events: readonly StoredEvent[]): Promise<void> {
     for (const [index, { offset }] of events.entries()) {
       const isNext = offset === missing.from + index && offset <= missing.to;
@@ -151,8 +169,8 @@ export class LogRanges {
   }
 
   /**
-   * Events from an offset on, to the end of their range at most. `[]` when they are not on this disk or turn out to be
-   * damaged. Rejects with CANNOT_WRITE when the damaged file cannot be renamed.
+   * Reads events starting at `offset`, stopping at the end of the `SegmentLog` that holds them. Returns `[]` if they
+   * are not on this disk or turn out to be damaged. Rejects with CANNOT_WRITE if a damaged file cannot be renamed.
    */
   async read(offset: number, { limit, bytesMax }: PageLimits): Promise<StoredEvent[]> {
     const range = this.#rangeOf(offset);
@@ -166,7 +184,10 @@ export class LogRanges {
     }
   }
 
-  /** Reads all files again; damaged events become missing. Rejects as `read`. */
+  /**
+   * Reads all files again to find damage. Damaged events then count as missing. Rejects with CANNOT_WRITE if a damaged
+   * file cannot be renamed.
+   */
   async verify(): Promise<void> {
     const verified = new Set<SegmentLog>();
     for (;;) {
@@ -177,7 +198,7 @@ export class LogRanges {
     }
   }
 
-  /** Deletes files that have no event from `firstRetained` on. Rejects with CANNOT_WRITE. */
+  /** Deletes the files that contain only events before `firstKept`. Rejects with CANNOT_WRITE. */
   trim(firstKept: number): Promise<void> {
     return this.#change(async () => {
       const trimmed = this.#ranges.slice(0, -1).filter((range) => lastOf(range) < firstKept);
@@ -197,12 +218,12 @@ export class LogRanges {
   }
 
   async #end(how: 'close' | 'destroy'): Promise<void> {
-    // `#replaceLive` has reported this error to its caller.
+    // Ignore a failure to create the newest `SegmentLog`, because `#replaceLive` has already reported it to its caller.
     await this.#live.catch(() => {});
     for (const range of this.#ranges) await range[how]();
   }
 
-  /** Runs a change after all earlier ones. */
+  /** Runs a change to the files after all earlier changes have finished. */
   #change(run: () => Promise<void>): Promise<void> {
     const done = this.#changes.then(run);
     this.#changes = done.catch(() => {});
@@ -217,7 +238,10 @@ export class LogRanges {
     return this.#live;
   }
 
-  /** Handles an error of reading a range: damaged events become missing; other errors are thrown again. */
+  /**
+   * Handles an error that occurred while reading a `SegmentLog`. If a file is damaged, its events count as missing from
+   * then on. OFFSET_TRIMMED is ignored, and other errors are thrown again.
+   */
   async #cutDamage(range: SegmentLog, error: unknown): Promise<void> {
     if (isExpected(error, 'OFFSET_TRIMMED')) return;
     const damage = isExpected(error, 'DISK_DAMAGED') ? (error.data as LogCorruption | null) : null;
@@ -235,8 +259,9 @@ export class LogRanges {
   }
 
   /**
-   * The segments after the damaged one become a range of their own. Events of this range cannot be read until that is done.
-   * Opening the rest sets the damaged records aside.
+   * Splits a `SegmentLog` at a damaged segment file, by moving the later segments into a new `SegmentLog`. The earlier
+   * part is then reopened, which sets the damaged records aside. The events of both parts cannot be read until the
+   * split is done.
    */
   async #splitRange(range: SegmentLog, damage: LogCorruption): Promise<void> {
     this.#damage.push(damage);
@@ -246,10 +271,12 @@ export class LogRanges {
     const { number, first } = parseName(damage.file);
     const from = this.#place(number);
     const to = this.#place(this.#nextNumber++);
-    // The commit hint would report the moved events as lost.
+    // Delete the hint file, which tells how far this `SegmentLog` is durable. Otherwise the events that are moved to
+    // the new `SegmentLog` below would look lost.
     await this.#disk.remove(`${this.#folder}/${from.prefix}hint`);
     let moved: number | null = null;
-    // Starts with the last segment, so that after a crash neither range has a missing segment in the middle.
+    // Move the last segment first. If the process crashes in between, neither the old nor the new `SegmentLog` then
+    // lacks a segment in the middle.
     for (const segment of (await listSegments(from)).reverse()) {
       if (segment <= first) break;
       await this.#disk.rename(segmentPath(from, segment), segmentPath(to, segment));
@@ -260,7 +287,10 @@ export class LogRanges {
     if (moved !== null) await this.#openRange(moved, parseName(to.prefix).number);
   }
 
-  /** The ranges on disk by their first offset. Removes files of other logs, which a restored snapshot can leave. */
+  /**
+   * Lists the `SegmentLog`s on disk, each with its number and first offset, sorted by that offset. Deletes the files of
+   * other event logs, which a restored snapshot can leave behind.
+   */
   async #findRanges(): Promise<{ number: number; first: number }[]> {
     const ranges = new Map<number, { number: number; first: number }>();
     const names = await this.#disk.list(this.#folder).catch((error: unknown) => {
@@ -286,8 +316,8 @@ export class LogRanges {
     number = this.#nextNumber,
     onEvent?: (event: StoredEvent) => void,
   ): Promise<SegmentLog> {
-    // Taken before the first await, because two ranges can be opened at the same time and must not share a
-    // number.
+    // Reserve the number for the file names before the first await, because two `SegmentLog`s can be opened at the same
+    // time and must not share a number.
     this.#nextNumber = Math.max(this.#nextNumber, number + 1);
     const { segmentBytes = 8 * 1024 * 1024, clock } = this.#options;
     const options = {
@@ -322,7 +352,7 @@ export class LogRanges {
     return this.#ranges.find((range) => range.first <= offset && offset <= range.flushed);
   }
 
-  /** Index of the lowest range from which on no event is missing. */
+  /** Returns the array index in `#ranges` of the oldest `SegmentLog` after which no event is missing. */
   #lowestContiguous(gaps: readonly Gap[]): number {
     let lowest = this.#ranges.length - 1;
     while (lowest > 0) {
@@ -334,7 +364,7 @@ export class LogRanges {
   }
 }
 
-/** Last offset of a range, durable or not; `first - 1` when the range is empty. */
+/** Returns the last offset in a `SegmentLog`, durable or not; `first - 1` if it is empty. */
 function lastOf(range: SegmentLog): number {
   return range.next - 1;
 }
@@ -343,7 +373,10 @@ function appendTo(range: SegmentLog, events: readonly StoredEvent[]): Promise<vo
   return range.append(events.map(({ json }) => ({ type: eventType, body: json })));
 }
 
-/** File names: tag of the log, number of the range, and first offset of the segment or `hint`. */
+/**
+ * Matches the name of an event file. The name consists of a checksum of the log id, the number of the `SegmentLog`, and
+ * either the segment's first offset or `hint`.
+ */
 const namePattern = /([0-9a-f]{8})-(\d{6})-(\d*)[^/]*$/;
 
 function parseName(path: string): { number: number; first: number } {

@@ -1,4 +1,7 @@
-/** Finds the newest events that match, in the whole log. The index selects them, so only these are read from the disk. */
+/**
+ * Searches the whole event log for the newest events that match a filter. The in-memory index selects the candidates,
+ * so only those are read from disk.
+ */
 import type { Access } from '../../proto/acl/access.ts';
 import { canReadEvent, canReadService } from '../../proto/acl/event-access.ts';
 import { compileEventFilter, compileNameFilter, everyEvent } from '../../proto/filter/event-filter.ts';
@@ -13,12 +16,19 @@ import type { Catalog } from '../catalog/catalog.ts';
 import type { EventIndex } from './event-index.ts';
 import type { IndexColumns } from './index-columns.ts';
 
-/** The index has no outputs, so an expression or a text needs the events. One search examines at most so many, in so many reads. */
+/**
+ * `examinedMax` is the maximum number of events that one search examines, and `readsMax` is the maximum number of reads
+ * that it makes. A search with a filter expression or search text must read the full events, because the index contains
+ * no outputs.
+ */
 const examinedMax = 10_000;
 const readsMax = 1_000;
-/** A search with a slow regular expression ends after this computing time. Its answer says where the next one continues. */
+/**
+ * Maximum computing time of one search, which a slow regular expression can reach. The response then tells where the
+ * next search should continue.
+ */
 const computingMsMax = 1_000;
-/** A read of the disk passes that many records anyway. */
+/** Number of nearby offsets that are fetched in one read, since a disk read scans that many records anyway. */
 const readEvents = 64;
 const eventsPerStep = 1_024;
 
@@ -28,7 +38,9 @@ export interface SearchPorts {
   catalog(): Catalog;
 }
 
-/** Throws BAD_REQUEST for an invalid filter. */
+/**
+ * Returns the newest events that match the search and that `access` may read. Throws BAD_REQUEST for an invalid filter.
+ */
 export async function searchEvents(
   { index, clock, catalog }: SearchPorts,
   search: EventSearch,
@@ -61,7 +73,7 @@ export async function searchEvents(
   return { events, offset, before, since: isWholeLog ? '' : (oldest?.Time ?? '') };
 }
 
-/** Offsets of the readable events that match all of the filter but its expression, newest first. */
+/** Returns the offsets of the readable events that match the filter apart from its expression, newest first. */
 function* candidates(
   columns: IndexColumns,
   { filter, after, before }: EventSearch & { readonly before: number },
@@ -92,7 +104,7 @@ async function* readAll(
   for (let at = 0, reads = 0; at < offsets.length && reads < readsMax; reads++) {
     const near = offsets.slice(at, at + readEvents).filter((offset) => offset > offsets[at]! - readEvents);
     const stored = new Map<number, { readonly event: HealthEvent }>();
-    // One read ends at a gap, and at the first event that is in memory.
+    // Several reads may be needed, because a read stops at a gap and at the first event that is cached in memory.
     for (let after = near.at(-1)! - 1; after < near[0]!; ) {
       const page = await index.read(after, { limit: near[0]! - after, bytesMax: 1024 * 1024 });
       for (const each of page) stored.set(each.offset, each);
@@ -103,7 +115,10 @@ async function* readAll(
   }
 }
 
-/** The id may now belong to a check of another service. */
+/**
+ * Returns the current name of the event's check, or '' if the token may not read it. Access is checked again because
+ * the check id may now belong to another service.
+ */
 function checkNameOf(catalog: Catalog, { Node, Check }: HealthEvent, access: Access): string {
   const row = catalog.check(Node, Check);
   return row !== undefined && canReadService(access, row.serviceId, row.serviceName) ? row.name : '';

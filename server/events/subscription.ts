@@ -1,8 +1,9 @@
 /**
- * One subscriber of the event log. There is no queue for a subscriber, only its position: it reads the next page when it is ready.
- * Comparing two offsets tells whether there are more events, so none can be missed between reading and waiting.
+ * Streams the event log to one subscriber. A subscriber has no queue, only a position in the log, and reads the next
+ * page when it is ready. Comparing its position with the last offset tells whether there are more events, so no event
+ * can be missed between reading and waiting.
  *
- *     position < last ──▶ read a page          position = last ──▶ wait for an append; send the position regularly
+ *   position < last ──▶ read a page          position = last ──▶ wait for an append; send the position regularly
  */
 import { ExpectedError, isExpected } from '../../proto/errors.ts';
 import { TimeSlices } from '../../proto/filter/time-slices.ts';
@@ -15,10 +16,13 @@ import { type PageLimits, StoredEvent } from './event-cache.ts';
 /** The part of `EventLog` that subscriptions use. */
 export interface EventSource {
   readonly logId: string;
-  /** First offset from which on this server has all events. */
+  /** First offset from which this server has all events. */
   readonly first: number;
   readonly last: number;
-  /** The gap that contains this offset; subscribers receive it. */
+  /**
+   * Returns the gap (a range of skipped offsets) that contains this offset, or undefined. Subscribers are told about
+   * such gaps.
+   */
   gapAt(offset: number): Gap | undefined;
   read(after: number, limits: PageLimits): Promise<readonly StoredEvent[]>;
   readRecent(after: number, limits: PageLimits): readonly StoredEvent[] | undefined;
@@ -28,7 +32,10 @@ export interface EventSource {
 export interface SubscriptionPorts {
   readonly source: EventSource;
   readonly clock: Clock;
-  /** First offset that retention keeps. Events between it and `source.first` are on other servers. */
+  /**
+   * Returns the oldest offset that retention keeps. Events between that offset and `source.first` exist only on other
+   * servers.
+   */
   firstRetained(): number;
   /** Last offset on the leader; null when there is no leader. */
   leaderLast(): Promise<number | null>;
@@ -37,28 +44,44 @@ export interface SubscriptionPorts {
 }
 
 export interface SubscriptionRequest {
-  /** Null: only new events. */
+  /** Offset after which to start; null to receive only new events. */
   readonly after: number | null;
-  /** '' when the subscriber does not know the id of its log. */
+  /** Id of the event log that `after` refers to; '' if the subscriber does not know it. */
   readonly logId: string;
   readonly matches: (event: HealthEvent) => boolean;
-  /** Send the position each time the newest event did not match. Default: false. */
+  /**
+   * Whether to tell the subscriber which offset the stream has reached whenever the newest event did not match the
+   * filter. Default: false.
+   */
   readonly positions?: boolean;
 }
 
-/** A stored event, or a notice with a position or a gap. */
+/**
+ * One item of the stream: either an event, or a message (`notice`) that reports the offset that the stream has reached
+ * or a range of offsets that is not available.
+ */
 export type SubscriptionItem = { readonly event: StoredEvent } | { readonly notice: StreamNotice };
 
-/** One page; a slow subscriber needs no more memory than this. */
+/** Size of one page of events. Even a slow subscriber needs no more memory than this. */
 const page: PageLimits = { limit: 256, bytesMax: 256 * 1024 };
-/** Number of events without a match after which the position is sent. */
+/**
+ * After this many consecutive events that do not match the filter, the subscriber is told which offset the stream has
+ * reached.
+ */
 const skippedMax = 1_000;
-/** A stream without events sends its position after this time, so that the subscriber knows that it is connected. */
+/**
+ * If nothing was sent for this long, the stream sends its current offset, so that the subscriber knows that it is still
+ * connected.
+ */
 const quietMs = 15_000;
-/** Time until other servers are asked again. */
+/** Delay before the other servers are asked again. */
 const retryMs = 1_000;
 
-/** Throws OFFSET_FUTURE beyond the leader's last offset, and OFFSET_TRIMMED for an offset of another log. */
+/**
+ * Yields the matching events for one subscriber, along with messages about unavailable offsets (gaps) and about the
+ * offset that the stream has reached. Throws OFFSET_FUTURE if `after` is beyond the leader's last offset, and
+ * OFFSET_TRIMMED if it belongs to another event log.
+ */
 export async function* subscribe(
   ports: SubscriptionPorts,
   request: SubscriptionRequest,
@@ -84,12 +107,12 @@ class Cursor {
   readonly #ports: SubscriptionPorts;
   readonly #matches: (event: HealthEvent) => boolean;
   readonly #signal: AbortSignal;
-  /** Filters can be slow, so other work runs between two slices. */
+  /** Splits the filtering into time slices. Filters can be slow, and other work must be able to run in between. */
   #slices: TimeSlices;
   /** Last offset that was delivered or skipped. */
   #at: number;
   #skipped = 0;
-  /** When the last record was delivered. */
+  /** Time at which the subscriber was last sent anything. */
   #toldMs: number;
 
   constructor(ports: SubscriptionPorts, request: SubscriptionRequest, signal: AbortSignal) {
@@ -102,7 +125,8 @@ class Cursor {
   }
 
   /**
-   * The subscriber can be ahead of this server, which then waits for the events. Throws when it is also ahead of the leader.
+   * Waits until this server has the event at `after`, because the subscriber can be ahead of this server. Throws
+   * OFFSET_FUTURE if the subscriber is also ahead of the leader.
    */
   async reach(after: number): Promise<void> {
     const { source } = this.#ports;
@@ -121,17 +145,20 @@ class Cursor {
     return { notice: { Position: this.#at } };
   }
 
-  /** Whether events were skipped since the last record. */
+  /** Whether the filter has skipped events since the subscriber was last sent anything. */
   get hasSkipped(): boolean {
     return this.#skipped > 0;
   }
 
-  /** Whether the subscriber should get its position now. */
+  /**
+   * Whether nothing has been sent for `quietMs`, so that the subscriber should be sent the current offset as a
+   * keepalive.
+   */
   get isQuiet(): boolean {
     return this.#ports.clock.nowMs() - this.#toldMs >= quietMs;
   }
 
-  /** All events that are available now. */
+  /** Yields all events and gaps that are available now. */
   async *readOn(): AsyncGenerator<SubscriptionItem, void, undefined> {
     const { source } = this.#ports;
     this.#slices = new TimeSlices(this.#ports.clock);
@@ -157,11 +184,12 @@ class Cursor {
     }
   }
 
-  /** Waits for new events, or until the subscriber should get its position. */
+  /** Waits for new events, or until it is time to send the subscriber the current offset as a keepalive. */
   async wait(): Promise<void> {
     if (this.#at < this.#ports.source.last) return;
     const quietForMs = this.#ports.clock.nowMs() - this.#toldMs;
-    // At least 1 ms: a shorter time can vanish in the rounding of the clock, and the wait would never end.
+    // Wait at least 1 ms. With a shorter wait the clock's rounding could keep the time from advancing, and `quietMs`
+    // would never be reached.
     await this.#waitForAppend(Math.max(1, quietMs - quietForMs));
   }
 
@@ -170,13 +198,17 @@ class Cursor {
     try {
       return source.readRecent(this.#at, page) ?? (await source.read(this.#at, page));
     } catch (error) {
-      // The events were trimmed in the meantime: the next round delivers the gap.
+      // The events were trimmed in the meantime. The next iteration of `readOn` tells the subscriber that they are
+      // gone.
       if (isExpected(error, 'OFFSET_TRIMMED')) return [];
       throw error;
     }
   }
 
-  /** Reads events that this server does not have from other servers, until it has fetched them itself. */
+  /**
+   * Relays events that this server does not have from other servers, until the subscriber reaches the events that this
+   * server stores.
+   */
   async *#readElsewhere(): AsyncGenerator<SubscriptionItem, void, undefined> {
     const { source } = this.#ports;
     try {

@@ -9,9 +9,12 @@ export class Timeline {
   readonly before: string;
   readonly offsets: number[] = [];
   readonly timesWallMs: number[] = [];
-  /** The new status; '' when the node or check was removed. */
+  /** The status after each change; '' if the node or check was removed. */
   readonly statuses: string[] = [];
-  /** When the node or service of a check was removed, which removes the check without an event; null after a later change. */
+  /**
+   * When the check was removed together with its node or service, which emits no check event. Null if that has not
+   * happened since the check's last change.
+   */
   removedWallMs: number | null = null;
   /** Service of a check; '' for nodes and node checks. */
   service = '';
@@ -32,7 +35,10 @@ export class Timeline {
   }
 }
 
-/** By check id; '' stands for the node itself. Those without a known change are missing. */
+/**
+ * Returns the status changes of the given checks of a node, by check id. The id '' stands for the node itself. Checks
+ * without a known change are left out.
+ */
 export function* timelinesOf(
   columns: IndexColumns,
   node: string,
@@ -55,7 +61,8 @@ function isStatusChange({ Kind, Check, From, To }: IndexedEvent): boolean {
 function addChange(timelines: Map<string, Timeline>, event: IndexedEvent): void {
   const timeline = timelines.get(event.Check) ?? new Timeline(event.From);
   timelines.set(event.Check, timeline);
-  // The check is registered again without a removal event: it was removed with its node or service.
+  // The check is registered again although it had no removal event, so it was removed with its node or service. Add
+  // that removal first.
   if (event.From === '' && timeline.last !== '' && timeline.removedWallMs !== null)
     timeline.add(event.Offset, timeline.removedWallMs, '');
   timeline.add(event.Offset, event.atWallMs, event.To);

@@ -1,4 +1,7 @@
-/** What one agent has to run: the fleet checks that select its host, and the targets that it was assigned. */
+/**
+ * Determines the checks that the servers assign to one agent: the fleet checks that select its host, and the checks of
+ * the targets (hosts or URLs without an agent) that were assigned to it.
+ */
 import { createHash } from 'node:crypto';
 import type { NodeRow } from '../../proto/schema/catalog.ts';
 import type { AgentWork } from '../../proto/schema/rpc/fleet.ts';
@@ -8,18 +11,25 @@ import { isSelected, parsed } from '../fsm/fleet/definitions.ts';
 import { workTopics } from '../fsm/fleet/state.ts';
 import type { State } from '../fsm/state.ts';
 
-/** Rises whenever the work of this agent may have changed; at least 1. */
+/**
+ * Returns an index that rises whenever the checks that the servers assign to this agent may have changed. It is at
+ * least 1.
+ */
 export function workIndex({ catalog }: Readonly<State>, node: string): number {
   return Math.max(1, ...workTopics(node).map((topic) => catalog.indexes.of(topic)));
 }
 
-/** `work` is null if it has the digest that the agent knows. The digest of no work is ''. Throws PROTOCOL as `parsed` does. */
+/**
+ * Returns the checks that the servers assign to this agent (`work`), and their digest. `work` is null if the digest
+ * equals `known`, the digest that the agent already has. The digest is '' if there are no checks. Throws PROTOCOL if
+ * this server cannot parse a definition.
+ */
 export function* workOf(
   state: Readonly<State>,
   host: Pick<NodeRow, 'name' | 'meta'>,
   known: string,
 ): Work<{ index: number; digest: string; work: AgentWork | null }> {
-  // All rows are read in the first step, because the state changes between steps.
+  // Read all rows before the first `yield`, because the state can change while this generator is paused.
   const index = workIndex(state, host.name);
   const fleetRows = [...state.fleet.fleet_checks.values()];
   const targetRows = [...(state.agentTargets.get(host.name) ?? [])]

@@ -1,4 +1,7 @@
-/** Cron jobs, with the rules of Healthchecks: a job is critical if it reports a failure, or no success until its grace time ends. */
+/**
+ * Monitors cron jobs by the rules of Healthchecks: a job becomes critical if it reports a failure, or if it reports no
+ * success before its grace time ends.
+ */
 import { ExpectedError } from '../../proto/errors.ts';
 import type { ParamsOf } from '../../proto/rpc.ts';
 import type { CronJob } from '../../proto/schema/definitions/fleet.ts';
@@ -12,13 +15,21 @@ import { type CronRun, cronCheckId } from '../fsm/fleet/state.ts';
 import type { State } from '../fsm/state.ts';
 import type { LeaderContext } from '../leader/context.ts';
 
-/** A success this shortly before the scheduled time is that of the scheduled run: the clock of its host may be ahead. */
+/**
+ * How long before its scheduled time a job's report still counts for that scheduled run, because the clock of the job's
+ * host may be ahead.
+ */
 const earlyMsMax = 10_000;
-/** A new leader waits this long for the reports that clients repeat because there was no leader. */
+/**
+ * How long a new leader waits before it marks jobs as late, so that jobs can retry the reports that failed while there
+ * was no leader.
+ */
 const firstLateMs = 10_000;
 const jobsPerCommandMax = 500;
 
-/** When a job that has reported or was defined at `fromWallMs` is late. All times are Unix milliseconds. */
+/**
+ * Returns the next deadline of a job that last reported, or was defined, at `fromWallMs`. All times are Unix milliseconds.
+ */
 export function dueAfter({ schedule, graceMs }: CronJob, fromWallMs: number): number {
   if ('everyMs' in schedule) return fromWallMs + schedule.everyMs + graceMs;
   const cron = parseCron(schedule.cron, schedule.timezone);
@@ -26,10 +37,13 @@ export function dueAfter({ schedule, graceMs }: CronJob, fromWallMs: number): nu
   return nextWallMs === null ? lastDateMs : nextWallMs + graceMs;
 }
 
-/** The end of the year 9999, for a schedule that has no further time. */
+/** The end of the year 9999, used as the deadline of a schedule that has no further run. */
 const lastDateMs = 253_402_300_799_000;
 
-/** The command for a report; null if it changes nothing. Throws NOT_FOUND for an unknown secret. */
+/**
+ * Returns the Raft command for a cron job's report, or null if the report changes nothing. Throws NOT_FOUND for an
+ * unknown secret.
+ */
 export function pingCommand(
   state: Readonly<State>,
   { secret, signal, body }: ParamsOf<'cron.ping'>,
@@ -47,7 +61,7 @@ export function pingCommand(
   return { secret, status: isSuccess ? 'passing' : 'critical', output, dueWallMs: dueAfter(job, nowWallMs) };
 }
 
-/** Gives new jobs their first deadline, and marks those as critical that have missed theirs. */
+/** Sets the first deadline of new cron jobs, and marks jobs that have missed their deadline as critical. */
 export function watchCronJobs(
   { clock, state, propose }: Pick<LeaderContext, 'clock' | 'state' | 'propose'>,
   signal: AbortSignal,

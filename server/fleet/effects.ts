@@ -1,4 +1,4 @@
-/** Tells the author of an `apply` which hosts it affects, and what will not work as written. */
+/** Tells the person who runs `rollcall apply` which hosts the definitions affect, and what will not work as written. */
 import type { CheckRow, NodeRow } from '../../proto/schema/catalog.ts';
 import type { FleetCheck, Target } from '../../proto/schema/definitions/fleet.ts';
 import type { FleetChange } from '../../proto/schema/rpc/fleet.ts';
@@ -13,7 +13,10 @@ import type { Plan } from './plan.ts';
 const hostNamesMax = 20;
 const warningsMax = 100;
 
-/** The warnings are about all given definitions, so that repeating an `apply` shows whether they still hold. */
+/**
+ * Returns the changes that a `rollcall apply` makes, and its warnings. The warnings cover all submitted definitions,
+ * even unchanged ones, so that running the command again shows which warnings still apply.
+ */
 export function* effectsOf(
   state: Readonly<State>,
   plan: Plan,
@@ -52,7 +55,8 @@ export function* effectsOf(
     yield;
   }
   const warnings: string[] = [];
-  // Thousands of targets usually have the same requirements, and then the same warning.
+  // Group the targets (hosts or URLs to check) by what they require of the agents that check them. Thousands of targets
+  // usually have the same requirements, and would otherwise each get the same warning.
   const targets = new Map<string, [first: Target, names: string[]]>();
   for (const { kind, definition } of plan.given) {
     if (kind === 'fleet_checks') warnings.push(...fleetWarnings(state, definition, hostsOf(definition)));
@@ -77,8 +81,10 @@ export function* effectsOf(
 }
 
 /**
- * The check of this host that has the id of the fleet check, but is not the fleet check. A check of the node always overrides the fleet
- * check, because only a file or `node:write` can define it. For a check of a service, only the agent knows who has defined it.
+ * Returns the host's own check that has the same id as the fleet check (a check that the servers distribute to many
+ * hosts), if there is one. If the host's check is a node check, it always overrides the fleet check, because only a
+ * file or a token with `node:write` can define it. If it is a service check, that depends on who defined it, which only
+ * the agent knows.
  */
 function localCheckOn({ catalog }: Readonly<State>, host: NodeRow, check: FleetCheck): CheckRow | undefined {
   const row = catalog.check(host.name, check.definition.id);

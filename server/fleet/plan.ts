@@ -1,4 +1,7 @@
-/** Compares the definitions of an `apply` with the stored ones, and makes the command that stores them. */
+/**
+ * Compares the definitions that `rollcall apply` submits with the stored ones, and builds the Raft command that stores
+ * them.
+ */
 
 import { isDeepStrictEqual } from 'node:util';
 import { ExpectedError } from '../../proto/errors.ts';
@@ -23,10 +26,10 @@ import { cronCheckId, type FleetRow } from '../fsm/fleet/state.ts';
 import { sharedLimits } from '../fsm/shared-limits.ts';
 import type { State } from '../fsm/state.ts';
 
-/** Names of each action in the event. */
+/** Maximum number of names that the event lists for each action (added, changed, removed). */
 const namesMax = 100;
 
-/** A definition of the request, with the row that it replaces. */
+/** A definition from the request, together with the stored row that it replaces. */
 export type Given = {
   [Kind in FleetKind]: {
     readonly kind: Kind;
@@ -37,15 +40,21 @@ export type Given = {
 }[FleetKind];
 
 export interface Plan {
-  /** The `fleetRevision` before the first definition was compared. */
+  /**
+   * Version of the stored definitions (`fleetRevision`) at the start of the comparison. The command is rejected if
+   * another `rollcall apply` has changed them since.
+   */
   readonly after: number;
   readonly given: readonly Given[];
-  /** Those of `given` that are new or differ. */
+  /** The definitions in `given` that are new or differ from the stored ones. */
   readonly changed: readonly Given[];
   readonly removed: readonly FleetRow[];
 }
 
-/** Throws BAD_REQUEST for an invalid definition, a name that is used twice or by another node, and for too many definitions. */
+/**
+ * Compares the submitted definitions with the stored ones. Throws BAD_REQUEST if a definition is invalid, a name is
+ * used twice or by another node, or there are too many definitions.
+ */
 export function* planApply(
   state: Readonly<State>,
   sources: readonly FleetSource[],
@@ -117,7 +126,10 @@ function invalid(message: string): ExpectedError {
   return new ExpectedError('BAD_REQUEST', message);
 }
 
-/** `by` is what the client says; `token` is the accessor id that the server has verified, or ''. */
+/**
+ * Who ran the `apply`. `by` is the unverified name that the API client sent. `token` is the accessor id that the server
+ * has verified, or ''.
+ */
 export interface Author {
   readonly by: string;
   readonly token: string;
@@ -143,7 +155,8 @@ function putOf({ kind, source, definition, before }: Given): PutDefinition {
     });
     return { ...common, node: { address: definition.address, meta, checks } };
   }
-  // A job has no start period, and is not failing while it waits for its first run.
+  // The check of a cron job has no start period (the grace time of a new check). It also does not count as failing
+  // while it waits for the job's first run.
   const labels = withLabels({ ...definition, startPeriodMs: 0, cron: definition.schedule });
   const check = {
     id: cronCheckId,
@@ -164,7 +177,7 @@ function hasSameTimes(before: CronJob | null, job: CronJob): boolean {
   return before?.graceMs === job.graceMs && isDeepStrictEqual(before.schedule, job.schedule);
 }
 
-/** Has only names, because definitions may contain passwords. */
+/** Builds the `definitions.applied` event. It lists only names, because definitions may contain passwords. */
 function eventOf(
   { changed, removed }: Pick<Plan, 'changed' | 'removed'>,
   { by, token }: Author,

@@ -1,6 +1,6 @@
 /**
- * One command while it is applied: its index, the leader's time, and the events it has emitted so far. Commands change the
- * state only through this class and never read a clock.
+ * The context of one command while it is being applied: its Raft index, the leader's time, and the events that it has
+ * emitted so far. Commands change the state only through this class, and never read a clock.
  */
 import { assert } from '../../proto/assert.ts';
 import type { EventDraft, HealthEvent } from '../../proto/schema/event.ts';
@@ -9,10 +9,13 @@ import type { CoreState, StateRecord } from './core-state.ts';
 import type { KeyStore } from './kv/key-store.ts';
 import type { Gap } from './offset-gaps.ts';
 
-/** Returns `Suppressed` of a new event, or null. */
+/** Returns the `Suppressed` text for a new event, or null if no silence or maintenance applies. */
 type MarkOf = (event: HealthEvent) => string | null;
 
-/** `Used`: the fields of the tables that the command uses, besides the catalog. */
+/**
+ * The context of the command that is being applied. `Used` is the part of the state that the command needs besides the
+ * catalog.
+ */
 export class Change<Used = unknown> {
   readonly state: CoreState & Used;
   /** Raft index of the command; becomes the `modifyIndex` of changed rows. */
@@ -20,11 +23,11 @@ export class Change<Used = unknown> {
   /** Wall clock of the leader in Unix milliseconds. */
   readonly wallMs: number;
   readonly events: HealthEvent[] = [];
-  /** Set by a trim: events before this offset can be deleted. */
+  /** Set by a command that trims the event log: events before this offset can be deleted. */
   trimmedTo: number | null = null;
-  /** Set by a restore: the offsets that it skipped. */
+  /** The event offsets that this command has skipped, for example in a restore; null if it skipped none. */
   gap: Gap | null = null;
-  /** Set by the last command of a restore: what to merge into all tables. */
+  /** Set by the last command of a restore: the snapshot's content, which is then merged into all tables. */
   restored: { readonly records: readonly StateRecord[]; readonly keys: KeyStore } | null = null;
   readonly #markOf: MarkOf;
   #time: string | null = null;
@@ -46,7 +49,10 @@ export class Change<Used = unknown> {
     return this.#time;
   }
 
-  /** Skips the offsets up to `to`, at least one. No event ever gets them, and subscribers receive a gap. */
+  /**
+   * Skips the event offsets up to `to`, and always at least one offset. No event ever uses these offsets, and
+   * subscribers receive a gap.
+   */
   skip(to: number, reason: string): void {
     const { events } = this.state;
     assert(this.gap === null && this.events.length === 0, 'a command skips offsets once, before its events');
@@ -65,13 +71,16 @@ export class Change<Used = unknown> {
     return events.last;
   }
 
-  /** Raises the index of a table. A command calls it only for tables other than its own. */
+  /**
+   * Raises a table's index, which wakes its blocking queries. A command's own table is marked automatically, so
+   * commands call this only for other tables.
+   */
   markChanged(table: string): void {
     this.catalog.indexes.change(tableTopic(table), this.index);
   }
 }
 
-/** The topic in `Indexes` for which a blocking query of a whole table waits. */
+/** Returns the topic in `Indexes` on which blocking queries wait for any change of a table. */
 export function tableTopic(table: string): string {
   return `table ${table}`;
 }

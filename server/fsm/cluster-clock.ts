@@ -1,10 +1,12 @@
 /**
- * Time that has passed in the cluster, in milliseconds. It decides what is deleted and when: old events, failed nodes, stored
- * results of writes. A wall clock would not do, because one server with a wrong clock could delete everything.
+ * The cluster time: the milliseconds for which the cluster has been running. It determines when old events, failed
+ * nodes and stored results of writes are deleted. A wall clock is unsuitable for that, because one server with a wrong
+ * clock could delete everything.
  *
- * The leader measures it with its monotonic clock and writes it into each command. Every server continues from the newest value
- * that it has applied or saved (`consensus/last-leader.ts`), and so does the next leader.
- * Time while no server runs is not counted: data can be kept longer than configured, but not shorter.
+ * The leader measures cluster time with its monotonic clock, and writes it into each command. Every server, and so also
+ * the next leader, continues counting from the newest value that it has applied or saved (`consensus/last-leader.ts`).
+ *
+ * Time during which no server runs is not counted, so data may be kept longer than configured, but never shorter.
  */
 import type { Clock } from '../../proto/host.ts';
 
@@ -23,7 +25,7 @@ export class ClusterClock {
     return Math.floor(this.#baseClusterMs + this.#clock.nowMs() - this.#sinceMs);
   }
 
-  /** Called with the value of each applied command. */
+  /** Moves this server's cluster time forward to that of an applied command, if the command's time is later. */
   learn(clusterMs: number): void {
     if (clusterMs <= this.ms) return;
     this.#baseClusterMs = clusterMs;

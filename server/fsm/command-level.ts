@@ -1,8 +1,14 @@
-/** The command level that all servers of the cluster have agreed on; see `proto/version.ts`. */
+/**
+ * Checks the cluster's command level, a version number that determines which Raft commands the servers may use. See
+ * `proto/version.ts`.
+ */
 import { ExpectedError } from '../../proto/errors.ts';
 import { commandLevels } from '../../proto/version.ts';
 
-/** Throws PROTOCOL when the cluster uses a higher level than this server supports. `where` names the source in the error. */
+/**
+ * Throws PROTOCOL if the cluster's command level (the version of its set of Raft commands) is higher than this server
+ * supports. `where` tells the error message where the level was found.
+ */
 export function checkLevel(level: number, where: string): void {
   const { supported } = commandLevels;
   if (level <= supported) return;

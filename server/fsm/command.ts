@@ -1,6 +1,7 @@
 /**
- * Commands in the Raft log. Each has a kind and a version; a server that does not know the version stops with
- * an error instead of guessing. The leader sets both times, because the state machine must not read a clock.
+ * The commands in the Raft log. Each command has a kind and a version. A server that does not know the version stops
+ * with an error instead of guessing. The leader writes the wall clock time and the cluster time into each command,
+ * because the state machine must not read a clock.
  */
 
 import { decode, encode } from '../../proto/codec.ts';
@@ -28,11 +29,14 @@ export interface Command {
   readonly wallMs: number;
   /** Elapsed time of the cluster in milliseconds, for all deadlines (`server/fsm/cluster-clock.ts`). */
   readonly clusterMs: number;
-  /** Client and idempotency key of an HTTP write. Results are kept for a limited time. */
+  /**
+   * The API client and Idempotency-Key of an HTTP write, or null. The command's result is stored under them for a
+   * limited time.
+   */
   readonly idempotencyKey: { readonly client: string; readonly key: string } | null;
   /**
-   * Ids of the recurring silences that apply at this time; missing when there are none. Only the leader computes them, because servers may
-   * have different time zone data.
+   * Ids of the recurring silences that are active at the time of this command; omitted if there are none. The leader
+   * computes them for all servers, because servers may have different time zone data.
    */
   readonly recurringSilences?: readonly string[];
   readonly body: CommandBody;
@@ -44,12 +48,15 @@ const commands = new Map(
   ),
 );
 
-/** 1 for an unknown kind, which `decodeCommand` rejects. */
+/**
+ * Returns the command level (the version of the set of Raft commands) that the cluster must have reached to use this
+ * kind of command. Returns 1 for an unknown kind, which `decodeCommand` rejects anyway.
+ */
 export function levelOf(kind: CommandKind): number {
   return commands.get(kind)?.definition.level ?? 1;
 }
 
-/** Returns the fields of the result that the command determines itself. */
+/** Applies a command to its table, and returns the result fields that are specific to that command. */
 export function applyBody(change: Change<State>, body: CommandBody): object {
   const { table, definition } = commands.get(body.kind)!;
   const result = definition.apply(change, body as never);
@@ -62,8 +69,9 @@ export function encodeCommand(command: Command): Uint8Array {
 }
 
 /**
- * Commands are validated before they enter the log; only kind and version are checked here. Throws PROTOCOL when a newer server
- * wrote a command that this one does not support: skipping it would make the catalogs differ.
+ * Decodes a command from the Raft log. Only its kind and version are checked, because commands are validated before
+ * they enter the log. Throws PROTOCOL if a newer server wrote a command that this server does not support, since
+ * skipping it would make the servers' catalogs diverge.
  */
 export function decodeCommand(data: Uint8Array, index: number): Command {
   const command = decode(data) as Command;

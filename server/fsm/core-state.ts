@@ -7,19 +7,22 @@ import type { Gap } from './offset-gaps.ts';
 export interface EventCount {
   /** Identifies the event log to which the offsets belong. */
   logId: string;
-  /** First offset that retention keeps. */
+  /** Offset of the oldest event that retention has not removed. */
   first: number;
-  /** 0 before the first event. */
+  /** Offset of the newest event; 0 before the first event. */
   last: number;
-  /** Ascending. Replaced as a whole, never changed in place. */
+  /** The ranges of skipped offsets, in ascending order. The array is replaced as a whole, never changed in place. */
   gaps: readonly Gap[];
   /** Time of the newest command, Unix milliseconds. */
   wallMs: number;
-  /** One event per hour, oldest first, to find events by age. Replaced as a whole, never changed in place. */
+  /**
+   * The offset and time of the first event in each hour, oldest first. Retention uses this list to find events by age.
+   * The array is replaced as a whole, never changed in place.
+   */
   hours: readonly HourMark[];
 }
 
-/** The event at `offset` was written at this time of the cluster. */
+/** Records that the event at `offset` was written at the cluster time `clusterMs`. */
 export interface HourMark {
   readonly offset: number;
   readonly clusterMs: number;
@@ -29,19 +32,21 @@ export const hourMs = 60 * 60 * 1000;
 
 /** A server of the committed Raft configuration. */
 export interface KnownServer {
-  /** `host:port` of its RPC. */
+  /** The server's RPC address as `host:port`. */
   readonly address: string;
   readonly voter: boolean;
 }
 
-/** Saved in the first record of a snapshot. */
+/** The part of the state that belongs to no table. It is saved in the first record of a snapshot. */
 export interface StateHead {
   /** Index of the last applied entry. */
   index: number;
   term: number;
-  /** Command level of the cluster; it never falls. */
+  /**
+   * The cluster's command level, a version number that determines which Raft commands may be used. It never decreases.
+   */
   level: number;
-  /** Time of the cluster at the newest command, in milliseconds; it never falls. */
+  /** Cluster time of the newest command, in milliseconds; it never decreases. */
   clusterMs: number;
   readonly events: EventCount;
 }
@@ -53,5 +58,5 @@ export interface CatalogState {
 
 export type CoreState = StateHead & CatalogState;
 
-/** One record of a snapshot. Each kind but `head` belongs to one table. */
+/** One record of a snapshot. Every kind of record except `head` belongs to one table. */
 export type StateRecord = readonly [kind: string, row: unknown];

@@ -1,16 +1,19 @@
-/** The error for a Raft entry whose application has thrown, and a description of the entry that is safe to log. */
+/** The error that is raised when applying a Raft entry throws, and a description of the entry that is safe to log. */
 import { createHash } from 'node:crypto';
 import { decode, encode } from '../../proto/codec.ts';
 import type { Entry } from '../../proto/raft.ts';
 import { isRecord } from '../../proto/type-guards.ts';
 import type { Command, CommandBody } from './command.ts';
 
-/** `cause` is the error of the state machine. The message leaves it out, because it is sent to other hosts and may quote a secret. */
+/**
+ * Thrown when applying a Raft entry fails because of a bug. The original error is only in `cause`, because the message
+ * is sent to other hosts and the original error may quote a secret.
+ */
 export class EntryFailure extends Error {
   readonly entry: Entry;
   /** Offset of the last event before the entry. */
   readonly offset: number;
-  /** Null if the entry has no command that can be decoded. */
+  /** The entry's command; null if the entry has no command or it cannot be decoded. */
   readonly body: CommandBody | null;
 
   constructor(entry: Entry, offset: number, cause: unknown) {
@@ -38,8 +41,9 @@ function agentOf(body: CommandBody): string | null {
 }
 
 /**
- * Equal for a command and for those that may repeat it. An agent sends the same check again in other batches and in a full
- * sync, so all commands of one agent have the same key. Any other sender repeats the whole command.
+ * Returns a key that is equal for a command and for any command that may be a retry of it. All commands from one agent
+ * share a key, because an agent sends the same check again in other batches and in a full sync. Any other sender
+ * retries with an identical command.
  */
 export function repetitionKey(body: CommandBody): string {
   const node = agentOf(body);
@@ -51,8 +55,9 @@ const itemsMax = 20;
 const lengthMax = 4_000;
 
 /**
- * The fields of a command with the types of their values, such as `{name: string(3), port: number}`. Any value may be a
- * secret, so only those of the fields `kind` are shown, which select the code that runs. At most 4,000 characters.
+ * Describes a command by its field names and value types, such as `{name: string(3), port: number}`, in at most 4,000
+ * characters. Any value could be a secret, so only the values of `kind` fields are shown, since they determine which
+ * code runs.
  */
 export function outlineOf(value: unknown, depth = 0): string {
   if (typeof value === 'string') return `string(${value.length})`;

@@ -23,7 +23,7 @@ import { forgetIdleRestore } from './tables/restore.ts';
 
 /** Result of applying one entry. */
 export interface Applied {
-  /** Null for an entry without a command. */
+  /** Result of the entry's command; null if the entry has no command. */
   readonly result: CommandResult | null;
   /** New events in order of their offsets. */
   readonly events: readonly HealthEvent[];
@@ -57,7 +57,7 @@ export class Fsm {
     }
   }
 
-  /** Only `apply` and `replace` change it. */
+  /** The current state. Only `apply` and `replace` change it. */
   get state(): Readonly<State> {
     return this.#state;
   }
@@ -67,7 +67,7 @@ export class Fsm {
     this.#state = state;
   }
 
-  /** A state machine with the same state, which shares no rows with this one. Takes as long as saving and loading a snapshot. */
+  /** Returns a deep copy of the state machine. This takes as long as saving and loading a snapshot. */
   copy(): Fsm {
     const builder = new StateBuilder();
     for (const piece of encodeState(captureState(this.#state))) builder.addPiece(piece);
@@ -77,13 +77,14 @@ export class Fsm {
   }
 
   /**
-   * Throws PROTOCOL when this server does not support the command. Any other error is a bug, and is thrown as an `EntryFailure`.
-   * The entry may then be half applied, so the state must not be used any more.
+   * Applies one committed entry. Throws PROTOCOL if this server does not support the command. Any other error is a bug
+   * and is thrown as an `EntryFailure`. The entry may then be half applied, so the state must not be used any more.
    */
   apply(entry: Entry): Applied {
     const state = this.#state;
     assert(entry.index === state.index + 1, () => `entry ${entry.index} after ${state.index}`);
-    // Rows that were loaded from a snapshot are no changes: other servers have not loaded them.
+    // Loading a snapshot leaves entries in the catalog's list of changes. Discard them, because the other servers have
+    // not loaded that snapshot, and reacting to those changes would make this server diverge.
     state.catalog.takeChanges();
     const offset = state.events.last;
     let applied: Applied;
@@ -98,8 +99,10 @@ export class Fsm {
   }
 
   /**
-   * Records the skip. It does not decode the entry or inform the tables, because the bug may be there. The gap is for subscribers of a
-   * server on which the entry did not throw: they have seen other events at the next offsets.
+   * Handles a Raft entry that an operator has told the servers to skip because applying it hits a bug. The entry is not
+   * decoded and the tables are not called, because the bug may be in that code. A range of event offsets is skipped
+   * too: a server that applied the entry successfully may already have used the next offsets for events that its
+   * subscribers have seen.
    */
   #skip({ index }: Entry): Applied {
     const { events } = this.#state;
@@ -176,14 +179,17 @@ function informTables(change: Change<State>): void {
 }
 
 function passEventsToTables(change: Change<State>, first: number): void {
-  // The list can grow while it is read.
+  // Check the length in every iteration, because a table can emit further events while it handles one.
   for (let at = first; at < change.events.length; at++) {
     const event = change.events[at]!;
     for (const table of tables) if (table.onEvent?.(change, event)) change.markChanged(table.name);
   }
 }
 
-/** A command of another kind is no retry, and its proposer expects other fields. */
+/**
+ * Returns the stored result for a repeated Idempotency-Key. A command of a different kind gets an error instead,
+ * because it is not a retry and its sender expects different result fields.
+ */
 function repeatedResult(first: CommandResult, kind: string): CommandResult {
   if (first.kind === kind) return first;
   const message = `this Idempotency-Key was used for ${first.kind}: use a new key for each write`;

@@ -1,14 +1,14 @@
 /**
- * Gaps: offsets without an event. Restoring a snapshot changes the catalog without an event for each row, and a server that was
- * recovered after quorum loss does not know which offsets the lost servers had used. Both skip offsets. Subscribers receive the
- * gap and read the catalog again.
+ * Gaps are ranges of event offsets that were skipped. Restoring a snapshot creates a gap, because it changes the
+ * catalog without an event for each row. Recovery from quorum loss creates a gap, because the remaining server does not
+ * know which offsets the lost servers had used. Subscribers that receive a gap must read the catalog again.
  */
 
 export interface Gap {
-  /** Both included. */
+  /** First skipped offset. `to` is the last skipped offset. */
   readonly from: number;
   readonly to: number;
-  /** Shown to operators. */
+  /** Why the offsets were skipped, as shown to operators. */
   readonly reason: string;
   /** Leader's time when the offsets were skipped, as RFC 3339. */
   readonly time?: string;
@@ -19,7 +19,10 @@ export function gapAt(gaps: readonly Gap[], offset: number): Gap | undefined {
   return gaps.find(({ from, to }) => from <= offset && offset <= to);
 }
 
-/** The offset itself, or the first one after the gap that contains it. Gaps are ascending and can follow each other directly. */
+/**
+ * Returns `offset` if it is not in a gap, and otherwise the first offset after the gap. `gaps` must be ascending, and
+ * one gap may directly follow another.
+ */
 export function nextOffsetAfterGap(gaps: readonly Gap[], offset: number): number {
   return gaps.reduce((next, { from, to }) => (from <= next && next <= to ? to + 1 : next), offset);
 }
@@ -33,7 +36,7 @@ export function countEvents(gaps: readonly Gap[], first: number, last: number): 
   return Math.max(0, last - first + 1 - missing);
 }
 
-/** The offset that is `count` events after `first`. */
+/** Returns the offset that is `count` events after `first`, not counting the offsets in gaps. */
 export function addOffsets(gaps: readonly Gap[], first: number, count: number): number {
   let offset = nextOffsetAfterGap(gaps, first);
   let left = count;
@@ -47,7 +50,7 @@ export function addOffsets(gaps: readonly Gap[], first: number, count: number): 
 }
 
 /**
- * Size of the gap after a repair of the servers, which keeps the offsets that a lost server may have used from being used again.
- * A cluster with 10,000 events per second would need three years for them.
+ * Number of offsets that are skipped after an operator repairs the servers, so that no offset that a lost server may
+ * have used is used again. A cluster with 10,000 events per second would need three years to use this many.
  */
 export const repairGapOffsets = 1_000_000_000_000;

@@ -1,4 +1,7 @@
-/** Result of a command. It is the same on every server; the proposer receives it. */
+/**
+ * The result of a command. Every server computes the same result, and the server that proposed the command returns it
+ * to its caller.
+ */
 import type { ErrorCode } from '../../proto/errors.ts';
 
 export interface CommandError {
@@ -6,7 +9,9 @@ export interface CommandError {
   readonly message: string;
 }
 
-/** The fields that all results have; see `CommandResultOf` for those of one kind. */
+/**
+ * The fields that the results of all commands have. `CommandResultOf` adds the fields of a specific kind of command.
+ */
 export interface CommandResult {
   /** Kind of the command. */
   readonly kind: string;
@@ -14,16 +19,19 @@ export interface CommandResult {
   readonly index: number;
   /** Offset of the last event after the command. */
   readonly offset: number;
-  /** Number of events that the command has caused. Only the result for the proposer has it. */
+  /** Number of events that the command has emitted. Set only in the result that is returned to the proposer. */
   readonly eventCount?: number;
   /** Why the command was rejected; null when it was applied. */
   readonly error: CommandError | null;
 }
 
-/** What a command returns: its own fields of the result, or why it was rejected. */
+/**
+ * What a command's `apply` function returns: the result fields specific to that command, or the reason for rejecting
+ * it.
+ */
 export type ApplyResult<Fields = object> = Fields | { error: CommandError };
 
-/** Returned by a command without effect, so that the index of its table stays. */
+/** The result of a command that changed nothing. Returning it keeps the table's index from being raised. */
 export const unchanged: object = Object.freeze({});
 
 export function reject(code: ErrorCode, message: string): { error: CommandError } {

@@ -1,4 +1,7 @@
-/** Validates a snapshot that an operator restores, and merges it into all tables. `tables/restore.ts` collects its pieces. */
+/**
+ * Validates a snapshot that an operator restores, and merges it into all tables. `tables/restore.ts` collects the
+ * snapshot's chunks from the Raft log.
+ */
 
 import { z } from 'zod';
 import { decode } from '../../proto/codec.ts';
@@ -11,28 +14,36 @@ import { formatProblem, recordKinds } from './snapshot.ts';
 import { type State, tables } from './state.ts';
 import { count } from './table.ts';
 
-/** The event log continues after a gap, because there are no events for the changed rows. All blocking queries return. */
+/**
+ * Merges the `saved` state into all tables, and wakes all blocking queries. No events are emitted for the changed rows.
+ * Instead the event log skips at least one offset, which tells subscribers to read the catalog again.
+ */
 export function restoreSnapshot(change: Change<State>, saved: State): void {
   const { state } = change;
   const isSameLog = saved.events.logId === state.events.logId;
   if (isSameLog) state.clusterMs = Math.max(state.clusterMs, saved.clusterMs);
   const shiftMs = isSameLog ? 0 : state.clusterMs - saved.clusterMs;
   const context = { isSameLog, shiftMs, catalogBefore: state.catalog, offsetBefore: state.events.last };
-  // Offsets that this log had used before it lost its newest events are not used again.
+  // If the snapshot is of this event log, skip to its last offset. The log may have lost its newest events since, and
+  // their offsets must not be used again.
   change.skip((isSameLog ? saved : state).events.last, 'a snapshot was restored: read the catalog again');
   for (const table of tables) table.restore?.(change, saved, context);
   state.catalog.indexes.changeAll(change.index);
 }
 
-/** False for records that describe only the running cluster. */
+/**
+ * Whether this snapshot record is used when an operator restores the snapshot. Records that only describe the running
+ * cluster are ignored.
+ */
 export function isRestored([kind]: StateRecord): boolean {
   const known = recordKinds.get(kind);
   return known?.table.restore !== null && known?.definition.isRestored !== false;
 }
 
 /**
- * Validates records before they enter the Raft log, because every server must be able to apply them. Omits records that are not
- * restored. `level` is the command level of the cluster. Throws BAD_REQUEST.
+ * Decodes and validates one chunk of a snapshot, and returns the records that are to be restored. This happens before
+ * the records enter the Raft log, because every server must be able to apply them. `level` is the cluster's command
+ * level (the version of its set of Raft commands). Throws BAD_REQUEST.
  */
 export function recordsIn(number: number, bytes: Uint8Array, level: number): StateRecord[] {
   const records = decode(bytes);
@@ -49,7 +60,10 @@ export function recordsIn(number: number, bytes: Uint8Array, level: number): Sta
   return (records as StateRecord[]).filter(isRestored);
 }
 
-/** The schemas of rows ignore unknown keys, and those must not be too deep to compare or to encode. */
+/**
+ * Maximum nesting depth of a record. The schemas do not check unknown keys, whose values could otherwise be too deeply
+ * nested to compare or encode.
+ */
 const recordDepthMax = 32;
 
 /** The event log stores offsets in 48 bits, and the cluster must have room to go on counting from a restored offset or time. */

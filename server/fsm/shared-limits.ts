@@ -1,20 +1,21 @@
 /**
- * The limits that all users of a cluster share: when one user fills one of them, the requests of all others are refused. Each has a
- * warning at 80 %, whose `Check` is `_server_` and the key of its entry here.
+ * The limits that all users of a cluster share: when one user exhausts a limit, everybody else's requests are refused
+ * too. At 80 % of a limit the servers raise a warning, whose `Check` is `_server_` followed by the limit's key, such as
+ * `_server_sessions`.
  *
- * To add a limit, add an entry here and refuse with `tooMany`. The compiler then asks for its measurement in
- * `server/self-monitoring/limit-usage.ts`, and a test for its row in `docs/limits.md`.
+ * To add a limit, add an entry here and refuse requests with `tooMany`. The compiler then requires a measurement for it
+ * in `server/self-monitoring/limit-usage.ts`, and a test requires a row in `docs/limits.md`.
  */
 import { fleetDefinitionsMax } from '../../proto/schema/rpc/fleet.ts';
 import { silencesMax } from '../../proto/schema/rpc/silences.ts';
 import { type CommandError, reject } from './outcome.ts';
 
 export interface SharedLimit {
-  /** What is counted, in the plural. */
+  /** Name of what is counted, in the plural, for use in messages. */
   readonly what: string;
-  /** Missing if the limit depends on the configuration or the host of a server. */
+  /** The limit. Omitted if it depends on a server's configuration or host. */
   readonly max?: number;
-  /** Whether the amounts are bytes. Default: they are numbers of things. */
+  /** Set if the limit is in bytes. By default it is a number of items. */
   readonly isBytes?: true;
   /** What an operator can do, in lower case and without a period. */
   readonly advice: string;
@@ -30,7 +31,7 @@ export const sharedLimits = {
   },
   sessions: { what: 'sessions', max: 50_000, advice: 'destroy unused ones, or give them a TTL' },
   tokens: { what: 'tokens', max: 100_000, advice: 'remove unused ones with `rollcall acl token delete`' },
-  // Logins must leave room for the tokens of operators.
+  // This is half of the limit for all tokens, so that logins leave room for the operators' tokens.
   login_tokens: {
     what: 'tokens from logins',
     max: 50_000,
@@ -43,7 +44,7 @@ export const sharedLimits = {
     max: 100,
     advice: 'remove unused ones with DELETE /v1/acl/auth-method/NAME',
   },
-  // Each login evaluates all rules of its auth method.
+  // This limit is low because each login evaluates all binding rules of its auth method.
   binding_rules: {
     what: 'binding rules',
     max: 1_000,
@@ -54,7 +55,7 @@ export const sharedLimits = {
     max: 1_000,
     advice: 'revoke unused ones with `rollcall join-token revoke`',
   },
-  // Each enrolled node has three of the tokens.
+  // Each enrolled node also uses three ACL tokens, which count toward the limit `tokens`.
   enrolled_nodes: {
     what: 'enrolled nodes',
     max: 25_000,
@@ -73,7 +74,7 @@ export const sharedLimits = {
   fleet_checks: { what: 'fleet checks', max: fleetDefinitionsMax.fleet_checks, advice: pruneAdvice },
   targets: { what: 'checks of targets', max: fleetDefinitionsMax.targets, advice: pruneAdvice },
   cron_jobs: { what: 'cron jobs', max: fleetDefinitionsMax.cron_jobs, advice: pruneAdvice },
-  // As JSON. They are in the memory and in the snapshots of every server.
+  // Total size of the definitions as JSON. Every server holds them in memory and in its snapshots.
   definitions: { what: 'applied definitions', max: 6 * 1024 * 1024, isBytes: true, advice: pruneAdvice },
   connections: {
     what: 'RPC connections',
@@ -93,7 +94,10 @@ export function isLimitName(name: string): name is LimitName {
   return Object.hasOwn(sharedLimits, name);
 }
 
-/** The result of a command that a full table refuses, for example `tooMany(sharedLimits.sessions)`. */
+/**
+ * Returns the error with which a command is rejected when a limit is reached, for example
+ * `tooMany(sharedLimits.sessions)`.
+ */
 export function tooMany({ what, max, advice }: Extract<(typeof sharedLimits)[LimitName], { max: number }>): {
   error: CommandError;
 } {

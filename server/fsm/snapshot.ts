@@ -1,7 +1,7 @@
 /**
- * Converts the state to a list of records and back. Capturing it copies only references, because rows are never changed in
- * place; commands can be applied while the records are written. Records are sorted, so two servers at the same index write the
- * same bytes.
+ * Converts the state to a list of snapshot records and back. Capturing the state copies only references, because rows
+ * are never changed in place. Commands can therefore be applied while the records are being written. Records have a
+ * fixed order, so two servers at the same index write the same bytes.
  */
 
 import { assert } from '../../proto/assert.ts';
@@ -13,7 +13,7 @@ import type { EventCount, StateHead, StateRecord } from './core-state.ts';
 import { removeMapPrototypes } from './plain-data.ts';
 import { emptyState, type State, tables } from './state.ts';
 
-/** Version of the record list. Servers reject snapshots of another version. */
+/** Version of the snapshot format. Servers reject snapshots of any other version. */
 const stateFormat = 2;
 
 /** The state at one index; later commands do not change it. */
@@ -21,7 +21,7 @@ export interface StateView {
   readonly index: number;
   readonly term: number;
   readonly events: Readonly<EventCount>;
-  /** Can be read repeatedly. */
+  /** The snapshot records. They can be iterated more than once. */
   readonly records: Iterable<StateRecord>;
 }
 
@@ -47,7 +47,7 @@ export function captureState(state: Readonly<State>): StateView {
   return { index, term, events, records: { [Symbol.iterator]: records } };
 }
 
-/** As `captureState`, with the records in a list. For small states. */
+/** Captures the state like `captureState`, but returns the records as an array. Suitable only for small states. */
 export function viewState(
   state: Readonly<State>,
 ): Omit<StateView, 'records'> & { readonly records: readonly StateRecord[] } {
@@ -55,12 +55,18 @@ export function viewState(
   return { ...view, records: [...view.records] };
 }
 
-/** Encoded together. This takes one or two milliseconds, and other work can run in between. */
+/**
+ * Number of records that are encoded in one step. A step takes one or two milliseconds, and other work can run between
+ * steps.
+ */
 const recordsAtOnce = 500;
-/** Larger pieces are split, because each must fit into one Raft entry. A single record is never split. */
+/**
+ * Maximum size of one encoded chunk (piece) of a snapshot, because each chunk must fit into one Raft entry. Larger
+ * chunks are split, but a single record never is.
+ */
 const pieceBytesMax = 1024 * 1024;
 
-/** The encoded records in pieces, encoded on demand. */
+/** Yields the snapshot as a series of encoded chunks. Each chunk is encoded only when it is requested. */
 export function* encodeState(view: StateView): Generator<Uint8Array, void, undefined> {
   const records: StateRecord[] = [];
   for (const record of view.records) {
@@ -70,7 +76,7 @@ export function* encodeState(view: StateView): Generator<Uint8Array, void, undef
 }
 
 function* encodeRecords(records: readonly StateRecord[]): Generator<Uint8Array, void, undefined> {
-  // Large values of keys would exceed the limit of the encoder.
+  // Estimate the size before encoding, because many large KV values together would exceed the encoder's size limit.
   const mayFit = records.length === 1 || estimateBytes(records, pieceBytesMax) <= pieceBytesMax;
   const bytes = mayFit ? encode(records) : null;
   if (bytes !== null && (bytes.length <= pieceBytesMax || records.length === 1)) {
@@ -86,12 +92,15 @@ function* encodeRecords(records: readonly StateRecord[]): Generator<Uint8Array, 
 export class StateBuilder {
   #state: State | null = null;
 
-  /** Adds one piece of `encodeState`, in order. */
+  /** Adds the next chunk of a snapshot that `encodeState` has produced. Chunks must be added in order. */
   addPiece(piece: Uint8Array): void {
     for (const record of decode(piece) as StateRecord[]) this.add(record);
   }
 
-  /** Throws PROTOCOL when this server does not support the version of the list. */
+  /**
+   * Adds one snapshot record. Throws PROTOCOL if this server does not support the snapshot's format or the kind of
+   * record.
+   */
   add([kind, row]: StateRecord): void {
     if (kind === 'head') {
       this.#begin(row as StateHead & { format: number });

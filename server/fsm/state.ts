@@ -20,7 +20,10 @@ export interface Commands extends Intersection<Listed['commands']> {}
 
 export type TableName = Listed['name'];
 
-/** Does not compile if a table uses another one that is not in the list. */
+/**
+ * All tables, with a common type. This assignment fails to compile if a table uses state from a table that is not in
+ * the list.
+ */
 export const tables: ReadonlyArray<
   Table<
     TableName,

@@ -5,60 +5,92 @@ import type { Catalog, CatalogChanges } from '../catalog/catalog.ts';
 import type { Change } from './change.ts';
 import type { CoreState } from './core-state.ts';
 
-/** `Own`: the fields that the table adds to the state. `Used`: these, and the fields of other tables that it uses. */
+/**
+ * The definition of a table. `Own` is the set of fields that the table adds to the state. `Used` is those fields plus
+ * the fields of other tables that it accesses.
+ */
 export interface Table<Name, Own, Used, Records, Commands> {
   readonly name: Name;
   readonly empty: () => Own;
-  /** By record kind. They are saved and loaded in this order. */
+  /**
+   * How the table's rows are saved in snapshots and loaded, by record kind. The kinds are saved and loaded in this
+   * order.
+   */
   readonly records: Records;
   /**
-   * Merges a snapshot that an operator restores into `change.state`. Null if the table describes only the running cluster; then
-   * snapshots for operators omit it.
+   * Merges a snapshot that an operator restores into `change.state`. It is null for a table that only describes the
+   * running cluster, and such a table is left out of operators' snapshots.
    */
   readonly restore: ((change: Change<Used>, saved: CoreState & Used, context: RestoreContext) => void) | null;
-  /** By command kind. */
+  /** The commands that this table handles, by command kind. */
   readonly commands: Commands;
   /**
-   * Called for each event after its command, within the same Raft entry. Returns whether the table has changed. It may emit events,
-   * which all tables get as well, so it must not emit one for every event.
+   * Called for each event, after the command that emitted it and within the same Raft entry. Returns whether the table
+   * has changed. It may emit further events, which are passed to all tables too, so emitting one for every event would
+   * loop forever.
    */
   readonly onEvent?: (change: Change<Used>, event: HealthEvent) => boolean;
-  /** Called once after the events of a command, also for changes that have no event. It may emit events, and calls `markChanged` itself. */
+  /**
+   * Called once per command, after `onEvent`, with all catalog changes including those that emitted no event. It may
+   * emit events, and must call `markChanged` itself.
+   */
   readonly onCatalogChange?: (change: Change<Used>, changes: CatalogChanges) => void;
 }
 
 export interface RecordDefinition<Own, Row> {
   /** Validates the rows of a snapshot that an operator restores. */
   readonly schema: z.ZodType<Row>;
-  /** In the same order on all servers. Rows are encoded later, so commands must replace them and not change them in place. */
+  /**
+   * Returns the rows to save, in an order that is the same on all servers. The rows are encoded later, so commands must
+   * replace rows instead of changing them in place.
+   */
   save(state: Readonly<Own>): Iterable<NoInfer<Row>>;
-  /** The result of `save` is not affected by later commands and can be read repeatedly, so it is not copied. For very many rows. */
+  /**
+   * Set if the result of `save` is unaffected by later commands and can be iterated repeatedly. The rows are then not
+   * copied into an array, which matters for very large tables.
+   */
   readonly isImmutable?: true;
   load(state: Own, row: Row): void;
-  /** Snapshots for operators omit this kind, although the table is restored. */
+  /**
+   * Set to false to leave this record kind out of operators' snapshots, even though the rest of the table is restored.
+   */
   readonly isRestored?: false;
 }
 
 export interface CommandDefinition<AnyChange> {
-  /** The command level that added it; see `proto/version.ts`. */
+  /**
+   * The command level (the version of the set of Raft commands) that introduced this command; see `proto/version.ts`.
+   */
   readonly level: number;
-  /** `v` of the body. A server stops at a version that it does not know. */
+  /**
+   * Version of the command, which is the field `v` of its body. A server stops when it meets a version that it does not
+   * know.
+   */
   readonly version: number;
-  /** Gives the command the types of its body and its result. Unless it returns an error or `unchanged`, the index of the table rises. */
+  /**
+   * Applies the command. The types of the command's body and result are inferred from this function. The table's index
+   * rises unless it returns an error or `unchanged`.
+   */
   readonly apply: (change: AnyChange, body: never) => object;
 }
 
 export interface RestoreContext {
-  /** False if the snapshot is of another cluster, whose offsets refer to unrelated events. */
+  /**
+   * Whether the snapshot has the same event log as this cluster. If it comes from another cluster, its offsets refer to
+   * unrelated events.
+   */
   readonly isSameLog: boolean;
-  /** Add it to an `clusterMs` of the snapshot: each cluster counts its time from its own start. The sum can be negative. */
+  /**
+   * Amount to add to a cluster time (`clusterMs`) from the snapshot to convert it to this cluster's time, since each
+   * cluster counts from its own start. The result can be negative.
+   */
   readonly shiftMs: number;
   readonly catalogBefore: Catalog;
-  /** The last offset before the gap of this restore. */
+  /** Offset of the newest event before the restore, which then skips some offsets. */
   readonly offsetBefore: number;
 }
 
-/** Returns its argument, with inferred types. */
+/** Returns the table definition unchanged. The function exists only so that TypeScript infers the table's types. */
 export function defineTable<
   const Name extends string,
   Own extends object,

@@ -1,11 +1,13 @@
 /**
- * Finds agents that are alive in gossip but whose checks would keep their last status for ever, and adds a check to their node:
+ * Finds agents that are alive in gossip but no longer report their checks, which would then keep their last status
+ * forever. Adds one of these checks to such an agent's node:
+ * - `_agent_sync`: the agent does not sync, because port 8300 is blocked or its certificate or token is rejected. This
+ *   check is added sooner if gossip shows a status change that the catalog lacks and the agent does not answer a call.
+ * - `_agent_stalled`: the agent's main thread is blocked. The leader learns that from a gossip event. Any gossip member
+ *   can send that event about any node, so the leader verifies it by calling the agent.
  *
- * - `_agent_sync`: the agent does not sync. Port 8300 is blocked, or its certificate or token is rejected. It is added sooner if
- *   gossip has a status change that the catalog lacks, and the agent does not answer a call.
- * - `_agent_stalled`: its main thread is blocked. Every member can send that gossip event about any node, so the leader calls the agent.
- *
- * The next anti-entropy run of the agent replaces or removes the check, like every check that the agent does not have.
+ * The agent's next anti-entropy run replaces or removes the added check, as it does with every check that the agent
+ * does not have itself.
  */
 
 import { isExpected, messageOf } from '../../proto/errors.ts';
@@ -19,11 +21,17 @@ import type { CheckHint, GossipMember } from '../gossip-view.ts';
 import type { LeaderContext } from './context.ts';
 
 const tickMs = 10_000;
-/** For the retries of an agent. */
+/** Extra time for an agent's retries before it is reported as not syncing. */
 const graceMs = 30_000;
-/** Time for a status change to reach the catalog, with a change of the server. */
+/**
+ * How long a status change seen in gossip may take to reach the catalog, including the time for the agent to switch to
+ * another server.
+ */
 const hintMs = 50_000;
-/** Calls that must time out. A single one may do so because this server was paused. */
+/**
+ * Number of calls to an agent that must time out before the leader concludes that the agent's main thread is blocked. A
+ * single call may time out just because this server was paused.
+ */
 const stallCalls = 2;
 const serverTimeoutMs = 1_500;
 
@@ -33,9 +41,13 @@ export class AgentWatch {
   readonly #running: RunningClock;
   /** Time that each agent has left to sync before it is reported, by node name. */
   #remainingMs = new Map<string, number>();
-  /** Status changes that the catalog lacks, by node. `waitedMs` is null once the agent has synced: then the hint was old or false. */
+  /**
+   * The check status changes that agents have announced by gossip but that have not reached the catalog, by node.
+   * `waitedMs` is how long the change has been missing. It becomes null once the agent has synced, which shows that the
+   * announcement was outdated or false.
+   */
   readonly #hints = new Map<string, { readonly hint: CheckHint; waitedMs: number | null }>();
-  /** Nodes of the catalog whose agent is being called. */
+  /** The nodes whose agent the leader is calling right now to verify that its main thread is blocked. */
   readonly #verifying = new Set<string>();
 
   constructor(leader: LeaderContext) {
@@ -53,7 +65,10 @@ export class AgentWatch {
     onAbort(signal, unsubscribe);
   }
 
-  /** The catalog has accepted changes of this agent, or has the same services and checks. */
+  /**
+   * Records that an agent has synced: the catalog has accepted its changes, or already had the same services and
+   * checks.
+   */
   synced(node: string): void {
     this.#remainingMs.delete(node);
     const missing = this.#hints.get(node);
@@ -62,7 +77,8 @@ export class AgentWatch {
 
   #findUnsynced(): void {
     const members = this.#leader.gossip.members();
-    // An agent may know more members than this server, and then has a longer interval.
+    // Agents sync less often in larger clusters. Compute the timeout for twice the cluster size, because an agent may
+    // know more gossip members than this server does.
     const timeoutMs = 2 * compareIntervalMs * scaleFactor(2 * members.length) + graceMs;
     const passedMs = this.#running.lapMs();
     const before = this.#remainingMs;
@@ -78,7 +94,10 @@ export class AgentWatch {
     for (const node of this.#hints.keys()) if (!this.#remainingMs.has(node)) this.#hints.delete(node);
   }
 
-  /** Called once per tick. Returns the milliseconds for which the catalog has lacked a status change of this member. */
+  /**
+   * Returns the milliseconds for which a check status change that this agent announced by gossip has been missing from
+   * the catalog. Must be called exactly once per tick, because each call adds `tickMs`.
+   */
   #countMissingChange({ name, checkHint: hint }: GossipMember, passedMs: number): number {
     if (hint === undefined) return 0;
     const known = this.#hints.get(name);
@@ -105,7 +124,8 @@ export class AgentWatch {
 
   #writeUnsynced(row: NodeRow): Promise<void> {
     const output = `The agent of ${row.name} is alive but does not sync with the servers, so its checks may be out of date. Run \`rollcall doctor\` on that host.`;
-    // With `critical`, one expired token would remove the services of all agents from DNS.
+    // Use `warning`, because with `critical` a single expired token that all agents share would remove all their
+    // services from DNS.
     return this.#write(
       row,
       builtInRow(builtInChecks.sync, 'warning', output),
@@ -127,8 +147,9 @@ export class AgentWatch {
   }
 
   /**
-   * False for an agent without a connection, and while a server that may have its connection does not answer either. Neither proves a
-   * stall, and `_agent_sync` reports the agent if it lasts.
+   * Calls the agent to verify that its main thread is blocked. Returns false if the agent has no connection, or if a
+   * server that might hold its connection does not answer either. Neither case proves that the agent is blocked, and
+   * the check `_agent_sync` reports the agent if the condition lasts.
    */
   async #isStalled(node: NodeRow): Promise<boolean> {
     const { id: ownId, state, rpc, pingAgent } = this.#leader;
@@ -141,7 +162,7 @@ export class AgentWatch {
     return true;
   }
 
-  /** The row of a rollcall agent that is alive in gossip and in the catalog. */
+  /** Returns the member's catalog row if it is a rollcall agent that is alive both in gossip and in the catalog. */
   #aliveRow(member: GossipMember | undefined): NodeRow | undefined {
     if (!member?.isRollcall || !isReachable(member)) return undefined;
     const row = this.#leader.state().catalog.node(member.name);

@@ -33,9 +33,9 @@ export interface AutopilotPorts {
   catalogName(id: ServerId): string | undefined;
   /** Servers that an operator removed; they are not added again. */
   bannedServers(): ReadonlySet<ServerId>;
-  /** The settings of an operator; null if there are none. */
+  /** Returns the autopilot settings that an operator has stored; null if there are none. */
   config(): AutopilotConfig | null;
-  /** Command level of the cluster. */
+  /** Returns the cluster's command level, the version number that determines which Raft commands may be used. */
   commandLevel(): number;
   rpc(server: ServerId): Rpc;
 }
@@ -43,22 +43,25 @@ export interface AutopilotPorts {
 /** The part of `RaftNode` that autopilot uses. */
 export interface AutopilotRaft {
   readonly isLeader: boolean;
-  /** Length of a tick in milliseconds. */
+  /** Length of a Raft tick in milliseconds. */
   readonly tickMs: number;
   status(): RaftStatus;
   changeMembership(target: MembershipTarget): { readonly index: number } | { readonly refused: string };
 }
 
 export interface AutopilotLimits extends HealthLimits {
-  /** Time between two runs. Default 1,000. */
+  /** Time between two runs of autopilot, in milliseconds. Default 1,000. */
   readonly intervalMs: number;
   /** A learner becomes a voter after it has been healthy for this time. Default 10,000, as in Consul. */
   readonly stableMs: number;
-  /** A server counts as dead after gossip has reported it as failed for this time. Default 60,000; a restart is faster. */
+  /**
+   * How long gossip must report a server as failed before it counts as dead. The default of 60,000 is longer than a
+   * restart takes.
+   */
   readonly deadMs: number;
   /** Number of entries that a healthy server may be behind. Default 250. */
   readonly lagMax: number;
-  /** Ticks without contact after which a server is unhealthy. Default 5. */
+  /** Number of Raft ticks without contact after which a server is unhealthy. Default 5. */
   readonly lastContactTicksMax: number;
 }
 
@@ -66,7 +69,7 @@ export interface ServerHealth {
   readonly id: ServerId;
   readonly address: string;
   readonly voter: boolean;
-  /** State in gossip. */
+  /** The server's state in gossip, such as `alive`. */
   readonly state: string;
   readonly healthy: boolean;
   /** When `healthy` last changed, Unix milliseconds. */
@@ -84,7 +87,7 @@ const defaults: AutopilotLimits = {
   lastContactTicksMax: 5,
 };
 
-/** Time between two checks whether a change has been committed. */
+/** Interval for polling whether a configuration change has been committed. */
 const pollMs = 50;
 
 export class Autopilot {
@@ -120,7 +123,7 @@ export class Autopilot {
     const { lastContactThresholdMs, maxTrailingLogs, serverStabilizationTimeMs } = this.config();
     return {
       ...this.#defaults,
-      // The leader hears from a healthy server once per tick.
+      // Allow at least two ticks, because the leader hears from a healthy server only once per tick.
       lastContactTicksMax: Math.max(2, Math.ceil(lastContactThresholdMs / this.#ports.raftNode.tickMs)),
       lagMax: maxTrailingLogs,
       stableMs: serverStabilizationTimeMs,
@@ -207,8 +210,9 @@ export class Autopilot {
   }
 
   /**
-   * Makes at most one change; the next run sees its result. Asking other servers takes time in which the configuration can
-   * change, so every target is computed from the configuration at the moment of the proposal.
+   * Makes at most one change to the Raft configuration; the next run sees its result. The configuration can change
+   * while other servers are being asked, so each change is computed from the configuration at the moment it is
+   * proposed.
    */
   async #run(): Promise<void> {
     const { raftNode } = this.#ports;
@@ -239,13 +243,18 @@ export class Autopilot {
     keepSince(this.#unhealthySince, unhealthy, nowMs);
     const stateOf = (id: ServerId) =>
       id === this.#ports.id ? 'alive' : (this.#memberOf(id)?.state ?? 'left');
-    // A voter that left gracefully will return and keeps its vote. A learner has no vote to keep.
+    // Collect the servers that count as dead. A voter counts only if it has failed, because a voter that left
+    // gracefully is expected back and keeps its vote. A learner has no vote to keep, so it also counts when it has
+    // left.
     const dead = voters.filter((id) => stateOf(id) === 'failed');
     const gone = learners.filter((id) => stateOf(id) === 'failed' || stateOf(id) === 'left');
     keepSince(this.#deadSince, [...dead, ...gone], nowMs);
   }
 
-  /** Updates addresses that changed. Servers are identified by their id. */
+  /**
+   * Returns the configuration with the new addresses of servers that have moved, or null if none has. Servers are
+   * identified by their id.
+   */
   #movedTarget(membership: Membership): MembershipTarget | null {
     const addresses: Record<ServerId, string> = {};
     for (const id of [...membership.voters, ...membership.learners]) {
@@ -257,7 +266,10 @@ export class Autopilot {
     return Object.keys(addresses).length === 0 ? null : { ...membership, addresses };
   }
 
-  /** A learner that was just cut off is healthy for some more ticks, and as a voter it could cost the quorum. So it is asked first. */
+  /**
+   * Returns a learner that is ready to become a voter, or null. The learner is called first, because one that was just
+   * cut off still looks healthy for a few ticks, and promoting it could cost the quorum.
+   */
   async #findPromotable(): Promise<ServerId | null> {
     const [learner] = this.#stableLearners(this.#ports.raftNode.status().membership);
     if (learner === undefined) return null;
@@ -289,8 +301,9 @@ export class Autopilot {
   }
 
   /**
-   * A server whose data directory is a copy of a voter's does not become an additional voter by itself. It replaces the
-   * original when that one is dead, or when an operator promotes it (`server.promote`).
+   * Whether the server's data directory was copied from a voter that is not dead. Such a server is not promoted
+   * automatically. It replaces the original voter once that voter is dead, or when an operator promotes it
+   * (`server.promote`).
    */
   #isCopyOfVoter(id: ServerId, voters: readonly ServerId[]): boolean {
     const original = this.#memberOf(id)?.copyOf;
@@ -298,7 +311,10 @@ export class Autopilot {
     return !isOver(this.#deadSince.get(original), this.#limits.deadMs, this.#ports.clock.nowMs());
   }
 
-  /** Removes learners that have been gone for long, so that the leader need not keep log entries for them. */
+  /**
+   * Returns the configuration without the learners that have been gone for `deadMs`, or null if there are none. The
+   * leader then need not keep log entries for them.
+   */
   #prunedTarget({ voters, learners }: Membership): MembershipTarget | null {
     if (!this.config().cleanupDeadServers) return null;
     const nowMs = this.#ports.clock.nowMs();
@@ -306,7 +322,7 @@ export class Autopilot {
     return left.length === learners.length ? null : { voters, learners: left, addresses: {} };
   }
 
-  /** A server that is alive in gossip but silent in Raft may have a corrupt log. */
+  /** Finds a server with a corrupt Raft log, by asking the servers that are alive in gossip but silent in Raft. */
   async #findDamaged({ peers }: RaftStatus): Promise<GossipMember | null> {
     for (const { id, lastContactTicks } of peers) {
       const member = this.#memberOf(id);
@@ -322,8 +338,8 @@ export class Autopilot {
   }
 
   /**
-   * A server that lost its log may have lost its vote as well. It is removed, so that it returns as a new learner without a
-   * vote.
+   * Removes a server with a corrupt log from the Raft configuration, so that it returns as a new learner. It must not
+   * stay a voter, because it may have lost its record of how it voted.
    */
   async #removeDamaged({ id, name }: GossipMember): Promise<void> {
     const status = this.#ports.raftNode.status();
@@ -342,7 +358,7 @@ export class Autopilot {
     await this.#change({ voters, learners: [...learners, id], addresses });
   }
 
-  /** Resolves when the change is committed and in effect. */
+  /** Changes the Raft configuration, and resolves when the change is committed and in effect. */
   async #change(target: Omit<MembershipTarget, 'addresses'> & Partial<MembershipTarget>): Promise<void> {
     const { raftNode, clock, servers } = this.#ports;
     const begun = raftNode.changeMembership({ addresses: {}, ...target });
@@ -353,7 +369,8 @@ export class Autopilot {
       const leads = raftNode.isLeader && term === begunTerm;
       const committed = [...servers()].filter(([, server]) => server.voter).map(([id]) => id);
       const isThrough = membership.outgoing === null && sameIds(committed, target.voters);
-      // Another change can begin after this one is committed, also between two polls.
+      // The change is also finished if the voters already differ from the requested ones again. That happens when this
+      // change is committed and another one begins between two polls.
       const isPast = leads && !sameIds(membership.voters, target.voters);
       if (applied >= begun.index && (isThrough || isPast)) return;
       if (!leads) throw new ExpectedError('OUTCOME_UNKNOWN');

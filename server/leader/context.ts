@@ -12,9 +12,9 @@ import type { NotifyPorts } from '../notify/notify-task.ts';
 import type { RaftStatus } from '../raft/ready.ts';
 
 export interface RetentionLimits {
-  /** Default 1,000,000. */
+  /** Maximum number of events that are kept. Default 1,000,000. */
   readonly eventsMax: number;
-  /** By the time of the cluster, precise to the hour. Default 30 days. */
+  /** Maximum age of an event, measured in cluster time and precise to the hour. Default 30 days. */
   readonly ageMs: number;
 }
 
@@ -27,32 +27,38 @@ export interface LeaderContext {
   readonly gossip: GossipView;
   readonly events: EventLog;
   readonly notify: NotifyPorts;
-  /** Highest command level that this server supports. */
+  /** Highest command level (version of the set of Raft commands) that this server supports. */
   readonly commandLevel: number;
   readonly retention: Partial<RetentionLimits>;
   /** Size limit of the key/value store in bytes. */
   readonly storeBytesMax: number;
   /** `acl.tokens.initial_management`; null if it is not set. */
   readonly initialManagement: string | null;
-  /** Only on the server where `rollcall init` ran. */
+  /** The enrollment data that `rollcall init` prepared. Set only on the server where that command ran. */
   readonly initialEnrollment?: InitialEnrollment | undefined;
   /** The current state on this server. */
   state(): Readonly<State>;
-  /** Time of the cluster. */
+  /** Returns the cluster time in milliseconds, which does not jump when a wall clock is set. */
   clusterMs(): number;
   membership(): Membership;
   raftStatus(): RaftStatus;
-  /** Rejects with an `ExpectedError` when that server does not become the leader. */
+  /** Transfers the leadership. Rejects with an `ExpectedError` if the server `to` does not become the leader. */
   transferLeadership(to: ServerId): Promise<void>;
   probeSelf(params: ParamsOf<'server.probe'>): Promise<ResultOf<'server.probe'>>;
   rpc(server: ServerId): Rpc;
-  /** Rejects with TIMEOUT when the agent does not answer, and with NOT_FOUND when no server has a connection to it. */
+  /**
+   * Calls a node's agent. Rejects with TIMEOUT if the agent does not answer, and with NOT_FOUND if no server has a
+   * connection to it.
+   */
   pingAgent(node: string): Promise<unknown>;
-  /** Rejects with an `ExpectedError` when this server is no longer the leader. */
+  /** Writes a command to Raft. Rejects with an `ExpectedError` if this server is no longer the leader. */
   propose(body: CommandBody): Promise<unknown>;
   /** Resolves when a quorum has confirmed that this server is the leader. */
   confirmLeader(): Promise<unknown>;
 }
 
-/** Runs once in each term of this server as leader. `signal` aborts at the end of the term. Rejects only for a bug. */
+/**
+ * A background task that is started each time this server becomes the leader. `signal` aborts at the end of the term.
+ * The task rejects only because of a bug.
+ */
 export type LeaderTask = (leader: LeaderContext, signal: AbortSignal) => Promise<void>;

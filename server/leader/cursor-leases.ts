@@ -20,32 +20,37 @@ export interface CursorLeasesPorts {
 }
 
 /**
- * A subscriber that accepts or acknowledges nothing for this time, although events are pending, loses its cursor to a waiting
- * one.
+ * How long a subscriber may go without accepting or acknowledging pending events. After that, a waiting subscriber can
+ * take over its cursor.
  */
 const silenceMs = 10_000;
-/** Time between two attempts of a waiting subscriber. */
+/** Interval at which a waiting subscriber tries again to claim the cursor. */
 const retryMs = 500;
 /**
- * A subscriber whose connection broke reconnects and may still be processing an event. Its cursor is reserved for it for this
- * time, after an election and after the loss of one connection.
+ * `returnAfterElectionMs` is how long a cursor stays reserved for its previous subscriber after an election. `returnMs`
+ * is the same after that subscriber's connection broke. In both cases the subscriber is about to reconnect, and may
+ * still be processing an event.
  */
 const returnAfterElectionMs = 800;
 const returnMs = 400;
-/** Time between two writes of the same cursor. */
+/** Minimum time between two Raft writes of the same cursor. */
 const writeEveryMs = 1_000;
 
 /**
- * The right to read with a cursor. The stream reports what it delivers and when the subscriber has accepted it.
+ * One subscriber's right to read with a cursor. The event stream tells the lease what it delivers and when the
+ * subscriber has accepted it, so that the lease can detect a subscriber that no longer responds (a silent subscriber).
  *
- * A stopped process can appear to accept events for a long time, because they fit into its socket buffer. So a subscriber also
- * counts as silent when it has acknowledged events before and no longer does. One that has never acknowledged anything may not
- * use acknowledgements at all.
+ * A frozen process can appear to accept events for a long time, because they fit into its socket buffer. So a
+ * subscriber also counts as silent when it used to acknowledge events and has stopped. This rule does not apply to
+ * subscribers that have never acknowledged anything, since they might not use acknowledgements at all.
  */
 export class CursorLease {
   readonly #clock: Clock;
   #deliveredMs: number | null = null;
-  /** The last delivered event, and since when there are unacknowledged ones. */
+  /**
+   * Offset of the last delivered event. `#unacknowledgedSinceMs` below is the time since which the subscriber has had
+   * unacknowledged events.
+   */
   #deliveredOffset = 0;
   #unacknowledgedSinceMs: number | null = null;
   /** The last acknowledgement; null before the first. */
@@ -56,7 +61,10 @@ export class CursorLease {
     this.#clock = clock;
   }
 
-  /** A record is delivered; `offset` is given for an event. Throws when another subscriber has taken the cursor. */
+  /**
+   * Notes that the stream is sending a message to the subscriber. `offset` is given if the message is an event. Throws
+   * if another subscriber has taken the cursor.
+   */
   deliver(offset?: number): void {
     if (this.#revoked !== null) throw this.#revoked;
     this.#deliveredMs = this.#clock.nowMs();
@@ -65,13 +73,16 @@ export class CursorLease {
     this.#unacknowledgedSinceMs ??= this.#deliveredMs;
   }
 
-  /** The subscriber has accepted the record. Throws when another subscriber has taken the cursor. */
+  /**
+   * Notes that the subscriber has accepted the last message of the stream. Throws if another subscriber has taken the
+   * cursor.
+   */
   accepted(): void {
     this.#deliveredMs = null;
     if (this.#revoked !== null) throw this.#revoked;
   }
 
-  /** The subscriber acknowledged the events up to this offset. */
+  /** Records that the subscriber has acknowledged the events up to this offset. */
   acknowledge(offset: number): void {
     if (offset < (this.#acknowledged?.offset ?? 0)) return;
     this.#acknowledged = { offset, atMs: this.#clock.nowMs() };
@@ -82,7 +93,8 @@ export class CursorLease {
     const lastAcknowledgedMs = this.#acknowledged?.atMs ?? Number.NEGATIVE_INFINITY;
     const isOver = (sinceMs: number) =>
       this.#clock.nowMs() - Math.max(sinceMs, lastAcknowledgedMs) >= silenceMs;
-    // A subscriber that processes one event for a long time accepts nothing, but repeats its last acknowledgement.
+    // Any acknowledgement counts as a sign of life. A subscriber that works on one event for a long time accepts
+    // nothing new, but repeats its last acknowledgement.
     if (this.#deliveredMs !== null && isOver(this.#deliveredMs)) return true;
     return (
       this.#acknowledged !== null &&
@@ -111,7 +123,10 @@ export class CursorLeases {
   readonly #leases = new Map<string, CursorLease>();
   readonly #pendingWrites = new Map<string, PendingWrite>();
   readonly #writtenMs = new Map<string, number>();
-  /** Until when cursors are reserved for their previous subscribers: all of them, and single ones. */
+  /**
+   * Time until which all cursors are reserved for their previous subscribers after an election. `#reservedUntilMs`
+   * below holds such a time for individual cursors.
+   */
   #allReservedUntilMs = Number.NEGATIVE_INFINITY;
   readonly #reservedUntilMs = new Map<string, number>();
 
@@ -134,8 +149,9 @@ export class CursorLeases {
   }
 
   /**
-   * Resolves when no other subscriber holds the cursor; null when the subscriber disconnected first. `after` is the position of
-   * a subscriber that reconnects, otherwise null.
+   * Waits until no other subscriber holds the cursor, and resolves with the lease, or with null if the subscriber
+   * disconnects first. `after` is the last offset that a reconnecting subscriber has seen, and null for a new
+   * subscriber.
    */
   async claim(cursor: string, signal: AbortSignal, after: number | null = null): Promise<CursorLease | null> {
     for (;;) {
@@ -165,7 +181,10 @@ export class CursorLeases {
     return this.#ports.clock.nowMs() < Math.max(this.#allReservedUntilMs, reservedUntilMs);
   }
 
-  /** The stored offset of a cursor. A new cursor is stored with `start` before its subscriber reads. */
+  /**
+   * Returns the stored offset of a cursor. A new cursor is first stored with the offset `start`, before its subscriber
+   * reads anything.
+   */
   async begin(name: string, start: number): Promise<number> {
     const known = this.#ports.state().cursors.get(name);
     if (known !== undefined) return known;
@@ -173,7 +192,10 @@ export class CursorLeases {
     return start;
   }
 
-  /** Resolves when the offset is in the Raft log. Acknowledgements of one second are written together. */
+  /**
+   * Stores an acknowledged offset, and resolves when it is in the Raft log. Acknowledgements that arrive within one
+   * second are written together.
+   */
   async acknowledge(cursor: string, offset: number): Promise<void> {
     const { state, clock } = this.#ports;
     const { last } = state().events;

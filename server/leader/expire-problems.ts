@@ -1,9 +1,11 @@
-/** Proposes the changes of problems that depend only on time, such as `node.missing`. */
+/** Proposes the changes to problems that are caused only by the passing of time, such as `node.missing`. */
 import { every } from '../../proto/tasks.ts';
 import { dueCommand } from '../fsm/problems/deadlines.ts';
 import type { LeaderContext } from './context.ts';
 
-/** A new leader first records the nodes that returned while there was none. */
+/**
+ * Delay before the first run, so that a new leader can first record the nodes that returned while there was no leader.
+ */
 const firstMs = 5_000;
 
 export function expireProblems(

@@ -1,4 +1,7 @@
-/** On the first server: writes the tokens that `rollcall init` has prepared and printed before the cluster existed. */
+/**
+ * Writes to Raft the tokens that `rollcall init` prepared and printed before the cluster existed. Only the server where
+ * that command ran does this.
+ */
 import { retryUntilDone } from '../../proto/tasks.ts';
 import { makeAccessorIds } from '../enrollment/authority.ts';
 import type { LeaderContext } from './context.ts';

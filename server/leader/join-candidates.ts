@@ -12,27 +12,35 @@ export interface JoinCandidatesPorts {
   readonly logger: Logger;
   /** Servers that an operator removed. */
   bannedServers(): ReadonlySet<ServerId>;
-  /** Command level of the cluster; a server that joins must support it. */
+  /**
+   * Returns the cluster's command level (the version of its set of Raft commands), which a joining server must support.
+   */
   commandLevel(): number;
   rpc(server: ServerId): Rpc;
 }
 
 const callTimeoutMs = 2_000;
-/** Reasons that are logged, once per server, because an operator has to act. */
+/**
+ * The errors that are logged when a server cannot join, because an operator has to act on them. Each server is logged
+ * only once.
+ */
 const loggedCodes: readonly ErrorCode[] = ['FOREIGN_CLUSTER', 'PROTOCOL'];
-/** A server with a corrupt log deletes it before it answers. */
+/** Timeout of `server.refill`. It is longer because a server deletes its corrupt log before it answers. */
 const refillTimeoutMs = 10_000;
 
 export class JoinCandidates {
   readonly #ports: JoinCandidatesPorts;
-  /** Servers whose reason was logged. */
+  /** The servers for which a reason why they cannot join has already been logged. */
   readonly #logged = new Set<ServerId>();
 
   constructor(ports: JoinCandidatesPorts) {
     this.#ports = ports;
   }
 
-  /** A server that is ready to join: it has the identity of this cluster, and its log is empty or intact. */
+  /**
+   * Returns a server that is ready to join, or null. It must have this cluster's identity, and its Raft log must be
+   * empty or intact.
+   */
   async find(membership: Membership): Promise<GossipMember | null> {
     const known = new Set([...membership.voters, ...membership.learners, ...this.#ports.bannedServers()]);
     for (const member of this.#ports.gossip.members()) {
@@ -53,12 +61,12 @@ export class JoinCandidates {
     return (await this.#memberStatus(id))?.damaged === true;
   }
 
-  /** Whether the server answers now, as an intact member of this cluster. */
+  /** Whether the server answers right now, belongs to this cluster, and has an intact Raft log. */
   async isResponding(id: ServerId): Promise<boolean> {
     return (await this.#memberStatus(id))?.damaged === false;
   }
 
-  /** Null when the server does not answer, or belongs to another cluster. */
+  /** Asks a server for its status. Returns null if it does not answer or belongs to another cluster. */
   async #memberStatus(id: ServerId): Promise<BootstrapStatus | null> {
     try {
       const status = await this.#ask(id);
@@ -69,7 +77,10 @@ export class JoinCandidates {
     }
   }
 
-  /** False when the server does not want to join. Rejects with FOREIGN_CLUSTER or PROTOCOL, or when it does not answer. */
+  /**
+   * Prepares a server for joining and returns true, or returns false if it does not want to join. Rejects with
+   * FOREIGN_CLUSTER or PROTOCOL, or if the server does not answer.
+   */
   async #canJoin(id: ServerId): Promise<boolean> {
     const { identity, rpc, commandLevel } = this.#ports;
     const status = await this.#ask(id);

@@ -1,6 +1,8 @@
 /**
- * Writes the beginning and the end of outages (`server/notify/suppression/outage-guard.ts`) to the Raft log. It counts new failures in the event log
- * and looks at the catalog only when there are enough of them, or while an outage lasts.
+ * Detects the start and end of outages, in which a large share of the nodes fails at once (see
+ * `server/notify/suppression/outage-guard.ts`), and writes them to the Raft log. Examining the catalog is expensive, so
+ * the task normally just counts new failures in the event log. It examines the catalog only when there are enough
+ * failures or an outage is ongoing.
  */
 import { isExpected } from '../../proto/errors.ts';
 import { TimeSlices } from '../../proto/filter/time-slices.ts';
@@ -17,19 +19,19 @@ import {
 import type { LeaderContext } from './context.ts';
 
 const intervalMs = 1_000;
-/** Without new failures, a lasting outage is looked at after this time. */
+/** Interval at which an ongoing outage is examined again when there are no new failures. */
 const lastingMs = 10_000;
 const page = { limit: 1_000, bytesMax: 16 * 1024 * 1024 };
-/** A new leader starts this number of events before the end of the log. */
+/** Number of past events that a new leader reads to find recent failures. */
 const eventsBefore = 1_000;
-/** Names in the event. */
+/** Maximum number of node names that the `outage.started` event lists. */
 const membersMax = 100;
 
 export function watchOutages(leader: LeaderContext, signal: AbortSignal): Promise<void> {
   const { clock, events, notify, state } = leader;
   /** Offset of the last event that was counted. */
   let position = Math.max(0, events.last - eventsBefore);
-  /** Times of failures, Unix milliseconds, not older than `withinMs`. */
+  /** Times of the failures within the last `withinMs`, in Unix milliseconds. */
   let failuresWallMs: number[] = [];
   let surveyedMs = 0;
   return every({ clock, signal, intervalMs }, async () => {
@@ -48,7 +50,10 @@ export function watchOutages(leader: LeaderContext, signal: AbortSignal): Promis
   });
 }
 
-/** Not with `runSliced`: an outage wakes all watchers, and this must not wait behind their reads. */
+/**
+ * Determines which outages begin and end, pausing regularly so that other work can run. It does not use the shared
+ * queue of `runSliced`, because an outage wakes all blocking queries, and their reads would delay this function.
+ */
 async function survey(
   { clock, state }: LeaderContext,
   settings: OutageSettings,
@@ -84,7 +89,7 @@ async function write(
   }
 }
 
-/** Unix milliseconds of the failures from this offset to the end of the log. */
+/** Returns the times, in Unix milliseconds, of all failure events after this offset. */
 function failureTimesAfter(events: EventLog, offset: number): number[] {
   const timesWallMs: number[] = [];
   let position = offset;
@@ -96,7 +101,10 @@ function failureTimesAfter(events: EventLog, offset: number): number[] {
   return timesWallMs;
 }
 
-/** Events that are no longer in memory are too old. */
+/**
+ * Reads the next events from memory. Events that are no longer in memory are skipped, because they are too old to
+ * matter.
+ */
 function readPage(events: EventLog, after: number): readonly StoredEvent[] {
   try {
     return events.readRecent(after, page) ?? [];

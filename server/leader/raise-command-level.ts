@@ -1,6 +1,7 @@
 /**
- * Raises the command level of the cluster once every voter and learner has announced a higher one. The level never falls:
- * a server that supports only a lower one cannot join any more.
+ * Raises the cluster's command level, the version number that determines which Raft commands may be used, once every
+ * voter and learner supports a higher level. The level never falls, so a server that supports only a lower level cannot
+ * join afterwards.
  */
 import type { ServerId } from '../../proto/raft.ts';
 import { retryUntilDone } from '../../proto/tasks.ts';
@@ -16,7 +17,8 @@ export function raiseCommandLevel(leader: LeaderContext, signal: AbortSignal): P
     const { voters, outgoing, learners } = membership();
     const all = new Set([...voters, ...(outgoing ?? []), ...learners]);
     const level = Math.min(...(await Promise.all([...all].map((id) => announcedLevel(leader, id)))));
-    // A server that was added during the calls has not been asked: the next run includes it.
+    // Do not raise the command level if a server was added while the others were being asked for their levels, because
+    // the new server has not been asked. The next run includes it.
     const now = membership();
     const isSame = [...now.voters, ...now.learners].every((id) => all.has(id));
     if (isSame && level > state().level) await propose({ kind: 'level.raise', v: 1, level });

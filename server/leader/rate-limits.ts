@@ -1,10 +1,12 @@
 /**
- * Limits how many events and bytes each writer may add, so that one host, token or cron URL cannot push the events of the others out
- * of the log. Each writer has a token bucket for events and one for bytes. A write is accepted while its buckets are not empty, and
- * may take them below zero, so a large write is never refused for ever.
+ * Limits how many events and bytes each writer may add, so that one host, token or cron URL cannot push everybody
+ * else's events out of the event log. Each writer has one token bucket for events and one for bytes. A write is
+ * accepted as long as the buckets are not empty, and may take them below zero, so even a very large write eventually
+ * succeeds.
  *
- * The buckets are in the memory of the leader, and belong to names, not to connections or journals. So a host gains nothing by
- * reconnecting, by calling another server or by starting a new journal. A new leader begins with full buckets.
+ * The buckets are kept in the leader's memory and belong to the name of a node, token or cron job. A host therefore
+ * gains nothing by reconnecting, calling another server or starting a new journal of changes. A new leader starts with
+ * full buckets.
  */
 import { ExpectedError } from '../../proto/errors.ts';
 import { sleep } from '../../proto/notifier.ts';
@@ -16,37 +18,50 @@ import type { LeaderContext } from './context.ts';
 import { retentionDefaults } from './retention.ts';
 
 /**
- * Who pays for a write. Each has its own buckets, so that none can delay the changes of another.
+ * The writer whose rate limit a write counts against. Each writer has its own token buckets, so that no writer can
+ * delay the changes of another.
  *
- *     node      the agent of the node, and every token that may write the node
- *     targets   the agent of the node, for its results of targets
- *     token     a token that may write only services, on whichever node; `node` is the one of this write
- *     cron      the URL of the cron job with this name
+ *   node      the agent of the node, and every token that may write the node
+ *   targets   the agent of the node, for its results of targets (hosts or URLs without an agent)
+ *   token     a token that may write only services, on any node; `node` is the node that this write changes
+ *   cron      the URL of the cron job with this name
  */
 export type Writer =
   | { readonly kind: 'node' | 'targets' | 'cron'; readonly node: string }
   | { readonly kind: 'token'; readonly node: string; readonly accessorId: string };
 
-/** A write needs only the buckets for which its cost is above zero. */
+/**
+ * The number of events and bytes that a write takes from the writer's two token buckets. An empty bucket blocks the
+ * write only if the write's cost for that bucket is above zero.
+ */
 export interface Cost {
   readonly events: number;
   readonly bytes: number;
 }
 
 const units = ['events', 'bytes'] as const;
-/** Every Raft entry costs time and disk space, however small it is. */
+/**
+ * Minimum number of bytes charged for a write, because every Raft entry costs time and disk space, however small it is.
+ */
 const writeBytesMin = 1024;
-/** A cron job has a hundredth of the rates of a node, and may use those of five minutes at once: 60 events by default. */
+/**
+ * The rate limits of a cron job, as a fraction of the rate limits of a node. A cron job may use five minutes' worth
+ * (`cronBurstSeconds`) at once, which is 60 events by default.
+ */
 const cronShare = 0.01;
 const cronBurstSeconds = 300;
 /**
- * The speed at which a writer may use what it has saved up, per second. At full speed, one host would keep the leader so busy that the
- * events of other hosts are late. For example, 2,000 failed checks with short outputs are written within half a second.
+ * Maximum events and bytes per second for one writer, even while its token buckets are full. Without this cap, one host
+ * could keep the leader so busy that other hosts' events are delayed. At this rate, 2,000 failed checks with short
+ * outputs are written within half a second.
  */
 const topSpeed: Cost = { events: 4_000, bytes: 2 * 1024 * 1024 };
-/** A writer may be this far ahead of `topSpeed` without waiting, so that small writes never wait. */
+/**
+ * A writer may exceed the maximum rate `topSpeed` by this many milliseconds' worth of writes before it has to wait.
+ * This keeps small writes from ever being delayed.
+ */
 const headStartMs = 100;
-/** The warning ends after this time without a refused write. */
+/** Time without a refused write after which the rate limit warning ends. */
 const quietMs = 60_000;
 const tickMs = 1_000;
 
@@ -54,9 +69,12 @@ interface Account {
   readonly writer: Writer;
   readonly balance: Record<keyof Cost, number>;
   updatedMs: number;
-  /** When the past writes would have ended at `topSpeed`. */
+  /** The time at which the writer's past writes would have finished if they had run at `topSpeed`. */
   busyUntilMs: number;
-  /** A token may write to many nodes. Only the node of its first refused write gets the warning. */
+  /**
+   * The writer's current rate limit warning, if any. A token may write to many nodes, and the warning is shown only on
+   * the node of its first refused write.
+   */
   warning: { readonly output: string; readonly node: string; untilMs: number } | null;
 }
 
@@ -77,10 +95,13 @@ export class RateLimits {
     this.#limits = limits;
   }
 
-  /** Keeps the warnings `_agent_rate_limit` current, until `signal` aborts at the end of the term. */
+  /**
+   * Starts adding and removing the `_agent_rate_limit` warning checks, until `signal` aborts at the end of the term.
+   */
   start(signal: AbortSignal): void {
     const { clock } = this.#leader;
-    // The warnings of an earlier leader stay until this one has had time to see the writers.
+    // Keep the previous leader's warnings until this leader has had time to see whether those writers still exceed
+    // their limits.
     const endsFromMs = clock.nowMs() + quietMs;
     void every({ clock, signal, intervalMs: tickMs }, () => this.#update(clock.nowMs() >= endsFromMs));
   }
@@ -102,9 +123,9 @@ export class RateLimits {
   }
 
   /**
-   * Runs `write` if the writer can pay for it, and otherwise rejects as `take`. The estimated cost is taken first, so that parallel
-   * writes cannot pass together. Afterwards it is corrected to the real number of events. After large writes of the same writer,
-   * `write` is delayed: by 0.4 s after 1 MiB, for example.
+   * Runs `write` if the writer's buckets allow it, and otherwise rejects with RATE_LIMITED. The estimated cost is
+   * charged first, so that parallel writes cannot all slip through, and is corrected to the real number of events
+   * afterwards. `write` is delayed if the same writer has just made large writes, for example by 0.4 s after 1 MiB.
    */
   async write<Result extends { readonly eventCount?: number }>(
     writer: Writer,
@@ -131,8 +152,9 @@ export class RateLimits {
   }
 
   /**
-   * A node may write an eighth of the event log at once: by default 125,000 events, which is more than a full journal after an outage.
-   * With a small log it may still add all its rows and change each of them once.
+   * Returns the refill rates and sizes of a writer's token buckets. A node may write an eighth of the event log's
+   * capacity at once. That is 125,000 events by default, more than an agent can have queued after an outage. Even with
+   * a small event log, a node may add the maximum number of services and checks and change each of them once.
    */
   #allowance({ kind }: Writer): { rate: Cost; burst: Cost } {
     const { rowsMax, bytesMax, eventsPerSecond, bytesPerSecond } = this.#limits;
@@ -150,7 +172,7 @@ export class RateLimits {
     };
   }
 
-  /** The account with what it has earned until now. */
+  /** Returns the writer's rate limit state, with its token buckets refilled up to now. */
   #account(writer: Writer): Account {
     const nowMs = this.#leader.clock.nowMs();
     const { rate, burst } = this.#allowance(writer);
@@ -170,7 +192,10 @@ export class RateLimits {
     return account;
   }
 
-  /** Forgets the accounts that are full again, and makes the warnings in the catalog match the others. */
+  /**
+   * Forgets the writers whose token buckets are full again. Then adds or removes the rate limit warning checks in the
+   * catalog, so that they match the writers that are currently limited.
+   */
   async #update(mayEnd: boolean): Promise<void> {
     const { state, propose } = this.#leader;
     const wanted = new Map<string, string>();

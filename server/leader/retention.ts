@@ -9,7 +9,10 @@ import type { LeaderContext, RetentionLimits } from './context.ts';
 
 export const retentionDefaults: RetentionLimits = { eventsMax: 1_000_000, ageMs: 30 * 24 * 60 * 60 * 1000 };
 const intervalMs = 60_000;
-/** Share of the limit that may be exceeded, so that not every new event needs a trim command. */
+/**
+ * Fraction by which the event log may exceed its limit before it is trimmed, so that not every new event needs a trim
+ * command.
+ */
 const slackShare = 0.01;
 
 export function trimEvents(
@@ -30,7 +33,10 @@ function firstByCount({ gaps, first, last }: EventCount, eventsMax: number): num
   return excess > eventsMax * slackShare ? addOffsets(gaps, first, excess) : first;
 }
 
-/** The first event of the newest hour that is too old. */
+/**
+ * Returns the first offset that the age limit keeps. `hours` lists one event per hour with its time, and the result is
+ * the offset of the newest of those events that is not newer than `oldestClusterMs`.
+ */
 function firstByAge({ first, hours }: EventCount, oldestClusterMs: number): number {
   return hours.findLast(({ clusterMs }) => clusterMs <= oldestClusterMs)?.offset ?? first;
 }

@@ -5,7 +5,7 @@ import type { PeerStatus, RaftStatus } from '../raft/ready.ts';
 export interface HealthLimits {
   /** Number of entries that a healthy server may be behind. */
   readonly lagMax: number;
-  /** Ticks without contact after which a server is unhealthy. */
+  /** Number of Raft ticks without contact after which a server is unhealthy. */
   readonly lastContactTicksMax: number;
 }
 
@@ -17,7 +17,10 @@ export function isHealthy(status: RaftStatus, peer: PeerStatus, limits: HealthLi
   );
 }
 
-/** Why a set of voters has no healthy majority; null when it has one. `promoted` is known to be healthy. */
+/**
+ * Returns an error message if this set of voters would have no healthy majority, and otherwise null. The server
+ * `promoted` is assumed to be healthy.
+ */
 export function quorumError(
   status: RaftStatus,
   voters: readonly ServerId[],

@@ -14,18 +14,21 @@ import type { LeaderContext } from './context.ts';
 const intervalMs = 200;
 /** The most that a pause of this server takes from a session. Renewals cannot be read during a pause. */
 const pauseMsMax = 1_000;
-/** In one command. */
+/** Maximum number of sessions that one Raft command expires. */
 const expiredMax = 1_000;
 
 type Leader = Pick<LeaderContext, 'clock' | 'state' | 'events' | 'clusterMs' | 'propose'>;
 
 export class SessionExpiry {
   readonly #leader: Leader;
-  /** Of the last renewal by session id, or of the run that first saw the session. */
+  /**
+   * Time of each session's last renewal, by session id. For a session that was never renewed, it is when this leader
+   * first saw the session.
+   */
   readonly #renewedMs = new Map<string, number>();
   #expiring: { readonly ids: ReadonlySet<string>; readonly written: Promise<unknown> } | null = null;
   readonly #running: RunningClock;
-  /** Of the table of sessions, at the last event. */
+  /** Index of the sessions table when the last event was appended. */
   #seenIndex = 0;
 
   constructor(leader: Leader, signal: AbortSignal) {
@@ -38,9 +41,13 @@ export class SessionExpiry {
     );
   }
 
-  /** Resolves with the session, or with null if it has ended. It then lasts at least twice its TTL. */
+  /**
+   * Renews a session, which then lasts at least twice its TTL. Resolves with the session, or with null if it has
+   * already ended.
+   */
   async renew(id: string): Promise<SessionRow | null> {
-    // Its end is on its way, and a client must not be told that it has more time.
+    // If the session's expiry is already being written, wait for the outcome, so that the API client is not told that
+    // it has more time.
     if (this.#expiring?.ids.has(id)) await this.#expiring.written;
     const session = this.#leader.state().sessions.get(id) ?? null;
     if (session !== null && session.ttlMs > 0) this.#renewedMs.set(id, this.#running.nowMs());
@@ -58,7 +65,10 @@ export class SessionExpiry {
     }
   }
 
-  /** Does not wait for the next run: Patroni's lock delay is 1 ms, and after a refusal it tries again only 10 s later. */
+  /**
+   * Starts new lock delays at once instead of at the next periodic check. Patroni, for example, uses a lock delay of 1
+   * ms and so expects the lock to be free at once. If its attempt is refused, it waits 10 s before it retries.
+   */
   async #startLockDelays(): Promise<void> {
     const index = tableIndex(this.#leader.state(), 'sessions');
     if (index === this.#seenIndex) return;

@@ -36,7 +36,8 @@ export function listChecks(hosts: Iterable<Host>, query: ListQuery): Work<ListPa
     for (const host of hosts) for (const check of host.checks) if (isListed(check)) yield { host, check };
   }
   const list: List<{ host: Host; check: CheckRow }, ListedCheck> = {
-    // The catalog keeps the last status of the checks of a failed node.
+    // Show the node's state for the checks of a node that is not alive, because the catalog only has their last,
+    // outdated status.
     statusOf: ({ host: { node }, check }) =>
       recorded || node.state === 'alive' ? rollcallStatus(check) : node.state,
     textsOf: ({ check }) => [check.name, check.id, check.serviceName, check.node, check.output, check.status],
@@ -69,7 +70,7 @@ function checkJson(host: Host, check: CheckRow, outputMax: number): ListedCheck 
   };
 }
 
-/** The metadata of the node, and the labels of these checks. */
+/** Returns the node's metadata and the labels of the given checks, each as `key=value`. */
 export function labelsIn({ node }: Host, checks: readonly CheckRow[]): string[] {
   const labels = pairs(node.meta);
   for (const check of checks) if ('Labels' in check.definition) labels.push(...pairs(labelsOf(check)));
@@ -107,7 +108,7 @@ export interface Instance {
   readonly row: ServiceRow;
 }
 
-/** Of all services if `name` is ''. */
+/** Yields the instances of the service `name` on these hosts, or the instances of all services if `name` is ''. */
 export function* instancesIn(hosts: Iterable<Host>, name: string): Generator<Instance> {
   for (const host of hosts)
     for (const row of host.services) if (name === '' || row.name === name) yield { host, row };

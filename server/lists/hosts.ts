@@ -1,4 +1,7 @@
-/** The rows of each node that a token may read, and the statuses that follow from them. */
+/**
+ * Collects each node with the services and checks that a token may read, and derives the statuses of nodes and
+ * instances from them.
+ */
 import type { Access } from '../../proto/acl/access.ts';
 import { canReadService } from '../../proto/acl/event-access.ts';
 import type { PageQuery } from '../../proto/rpc.ts';
@@ -16,13 +19,16 @@ export interface Host {
   readonly isMissing: boolean;
 }
 
-/** By name. They are those of the moment of the call, however slowly they are read. */
+/**
+ * Returns the readable hosts, sorted by name. They reflect the catalog at the time of this call, however slowly the
+ * caller iterates.
+ */
 export function hostsOf(
   { catalog, problems }: Readonly<State>,
   { node, service }: Pick<PageQuery, 'node' | 'service'>,
   access: Access,
 ): Iterable<Host> {
-  // The nodes alone would show where the service runs.
+  // Return nothing if the token may not read the service, because even the list of nodes would reveal where it runs.
   if (service !== '' && !access.allows('service:read', service)) return [];
   const names = node !== '' ? [node] : service !== '' ? catalog.nodesWithService(service) : catalog.names();
   const hosts: Host[] = [];
@@ -32,7 +38,9 @@ export function hostsOf(
     const problem = row.state === 'left' ? problems.get(name)?.get('') : undefined;
     const isMissing = problem?.status === 'missing' && problem.ended === null;
     const [services, checks] = [catalog.servicesOf(name), catalog.checksOf(name)];
-    // The row of a node that has left only stores the revision of its journal.
+    // Skip a node that has left, unless it is reported as missing (it was expected back and has not returned) or still
+    // has services or checks. The catalog keeps the row of such a node only to remember which of its agent's changes
+    // were applied.
     if (row.state !== 'left' || isMissing || services.length + checks.length > 0)
       hosts.push({ node: row, services, checks, isMissing });
   }
@@ -50,12 +58,15 @@ function* readable(hosts: readonly Host[], access: Access): Generator<Host> {
   }
 }
 
-/** False for the checks that Consul has for the state of a node and for maintenance. */
+/** Whether this is a regular check, and not Consul's `serfHealth` or a maintenance check. */
 export function isOrdinary({ id }: CheckRow): boolean {
   return id !== serfHealth && !isMaintenanceId(id);
 }
 
-/** Why failures of a service or its node are expected; null while neither is in maintenance. `serviceId` is '' for the node. */
+/**
+ * Returns the reason for the maintenance of a service or of its node, or null if neither is in maintenance. Pass '' as
+ * `serviceId` to ask about the node alone.
+ */
 export function maintenanceOf({ checks }: Host, serviceId: string): string | null {
   const check =
     checks.find(({ id }) => id === nodeMaintenance) ??
@@ -74,7 +85,7 @@ export function nodeStatus(host: Host): string {
   return maintenanceOf(host, '') === null ? worstOf(host.checks, () => true) : 'maintenance';
 }
 
-/** From the checks of the instance and those of its node, as for Consul's clients. */
+/** Returns the status of a service instance, derived from its own checks and its node's checks, as in Consul. */
 export function instanceStatus(host: Host, id: string): string {
   if (host.node.state !== 'alive') return host.node.state;
   if (maintenanceOf(host, id) !== null) return 'maintenance';
@@ -86,7 +97,7 @@ function worstOf(checks: readonly CheckRow[], counts: (check: CheckRow) => boole
   return worstStatus(others.map((check) => (isMaintenanceId(check.id) ? 'maintenance' : check.status)));
 }
 
-/** As `key=value`, without empty values such as Consul's network segment. */
+/** Formats a map as `key=value` strings, leaving out empty values such as Consul's network segment. */
 export function pairs(values: Readonly<Record<string, unknown>> | null): string[] {
   const entries = Object.entries(values ?? {}).filter(
     ([, value]) => typeof value === 'string' && value !== '',

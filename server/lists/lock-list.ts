@@ -1,4 +1,4 @@
-/** The keys that a session holds, and those in their lock delay. */
+/** Lists the keys that are locked by a session or are in their lock delay. */
 import type { Access } from '../../proto/acl/access.ts';
 import { compileSearch } from '../../proto/filter/word-search.ts';
 import type { LockQuery, SessionRow } from '../../proto/rpc.ts';
@@ -7,7 +7,7 @@ import { forEachSliced, sortSliced } from '../../proto/slices/lists.ts';
 import type { Work } from '../../proto/slices/scheduler.ts';
 import type { KvState } from '../fsm/kv/state.ts';
 
-/** A key may have 512 KiB. */
+/** Length to which keys are cut in the list, because a key may be up to 512 KiB long. */
 const keyLengthMax = 512;
 const statusOrder: ReadonlyArray<ListedLock['Status']> = ['delayed', 'restarting', 'held'];
 
@@ -18,7 +18,10 @@ interface Item {
   readonly delayMs: number;
 }
 
-/** Those that need attention are first. Throws BAD_REQUEST for an invalid search. */
+/**
+ * Returns one page of the locks, with those that need attention (`delayed`, `restarting`) first. Throws BAD_REQUEST for
+ * an invalid search.
+ */
 export function* listLocks(state: KvState, access: Access, query: LockQuery): Work<LockPage> {
   const matches = compileSearch(query.text);
   const found: Item[] = [];
@@ -34,7 +37,7 @@ export function* listLocks(state: KvState, access: Access, query: LockQuery): Wo
     add({ key, status: 'delayed', delayMs: durationMs }),
   );
   yield* forEachSliced([...state.keys.holders()], (id) => {
-    // It may have ended since the first slice.
+    // The session may have ended while this generator was paused.
     const session = state.sessions.get(id);
     if (session === undefined || !access.allows('session:read', session.node)) return;
     const status = state.restarts.has(session.node) ? 'restarting' : 'held';

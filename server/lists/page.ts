@@ -1,17 +1,22 @@
-/** Searches, groups and counts a list in one pass, and keeps one page of it. The worst rows are first. */
+/**
+ * Searches, groups and counts a list in one pass, and returns one page of it. The rows with the worst status come
+ * first.
+ */
 import { compileSearch } from '../../proto/filter/word-search.ts';
 import type { ListQuery } from '../../proto/rpc.ts';
 import type { ListPage } from '../../proto/schema/lists.ts';
 import { forEachSliced, mapSliced, sortSliced } from '../../proto/slices/lists.ts';
 import type { Work } from '../../proto/slices/scheduler.ts';
 
-/** The functions other than `statusOf` are called only if the query needs them. */
+/**
+ * Describes how to read the items of a list. All functions except `statusOf` are called only if the query needs them.
+ */
 export interface List<Item, Row> {
   statusOf(item: Item): string;
-  /** Names and addresses, for the search. */
+  /** Returns the texts that a search looks through, such as names and addresses. */
   textsOf(item: Item): readonly string[];
   tagsOf(item: Item): readonly string[];
-  /** As `key=value`. */
+  /** Returns the item's labels as `key=value`. */
   labelsOf(item: Item): readonly string[];
   rowOf(item: Item): Row;
 }
@@ -32,17 +37,23 @@ const statusOrder = [
   'left',
 ];
 
-/** Other statuses, which only external checks have, are first. */
+/**
+ * Compares two statuses so that the worst sorts first. Unknown statuses, which only external checks can have, sort
+ * before all others.
+ */
 export function byWorst(a: string, b: string): number {
   return statusOrder.indexOf(a) - statusOrder.indexOf(b);
 }
 
-/** Status of something that has several parts; `passing` without any. */
+/** Returns the worst of the statuses, or `passing` if there are none. */
 export function worstStatus(statuses: readonly string[]): string {
   return statuses.filter((status) => statusOrder.includes(status)).sort(byWorst)[0] ?? 'passing';
 }
 
-/** Items with the same status keep their order. Throws BAD_REQUEST for an invalid search. */
+/**
+ * Returns the requested page of the items, worst status first. Items with the same status keep their order. Throws
+ * BAD_REQUEST for an invalid search.
+ */
 export function* pageOf<Item, Row>(
   items: Iterable<Item>,
   list: List<Item, Row>,
@@ -108,7 +119,10 @@ function compileQuery<Item>(
     (text === '' || hasWords([...list.textsOf(item), ...list.tagsOf(item), ...list.labelsOf(item)]));
 }
 
-/** A row with several values is in several groups. */
+/**
+ * Returns the groups of an item when grouping by tag or by a label. An item with several values belongs to several
+ * groups.
+ */
 function groupsOf<Item>(list: List<Item, unknown>, item: Item, by: string): string[] {
   const names =
     by === 'tag' ? list.tagsOf(item) : list.labelsOf(item).filter((label) => label.startsWith(`${by}=`));
@@ -129,13 +143,13 @@ function* choicesOf(values: ReadonlySet<string>): Work<{ Values: string[]; Count
 
 let collator: Intl.Collator | undefined;
 
-/** `rack-2` is before `rack-10`. */
+/** Compares names in natural order, so that `rack-2` comes before `rack-10`. */
 export function byName(a: string, b: string): number {
   collator ??= new Intl.Collator('en', { numeric: true });
   return collator.compare(a, b);
 }
 
-/** Says so if it cuts the text. */
+/** Cuts a text to `lengthMax` characters, and marks it with "… (cut)" if it was longer. */
 export function cutText(text: string, lengthMax: number): string {
   if (text.length <= lengthMax) return text;
   return lengthMax === 0 ? '' : `${text.slice(0, lengthMax).replace(/[\ud800-\udbff]$/, '')} … (cut)`;

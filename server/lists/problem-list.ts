@@ -1,4 +1,7 @@
-/** One page of the problems. The same failure on many nodes can be one entry, so that an outage does not hide the other problems. */
+/**
+ * Builds one page of the list of problems. The same failure on many nodes can be shown as one entry, so that an outage
+ * does not hide the other problems.
+ */
 import { compileSearch } from '../../proto/filter/word-search.ts';
 import {
   countProblems,
@@ -22,20 +25,20 @@ export type NodeLookup = (node: string) => {
 };
 
 interface Entry {
-  /** '' for a single problem. */
+  /** Key of the group of equal problems; '' if the entry is a single problem. */
   readonly key: string;
-  /** Newest first. */
+  /** The problems in this entry, newest first. */
   readonly problems: readonly ListedProblem[];
 }
 
-/** Equal problems of fewer nodes are shown one by one. */
+/** Minimum number of nodes with the same problem for it to be shown as a group. */
 const groupMin = 4;
-/** Longest time between two failed nodes of one outage. */
+/** Maximum time between two node failures for them to be shown in the same group. */
 const pauseMsMax = 5 * 60_000;
 const servicesMax = 8;
 const notificationsMax = 3;
 
-/** Throws BAD_REQUEST for an invalid search. */
+/** Returns one page of the problems, with the counts of all problems. Throws BAD_REQUEST for an invalid search. */
 export function* problemPage(list: ProblemList, nodeOf: NodeLookup, query: ProblemQuery): Work<ProblemPage> {
   const { problems, nodes, services } = list;
   const idsByKey = new Map<string, string>();
@@ -100,12 +103,13 @@ function* group(problems: readonly ListedProblem[]): Work<Entry[]> {
   const equal = new Map<string, ListedProblem[][]>();
   yield* forEachSliced(problems, (problem) => {
     const { id, kind, status, serviceName, checkName } = problem;
-    // By name, because Nomad gives the check of each instance its own id.
+    // Group checks by name instead of id, because Nomad gives the check of each instance its own id.
     const key = kind === 'check' || kind === 'node' ? JSON.stringify([status, serviceName, checkName]) : id;
     const outages = equal.get(key) ?? [];
     equal.set(key, outages);
     const newer = outages.at(-1)?.at(-1);
-    // A host that failed yesterday is not part of tonight's outage, and must not determine its age.
+    // Start a new group if this node failed long before the others. A host that failed yesterday is not part of
+    // tonight's outage, and must not make that outage look a day old.
     if (newer === undefined || (kind === 'node' && newer.sinceWallMs - problem.sinceWallMs > pauseMsMax))
       outages.push([]);
     outages.at(-1)!.push(problem);
@@ -118,7 +122,8 @@ function* group(problems: readonly ListedProblem[]): Work<Entry[]> {
       else for (const problem of outage) entries.push(single(problem));
     }
   });
-  // A large outage must be on the first page, however many small failures follow it.
+  // Sort larger groups first within each severity, so that a large outage stays on the first page however many small
+  // failures follow it.
   return yield* sortSliced(
     entries,
     ({ problems: a }, { problems: b }) => a[0]!.severity.localeCompare(b[0]!.severity) || b.length - a.length,
@@ -130,7 +135,7 @@ function countNodes(problems: readonly ListedProblem[]): number {
 }
 
 function* describeGroup({ key, problems }: Entry, nodeOf: NodeLookup): Work<ProblemGroup> {
-  // The metadata that all nodes share is often the cause.
+  // Find the metadata that all nodes of the group share, because it often points to the cause.
   let shared = pairs(nodeOf(problems[0]!.node).meta);
   const services = new Set<string>();
   const notifications = new Map<string, number>();

@@ -15,7 +15,7 @@ class Service {
   readonly tags = new Set<string>();
   readonly labels = new Set<string>();
   readonly statuses = new Set<string>();
-  /** Only the instances on nodes that the token may read. */
+  /** Number of instances, counting only those on nodes that the token may read. */
   instances = 0;
   healthy = 0;
   expected = 0;
@@ -24,12 +24,15 @@ class Service {
     this.name = name;
   }
 
-  /** Of the healthy instances, from 0 to 1. */
+  /** Fraction of the expected instances that are healthy, from 0 to 1. */
   get share(): number {
     return this.healthy / Math.max(1, this.expected);
   }
 
-  /** One failed instance of fifty must not look like a service that is down. */
+  /**
+   * Overall status of the service. With failing instances it is only `degraded` as long as one instance is healthy, so
+   * that one failure among fifty does not look like a service that is down.
+   */
   get status(): string {
     const worst = worstStatus([...this.statuses]);
     const isAbsent = this.healthy < this.expected && this.instances < this.expected;
@@ -38,7 +41,10 @@ class Service {
   }
 }
 
-/** Of equal status, those with the smallest share of healthy instances are first. `failing`: names of the services with too few healthy instances. */
+/**
+ * Returns one page of the services. Within a status, those with the smallest share of healthy instances come first.
+ * `failing` contains the names of the services that have too few healthy instances.
+ */
 export function* listServices(
   hosts: Iterable<Host>,
   counts: ProblemList['services'],
@@ -58,7 +64,9 @@ export function* listServices(
     for (const tag of instance.row.tags) service.tags.add(tag);
     if (needsLabels) for (const label of labelsOfInstance(instance)) service.labels.add(label);
   });
-  // They also know hosts that were shut down, but not the service of the servers.
+  // Prefer the instance counts that the list of problems provides, because they include instances on hosts that were
+  // shut down. That list has no counts for the servers' `consul` service, so that service keeps the counts computed
+  // above.
   yield* forEachSliced(counts, ({ name, healthy, expected }) => {
     if (query.service === '' || name === query.service) Object.assign(serviceOf(name), { healthy, expected });
   });

@@ -1,7 +1,10 @@
 /** Signed links in notifications, which acknowledge an incident without a token. */
 import { createHmac, timingSafeEqual } from 'node:crypto';
 
-/** Address of the page that acknowledges the incident without a token. `pageUrl` has no slash at its end. */
+/**
+ * Returns the signed link that acknowledges the incident without an ACL token, or '' if `pageUrl` or `linkKey` is
+ * empty. `pageUrl` must not end with a slash.
+ */
 export function ackUrl(pageUrl: string, linkKey: string, incident: string): string {
   if (pageUrl === '' || linkKey === '') return '';
   const query = new URLSearchParams({ incident, signature: signatureOf(linkKey, incident) });

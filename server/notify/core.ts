@@ -1,11 +1,12 @@
 /**
- * The notifications of one leader. It does no I/O and reads no clock: the leader gives it the state, the time and the answers of the
- * receivers, writes its records to Raft and sends what it returns.
+ * Decides which notifications the leader sends, and when. This class does no I/O and reads no clock. Its caller passes
+ * in the state, the time and the receivers' responses. The caller also writes the returned changes to Raft, and sends
+ * the returned notifications.
  *
- *     problems ──▶ reconcile ──▶ notice ──▶ saved in Raft ──▶ sent ──▶ result saved in Raft
+ *   problems ──▶ reconcile ──▶ notice ──▶ saved in Raft ──▶ sent ──▶ result saved in Raft
  *
- * A notice is saved before it is sent. So the next leader sends the same text with the same key if it does not know whether this
- * one was delivered.
+ * A notice is the stored form of a notification, and is saved before it is sent. If the next leader cannot tell whether
+ * a notice was delivered, it can therefore send the same text again with the same idempotency key.
  */
 
 import type { ReceiverStatus } from '../../proto/rpc.ts';
@@ -27,13 +28,23 @@ export interface CoreOptions extends DeliveriesOptions {
   state(): Readonly<State>;
 }
 
-/** `reconcile` looks at all problems, so with many of them it pauses between calls, and the leader has time for other work. */
+/**
+ * Settings for the pause between two calls of `reconcile`. That function looks at every problem, and without a pause it
+ * would keep the leader from other work. Each problem beyond the first 100 adds 0.2 ms to the pause, up to 2 s in
+ * total. Twenty problems that have ended count as one.
+ */
 const pause = { fromProblems: 100, endedWeight: 0.05, perProblemMs: 0.2, maxMs: 2_000 };
 
-/** Commands without an event, such as the removal of a silence, are noticed within this time. */
+/**
+ * Interval at which `NotifyCore` checks whether the server's state has changed. Polling is needed because some changes,
+ * such as the removal of a silence, add no event to the event log.
+ */
 const pollMs = 1_000;
 
-/** A receiver that was removed has no routes. Its incidents stay until they end, because it may be configured again. */
+/**
+ * Stand-in settings for a receiver that was removed from the configuration and therefore has no routes. Its incidents
+ * are kept until they end, because the operator may add the receiver again.
+ */
 const removedReceiver: Omit<ReceiverInput, 'name'> = {
   refreshMs: null,
   refreshResolvedMs: 0,
@@ -52,12 +63,12 @@ export class NotifyCore {
   #offset: number;
   /** Raft index at the last call of `reconcile`. */
   #index = 0;
-  /** Cluster times of the last call of `reconcile` and of the next one. */
+  /** Cluster time of the last call of `reconcile`. `#dueClusterMs` below is the time at which the next call is due. */
   #reconciledClusterMs = -never;
   #dueClusterMs = 0;
   #pausedUntilClusterMs = 0;
 
-  /** Continues from the records of the last leader. */
+  /** Loads the notification state that the previous leader saved in Raft, and continues from there. */
   constructor(options: CoreOptions, now: Now) {
     const { notify, events } = options.state();
     const records = withCurrentNames(notify, options.receivers, this.#changes);
@@ -73,12 +84,16 @@ export class NotifyCore {
     ];
   }
 
-  /** Offset of the newest event whose change of the state was taken into account. */
+  /** Offset of the newest event that has been taken into account in deciding which notifications to send. */
   get offset(): number {
     return this.#offset;
   }
 
-  /** The records to write to Raft, or null. `deliveries.saved` has to be called when that is done, before the next `run`. */
+  /**
+   * Decides on new notifications by calling `reconcile`, if that call is due. Returns the changes to the notification
+   * state that must be written to Raft, or null if there are none. After writing the changes, the caller must call
+   * `deliveries.saved` before it calls `run` again.
+   */
   run(now: Now): readonly RecordBatch[] | null {
     if (this.#reconcileClusterMs() <= now.clusterMs) this.#reconcile(now);
     this.deliveries.combine(now);
@@ -87,12 +102,15 @@ export class NotifyCore {
     return this.takeChanges();
   }
 
-  /** As `run`, but only with the results of deliveries. */
+  /**
+   * Returns the changes that must be written to Raft, such as delivery results, or null if there are none. Unlike
+   * `run`, this method creates no new notifications.
+   */
   takeChanges(): readonly RecordBatch[] | null {
     return this.#changes.isEmpty ? null : this.#changes.take();
   }
 
-  /** When `run` or `deliveries.toSend` have something to do, in cluster time. */
+  /** Returns the cluster time at which `run` or `deliveries.toSend` next has something to do. */
   dueClusterMs(now: Now): number {
     return this.#changes.isEmpty
       ? Math.min(this.#reconcileClusterMs(), this.deliveries.dueClusterMs(now), now.clusterMs + pollMs)
@@ -145,7 +163,11 @@ export class NotifyCore {
   }
 }
 
-/** A large incident is written only with its notifications. The next leader reads the state of its members from the problems. */
+/**
+ * Whether the stored version of an incident (`before`) is good enough, so that `after` need not be written to Raft. An
+ * incident that covers more than `alertsMax` problems is written only when it produces a notification. The next leader
+ * rebuilds the skipped changes from the current problems.
+ */
 function isSaved(before: Incident, after: Incident): boolean {
   return before === after || (after.members.length > alertsMax && before.number === after.number);
 }

@@ -1,4 +1,7 @@
-/** The notices of all receivers, from their creation until they are delivered or have failed. Each step is recorded for Raft. */
+/**
+ * Tracks the notices (stored notifications) of all receivers from their creation until they are delivered or have
+ * failed. Each step is also collected in `RecordChanges`, which the leader writes to Raft.
+ */
 import type { ReceiverStatus } from '../../proto/rpc.ts';
 import { incidentKey, recordsOf, type SavedRecords } from '../fsm/tables/notify.ts';
 import type { DeliveryResult } from './notification.ts';
@@ -19,9 +22,9 @@ import { summaryOf } from './text/message-text.ts';
 export interface DeliveriesOptions {
   readonly receivers: readonly ReceiverTraits[];
   readonly logId: string;
-  /** A number in [0, 1). */
+  /** Returns a random number in [0, 1). */
   random(): number;
-  /** A notification has failed because its receiver is not in the configuration. */
+  /** Called when a notification fails because its receiver is not in the configuration. */
   onUnknownReceiver?(name: string): void;
 }
 
@@ -36,7 +39,7 @@ export class Deliveries {
   readonly #receivers = new Map<string, ReceiverRecord>();
   readonly #failed = new Map<number, FailedNotice>();
   #sequence: number;
-  /** Of the newest notice that is in Raft. Later ones must not be sent yet. */
+  /** Sequence number of the newest notification that is saved in Raft. Newer notifications must not be sent yet. */
   #savedSequence: number;
 
   constructor(options: DeliveriesOptions, records: SavedRecords, changes: RecordChanges, now: Now) {
@@ -61,13 +64,14 @@ export class Deliveries {
     this.retryFailed(({ result }) => result.detail === unknownReceiver);
     const notices = recordsOf<Notice>(records, 'notice').sort((a, b) => a.sequence - b.sequence);
     for (const notice of notices) this.#route(notice, now);
-    // The last leader may have stopped between two batches, before it wrote the position.
+    // The saved sequence number in `position` can be lower than that of the newest saved notification, because the
+    // previous leader may have stopped between the two Raft writes. Take the higher number.
     const position = records.get('position') as Position | undefined;
     this.#sequence = Math.max(position?.sequence ?? 0, notices.at(-1)?.sequence ?? 0);
     this.#savedSequence = this.#sequence;
   }
 
-  /** Of the newest notice. */
+  /** Sequence number of the most recently created notification. */
   get sequence(): number {
     return this.#sequence;
   }
@@ -79,7 +83,7 @@ export class Deliveries {
     this.#route(notice, now);
   }
 
-  /** Replaces a backlog with a summary. */
+  /** For each receiver that has too many queued notifications, replaces the queued notifications with one summary. */
   combine(now: Now): void {
     for (const [receiver, outbox] of this.outboxes) {
       const summary = summarize(outbox.takeBacklog());
@@ -99,12 +103,12 @@ export class Deliveries {
     }
   }
 
-  /** All notices until now are in Raft. */
+  /** Reports that all notifications created so far are saved in Raft, which allows them to be sent. */
   saved(): void {
     this.#savedSequence = this.#sequence;
   }
 
-  /** What to send now. */
+  /** Returns the delivery attempts to make now. The caller must report the result of each attempt to `settle`. */
   toSend(now: Now): Attempt[] {
     const attempts = [...this.outboxes.values()].flatMap((outbox) =>
       outbox.take(now.clusterMs, this.#savedSequence),
@@ -118,7 +122,7 @@ export class Deliveries {
     });
   }
 
-  /** The answer of the receiver, or why there was none. */
+  /** Records the result of a delivery attempt: the receiver's response, or the reason why there was no response. */
   settle(attempt: Attempt, title: string, result: DeliveryResult, now: Now): void {
     const outcome =
       this.outboxes.get(attempt.notice.receiver)?.settle(attempt, result, now.clusterMs) ?? 'retry';
@@ -127,7 +131,10 @@ export class Deliveries {
     this.#finish(attempt.notice, { title, detail, result: outcome, atWallMs: now.wallMs });
   }
 
-  /** Sends failed notifications again, in order. Returns their number. */
+  /**
+   * Puts the failed notifications for which `fits` returns true back into their receivers' queues, in order. Returns
+   * how many were queued.
+   */
   retryFailed(fits: (failed: FailedNotice) => boolean = () => true): number {
     const failed = [...this.#failed.values()].filter(
       (each) => fits(each) && this.outboxes.has(each.notice.receiver),
@@ -141,7 +148,7 @@ export class Deliveries {
     return failed.length;
   }
 
-  /** When `toSend` may return something, in cluster time. */
+  /** Returns the earliest cluster time at which `toSend` may return an attempt. */
   dueClusterMs({ clusterMs }: Now): number {
     return earliest(this.outboxes.values(), (outbox) => outbox.dueClusterMs(clusterMs));
   }
@@ -195,7 +202,10 @@ export class Deliveries {
     }
   }
 
-  /** For the end of an incident: its first notification, if that could not be delivered. */
+  /**
+   * If the given notification reports the end of an incident, and the incident's first notification could not be
+   * delivered, returns that first notification. Otherwise returns undefined.
+   */
   #failedStartOf({ kind, receiver, incident }: Notice): FailedNotice | undefined {
     if (kind !== 'resolved' && kind !== 'steady') return undefined;
     return [...this.#failed.values()].find(
@@ -203,7 +213,10 @@ export class Deliveries {
     );
   }
 
-  /** A delivered notification replaces the failed ones of its incident. */
+  /**
+   * Removes an incident's undelivered notifications from the list of failed notifications. Called when a newer
+   * notification of that incident was delivered, which makes them obsolete.
+   */
   #forgetFailed({ receiver, incident }: Notice): void {
     for (const [sequence, { notice }] of this.#failed) {
       if (notice.receiver !== receiver || notice.incident !== incident) continue;
@@ -213,7 +226,10 @@ export class Deliveries {
   }
 }
 
-/** A notice is written together with its incident. */
+/**
+ * Returns the key of the notification's incident. `RecordChanges` puts all changes with the same key into one Raft
+ * entry, so that a notification and its incident are saved atomically.
+ */
 function unitOf({ receiver, incident }: Notice): string {
   return incidentKey({ receiver, id: incident });
 }

@@ -1,4 +1,7 @@
-/** Who was notified of a problem or why not, and who would be notified of a failure. */
+/**
+ * Explains to operators which receivers were notified of a problem, why others were not, and which receivers would be
+ * notified if a check or node failed.
+ */
 
 import { ExpectedError } from '../../proto/errors.ts';
 import { isReservedServiceId } from '../../proto/schema/built-in-checks.ts';
@@ -25,7 +28,10 @@ import { hasParent } from './suppression/dependencies.ts';
 import { outageDefaults } from './suppression/outage-guard.ts';
 import { suppressedBy } from './suppression/suppression.ts';
 
-/** Returns a function for each of the open `problems`. A receiver counts as notified when it has accepted the notification. */
+/**
+ * Returns a function that tells, for any of the open `problems`, which receivers were notified, or why the notification
+ * was held back. A receiver counts as notified once it has accepted the notification.
+ */
 export function notificationsOf(
   state: Readonly<State>,
   problems: readonly Problem[],
@@ -73,7 +79,8 @@ function withheldOf(
 ): ProblemNotifications['withheld'] {
   const suppression = pass.suppression(problem);
   if (suppression?.kind === 'parent') {
-    // The token of the reader may not cover the parent.
+    // The notification is held back because a parent (the node, or something that the check depends on) is down. Name
+    // the parent only if `namesParents` is set, because the API client's ACL token may not permit reading the parent.
     return {
       reason: 'parent',
       text: namesParents
@@ -118,7 +125,10 @@ function withheldOf(
   return { reason: 'delay', text: `delay: ${texts.join(', ')}` };
 }
 
-/** For a check, or for the node if `check` is ''. Throws NOT_FOUND if the servers do not know it. */
+/**
+ * Lists the receivers that would be notified if the given check failed. If `check` is '', lists them for a failure of
+ * the node. Throws NOT_FOUND if the servers do not know that check or node.
+ */
 export function explain(
   state: Readonly<State>,
   config: NotifyConfig | null,
@@ -132,7 +142,8 @@ export function explain(
   const severities = subject.check === '' ? (['critical'] as const) : (['critical', 'warning'] as const);
   const receivers = severities.flatMap((severity) => {
     const recipients = recipientsOf(routes, subject, severity);
-    // A route without hours hides the later ones for its receivers.
+    // For each receiver, only the first route that is active at the time applies. A route without `hours` is always
+    // active, so later routes to the same receiver can never apply and are left out.
     const reachable = recipients.filter(
       ({ receiver }, n) =>
         !recipients.slice(0, n).some((each) => each.receiver === receiver && each.route.hours === null),
@@ -161,7 +172,10 @@ export function explain(
   };
 }
 
-/** Also of a host that was shut down. Throws NOT_FOUND. */
+/**
+ * Returns the properties of a check or node that notification routes match on. This also works for a node that has been
+ * shut down. Throws NOT_FOUND if the check or node is unknown.
+ */
 export function knownSubject(
   { catalog, absentNodes, problems }: Readonly<State>,
   node: string,
@@ -190,7 +204,10 @@ export function knownSubject(
   return subjectOf(catalog, node, check);
 }
 
-/** The receivers of the services that lose an instance when `subject` fails. */
+/**
+ * Returns the receivers that are notified about the services that would lose an instance if the given check or node
+ * failed.
+ */
 function serviceReceivers(
   state: Readonly<State>,
   routes: NotifyConfig['routes'],

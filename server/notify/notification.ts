@@ -1,4 +1,7 @@
-/** What a receiver is given, and what it answers. The core in this folder decides, the files in `receivers/` send. */
+/**
+ * The types of notifications and of receivers (destinations such as Slack or PagerDuty). The code in this folder
+ * decides what to send, and the files in `receivers/` send it.
+ */
 import type { DeliveryResult } from '../../proto/schema/rpc/notify.ts';
 
 /** The state of one node, service or check in a notification. */
@@ -6,11 +9,11 @@ export interface Alert {
   readonly node: string;
   /** Service id; '' for a node or a check of a node. */
   readonly service: string;
-  /** For a whole service, `node` and `check` are ''. */
+  /** Name of the service. In an alert about a whole service, `node` and `check` are ''. */
   readonly serviceName?: string | undefined;
   /** Check id; '' for a node. */
   readonly check: string;
-  /** Name of the check for people; '' for a node. */
+  /** Display name of the check; '' for a node. */
   readonly name: string;
   /** Status of a check (`critical`, `warning`, `stale`, `passing`) or state of a node (`failed`, `left`, `alive`). */
   readonly status: string;
@@ -20,68 +23,83 @@ export interface Alert {
   readonly sinceWallMs: number;
   /** End of the problem, Unix milliseconds; null while it lasts. */
   readonly resolvedWallMs: number | null;
-  /** Labels of the check, and `datacenter`. */
+  /** Labels of the check, plus the label `datacenter`. */
   readonly labels: Readonly<Record<string, string>>;
-  /** Offset of the event in the event log. */
+  /** Offset of the event that this alert is based on, in the event log. */
   readonly offset: number;
 }
 
 export const notificationKinds = [
   'firing',
-  /** The problem lasts, and `repeat` has passed. */
+  /** A reminder: the problem is still open, and the route's `repeat` interval has passed. */
   'repeat',
-  /** Some problems of a group have ended, and others last. `alerts` has those that ended. */
+  /**
+   * Some of the problems that were notified together have ended, while others are still open. `alerts` lists the
+   * problems that ended.
+   */
   'partly_resolved',
   'resolved',
   /** A check changes its status too often. */
   'flapping',
   'steady',
-  /** The problem was acknowledged; `note` has the name. */
+  /** Someone has acknowledged the problem; `note` contains that person's name. */
   'acknowledged',
   /** A large share of the nodes or checks failed at once. */
   'outage',
-  /** Replaces notifications that have waited for a receiver that people read. `alerts` has the last state of each. */
+  /**
+   * One message that replaces many queued notifications. It is used only for receivers that people read, such as a
+   * chat. `alerts` lists the latest state of each node and check.
+   */
   'summary',
-  /** This server has no quorum: sent without Raft. */
+  /** The sending server cannot reach a quorum. This notification is sent without being saved in Raft. */
   'quorum_lost',
   'quorum_back',
-  /** `rollcall notify test` */
+  /** A sample notification sent by `rollcall notify test`. */
   'test',
 ] as const;
 export type NotificationKind = (typeof notificationKinds)[number];
 
 export interface Notification {
   /**
-   * Idempotency key from log id, receiver, incident and number. All attempts to send one notification have the same key, also
-   * those of another leader.
+   * Idempotency key, built from the id of the event log, the receiver, the incident and `number`. All attempts to send
+   * one notification use the same key, even after a change of leader.
    */
   readonly key: string;
   readonly receiver: string;
-  /** The same for all notifications about one problem, from its start to `resolved`. */
+  /** Id of the incident. All notifications about one problem share this id, from the first one to `resolved`. */
   readonly incident: string;
-  /** 1, 2, 3 … within the incident. */
+  /** Sequence number of this notification among the notifications of its incident: 1, 2, 3 … */
   readonly number: number;
   readonly kind: NotificationKind;
   readonly severity: 'critical' | 'warning' | 'info';
-  /** One line: what and where. */
+  /** One line that says what happened and where. */
   readonly title: string;
-  /** What, where, since when, the output and the cause. */
+  /** Body of the message: what failed, where and since when, with the check output and the cause. */
   readonly text: string;
-  /** The first alerts of the group, at most `alertsMax`. */
+  /** The nodes, services and checks that this notification is about. Only the first `alertsMax` are listed. */
   readonly alerts: readonly Alert[];
-  /** Number of alerts in the group, also those that `alerts` leaves out. */
+  /** Total number of alerts that this notification covers, including those that `alerts` leaves out. */
   readonly total: number;
-  /** Who has acknowledged it, what an outage concerns (`datacenter dc1`), or the server that reports on the quorum. */
+  /**
+   * A detail that depends on `kind`: the person who acknowledged the problem, the scope of an outage (`datacenter
+   * dc1`), or the server that reports on the quorum.
+   */
   readonly note?: string;
-  /** Lines about the cause, or about what still fails. */
+  /** Additional lines of text that name the cause, or what is still failing. */
   readonly context?: string;
-  /** With `partly_resolved`: what still fails. */
+  /**
+   * Describes the problems that are still open when some of the problems that were notified together have ended. Set
+   * only for the kind `partly_resolved`.
+   */
   readonly open?: Pick<Notification, 'title' | 'text' | 'severity' | 'alerts' | 'total'>;
-  /** Address of the page about it; '' if `page_url` is not set. */
+  /** Link to the web page about the problem; '' if `page_url` is not set. */
   readonly url: string;
-  /** Address that acknowledges the incident; '' if `page_url` is not set or there is nothing to acknowledge. */
+  /**
+   * URL with which a person can acknowledge the incident; '' if `page_url` is not set or there is nothing to
+   * acknowledge.
+   */
   readonly ackUrl: string;
-  /** Mail addresses that have got it in earlier attempts. */
+  /** Mail addresses for which the mail server already accepted this notification in an earlier attempt. */
   readonly accepted?: readonly string[];
 }
 
@@ -93,14 +111,17 @@ export type { DeliveryResult };
 export interface Receiver {
   readonly name: string;
   /**
-   * The receiver keeps alerts in memory only (Alertmanager): while an incident lasts, its newest notification is sent again
-   * at this interval, under the same key. Milliseconds.
+   * Interval in milliseconds at which the newest notification of an open incident is sent again, with the same key. Set
+   * for receivers that keep alerts only in memory (Alertmanager).
    */
   readonly refreshMs?: number;
-  /** With `refreshMs`: how long `resolved` is sent again as well, in milliseconds. */
+  /** How long the `resolved` notification keeps being sent again every `refreshMs`, in milliseconds. */
   readonly refreshResolvedMs?: number;
-  /** The receiver groups alerts itself (Alertmanager): each alert is its own incident, whatever `group` says. */
+  /**
+   * Set if the receiver groups alerts itself (Alertmanager). Each alert then becomes its own incident, regardless of
+   * the route's `group`.
+   */
   readonly ungrouped?: true;
-  /** Sends one notification. Always resolves; ends early when the signal is aborted. */
+  /** Sends one notification. The promise never rejects, and resolves early when the AbortSignal is aborted. */
   send(notification: Notification, signal: AbortSignal): Promise<DeliveryResult>;
 }

@@ -1,4 +1,7 @@
-/** Writes the decisions of `core.ts` to Raft and sends the notifications, with one configuration and in one term. */
+/**
+ * Performs the I/O for `NotifyCore`: writes the core's changes to Raft and sends its notifications. One `NotifyRun`
+ * uses one configuration and lasts at most one Raft term.
+ */
 
 import { setMaxListeners } from 'node:events';
 import { isExpected } from '../../proto/errors.ts';
@@ -25,17 +28,20 @@ export interface NotifyRunPorts {
   readonly logger: Logger;
   readonly events: Pick<EventLog, 'logId' | 'onAppend'>;
   state(): Readonly<State>;
-  /** Time of the cluster in milliseconds. */
+  /** Returns the cluster time in milliseconds, which does not jump when a wall clock is set. */
   clusterMs(): number;
-  /** Rejects with an `ExpectedError` when this server is no longer the leader. */
+  /** Writes a command to Raft. Rejects with an `ExpectedError` when this server is no longer the leader. */
   propose(body: CommandBody): Promise<unknown>;
 }
 
-/** Time until a write is repeated that the servers did not accept. */
+/** Delay before retrying a Raft write that the servers did not accept. */
 const retryMs = 1_000;
 /** Failures of one receiver are logged at most this often. */
 const warningIntervalMs = 600_000;
-/** Receivers that people read: more than this number of messages at once would not help them. */
+/**
+ * Receiver types whose messages people read. To spare people a flood of messages, the queued notifications for such a
+ * receiver are combined into one summary once `waitingForPeopleMax` are waiting.
+ */
 const toPeople: ReadonlySet<ReceiverConfig['type']> = new Set([
   'slack',
   'email',
@@ -45,7 +51,7 @@ const toPeople: ReadonlySet<ReceiverConfig['type']> = new Set([
 ]);
 const waitingForPeopleMax = 50;
 const waitingForProgramsMax = 10_000;
-/** How long a reload waits for notifications that are being sent. */
+/** Maximum time that a configuration reload waits for notifications that are being sent. */
 const finishMsMax = 10_000;
 
 export class NotifyRun {
@@ -54,24 +60,31 @@ export class NotifyRun {
   #receivers: ReadonlyMap<string, Receiver> = new Map();
   readonly #stopped = new AbortController();
   readonly #wake: Notifier;
-  /** By receiver. */
+  /** Earliest time at which the next failure may be logged, by receiver name. */
   readonly #nextWarningMs = new Map<string, number>();
   #core: NotifyCore | null = null;
-  /** What the core was loaded from. A restore replaces this map. */
+  /**
+   * The `notify` map of the server's state from which `#core` was loaded. Restoring a snapshot replaces that map with a
+   * new object, so `#loop` detects a restore by comparing the two.
+   */
   #records: State['notify'] | null = null;
   #sending = 0;
-  /** No new notifications are sent until it stops, or reads the records in Raft again. */
+  /**
+   * What to do once the requests in flight have finished: stop, or reload the notification state from Raft. Null in
+   * normal operation. No new notifications are sent while this field is set.
+   */
   #ending: 'stop' | 'reload' | null = null;
 
   constructor(ports: NotifyRunPorts, config: NotifyConfig) {
     this.#ports = ports;
     this.#config = config;
     this.#wake = new Notifier(ports.clock);
-    // Each open request listens to it, and the outboxes limit their number.
+    // Every request in flight adds a listener to this AbortSignal. Turn off Node.js's warning about too many listeners,
+    // since each receiver's queue already limits the number of requests.
     setMaxListeners(0, this.#stopped.signal);
   }
 
-  /** Null until the state of the last leader was read. */
+  /** The `NotifyCore` that decides what to send. Null until the notification state has been loaded from Raft. */
   get core(): NotifyCore | null {
     return this.#core;
   }
@@ -86,7 +99,10 @@ export class NotifyRun {
     this.#stopped.abort();
   }
 
-  /** Resolves after `stop` or `finish`. Rejects when this server is no longer the leader, and after an internal error. */
+  /**
+   * Saves and sends notifications until `stop` or `finish` is called. Rejects when this server is no longer the leader,
+   * or after an internal error.
+   */
   async run(receivers: ReadonlyMap<string, Receiver>, onPass: () => void): Promise<void> {
     const { signal } = this.#stopped;
     const unsubscribe = this.#ports.events.onAppend(() => this.#wake.notify());
@@ -99,7 +115,9 @@ export class NotifyRun {
     }
   }
 
-  /** Stops when the notifications that are being sent have an answer. */
+  /**
+   * Stops the run once the notifications that are being sent have been answered, but after `finishMsMax` at the latest.
+   */
   async finish(): Promise<void> {
     this.#ending = 'stop';
     this.#wake.notify();
@@ -111,7 +129,8 @@ export class NotifyRun {
     let core = this.#load();
     while (!signal.aborted) {
       this.#core = core;
-      // After a restore, this core lacks the restored incidents and would notify their problems again.
+      // If the map has been replaced, a snapshot was restored. The core must then be reloaded, because it does not know
+      // the restored incidents and would send their notifications again.
       if (this.#ports.state().notify !== this.#records) this.#ending ??= 'reload';
       const hasSaved = await this.#save(core);
       if (signal.aborted) return;
@@ -127,7 +146,7 @@ export class NotifyRun {
     }
   }
 
-  /** Continues where the last leader has stopped. */
+  /** Creates the core from the notification state in Raft, so that it continues where the previous leader stopped. */
   #load(): NotifyCore {
     const { state, random, events } = this.#ports;
     this.#records = state().notify;
@@ -146,7 +165,7 @@ export class NotifyRun {
     );
   }
 
-  /** Returns false when there was nothing to save. */
+  /** Writes the pending changes of the notification state to Raft. Returns false if there was nothing to save. */
   async #save(core: NotifyCore): Promise<boolean> {
     const batches = this.#ending === null ? core.run(this.#now()) : core.takeChanges();
     if (batches === null) return false;
@@ -162,7 +181,7 @@ export class NotifyRun {
         await this.#ports.propose({ kind: 'notify.save', v: 1, ...batch });
         return;
       } catch (error) {
-        // During an upgrade, some servers do not know this command yet.
+        // Retry after BUSY, which occurs during an upgrade while some servers do not know this command yet.
         if (!isExpected(error, 'BUSY')) throw error;
         await sleep(this.#ports.clock, retryMs, signal);
       }
@@ -186,7 +205,8 @@ export class NotifyRun {
       linkKey: this.#ports.state().linkKey,
     });
     const result = await this.#receivers.get(attempt.notice.receiver)!.send(notification, signal);
-    // The next leader sends it again, with the same key.
+    // If this `NotifyRun` was stopped during the request, the result cannot be saved. The next leader sends the
+    // notification again with the same idempotency key.
     if (signal.aborted) return;
     core.deliveries.settle(attempt, notification.title, result, this.#now());
     if (result.kind !== 'delivered') this.#warn(notification.receiver, result.reason);
@@ -204,7 +224,7 @@ export class NotifyRun {
   async #wait(core: NotifyCore): Promise<void> {
     const now = this.#now();
     const waitMs = this.#ending === null ? core.dueClusterMs(now) - now.clusterMs : retryMs;
-    // At least 1 ms, because the time of the cluster has no fractions.
+    // Wait at least 1 ms, because cluster time advances only in whole milliseconds.
     await this.#wake.wait(Math.max(1, waitMs), this.#stopped.signal);
   }
 

@@ -1,4 +1,7 @@
-/** Notifies the receivers about problems while this server is the leader. The next leader continues from the records in Raft. */
+/**
+ * Notifies the receivers about problems while this server is the leader. The next leader continues from the
+ * notification state that is saved in Raft.
+ */
 import { isExpected, messageOf } from '../../proto/errors.ts';
 import type { NotifyConfig, ReceiverConfig } from '../../proto/schema/notify/settings.ts';
 import { onAbort } from '../../proto/tasks.ts';
@@ -6,11 +9,11 @@ import type { NotifyCore } from './core.ts';
 import type { Receiver } from './notification.ts';
 import { NotifyRun, type NotifyRunPorts } from './notify-run.ts';
 
-/** What the agent gives its server for notifications. */
+/** The functions that the agent provides to its server for sending notifications. */
 export interface NotifyPorts {
-  /** The current configuration; null without `notify`. */
+  /** Returns the current notification settings; null if the configuration has no `notify` section. */
   config(): NotifyConfig | null;
-  /** Called once for each receiver after an election or a reload. */
+  /** Creates a receiver from its configuration. Called once for each receiver after an election or a reload. */
   makeReceiver(config: ReceiverConfig): Promise<Receiver>;
   /** Sends a GET request. Rejects when the answer is not 2xx. */
   ping(url: string): Promise<void>;
@@ -18,16 +21,16 @@ export interface NotifyPorts {
 
 type ReceiverSource = Pick<NotifyPorts, 'makeReceiver'>;
 
-/** Time until it starts again after an error. */
+/** Delay before the task restarts the notification loop (`NotifyRun`) after an error. */
 const restartMs = 10_000;
 
 export class NotifyTask {
   readonly #ports: NotifyRunPorts;
   readonly #agent: NotifyPorts;
   #run: NotifyRun | null = null;
-  /** Null while this server is not the leader. */
+  /** Creates the receivers for the current term. Null while this server is not the leader. */
   #delivery: ReceiverSource | null = null;
-  /** When a run last finished a pass over problems and notifications. */
+  /** Time at which the notification loop last completed an iteration. */
   #passedMs = 0;
 
   constructor(ports: NotifyRunPorts, agent: NotifyPorts) {
@@ -35,22 +38,31 @@ export class NotifyTask {
     this.#agent = agent;
   }
 
-  /** Null while this server is not the leader, or without receivers. */
+  /**
+   * The `NotifyCore` that currently decides which notifications to send. Null while this server is not the leader or no
+   * receivers are configured.
+   */
   get core(): NotifyCore | null {
     return this.#run?.core ?? null;
   }
 
-  /** Milliseconds since the last complete pass: about ten seconds at most, unless it hangs or keeps failing. 0 without receivers. */
+  /**
+   * Milliseconds since the notification loop last completed an iteration. The value stays below about ten seconds,
+   * unless the loop hangs or keeps failing. It is 0 if no receivers are configured.
+   */
   get stalledMs(): number {
     return this.#run === null ? 0 : this.#ports.clock.nowMs() - this.#passedMs;
   }
 
-  /** Whether notifications wait for this receiver. Also true while that is not known yet. */
+  /**
+   * Whether notifications are queued for this receiver. Also returns true while the notification state is not loaded,
+   * because the answer is unknown then.
+   */
   mayHaveWaiting(receiver: string): boolean {
     return this.core?.status().some(({ name, waiting }) => name === receiver && waiting > 0) ?? true;
   }
 
-  /** Runs until `signal` aborts at the end of the term. */
+  /** Starts sending notifications, and continues until `signal` aborts at the end of the leader's term. */
   start(signal: AbortSignal, delivery: ReceiverSource): void {
     this.#delivery = delivery;
     this.#begin();
@@ -63,12 +75,15 @@ export class NotifyTask {
     this.#run = null;
   }
 
-  /** Sends failed notifications again. Returns their number. */
+  /** Queues the failed notifications again. Returns how many were queued. */
   retryFailed(): number {
     return this.#run?.retryFailed() ?? 0;
   }
 
-  /** Called after the configuration has changed. Notifications that are being sent are finished with the old one. */
+  /**
+   * Restarts the notification loop after the configuration has changed. Notifications that are already being sent
+   * finish with the old configuration.
+   */
   async reload(): Promise<void> {
     const run = this.#run;
     await run?.finish();
@@ -86,7 +101,10 @@ export class NotifyTask {
     void this.#watch(run, config, this.#delivery);
   }
 
-  /** An error in the code of notifications must not end the server: the next leader would end too. */
+  /**
+   * Runs the notification loop, and restarts it after an error. A bug in the notification code must not crash the
+   * server, because the next leader would hit the same bug and crash too.
+   */
   async #watch(run: NotifyRun, config: NotifyConfig, delivery: ReceiverSource): Promise<void> {
     const { clock, logger } = this.#ports;
     try {
@@ -102,7 +120,7 @@ export class NotifyTask {
           { stack },
         );
       clock.after(restartMs, () => {
-        // Null when this server is no longer the leader.
+        // Restart only if this run is still the current one. `#run` is null once this server is no longer the leader.
         if (this.#run === run) this.#begin();
       });
     }

@@ -1,9 +1,11 @@
 /**
- * Notices that wait to be delivered, for one receiver. Those of one lane are sent in order, the others do not wait for them.
+ * The queue of notices (stored notifications) that wait to be delivered to one receiver. The queue is divided into
+ * lanes, such as one lane for each check or for each group of checks. Notices in the same lane are sent in order, and
+ * lanes do not wait for each other. Notices about new critical problems are sent first.
  *
- * A notice that failed is sent again with back-off. When notices of many lanes fail without a success in between, the receiver is
- * probed with one notice at a time. After the first success all others follow. A rate limit or wrong credentials start the probing
- * at once. New critical problems are sent first.
+ * A notice that failed is retried with back-off. If notices of many lanes fail without a success in between, the outbox
+ * starts probing: it sends only one notice at a time until one succeeds, and then sends the rest. If the receiver
+ * reports a rate limit or wrong credentials, the outbox starts probing at once.
  */
 import { Backoff } from '../../proto/tasks.ts';
 import type { DeliveryResult } from './notification.ts';
@@ -11,35 +13,52 @@ import type { Notice } from './records.ts';
 
 export interface Attempt {
   readonly notice: Notice;
-  /** Sends the newest notification of an incident again, and is dropped when it fails. */
+  /**
+   * True if this attempt only repeats the newest notification of an incident, for a receiver that needs periodic
+   * repeats (Alertmanager, see `refreshMs`). If such a repeat fails, it is dropped instead of retried.
+   */
   readonly isRefresh: boolean;
 }
 
 interface Waiting extends Attempt {
   attempts: number;
-  /** Time of the cluster before which it is not sent again. */
+  /** Cluster time before which this notification must not be retried. */
   notBeforeClusterMs: number;
   isSending: boolean;
 }
 
-/** Requests to one receiver at the same time. */
+/** Maximum number of concurrent requests to one receiver. */
 const sendingMax = 8;
 const retryMs = { first: 1_000, max: 60_000 };
-/** Limit of the back-off while the receiver accepts other notices. Otherwise one with bad luck would wait for minutes. */
+/**
+ * Maximum delay before a failed notification is retried while the receiver is accepting other notifications. With the
+ * normal, higher maximum, a notification that happens to fail several times would wait for minutes.
+ */
 const workingRetryMsMax = 4_000;
-/** Failed attempts in a row after which the status shows the receiver as unreachable, and after which it is probed. */
+/**
+ * After `unreachableAfter` failed attempts in a row, the status shows the receiver as unreachable. After `probingAfter`
+ * failed attempts in a row, the outbox may switch to sending only one notification at a time.
+ */
 const unreachableAfter = 3;
 const probingAfter = 10;
-/** Limits of the pause between probes. ntfy 2.11 allows a request every 5 s, and one with a wrong token every minute. */
+/**
+ * Maximum pause between attempts while the receiver refuses all requests. The values suit ntfy 2.11, which allows one
+ * request every 5 s, and one request with a wrong token every minute.
+ */
 const refusedRetryMsMax = { rateLimited: 5_000, unauthorized: 240_000 };
-/** Under a rate limit, this number of notices is a backlog. */
+/**
+ * While the receiver is rate limiting, queued notifications are combined into one summary once this many are waiting.
+ */
 const limitedBacklog = 10;
-/** A mail that some recipients have is given up after this number of attempts if the next one waits for it. */
+/**
+ * Maximum number of attempts for a mail that has reached some of its recipients but not all. The limit applies only if
+ * another notification is waiting behind that mail.
+ */
 const partialAttemptsMax = 6;
 
 export const summaryLane = '(summary)';
 
-/** Whether it reports a new critical problem. */
+/** Whether the notification reports a new critical problem. */
 export function isUrgent({ kind, severity }: Notice): boolean {
   return severity === 'critical' && (kind === 'firing' || kind === 'outage' || kind === 'flapping');
 }
@@ -48,36 +67,54 @@ export type Outcome = 'delivered' | 'failed' | 'retry';
 
 export class Outbox {
   readonly #backoff: Backoff;
-  /** By lane, in order. */
+  /**
+   * The queued notifications by lane. A lane holds the notifications that must be sent in order, such as those about
+   * one check.
+   */
   readonly #lanes = new Map<string, Waiting[]>();
-  /** The lanes with an urgent notice. */
+  /**
+   * The lanes (sub-queues) that contain a notification about a new critical problem. The outbox sends from these lanes
+   * first.
+   */
   readonly #urgent = new Set<Waiting[]>();
   readonly #backlog: number;
-  /** No notice was added since the last `takeBacklog`. */
+  /**
+   * True if no notification was added since the last call of `takeBacklog`, so that there is nothing new to combine
+   * into a summary.
+   */
   #isCombined = true;
-  /** Why the receiver refuses all requests. A rate limit is assumed to last until nothing waits. */
+  /**
+   * Why the receiver refuses all requests (a rate limit or wrong credentials), or null if it does not. A rate limit is
+   * assumed to last until the queue is empty.
+   */
   #refusal: keyof typeof refusedRetryMsMax | null = null;
   #count = 0;
   #sending = 0;
-  /** Failed attempts since the last success. */
+  /** Number of failed delivery attempts since the last successful one. */
   #failures = 0;
-  /** Their lanes; at most `sendingMax`. */
+  /**
+   * Names of the lanes (sub-queues) in which a delivery has failed since the last successful delivery. Holds at most
+   * `sendingMax` names.
+   */
   readonly #failedLanes = new Set<string>();
   /** Cluster time of the next attempt while the receiver is unreachable. */
   #probeAtClusterMs = 0;
-  /** Cluster time at which `Retry-After` ends. */
+  /** Cluster time at which the pause ends that the receiver asked for with `Retry-After`. */
   #retryAfterClusterMs = 0;
   #lastError = '';
-  /** Cluster time of the newest success. */
+  /** Cluster time of the last successful delivery. */
   #succeededClusterMs = Number.NEGATIVE_INFINITY;
 
-  /** `backlog`: number of notices from which they are combined; infinite if they never are. */
+  /**
+   * Queued notifications are combined into one summary once `backlog` of them are waiting. Pass Infinity to never
+   * combine them.
+   */
   constructor(random: () => number, backlog: number) {
     this.#backlog = backlog;
     this.#backoff = new Backoff({ firstMs: retryMs.first, maxMs: retryMs.max, random: { unit: random } });
   }
 
-  /** Number of notices that are not delivered. */
+  /** Number of notifications that have not been delivered yet. */
   get count(): number {
     return this.#count;
   }
@@ -91,7 +128,11 @@ export class Outbox {
     return this.#failures >= unreachableAfter;
   }
 
-  /** A few notices that always fail must not slow down the others, so they only have their own back-off. */
+  /**
+   * Whether the outbox sends only one notification at a time because the whole receiver seems to be failing. Unless the
+   * receiver refuses all requests, this requires failures in many lanes (sub-queues). Otherwise a few notifications
+   * that always fail would slow down all others.
+   */
   get #isProbing(): boolean {
     return this.#refusal !== null || (this.#failures >= probingAfter && this.#failedLanes.size >= sendingMax);
   }
@@ -104,12 +145,19 @@ export class Outbox {
     );
   }
 
-  /** A summary covers several lanes, so nothing else is sent while it is made or sent. */
+  /**
+   * Current limit of concurrent requests. The limit is 1 while the whole receiver seems to be failing. It is also 1
+   * while a summary is due or queued, because a summary covers notifications from several lanes (sub-queues), which are
+   * otherwise sent in parallel.
+   */
   get #sendingMax(): number {
     return this.#isProbing || this.#hasBacklog || this.isWaiting(summaryLane) ? 1 : sendingMax;
   }
 
-  /** All notices in order if they should be combined now; otherwise none. */
+  /**
+   * If the queued notifications should be combined into a summary now, returns all of them in order. Otherwise returns
+   * an empty list.
+   */
   takeBacklog(): Notice[] {
     if (!this.#hasBacklog || this.#sending > 0) return [];
     this.#isCombined = true;
@@ -119,13 +167,13 @@ export class Outbox {
       .sort((a, b) => a.sequence - b.sequence);
   }
 
-  /** Removes notices that a summary has replaced. They are the first of their lanes. */
+  /** Removes the notifications that a summary has replaced. They must be at the front of their lanes (sub-queues). */
   drop(notices: readonly Notice[]): void {
     for (const { lane } of notices) this.#remove(this.#lanes.get(lane)!, lane);
     this.#isCombined = true;
   }
 
-  /** Unix milliseconds of the oldest notice; null when none waits. */
+  /** Creation time of the oldest queued notification in Unix milliseconds; null if the outbox is empty. */
   get oldestWallMs(): number | null {
     const times = [...this.#lanes.values()].map(([first]) => first!.notice.createdWallMs);
     return times.length === 0 ? null : times.reduce((a, b) => Math.min(a, b));
@@ -139,7 +187,7 @@ export class Outbox {
     this.#add(notice, false);
   }
 
-  /** See `Attempt.isRefresh`. */
+  /** Queues a periodic repeat of an incident's newest notification. See `Attempt.isRefresh`. */
   refresh(notice: Notice): void {
     this.#add(notice, true);
   }
@@ -153,7 +201,10 @@ export class Outbox {
     this.#count += 1;
   }
 
-  /** The notices to send now, up to the sequence `savedSequence`; each has to be answered with `settle`. */
+  /**
+   * Returns the notifications to send now. Notifications with a sequence number above `savedSequence` are left out,
+   * because they are not saved in Raft yet. The caller must report the result of each attempt to `settle`.
+   */
   take(nowClusterMs: number, savedSequence: number): Attempt[] {
     const taken: Attempt[] = [];
     const max = this.#sendingMax;
@@ -187,7 +238,8 @@ export class Outbox {
       if (first.attempts < partialAttemptsMax || lane.length === 1) return 'retry';
     } else if (result.kind === 'retry') {
       this.#retry(first, result, nowClusterMs);
-      // The other lanes come first, because the receiver may refuse only this notice.
+      // The receiver may be refusing only this one notification. Move its lane (sub-queue) to the back, so that the
+      // other lanes are tried first.
       this.#lanes.delete(notice.lane);
       this.#lanes.set(notice.lane, lane);
       if (this.#urgent.delete(lane) && this.#refusal !== null) this.#urgent.add(lane);
@@ -199,7 +251,7 @@ export class Outbox {
     return result.kind === 'delivered' ? 'delivered' : 'failed';
   }
 
-  /** When `take` may return something, in time of the cluster. */
+  /** Returns the earliest cluster time at which `take` may return a notification to send. */
   dueClusterMs(nowClusterMs: number): number {
     if (this.#count === 0 || this.#sending >= this.#sendingMax) return Number.POSITIVE_INFINITY;
     if (this.#pausedUntilClusterMs > nowClusterMs) return this.#pausedUntilClusterMs;
@@ -214,7 +266,10 @@ export class Outbox {
     return Math.max(this.#probeAtClusterMs, this.#retryAfterClusterMs);
   }
 
-  /** A rejection is an answer too: the receiver is reachable. */
+  /**
+   * Resets the failure counters after a response. A rejection counts too, because it proves that the receiver is
+   * reachable.
+   */
   #noteAnswer(error: string, nowClusterMs: number): void {
     this.#failures = 0;
     this.#succeededClusterMs = nowClusterMs;
@@ -239,7 +294,7 @@ export class Outbox {
     const isWorking = nowClusterMs - this.#succeededClusterMs < retryMs.max;
     waiting.notBeforeClusterMs =
       nowClusterMs + this.#backoff.waitMs(waiting.attempts, isWorking ? workingRetryMsMax : retryMs.max);
-    // What the receiver asks for is meant for all requests.
+    // `Retry-After` applies to all requests to this receiver, not only to this notification.
     if (afterMs !== undefined) this.#retryAfterClusterMs = nowClusterMs + afterMs;
     if (!this.#isProbing) return;
     const pauseMs =
@@ -247,7 +302,8 @@ export class Outbox {
         ? this.#backoff.waitMs(this.#failures - probingAfter + 1)
         : this.#backoff.waitMs(this.#failures, refusedRetryMsMax[this.#refusal]);
     this.#probeAtClusterMs = nowClusterMs + pauseMs;
-    // The pause of the receiver replaces those of its notices.
+    // The outbox is sending one notification at a time, with the pause set above after each failure. That pause
+    // replaces the back-off of the individual notification.
     waiting.notBeforeClusterMs = 0;
   }
 

@@ -1,4 +1,7 @@
-/** The schemas of the records that `records.ts` lists. The leader writes them, and must never be refused, so the limits are wide. */
+/**
+ * Schemas of the notification state that is saved in Raft, as listed in `records.ts`. The size limits are generous,
+ * because only the leader writes this state and its writes must never be refused.
+ */
 
 import { z } from 'zod';
 import type { ShapeOf } from '../../proto/schema/bounded.ts';
@@ -105,7 +108,10 @@ export const recordKey = text;
 
 const values = { position, incident, progress, flap, notice, failed, recent, receiver };
 
-/** A key and its value. */
+/**
+ * Schema of one entry of the saved notification state: a `[key, value]` pair in which the key's prefix determines the
+ * type of the value.
+ */
 export const notifyRecord: z.ZodType<[string, unknown]> = z.union(
   Object.entries(values).map(([prefix, value]) => z.tuple([recordKey.startsWith(prefix), value])),
 );

@@ -1,6 +1,6 @@
 /**
- * What Raft keeps about notifications. The leader's core decides about these records, the state machine only stores them by key, and
- * the next leader continues from them.
+ * The notification state that is saved in Raft, as key-value pairs called records. The leader decides what the records
+ * contain, and the state machine only stores them by key. The next leader loads them and continues from there.
  *
  * | key | value |
  * | --- | --- |
@@ -19,29 +19,32 @@ import type { RecordBatch } from '../fsm/tables/notify.ts';
 import type { Alert, NotificationKind } from './notification.ts';
 
 export interface Position {
-  /** The problems were reconciled at this offset of the event log. */
+  /** Offset of the newest event that the leader has taken into account in deciding what to notify. */
   readonly offset: number;
-  /** Number of the newest notice of any receiver. */
+  /** Sequence number of the newest notification, across all receivers. */
   readonly sequence: number;
 }
 
-/** What a notification says, without the text that the templates make from it. */
+/** The stored form of a notification: its content, without the title and text that the templates generate from it. */
 export interface Notice {
   readonly sequence: number;
   readonly receiver: string;
   readonly incident: string;
-  /** Notices with the same lane are sent one after the other: those about one check, or about one group. */
+  /**
+   * Name of the sub-queue in which this notification waits. There is one sub-queue for each check or group, and its
+   * notifications are sent strictly in order.
+   */
   readonly lane: string;
   readonly number: number;
   readonly kind: NotificationKind;
   readonly severity: 'critical' | 'warning' | 'info';
   readonly alerts: readonly Alert[];
   readonly total: number;
-  /** See `Notification`. */
+  /** `note`, `context` and `open` mean the same as in `Notification`. */
   readonly note?: string;
   readonly context?: string;
   readonly open?: Pick<Notice, 'severity' | 'alerts' | 'total'>;
-  /** Unix milliseconds. */
+  /** Creation time of the notification, in Unix milliseconds. */
   readonly createdWallMs: number;
 }
 
@@ -55,16 +58,25 @@ export interface RecentNotification extends NotificationResult {
 }
 
 export interface ReceiverRecord extends Pick<ReceiverStatus, 'delivered' | 'failed'> {
-  /** See `ReceiverTraits`. */
+  /** Hash of the receiver's destination, used to recognize a receiver that was renamed. */
   readonly destination: string;
 }
 
-/** Well below the limit of a Raft command. */
+/**
+ * Maximum size of the changes to the notification state that go into one Raft command. It is well below the size limit
+ * of a command.
+ */
 const batchBytesMax = 2 * 1024 * 1024;
 
-/** Changes of the records that are not written yet. Changes with the same `unit` are written atomically. */
+/**
+ * Collects changes to the notification state that have not been written to Raft yet. The caller can give several
+ * changes the same `unit` name to have them written atomically, in one command.
+ */
 export class RecordChanges {
-  /** Values by unit and key; undefined removes the record. */
+  /**
+   * The pending changes, by unit (a set of changes that must be written atomically) and then by key. The value
+   * undefined means that the key is removed.
+   */
   readonly #units = new Map<string, Map<string, unknown>>();
 
   get isEmpty(): boolean {
@@ -72,7 +84,8 @@ export class RecordChanges {
   }
 
   put(key: string, value: unknown, unit = key): void {
-    // Only the newest change of a record counts, whatever its unit was.
+    // An earlier change of this key may be pending under the default `unit`, which is the key itself. Drop that change,
+    // because it could otherwise be written after this newer one.
     this.#units.get(key)?.delete(key);
     this.#units.set(unit, (this.#units.get(unit) ?? new Map()).set(key, value));
   }
@@ -81,7 +94,10 @@ export class RecordChanges {
     this.put(key, undefined, unit);
   }
 
-  /** Changes the records below `prefix/` from `before` to `after`. */
+  /**
+   * Adds the changes that are needed to turn the map `before` into the map `after`. The entries of the maps are stored
+   * under the keys `prefix/KEY`.
+   */
   putDifference<T>(
     prefix: string,
     before: ReadonlyMap<string, T>,
@@ -94,7 +110,10 @@ export class RecordChanges {
     }
   }
 
-  /** The changes since the last call, in order. There are several batches only when thousands of records have changed. */
+  /**
+   * Returns the pending changes in order and clears them. The changes are split into batches that each fit into one
+   * Raft command. There are several batches only when thousands of keys have changed.
+   */
   take(): RecordBatch[] {
     const batches: RecordBatch[] = [];
     let bytes = Number.POSITIVE_INFINITY;

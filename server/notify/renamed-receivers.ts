@@ -1,4 +1,7 @@
-/** A receiver with a new name and the same destination keeps its incidents and its waiting notifications. */
+/**
+ * Detects that a receiver was renamed in the configuration, that is, has a new name but the same destination. A renamed
+ * receiver keeps its incidents and its queued notifications.
+ */
 import { createHash } from 'node:crypto';
 import type { ReceiverConfig } from '../../proto/schema/notify/settings.ts';
 import { entriesOf, type Incident, incidentKey, recordsOf, type SavedRecords } from '../fsm/tables/notify.ts';
@@ -7,12 +10,18 @@ import type { FailedNotice, Notice, ReceiverRecord, RecordChanges } from './reco
 
 const destinationKeys = ['type', 'url', 'urls', 'routing_key', 'channel', 'chat_id', 'to', 'args'];
 
-/** A short hash, because URLs contain secrets and the records are in snapshots. */
+/**
+ * Returns a short hash of the receiver's destination, such as its URL or channel. The destination is hashed because the
+ * result is stored in snapshots, and URLs can contain secrets.
+ */
 export function destinationOf(config: ReceiverConfig): string {
   return createHash('sha256').update(JSON.stringify(config, destinationKeys)).digest('hex').slice(0, 8);
 }
 
-/** The records with the current names. The differences are added to `changes`. */
+/**
+ * Returns a copy of the saved notification state in which the data of each renamed receiver is moved to the new name.
+ * Also adds these moves to `changes`, so that they are written to Raft.
+ */
 export function withCurrentNames(
   saved: SavedRecords,
   receivers: readonly ReceiverTraits[],

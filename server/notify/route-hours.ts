@@ -1,19 +1,28 @@
-/** When a route with `hours` or `weekdays` applies. Times are Unix milliseconds; a route whose hours are null always applies. */
+/**
+ * Decides whether a notification route with `hours` or `weekdays` is active at a given time. Times are Unix
+ * milliseconds. A route whose hours are null is always active.
+ */
 import { type RouteHours, weekdayNames } from '../../proto/schema/notify/hours.ts';
 
 const minuteMs = 60_000;
-/** Two weeks, because the start of daylight saving time can skip the only hour of a week. */
+/**
+ * How far ahead to search for the next time at which a route turns on or off. One week is not enough, because the start
+ * of daylight saving time can skip a route's only hour of that week.
+ */
 const searchMs = 15 * 24 * 60 * minuteMs;
 
-/** A time in which the route applies throughout, or not at all. */
+/** A span of time during which the route is either always active or always inactive. */
 interface Period {
   readonly active: boolean;
   readonly fromWallMs: number;
-  /** Null: it never ends. */
+  /** End of the period; null if it never ends. */
   readonly untilWallMs: number | null;
 }
 
-/** Converting to a time zone is slow, and is asked for each problem. */
+/**
+ * Caches, for each route's `hours`, whether the route is active and until when. Converting to a time zone is slow, and
+ * `isActive` is called for every problem.
+ */
 const lastPeriods = new WeakMap<RouteHours, Period>();
 
 export function isActive(hours: RouteHours | null, wallMs: number): boolean {
@@ -35,7 +44,8 @@ function findPeriod(hours: RouteHours, fromWallMs: number): Period {
   for (let atWallMs = fromWallMs; atWallMs < fromWallMs + searchMs; ) {
     const time = localTime(atWallMs);
     if (includes(hours, time) !== active) return { active, fromWallMs, untilWallMs: atWallMs };
-    // Days begin, and daylight saving time changes, at a full quarter of an hour.
+    // Advance to the next start or end of the route's hours, or to the next quarter of an hour if that comes first. No
+    // change is missed, because a new day or a daylight saving time switch always falls on a full quarter of an hour.
     const nextQuarter = time.minute - (time.minute % 15) + 15;
     atWallMs +=
       (Math.min(nextQuarter, ...limits.filter((limit) => limit > time.minute)) - time.minute) * minuteMs;
@@ -45,7 +55,7 @@ function findPeriod(hours: RouteHours, fromWallMs: number): Period {
 
 interface LocalTime {
   readonly weekday: number;
-  /** After midnight. */
+  /** Minutes since midnight. */
   readonly minute: number;
 }
 

@@ -1,9 +1,12 @@
-/** Whether the `match` of a route selects a problem. */
+/** Decides whether the `match` block of a notification route applies to a problem. */
 import { builtInChecks } from '../../proto/schema/built-in-checks.ts';
 import type { RouteMatch, Severity } from '../../proto/schema/notify/settings.ts';
 import { matchesPatterns } from '../../proto/text/glob.ts';
 
-/** What routes can select of a node, a check or a whole service. Texts are '' and lists empty where there is nothing. */
+/**
+ * The properties by which a route can select a node, a check or a whole service. Properties that do not apply are '' or
+ * empty.
+ */
 export interface Subject {
   readonly node: string;
   /** Id of the service. */
@@ -15,15 +18,15 @@ export interface Subject {
   readonly tags: readonly string[];
   readonly datacenter: string;
   readonly labels: Readonly<Record<string, string>>;
-  /** Metadata of the node and of the service; the service's wins. */
+  /** Merged metadata of the node and the service. If both have a key, the service's value wins. */
   readonly meta: Readonly<Record<string, string>>;
-  /** Where a whole service runs, if that is known. */
+  /** For a whole service, the names of the nodes that run its instances, if they are known. */
   readonly nodes?: readonly string[] | undefined;
 }
 
 export function matches(match: RouteMatch, subject: Subject, severity: Severity): boolean {
   const kind = kindOf(subject);
-  // Consul's users know a failed node as its critical serfHealth check.
+  // Let a node match as the check `serfHealth`, because that is how Consul shows a failed node.
   const check = kind === 'node' ? builtInChecks.serfHealth : { id: subject.check, name: subject.checkName };
   return (
     selects(match.severity, [severity]) &&
@@ -48,7 +51,11 @@ function selects(patterns: readonly string[] | undefined, values: readonly strin
   return patterns === undefined || matchesPatterns(patterns, values);
 }
 
-/** A whole service has no node that a pattern could select, but it is excluded if all its nodes are. */
+/**
+ * Whether the route's `node` patterns match the node, check or service. A whole service has no node name, so a pattern
+ * such as `web-*` never matches it. A negated pattern such as `!staging-*` excludes the service if all its instances
+ * run on `staging-*` nodes.
+ */
 function selectsNode(patterns: RouteMatch['node'], { node, nodes = [] }: Subject): boolean {
   return selects(patterns, [node]) && (nodes.length === 0 || nodes.some((name) => selects(patterns, [name])));
 }

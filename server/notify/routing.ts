@@ -3,18 +3,26 @@ import type { RouteConfig, Severity } from '../../proto/schema/notify/settings.t
 import { isActive } from './route-hours.ts';
 import { matches, type Subject } from './route-match.ts';
 
-/** Deployments often fail a check for a moment. Gossip has confirmed a failed node already, so nodes have no delay. */
+/**
+ * Default `delay` of a route, which hides the brief check failures that deployments often cause. Failed nodes have no
+ * default delay, because gossip has already confirmed their failure.
+ */
 export const defaultDelayMs = 3_000;
 
 export interface Recipient {
   readonly receiver: string;
   readonly route: RouteConfig;
   readonly delayMs: number;
-  /** Time after the delay in which others can acknowledge the problem; 0 unless the receiver is in `escalate_to`. */
+  /**
+   * For a receiver in the route's `escalate_to`, the additional wait after `delayMs` before that receiver is notified.
+   * An acknowledgement in this time prevents the escalation. 0 for all other receivers.
+   */
   readonly escalatesAfterMs: number;
 }
 
-/** The receivers of all routes that match, at any hour, in the order of the routes. */
+/**
+ * Returns the receivers of all matching routes in the order of the routes, ignoring the routes' `hours` and `weekdays`.
+ */
 export function recipientsOf(
   routes: readonly RouteConfig[],
   subject: Subject,
@@ -34,7 +42,10 @@ export function recipientsOf(
     });
 }
 
-/** What applies to the receiver at this time, in Unix milliseconds: the first route that has it as `receiver`, and every escalation to it. */
+/**
+ * Returns the entries of `recipients` that apply to the receiver at `wallMs` (Unix milliseconds): the first active
+ * route that names it as `receiver`, and every active route that escalates to it.
+ */
 export function activeRecipients(
   recipients: readonly Recipient[],
   receiver: string,
@@ -47,7 +58,7 @@ export function activeRecipients(
   return active.filter((recipient) => recipient === direct || recipient.escalatesAfterMs > 0);
 }
 
-/** The one of them that notifies first. */
+/** Returns the entry of `activeRecipients` that notifies the receiver soonest. */
 export function activeRecipient(
   recipients: readonly Recipient[],
   receiver: string,
@@ -56,12 +67,15 @@ export function activeRecipient(
   return activeRecipients(recipients, receiver, wallMs).sort((a, b) => waitMsOf(a) - waitMsOf(b))[0];
 }
 
-/** How long a problem has to last. */
+/** Returns how long a problem must last before this recipient is notified. */
 export function waitMsOf({ delayMs, escalatesAfterMs }: Recipient): number {
   return delayMs + escalatesAfterMs;
 }
 
-/** The values of the fields and labels by which problems are grouped, such as `datacenter=dc1 service=web`. */
+/**
+ * Returns the name of the notification group that a problem belongs to. The name consists of the problem's values for
+ * the fields and labels in `names`, such as `datacenter=dc1 service=web`.
+ */
 export function groupOf(names: readonly string[], subject: Subject, severity: Severity): string {
   const { node, check, datacenter, labels } = subject;
   const service = subject.serviceName || subject.service;

@@ -1,21 +1,33 @@
-/** Combines the notifications that wait for a receiver that people read. */
+/** Combines a backlog of notifications into one summary, for receivers that people read (chat, mail, ntfy). */
 import type { Alert } from './notification.ts';
 import { isUrgent } from './outbox.ts';
 import { shortOutput } from './reconcile/content.ts';
 import type { Notice } from './records.ts';
 
-/** The newest critical problems keep their own notifications. */
+/**
+ * When queued notifications are combined into a summary, up to this many of the newest notifications about critical
+ * problems are exempt and are still sent individually.
+ */
 const urgentMax = 5;
-/** More than a notification lists, so that a later summary can count each check once. */
+/**
+ * Maximum number of alerts stored in a summary. This is more than a notification displays, because an undelivered
+ * summary may be merged into a later one, which needs the alerts to avoid counting a check twice.
+ */
 const savedAlertsMax = 1_000;
 
 export interface Summary {
   readonly replaced: readonly Notice[];
-  /** The last state of each node and check: those that still fail first, then those that were critical. */
+  /**
+   * The summary's content, with the latest state of each node and check. Nodes and checks that still fail are listed
+   * first, followed by those that were critical and have recovered.
+   */
   readonly content: Pick<Notice, 'kind' | 'severity' | 'alerts' | 'total'>;
 }
 
-/** `waiting` is in the order of sequence. Null if there is nothing to combine. */
+/**
+ * Builds a summary of the queued notifications in `waiting`, which must be sorted by sequence number. Returns null if
+ * there is nothing to combine.
+ */
 export function summarize(waiting: readonly Notice[]): Summary | null {
   const newest = new Map(waiting.map((notice) => [notice.lane, notice]));
   const kept = waiting
@@ -32,7 +44,8 @@ export function summarize(waiting: readonly Notice[]): Summary | null {
       if (notice.severity === 'critical' && notice.kind !== 'summary') critical.add(keyOf(alert));
     }
   }
-  // The summary arrives after them, and must not end with an older state.
+  // The newest critical problems (`kept`) are sent individually, so remove their checks from the summary. The summary
+  // arrives after those notifications, and would leave the reader with an outdated state.
   const outdated = kept.flatMap(({ alerts }) => alerts).filter((alert) => states.delete(keyOf(alert)));
   if (replaced.length < 2 && outdated.length === 0) return null;
   const rankOf = (alert: Alert) => {

@@ -5,38 +5,50 @@ import { isVoter, memberIds } from './membership.ts';
 import { voteResult } from './quorum.ts';
 import type { RaftState } from './state.ts';
 
-/** Does not raise the term, so a server that was cut off does not depose a healthy leader when it returns. */
+/**
+ * Starts a pre-vote. It does not raise the term, so a server that was cut off does not depose a healthy leader when it
+ * returns.
+ */
 export function startPreVote(state: RaftState): void {
   state.becomePreCandidate();
   requestVotes(state, { pre: true, transfer: false });
   recordVote(state, state.id, true);
 }
 
-/** The server's own vote counts once it is on disk: see `countOwnVote`. */
+/** Starts an election in a new term. The server's own vote is counted only once it is on disk; see `countOwnVote`. */
 export function startElection(state: RaftState, { transfer }: { transfer: boolean }): void {
   state.becomeCandidate();
   requestVotes(state, { pre: false, transfer });
 }
 
-/** Called when term and vote have become durable. */
+/** Counts a candidate's vote for itself, once its term and vote are durable. */
 export function countOwnVote(state: RaftState): void {
   if (state.role === 'candidate' && state.ownVoteIsDurable) recordVote(state, state.id, true);
 }
 
-/** Messages of a leader of this term do not arrive here: `raft.ts` makes the candidate a follower first. */
+/**
+ * Handles a message while this server is a candidate or pre-candidate. Messages from a leader of this term never arrive
+ * here, because `raft.ts` first turns the server into a follower.
+ */
 export function stepCandidate(state: RaftState, message: RaftMessage): void {
   if (message.type !== 'voteResponse' || !isForThisElection(state, message)) return;
   recordVote(state, message.from, message.granted);
 }
 
-/** Responses to a pre-vote and to a vote are never mixed. */
+/**
+ * Whether a response belongs to the current election. A pre-vote response never counts in a real election, or vice
+ * versa.
+ */
 function isForThisElection(state: RaftState, answer: VoteResponse): boolean {
   if (answer.pre !== (state.role === 'preCandidate')) return false;
   const askedTerm = answer.pre && answer.granted ? state.term + 1 : state.term;
   return answer.term === askedTerm;
 }
 
-/** Only the first response of each voter counts. `voteResult` ignores servers that are not voters. */
+/**
+ * Records a vote and acts on the result if the election is decided. Only the first response of each voter counts, and
+ * `voteResult` ignores servers that are not voters.
+ */
 function recordVote(state: RaftState, voter: ServerId, granted: boolean): void {
   const { current } = state.members;
   if (!state.votes.has(voter)) state.votes.set(voter, granted);

@@ -7,23 +7,33 @@ export interface RaftConfig {
   /** Time between two heartbeats of a leader. Default 1 tick. */
   readonly heartbeatTicks: number;
   /**
-   * How long the leader may answer lease reads after it sent a heartbeat round that a quorum has answered. Default half the
-   * election timeout, and not more: otherwise two leaders could answer if their clocks run at different speeds.
+   * Length of the leader's lease: how long it may answer reads without asking the other servers. The time is counted
+   * from when the leader sent a heartbeat that a quorum has answered. The default and the maximum are half the election
+   * timeout. With a longer lease, an old and a new leader whose clocks run at different speeds could both answer reads.
    */
   readonly leaseTicks: number;
-  /** Bytes of entries in one append. A larger entry is sent alone. Default 1 MiB. */
+  /** Maximum bytes of entries in one append message. A larger entry is sent alone. Default: 1 MiB. */
   readonly appendBytesMax: number;
-  /** Unacknowledged appends to one follower; at the limit it gets no more. Default 256. */
+  /**
+   * Maximum number of unacknowledged appends to one follower. At the limit, the leader stops sending entries to it.
+   * Default: 256.
+   */
   readonly inflightMax: number;
-  /** Bytes of unacknowledged entries to one follower. Default 8 MiB. */
+  /** Maximum bytes of unacknowledged entries to one follower. Default: 8 MiB. */
   readonly inflightBytesMax: number;
-  /** Bytes of the leader's entries that are not yet committed and on its own disk. Beyond it, proposals return `full`. Default 64 MiB. */
+  /**
+   * Maximum total size of the entries that the leader has appended but that are still uncommitted or not yet on its own
+   * disk. Beyond this, proposals are refused with `full`. Default: 64 MiB.
+   */
   readonly uncommittedBytesMax: number;
-  /** Bytes of committed entries in one batch for the state machine. Default 4 MiB. */
+  /** Maximum bytes of committed entries that the state machine receives in one batch. Default: 4 MiB. */
   readonly applyBytesMax: number;
-  /** Reads that wait for an answer. Beyond it, new reads fail at once. Default 100,000. */
+  /** Maximum number of reads that wait for an answer. Beyond this, new reads fail immediately. Default: 100,000. */
   readonly readsMax: number;
-  /** A follower that has not installed a snapshot after this time is offered the newest one. Default 600 ticks. */
+  /**
+   * How long the leader waits for a follower to install an offered snapshot. After this time, the leader starts over
+   * and offers its newest snapshot. Default: 600 ticks.
+   */
   readonly snapshotTicks: number;
 }
 
@@ -53,8 +63,9 @@ export function completeConfig(given: Partial<RaftConfig> = {}): RaftConfig {
 }
 
 /**
- * Ticks after the last message of a leader at which a follower knows that the lease has ended: twice the lease for clocks of different
- * speeds, and two ticks because the first may be overdue and the second follow at once.
+ * Returns how many ticks a follower must wait after the leader's last message to be sure that the leader's read lease
+ * has ended. This is twice the lease, to allow for clocks with different speeds. Two more ticks are added, because an
+ * overdue tick and the next tick can fire back to back.
  */
 export function leaseEndTicks({ leaseTicks }: RaftConfig): number {
   return 2 * leaseTicks + 2;

@@ -26,15 +26,17 @@ export function stepFollower(state: RaftState, message: RaftMessage): void {
       if (state.mayVote) handleSnapshotOffer(state, message);
       return;
     case 'timeoutNow':
-      // The leader of this term ordered the election, so the lease is ignored and no pre-vote is needed.
+      // The leader asks this server to take over (leadership transfer). The election therefore needs no pre-vote, and
+      // voters do not wait for the leader's lease to end.
       if (state.canCampaign) startElection(state, { transfer: true });
       return;
   }
 }
 
 /**
- * Grants one vote per term, and only to a candidate whose log is at least as up to date as ours (paper 5.2, 5.4.1). A
- * learner votes too: it may have been promoted without knowing it. A granted pre-vote does not reset the election timer.
+ * Answers a vote or pre-vote request. This server grants one vote per term, and only to a candidate whose log is at
+ * least as up to date as its own (paper 5.2, 5.4.1). A learner votes too, because it may have been promoted without
+ * knowing it. A granted pre-vote does not reset the election timer.
  */
 export function respondToVote(state: RaftState, request: VoteRequest): void {
   if (!state.mayVote) return;
@@ -44,7 +46,8 @@ export function respondToVote(state: RaftState, request: VoteRequest): void {
     state.vote = request.from;
     state.resetElectionTimer();
   }
-  // Two pre-votes at the same time would both succeed and split the vote, so the server with the higher id ends its own.
+  // Two simultaneous pre-votes would both succeed and then split the real vote, so the server with the higher ID gives
+  // up its own pre-vote.
   if (granted && request.pre && state.role === 'preCandidate' && request.from < state.id) {
     state.becomeFollower(state.term, null);
   }
@@ -71,7 +74,7 @@ function handleAppend(state: RaftState, request: AppendRequest): void {
   if (state.snapshotFetch !== null) return;
   const verified = request.prevIndex + request.entries.length;
   if (request.prevIndex < log.commit && verified <= log.commit) {
-    // An old append: everything in it is already committed here.
+    // This append is outdated: all of its entries are already committed on this server.
     acknowledge(state, request, log.commit);
     return;
   }
@@ -84,14 +87,15 @@ function handleAppend(state: RaftState, request: AppendRequest): void {
     return;
   }
   appendFromLeader(state, request.entries.slice(anchor - request.prevIndex));
-  // Commits only entries that this message has verified: later ones may be from an older leader.
+  // Commit only up to the last entry that this append has shown to match the leader's log. Later entries in this
+  // server's log may come from an older leader.
   log.commitTo(Math.min(request.commit, verified));
   acknowledge(state, request, verified);
 }
 
 /**
- * Appends the missing entries, and truncates only from the first entry that differs: a delayed, shorter append must not
- * remove entries that were acknowledged since.
+ * Appends the leader's entries that this server lacks. The log is truncated only from the first entry that conflicts.
+ * Otherwise a delayed, shorter append would remove entries that this server has acknowledged in the meantime.
  */
 function appendFromLeader(state: RaftState, entries: readonly Entry[]): void {
   const { log, members } = state;
@@ -113,7 +117,10 @@ function acknowledge(state: RaftState, request: AppendRequest, index: number): v
   state.send({ type: 'appendResponse', to, rejected: false, index, hintIndex: 0, hintTerm: 0, session });
 }
 
-/** Names the last index at which the logs may agree, so the leader can skip all differing entries at once. */
+/**
+ * Rejects an append. The response names the last index at which the two logs may agree, so that the leader can skip all
+ * conflicting entries at once.
+ */
 function rejectAppend(state: RaftState, request: AppendRequest): void {
   const { from: to, prevIndex, prevTerm, session } = request;
   const hintIndex = state.log.findConflictByTerm(prevIndex, prevTerm);
@@ -122,8 +129,8 @@ function rejectAppend(state: RaftState, request: AppendRequest): void {
 }
 
 function handleHeartbeat(state: RaftState, { from, commit, round }: Heartbeat): void {
-  // The leader never sends more than this server acknowledged. If the entry is missing, this disk has lost it or
-  // is an older copy. The leader has to send it again.
+  // The leader's `commit` never exceeds what this server has acknowledged. If it is beyond the end of the log, this
+  // disk has lost entries or was replaced by an older copy. `lostAfter` tells the leader to send those entries again.
   const { lastIndex } = state.log;
   if (commit <= lastIndex) state.log.commitTo(commit);
   state.send({

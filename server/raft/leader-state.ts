@@ -6,7 +6,10 @@ import { LeaderReads } from './read-index.ts';
 import { BatchSizes } from './tracker/batch-sizes.ts';
 import { Progress } from './tracker/progress.ts';
 
-/** While leadership is being transferred, proposals are rejected. The transfer is given up after an election timeout. */
+/**
+ * A leadership transfer in progress. The leader rejects proposals during the transfer, and gives it up after an
+ * election timeout.
+ */
 export interface Transfer {
   readonly to: ServerId;
   readonly sinceTicks: number;
@@ -21,15 +24,19 @@ export interface LeaderStateOptions {
 }
 
 export class LeaderState {
-  /** Sorted by id, so that messages are always sent in the same order. Without the leader itself. */
+  /**
+   * The replication progress of all other servers. They are sorted by ID, so that messages are always sent in the same
+   * order.
+   */
   peers: readonly Progress[] = [];
   readonly reads: LeaderReads;
-  /** Entries that are not yet committed and on the leader's own disk. */
+  /** Sizes of the entries that are still uncommitted, or not yet stored on the leader's own disk. */
   readonly uncommitted = new BatchSizes();
   transfer: Transfer | null = null;
   /**
-   * This leader asked a peer to start an election. It ignores leases, even if the message arrives late, so this leader answers no
-   * lease reads any more.
+   * True once this leader has told a peer to start an election (leadership transfer). From then on, the leader must not
+   * rely on its lease to answer reads: voters ignore the lease in that election, and a delayed message can start the
+   * election at any later time.
    */
   sentTimeoutNow = false;
   lastHeartbeatTicks: number;
@@ -49,7 +56,10 @@ export class LeaderState {
     return this.#byId.get(id);
   }
 
-  /** Adds new members. Removed members are kept for a while, so that they still learn of their removal. */
+  /**
+   * Starts tracking the servers that a new Raft configuration adds. Servers that it removes are kept for a while, so
+   * that they still receive the entry that removes them.
+   */
   updatePeers({ index, membership }: IndexedMembership, nextIndex: number, nowTicks: number): void {
     const members = new Set(memberIds(membership));
     members.delete(this.#id);
@@ -67,7 +77,7 @@ export class LeaderState {
     this.#sortPeers();
   }
 
-  /** Drops peers that were removed more than `ticksMax` ago. */
+  /** Forgets the peers that were removed from the membership more than `ticksMax` ticks ago. */
   dropRemoved(nowTicks: number, ticksMax: number): void {
     const over = this.peers.filter(
       (peer) => peer.removedTicks !== null && nowTicks - peer.removedTicks > ticksMax,

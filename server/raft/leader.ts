@@ -18,10 +18,16 @@ import { replicate, retrySnapshots, sendHeartbeats } from './tracker/replication
 
 const noData = new Uint8Array();
 
-/** A removed server still gets messages for this many election timeouts, so that it learns of its removal. */
+/**
+ * Number of election timeouts for which the leader keeps sending messages to a removed server, so that the server
+ * learns of its removal.
+ */
 const removedPeerTimeouts = 2;
 
-/** A new leader first appends an empty entry of its own term: this commits the entries of earlier leaders (paper 5.4.2, 8). */
+/**
+ * Makes this server the leader. It first appends an empty entry of its own term, because committing that entry also
+ * commits the entries of earlier leaders (paper 5.4.2, 8).
+ */
 export function becomeLeader(state: RaftState): void {
   const { id, config, log, members } = state;
   const start = {
@@ -51,7 +57,8 @@ export function stepLeader(state: RaftState, message: RaftMessage): void {
 
 export function tickLeader(state: RaftState): void {
   const leaderState = leaderStateOf(state);
-  // If a leader that cannot write kept sending heartbeats, no new leader would be elected and nothing committed.
+  // Step down without a quorum or with a stuck disk. If a leader that cannot write kept sending heartbeats, no other
+  // leader would be elected, and nothing could be committed.
   if (state.diskIsStuck || !isQuorumActive(state, leaderState)) {
     state.becomeFollower(state.term, null);
     return;
@@ -65,7 +72,10 @@ export function tickLeader(state: RaftState): void {
   sendHeartbeats(state, leaderState);
 }
 
-/** Sends everything that has become possible since the last batch. */
+/**
+ * Sends the heartbeats that new reads are waiting for, and the entries that followers can take. Called once for each
+ * `Ready` batch.
+ */
 export function flushLeader(state: RaftState): void {
   const leaderState = leaderStateOf(state);
   if (leaderState.reads.needsRound) sendHeartbeats(state, leaderState);
@@ -73,7 +83,7 @@ export function flushLeader(state: RaftState): void {
   replicate(state, leaderState);
 }
 
-/** A single voter is a quorum and needs no responses. */
+/** Whether this server alone is a quorum, and so needs no responses from other servers. */
 function isSingleVoter(state: RaftState): boolean {
   return isQuorum(state.members.current, (voter) => voter === state.id);
 }
@@ -102,7 +112,10 @@ export function appendEntries(state: RaftState, kind: EntryKind, data: readonly 
   return first;
 }
 
-/** Before this is true, the leader does not know which entries are committed (paper 8). */
+/**
+ * Whether the leader has committed an entry of its own term. Until then, it does not know which earlier entries are
+ * committed (paper 8).
+ */
 export function hasCommittedInTerm({ log, term }: RaftState): boolean {
   return log.term(log.commit) === term;
 }
@@ -124,7 +137,10 @@ export function advanceCommit(state: RaftState): void {
   leaderState.uncommitted.removeTo(Math.min(log.commit, log.storedIndex));
 }
 
-/** Handles a read at the leader. Lease reads are answered at once, other reads after a heartbeat round. */
+/**
+ * Handles a read at the leader. The read is answered immediately if `mode` is `lease` and the leader's lease is valid,
+ * or if this server is the only voter. Otherwise the read waits until a quorum has answered a new heartbeat.
+ */
 export function readIndex(state: RaftState, context: number, mode: 'index' | 'lease'): void {
   const { reads, sentTimeoutNow } = leaderStateOf(state);
   const known = hasCommittedInTerm(state);
@@ -195,7 +211,10 @@ function matchOf(state: RaftState, leaderState: LeaderState, voter: ServerId): n
   return voter === state.id ? state.log.storedIndex : (leaderState.peer(voter)?.match ?? 0);
 }
 
-/** The leader ends the joint phase as soon as it is committed, even if an earlier leader started it. */
+/**
+ * Appends the entry that ends joint consensus, once the joint membership is committed. The leader does this even if an
+ * earlier leader started the change.
+ */
 function leaveJointPhase(state: RaftState): void {
   const { latest, current } = state.members;
   if (current.outgoing === null || latest.index > state.log.commit || !hasCommittedInTerm(state)) return;
@@ -204,8 +223,9 @@ function leaveJointPhase(state: RaftState): void {
 }
 
 /**
- * A leader that is removed stays leader until its removal is committed (thesis 4.2.2). Then it sends the commit index and
- * lets an up-to-date voter start an election, so that no server has to wait for a timeout.
+ * Steps down once the entry that removes this leader from the voters is committed (thesis 4.2.2). Before that, the
+ * leader sends the new commit index and tells an up-to-date voter to start an election, so that no server has to wait
+ * for an election timeout.
  */
 function stepDownWhenRemoved(state: RaftState): void {
   const { latest, current } = state.members;

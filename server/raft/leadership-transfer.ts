@@ -1,11 +1,17 @@
-/** Leadership transfer (thesis 3.10): bring the target up to date, then tell it to start an election at once. */
+/**
+ * Leadership transfer (thesis 3.10). The leader brings the log of its chosen successor up to date, and then tells that
+ * server to start an election at once.
+ */
 import type { ServerId } from '../../proto/raft.ts';
 import type { LeaderState } from './leader-state.ts';
 import type { RaftState } from './state.ts';
 
 export type TransferResult = 'started' | 'notLeader' | 'self' | 'notVoter';
 
-/** A second request replaces the first. The same target again does not extend the time. */
+/**
+ * Starts transferring leadership to the server `to`. This replaces a running transfer to another server. Repeating the
+ * request for the same server does not extend the timeout.
+ */
 export function startTransfer(state: RaftState, to: ServerId): TransferResult {
   const { leaderState } = state;
   if (leaderState === null) return 'notLeader';
@@ -17,7 +23,10 @@ export function startTransfer(state: RaftState, to: ServerId): TransferResult {
   return 'started';
 }
 
-/** Sent when the target is up to date, and again with each of its responses, because the message may be lost. */
+/**
+ * Tells the chosen successor to start an election, if its log is up to date. This is called again on each response from
+ * the successor, because the message may be lost.
+ */
 export function sendTimeoutNow(state: RaftState, leaderState: LeaderState): void {
   const { transfer } = leaderState;
   const target = transfer === null ? undefined : leaderState.peer(transfer.to);
@@ -26,7 +35,10 @@ export function sendTimeoutNow(state: RaftState, leaderState: LeaderState): void
   state.send({ type: 'timeoutNow', to: target.id });
 }
 
-/** After an election timeout the transfer is given up and the leader accepts proposals again. */
+/**
+ * Gives up a leadership transfer that has not succeeded within an election timeout, so that the leader accepts
+ * proposals again.
+ */
 export function endTransferWhenLate(state: RaftState, leaderState: LeaderState): void {
   const { transfer } = leaderState;
   if (transfer === null || state.ticks - transfer.sinceTicks < state.config.electionTicks) return;

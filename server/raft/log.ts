@@ -1,26 +1,30 @@
 /**
- * The Raft log: the part on disk, which is read through `LogView`, and the unstable part in memory.
+ * The Raft log: the part on disk, which is read through `LogView`, and the newer (unstable) part that is only in
+ * memory.
  *
  *     1 ………… applied ………… commit ………… last
  *     ├──── on disk ────┤├── being written ──┤├── not yet written ──┤
  *                  storedIndex          writtenIndex            lastIndex
  *
- * Writes complete in order. If a newer leader has truncated the log in the meantime, a completed write only makes the
- * entries before that point durable. So an entry that was removed and appended again in the same form (A, B, A) is durable
- * only after its last write.
+ * Writes complete in order. If the log is truncated while a write is pending, that write makes only the entries before
+ * the truncation durable. For example, if entry A is replaced with B and then with A again, A counts as durable only
+ * once the third write has completed.
  */
 import { assert } from '../../proto/assert.ts';
 import type { Entry, HardState, SnapshotMeta } from '../../proto/raft.ts';
 import type { LogView, Write } from './ready.ts';
 
-/** Estimated memory of an entry beside its data, so that empty entries count too. */
+/**
+ * Estimated memory in bytes that an entry uses in addition to its data. It makes empty entries count toward the size
+ * limits too.
+ */
 const entryOverheadBytes = 32;
 
 export function sizeOf(entry: Pick<Entry, 'data'>): number {
   return entry.data.length + entryOverheadBytes;
 }
 
-/** Entries `start` to before `end` of the list, at least one, within `bytesMax`. */
+/** Returns the entries from `start` to `end` (exclusive) that fit into `bytesMax`, but always at least one entry. */
 export function sliceWithin(
   entries: readonly Entry[],
   start: number,
@@ -41,7 +45,10 @@ interface PendingWrite {
   readonly token: number;
   readonly hardState: HardState | null;
   readonly sinceTicks: number;
-  /** Entries up to here are durable when the write completes. Truncating the log lowers it. */
+  /**
+   * Index of the last entry that is durable once this write completes. It is lowered if the log is truncated in the
+   * meantime.
+   */
   durableTo: number;
 }
 
@@ -53,12 +60,15 @@ export class RaftLog {
   applied: number;
   /** Last entry on this server's disk. */
   storedIndex: number;
-  /** Term of `storedIndex`. Stored here because the view may already show a newer snapshot. */
+  /** Term of the entry at `storedIndex`. It is cached here because `view` may already show a newer snapshot. */
   #storedTerm: number;
   #applying: number;
   #unstable: Entry[] = [];
   #writtenIndex: number;
-  /** Lowest index that was truncated since the last write, or null. */
+  /**
+   * Index from which the log was truncated since the last write, or null. The next write removes these entries from the
+   * disk.
+   */
   #truncateFrom: number | null = null;
   readonly #pending: PendingWrite[] = [];
   #lastToken = 0;
@@ -73,7 +83,7 @@ export class RaftLog {
     this.#applying = committed.applied;
   }
 
-  /** Checks what is always true for an undamaged disk. */
+  /** Asserts the invariants that always hold for an undamaged disk. */
   assertConsistent(): void {
     assert(this.applied <= this.commit && this.commit <= this.lastIndex, 'applied <= commit <= last index');
     assert(this.applied >= this.view.firstIndex() - 1, 'no unapplied entry was compacted away');
@@ -88,7 +98,7 @@ export class RaftLog {
     return this.#unstable[this.#unstable.length - 1]?.term ?? this.#storedTerm;
   }
 
-  /** Undefined after the end of the log and for compacted entries. */
+  /** Returns the term of an entry, or undefined if the index is past the end of the log or was compacted. */
   term(index: number): number | undefined {
     if (index === 0) return 0;
     return index > this.storedIndex
@@ -102,14 +112,20 @@ export class RaftLog {
     return lastIndex >= this.lastIndex;
   }
 
-  /** Highest index up to `index` whose term is not higher than `term`, or the last compacted index. */
+  /**
+   * Returns the highest index up to `index` whose term is not higher than `term`. The search stops early at an entry
+   * that was compacted.
+   */
   findConflictByTerm(index: number, term: number): number {
     let found = Math.min(index, this.lastIndex);
     while (found > 0 && (this.term(found) ?? 0) > term) found--;
     return found;
   }
 
-  /** As `LogView.slice`, for both parts. Empty when `from` is after the end. */
+  /**
+   * Returns the entries with `from <= index < to` that fit into `bytesMax`, like `LogView.slice`, but including those
+   * that are not on disk yet. The result is empty if `from` is past the end.
+   */
   slice(from: number, to: number, bytesMax: number): readonly Entry[] | undefined {
     const end = Math.min(to, this.lastIndex + 1);
     if (from >= end) return [];
@@ -156,7 +172,7 @@ export class RaftLog {
     return this.#writtenIndex < this.lastIndex || this.#truncateFrom !== null;
   }
 
-  /** Everything that has not been written yet, as one write. */
+  /** Collects all changes that have not been handed to the disk yet into one `Write`. */
   takeWrite(hardState: HardState | null, nowTicks: number): Write {
     const entries = this.#unstable.slice(this.#writtenIndex - this.storedIndex);
     const write = { token: ++this.#lastToken, truncateFrom: this.#truncateFrom, entries, hardState };
@@ -171,7 +187,10 @@ export class RaftLog {
     return write;
   }
 
-  /** The write with this token and all earlier ones are durable. Returns the newest hard state among them. */
+  /**
+   * Records that the write with this token and all earlier writes are durable. Returns the newest hard state among
+   * them, if any.
+   */
   stored(token: number): HardState | null {
     assert(token <= this.#lastToken, `there is a write with token ${token}`);
     let newest: HardState | null = null;
@@ -190,14 +209,14 @@ export class RaftLog {
     return this.#pending.length > 0;
   }
 
-  /** Ticks since the oldest pending write started; 0 without one. */
+  /** Returns the ticks since the oldest pending write started, or 0 if no write is pending. */
   oldestWriteAge(nowTicks: number): number {
     return this.#pending[0] === undefined ? 0 : nowTicks - this.#pending[0].sinceTicks;
   }
 
   /**
-   * Next entries for the state machine; empty while earlier ones are being applied. Only entries on this server's own disk,
-   * so that a snapshot of the state never contains more than the log.
+   * Returns the next committed entries for the state machine, or none while earlier entries are still being applied. It
+   * returns only entries that are on this server's own disk, so that a snapshot of the state is never ahead of the log.
    */
   nextCommitted(bytesMax: number): readonly Entry[] {
     if (this.#applying > this.applied) return [];
@@ -212,7 +231,7 @@ export class RaftLog {
     this.applied = Math.max(this.applied, index);
   }
 
-  /** A snapshot has replaced the whole log on disk. */
+  /** Resets the log after a snapshot has replaced all of it on disk. */
   reset(meta: SnapshotMeta): void {
     assert(meta.index > this.commit, 'a snapshot is newer than the commit index');
     assert(!this.hasUnwritten, 'all earlier changes have been passed to the disk');
@@ -227,7 +246,10 @@ export class RaftLog {
     this.#applying = meta.index;
   }
 
-  /** Unstable entries `from` to before `to`, at least one, within `bytesMax`. */
+  /**
+   * Returns entries that are not on disk yet, from index `from` to `to` (exclusive). It returns as many as fit into
+   * `bytesMax`, but always at least one.
+   */
   #sliceUnstable(from: number, to: number, bytesMax: number): readonly Entry[] {
     const first = this.storedIndex + 1;
     return sliceWithin(this.#unstable, from - first, to - first, bytesMax);

@@ -1,9 +1,11 @@
 /**
- * Voters and learners. Every change of the voters uses joint consensus (thesis 4.3), where both the old and the new voters
- * must agree. So a server can be replaced in one step.
+ * The Raft configuration (membership): which servers are voters and learners. Every change of the voters uses joint
+ * consensus (thesis 4.3), in which majorities of both the old and the new voters must agree. This allows replacing a
+ * server in a single change.
  *
- * A membership takes effect when its entry is appended, and is rolled back when the entry is truncated. One step back is
- * always enough: a leader appends a membership only after the previous one is committed.
+ * A membership takes effect when its entry is appended, and is rolled back if the entry is truncated. Only the newest
+ * membership ever has to be rolled back, because a leader appends a membership only after the previous one is
+ * committed.
  */
 import { assert } from '../../proto/assert.ts';
 import { decode, encode } from '../../proto/codec.ts';
@@ -16,7 +18,7 @@ export interface IndexedMembership {
   readonly membership: Membership;
 }
 
-/** The members after a change. */
+/** The voters and learners that a membership change should result in. */
 export interface MembershipTarget {
   readonly voters: readonly ServerId[];
   readonly learners: readonly ServerId[];
@@ -40,7 +42,7 @@ export function decodeMembership(bytes: Uint8Array): Membership {
   return canonical({ voters, outgoing, learners, addresses });
 }
 
-/** In a joint phase the old and the new voters vote. */
+/** Whether a server may vote. During joint consensus, both the old and the new voters do. */
 export function isVoter(membership: Membership, id: ServerId): boolean {
   return membership.voters.includes(id) || (membership.outgoing?.includes(id) ?? false);
 }
@@ -51,14 +53,20 @@ export function memberIds(membership: Membership): ServerId[] {
   return [...new Set([...voters, ...(outgoing ?? []), ...learners])].sort();
 }
 
-/** Returns why a target is invalid, or null. */
+/**
+ * Returns why the requested voters and learners are invalid, or null if they are valid. `ambiguous` means that a server
+ * is listed twice.
+ */
 export function validateMembership(target: MembershipTarget): 'noVoters' | 'ambiguous' | null {
   if (target.voters.length === 0) return 'noVoters';
   const ids = [...target.voters, ...target.learners];
   return new Set(ids).size === ids.length ? null : 'ambiguous';
 }
 
-/** First entry of a change: a joint membership when the voters change, otherwise already the new one. */
+/**
+ * Returns the membership for the first entry of a change. If the voters change, this is a joint membership. Otherwise
+ * it is already the final membership.
+ */
 export function enterJoint(current: Membership, target: MembershipTarget): Membership {
   assert(current.outgoing === null, 'no other change is in progress');
   const outgoing = sameIds(current.voters, target.voters) ? null : current.voters;
@@ -66,7 +74,7 @@ export function enterJoint(current: Membership, target: MembershipTarget): Membe
   return canonical({ ...target, outgoing, addresses });
 }
 
-/** Second entry of a change: the old voters no longer vote. */
+/** Returns the membership for the second entry of a change, in which the old voters have no vote any more. */
 export function leaveJoint(joint: Membership): Membership {
   assert(joint.outgoing !== null, 'a joint phase is in progress');
   return canonical({ ...joint, outgoing: null });
@@ -94,7 +102,9 @@ export class MembershipHistory {
     this.latest = { index: entry.index, membership: decodeMembership(entry.data) };
   }
 
-  /** The membership before the latest one. After a restart it is searched in the log. */
+  /**
+   * Returns the membership before the latest one. After a restart it is not in memory, so it is looked up in the log.
+   */
   previous(log: Pick<RaftLog, 'view' | 'slice'>): IndexedMembership {
     this.#previous ??= this.#search(log);
     return this.#previous;
@@ -108,7 +118,7 @@ export class MembershipHistory {
     this.#previous = null;
   }
 
-  /** A snapshot has replaced the log. */
+  /** Resets the history after a snapshot has replaced the log. */
   reset(latest: IndexedMembership): void {
     this.latest = latest;
     this.#previous = null;
@@ -135,7 +145,7 @@ function isIdList(value: unknown): value is readonly ServerId[] {
   return Array.isArray(value) && value.every((id) => typeof id === 'string');
 }
 
-/** Sorts ids and drops addresses of other servers, so that equal memberships have equal bytes. */
+/** Sorts the IDs and drops the addresses of non-members, so that equal memberships encode to equal bytes. */
 function canonical(membership: Membership): Membership {
   const { voters, outgoing, learners, addresses } = membership;
   const known = memberIds(membership).filter((id) => addresses[id] !== undefined);

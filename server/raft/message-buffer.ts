@@ -7,12 +7,16 @@
  */
 import type { RaftMessage } from '../../proto/raft.ts';
 
-/** `termIsDurable`: whether the sender's current term is on its disk. */
+/**
+ * Whether a message may be sent only after the pending write is durable. `termIsDurable` says whether the sender's
+ * current term is already on its disk.
+ */
 export function waitsForDisk(message: RaftMessage, termIsDurable: boolean): boolean {
   switch (message.type) {
     case 'vote':
-      // It names our term, our own vote and our last entry. If it were sent earlier, a candidate could crash, come back with
-      // a shorter log, and still be elected by the responses to its first request.
+      // A vote request states this server's term and last entry, and implies its vote for itself, so all of these must
+      // be durable first. Otherwise the candidate could crash, come back with a shorter log, and still be elected by
+      // the responses to its earlier request.
       return !message.pre || !termIsDurable;
     case 'voteResponse':
       return (message.granted && !message.pre) || !termIsDurable;
@@ -35,7 +39,10 @@ export class MessageBuffer {
     (waitsForDisk(message, termIsDurable) ? this.#afterWrite : this.#immediate).push(message);
   }
 
-  /** Called when the term increases: votes and acknowledgements of an older term are worthless. */
+  /**
+   * Drops the messages that are waiting for a write. This is called when the term increases, because votes and
+   * acknowledgements from an older term are useless.
+   */
   dropAfterWrite(): void {
     this.#afterWrite = [];
   }

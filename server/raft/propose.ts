@@ -6,7 +6,10 @@ import { sizeOf } from './log.ts';
 import { encodeMembership, enterJoint, type MembershipTarget, validateMembership } from './membership.ts';
 import type { RaftState } from './state.ts';
 
-/** Position of the first appended entry. It is committed if this index is committed with this term. */
+/**
+ * Index and term of the first appended entry. The proposal has succeeded if the entry that is later committed at this
+ * index has this term.
+ */
 export interface Appended {
   readonly index: number;
   readonly term: number;
@@ -29,7 +32,7 @@ export interface ChangeRefused {
 export type ProposeResult = Appended | ProposeRefused;
 export type ChangeResult = Appended | ChangeRefused;
 
-/** Appends each of `data` as one command, in order: all or none. */
+/** Appends each element of `data` as one command entry, in order. Either all of them are appended, or none. */
 export function proposeCommands(state: RaftState, data: readonly Uint8Array[]): ProposeResult {
   const { leaderState, leader, config, term } = state;
   assert(data.length > 0, 'a proposal has at least one command');
@@ -37,13 +40,17 @@ export function proposeCommands(state: RaftState, data: readonly Uint8Array[]): 
   if (leaderState.transfer !== null) return { refused: 'transferring', leader };
   const bytes = data.reduce((sum, each) => sum + sizeOf({ data: each }), 0);
   const { uncommitted } = leaderState;
-  // A single proposal larger than the limit is accepted when nothing else is uncommitted.
+  // If nothing else is uncommitted, accept a proposal even if it exceeds the limit. It could otherwise never be
+  // accepted.
   if (uncommitted.bytes > 0 && uncommitted.bytes + bytes > config.uncommittedBytesMax)
     return { refused: 'full', leader };
   return { index: appendEntries(state, 'command', data), term };
 }
 
-/** Starts a membership change. The leader ends the joint phase by itself. */
+/**
+ * Starts a membership change. If the change needs joint consensus, the leader later appends the entry that ends it,
+ * without another call.
+ */
 export function proposeMembership(state: RaftState, target: MembershipTarget): ChangeResult {
   const { leader, leaderState, log, members, term } = state;
   if (leaderState === null) return { refused: 'notLeader', leader };

@@ -1,4 +1,7 @@
-/** Counts votes and acknowledgements. In a joint phase a majority of both voter sets is needed (thesis 4.3). */
+/**
+ * Counts votes and acknowledgements. During joint consensus, a quorum needs a majority of the old voters and a majority
+ * of the new voters (thesis 4.3).
+ */
 import { assert } from '../../proto/assert.ts';
 import type { Membership, ServerId } from '../../proto/raft.ts';
 
@@ -6,7 +9,7 @@ export type VoterSets = Pick<Membership, 'voters' | 'outgoing'>;
 
 export type VoteResult = 'won' | 'lost' | 'open';
 
-/** 2 of 2, 2 of 3, 3 of 4, 3 of 5. */
+/** Returns the size of a majority: 2 of 2 voters, 2 of 3, 3 of 4, 3 of 5. */
 export function majority(voters: number): number {
   return Math.floor(voters / 2) + 1;
 }
@@ -22,7 +25,10 @@ export function isQuorum(sets: VoterSets, has: (voter: ServerId) => boolean): bo
   return committedIndex(sets, (voter) => (has(voter) ? 1 : 0)) === 1;
 }
 
-/** An election is lost as soon as the voters that have not rejected it are no longer a quorum. */
+/**
+ * Returns the state of an election. It is lost as soon as the voters that have not rejected the candidate cannot form a
+ * quorum.
+ */
 export function voteResult(sets: VoterSets, votes: ReadonlyMap<ServerId, boolean>): VoteResult {
   if (isQuorum(sets, (voter) => votes.get(voter) === true)) return 'won';
   return isQuorum(sets, (voter) => votes.get(voter) !== false) ? 'open' : 'lost';

@@ -35,7 +35,12 @@ export type { TransferResult } from './leadership-transfer.ts';
 export type { MembershipTarget } from './membership.ts';
 export type { ChangeResult, ProposeResult } from './propose.ts';
 
-/** An early pre-vote is repeated once: the lease may end a tick later on a server that cannot win itself. */
+/**
+ * After losing its connection to the leader, a follower starts a pre-vote early (`leaderDisconnected`), and repeats it
+ * once after this many ticks. Another server may have ignored the first attempt, because the leader's lease ended a
+ * tick later there. If that server cannot win an election itself, the cluster would otherwise wait for a full election
+ * timeout.
+ */
 const preVoteRetryTicks = 2;
 
 export interface RaftOptions {
@@ -43,19 +48,29 @@ export interface RaftOptions {
   readonly random: Random;
   readonly log: LogView;
   readonly hardState: HardState;
-  /** Last entry that the state machine has applied: that of its snapshot, or a later one. */
+  /**
+   * Index of the last entry that the state machine has applied. It is at least the index of the state machine's
+   * snapshot.
+   */
   readonly applied: number;
-  /** The newest membership in the log, otherwise that of the snapshot, otherwise `origin`; and its index. */
+  /**
+   * The current membership, with its log index in `membershipIndex`. It is the newest membership in the log, or else
+   * that of the snapshot, or else `origin`.
+   */
   readonly membership: Membership;
   readonly membershipIndex: number;
   /** The membership before the first entry. Default: no members. */
   readonly origin?: Membership;
   readonly config?: Partial<RaftConfig>;
-  /** Default true. False when the disk is damaged: the server then does not vote or acknowledge (docs/raft.md, Damaged disks). */
+  /**
+   * Whether this server may vote and acknowledge entries. Pass false if its disk is damaged (docs/raft.md, Damaged
+   * disks). Default: true.
+   */
   readonly mayVote?: boolean;
   /**
-   * Ticks after the start during which this server does not vote. Default 0. It may have confirmed a lease just before it
-   * restarted, so with lease reads this is `electionTicks`.
+   * Number of ticks after the start during which this server does not vote. Default: 0. If leaders answer reads from
+   * their lease, set it to `electionTicks`. Just before its restart, this server may have answered a heartbeat, and the
+   * leader relies on it not to vote for anyone else during the lease.
    */
   readonly noVoteTicks?: number;
 }
@@ -69,7 +84,8 @@ export class Raft {
   constructor(options: RaftOptions) {
     const { id, random, log: view, hardState, applied, membership, membershipIndex } = options;
     const mayVote = options.mayVote ?? true;
-    // With a damaged disk nothing more is applied: entries after the snapshot may be missing.
+    // If the disk is damaged, do not advance the commit index beyond what is applied, because entries after the
+    // snapshot may be missing.
     const commit = mayVote ? Math.max(hardState.commit, applied, view.snapshot()?.index ?? 0) : applied;
     const log = new RaftLog(view, { commit, applied });
     if (mayVote) {
@@ -90,7 +106,7 @@ export class Raft {
     this.#reportedSoftState = this.#softState();
   }
 
-  /** One tick has passed. After a pause this is called once, not once for each missed tick. */
+  /** Advances time by one tick. After a pause of the process, call this once, not once for each missed tick. */
   tick(): void {
     const state = this.#state;
     state.ticks++;
@@ -105,8 +121,9 @@ export class Raft {
   }
 
   /**
-   * Called after each tick while there is no connection to the leader. That does not prove that the leader has stopped, so the election
-   * starts only when its lease has ended. Servers that still have a leader ignore the pre-vote.
+   * Starts a pre-vote before the election timeout if the connection to the leader is lost. Call this after each tick
+   * while there is no connection. A lost connection does not prove that the leader has stopped, so the pre-vote starts
+   * only after the leader's lease has ended. Servers that still hear from the leader ignore the pre-vote.
    */
   leaderDisconnected(): void {
     const state = this.#state;
@@ -158,7 +175,10 @@ export class Raft {
     return proposeMembership(this.#state, target);
   }
 
-  /** Everything to do now, or null. Each item is returned once. */
+  /**
+   * Returns what the caller must do next (send messages, write to disk, apply entries), or null if there is nothing to
+   * do. Each item is returned only once.
+   */
   ready(): Ready | null {
     const state = this.#state;
     if (state.role === 'leader') flushLeader(state);
@@ -182,7 +202,7 @@ export class Raft {
     });
   }
 
-  /** The write with this token and all earlier ones are durable. */
+  /** Reports that the write with this token and all earlier writes are durable. */
   stored(token: number): void {
     const state = this.#state;
     const hardState = state.log.stored(token);
@@ -191,12 +211,12 @@ export class Raft {
     if (state.role === 'leader') advanceCommit(state);
   }
 
-  /** The state machine has applied everything up to `index`. */
+  /** Reports that the state machine has applied all entries up to `index`. */
   applied(index: number): void {
     this.#state.log.appliedTo(index);
   }
 
-  /** The snapshot of `Ready.fetchSnapshot` is durable and has replaced the state machine and the log. */
+  /** Reports that the snapshot from `Ready.fetchSnapshot` is durable and has replaced the state machine and the log. */
   snapshotInstalled(meta: SnapshotMeta): void {
     const state = this.#state;
     const { snapshotFetch } = state;
@@ -213,14 +233,14 @@ export class Raft {
     state.send({ type: 'appendResponse', to: state.leader, ...answer });
   }
 
-  /** The snapshot could not be fetched or was damaged; state machine and log are unchanged. */
+  /** Reports that the snapshot could not be fetched or was damaged. The state machine and the log are unchanged. */
   snapshotFailed(): void {
     this.#state.snapshotFetch = null;
   }
 
   /**
-   * Leader: the transfer of a snapshot to this peer ended. After a success the peer acknowledges the snapshot itself. After a
-   * failure the leader waits for the peer's next message before it tries again.
+   * Tells the leader that the transfer of a snapshot to this peer has ended. After a success, the peer acknowledges the
+   * snapshot itself. After a failure, the leader waits for the peer's next message before it tries again.
    */
   snapshotSent(peer: ServerId, ok: boolean): void {
     const progress = this.#state.leaderState?.peer(peer);
@@ -229,13 +249,16 @@ export class Raft {
     progress.pause();
   }
 
-  /** Leader: a message to the peer was lost. */
+  /** Tells the leader that a message to the peer was lost, so that it goes back to probing the peer's log. */
   unreachable(peer: ServerId): void {
     const progress = this.#state.leaderState?.peer(peer);
     if (progress?.state === 'replicate') progress.becomeProbe(progress.match + 1);
   }
 
-  /** Called after a pause of the process: lease reads wait for a new heartbeat round. */
+  /**
+   * Invalidates the leader's lease, so that reads wait until a quorum has answered a new heartbeat. Call this after the
+   * process was paused.
+   */
   expireLease(): void {
     this.#state.leaderState?.reads.expireLease();
   }
@@ -257,7 +280,10 @@ export class Raft {
     };
   }
 
-  /** Handles a higher term. Returns false when the message is ignored, together with its term. */
+  /**
+   * Handles a message with a higher term, usually by becoming a follower in that term. Returns false if the message and
+   * its term must be ignored because of the current leader's lease.
+   */
   #acceptsHigherTerm(message: RaftMessage): boolean {
     const state = this.#state;
     if (state.isInLease && !endsLease(message, state.role)) return false;
@@ -268,7 +294,11 @@ export class Raft {
     return true;
   }
 
-  /** Tells an old leader our term. Otherwise a server with a higher term would be stuck, because its vote requests are ignored. */
+  /**
+   * Answers a leader of an older term with this server's higher term, so that the leader steps down. Otherwise this
+   * server could never rejoin: it does not follow that leader, and the other servers ignore its vote requests while
+   * they have a leader.
+   */
   #rejectOldLeader(message: RaftMessage): void {
     const state = this.#state;
     if (!state.mayVote) return;
@@ -291,7 +321,10 @@ export class Raft {
     } else stepCandidate(state, message);
   }
 
-  /** A new commit index alone causes no write: it is written together with the next change. */
+  /**
+   * Returns the next write for the disk, or null if nothing has to be written. A changed commit index alone causes no
+   * write, and is saved along with the next change.
+   */
   #takeWrite(): Write | null {
     const { term, vote, log, ticks } = this.#state;
     const changed = term !== this.#writtenHardState.term || vote !== this.#writtenHardState.vote;
@@ -343,9 +376,10 @@ function isFromLeader({ type }: RaftMessage): boolean {
 }
 
 /**
- * Whether a message of a higher term ends the lease of the current leader. The leader answers reads during its lease because
- * its followers elect no new leader in that time. So a follower accepts a higher term only from the leader of that term, or
- * for an election that its own leader ordered. Late responses to requests of an earlier role do not count.
+ * Whether this server must accept a message of a higher term although the lease of the current leader is still running.
+ * The leader may answer reads during its lease only because its followers elect no new leader in that time. A follower
+ * therefore accepts a higher term only from the leader of that term, or in a vote request for a leadership transfer. It
+ * ignores late responses to requests that it sent in an earlier role.
  */
 function endsLease(message: RaftMessage, role: Role): boolean {
   switch (message.type) {
@@ -354,7 +388,8 @@ function endsLease(message: RaftMessage, role: Role): boolean {
     case 'voteResponse':
     case 'appendResponse':
     case 'heartbeatResponse':
-      // A server with a higher term rejects the leader until it steps down, which also ends its reads.
+      // A leader must step down when a response has a higher term, because that server would keep rejecting it. This is
+      // safe for the lease, since stepping down also ends the leader's reads.
       return role === 'leader';
     default:
       return true;

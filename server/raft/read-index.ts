@@ -1,28 +1,39 @@
 /**
- * Linearizable reads without a log entry (thesis 6.4). The leader records its commit index, confirms with a round of
- * heartbeats that it is still leader, and returns the recorded index.
+ * Linearizable reads without a log entry (thesis 6.4). The leader records its commit index, confirms that it is still
+ * leader by sending a heartbeat to all followers (a round), and then returns the recorded index.
  *
- * Rounds have numbers that the leader chooses. A response to round n confirms only the reads that arrived before round n was
- * sent. Numbers chosen by clients could repeat, and then a delayed response could confirm a later read.
+ * The leader numbers the rounds. A response to round n confirms only the reads that arrived before round n was sent. If
+ * clients chose the numbers, a number could repeat, and a delayed response could then confirm a later read.
  */
 export interface PendingRead {
   readonly context: number;
-  /** The read may run after this entry is applied. */
+  /** Log index that must be applied before the read may run. */
   readonly index: number;
-  /** The first round that starts after the read arrived. */
+  /**
+   * Number of the first heartbeat that the leader sends after the read arrived. The read is confirmed when a quorum has
+   * answered that heartbeat.
+   */
   readonly round: number;
 }
 
-/** Reads at the leader, heartbeat rounds, and the lease that a confirmed round gives. */
+/**
+ * Tracks the reads that wait at the leader, and the numbered heartbeats (rounds) that confirm them. It also tracks the
+ * leader's lease, which is renewed whenever a quorum answers a heartbeat.
+ */
 export class LeaderReads {
-  /** Number of the newest round. */
+  /** Sequence number of the newest heartbeat that was sent to all followers. */
   round = 0;
   readonly #leaseTicks: number;
   readonly #readsMax: number;
   #confirmedRound = 0;
-  /** When the newest confirmed round was sent. */
+  /**
+   * Tick at which the leader sent the newest heartbeat that a quorum has answered. The lease is counted from this tick.
+   */
   #confirmedSinceTicks: number | null = null;
-  /** Rounds without a quorum yet. Only the last one of each tick: all rounds of a tick have the same send time. */
+  /**
+   * The heartbeats that a quorum has not answered yet, by sequence number (`round`). Only the last heartbeat of each
+   * tick is kept, because all heartbeats of one tick have the same send time.
+   */
   #unconfirmedRounds: { round: number; readonly sentTicks: number }[] = [];
   #postponed: number[] = [];
   #pending: PendingRead[] = [];
@@ -36,12 +47,14 @@ export class LeaderReads {
     return this.#postponed.length + this.#pending.length >= this.#readsMax;
   }
 
-  /** Whether a read has arrived since the newest round was sent. */
+  /**
+   * Whether a read has arrived since the newest heartbeat was sent, so that another heartbeat is needed to confirm it.
+   */
   get needsRound(): boolean {
     return this.#pending.length > 0 && this.#pending[this.#pending.length - 1]!.round > this.round;
   }
 
-  /** For reads that arrive before the leader has committed an entry of its own term and knows the commit index. */
+  /** Holds back a read until the leader has committed an entry of its own term, and so knows the commit index. */
   postpone(context: number): void {
     this.#postponed.push(context);
   }
@@ -57,7 +70,8 @@ export class LeaderReads {
 
   startRound(nowTicks: number): number {
     this.round++;
-    // Rounds older than the lease cannot renew it.
+    // Forget heartbeats that were sent longer ago than the lease lasts, because an answer to them could not renew the
+    // lease.
     while (
       this.#unconfirmedRounds[0] !== undefined &&
       nowTicks - this.#unconfirmedRounds[0].sentTicks >= this.#leaseTicks
@@ -69,7 +83,10 @@ export class LeaderReads {
     return this.round;
   }
 
-  /** A quorum has answered this round. Returns the reads that are now confirmed. */
+  /**
+   * Records that a quorum has answered the heartbeat with this sequence number, and returns the reads that this
+   * confirms.
+   */
   confirm(round: number): readonly PendingRead[] {
     if (round <= this.#confirmedRound) return [];
     this.#confirmedRound = round;
@@ -85,13 +102,19 @@ export class LeaderReads {
     return this.#confirmedSinceTicks !== null && nowTicks - this.#confirmedSinceTicks < this.#leaseTicks;
   }
 
-  /** Called after a pause without ticks: rounds sent before it prove nothing about the present. */
+  /**
+   * Ends the lease after the process was paused. No ticks were counted during the pause, so heartbeats from before the
+   * pause would seem more recent than they are.
+   */
   expireLease(): void {
     this.#confirmedSinceTicks = null;
     this.#unconfirmedRounds = [];
   }
 
-  /** Returns the contexts of all waiting reads when the server stops being leader; they fail. */
+  /**
+   * Removes all waiting reads and returns their contexts, so that they can be failed when this server stops being the
+   * leader.
+   */
   drain(): readonly number[] {
     const failed = [...this.#postponed, ...this.#pending.map(({ context }) => context)];
     this.#postponed = [];

@@ -13,46 +13,56 @@ export interface LogView {
   /** Term of an entry, or of the snapshot's last entry; undefined when it is not stored. */
   term(index: number): number | undefined;
   /**
-   * Entries `from <= index < to`, at least one, within `bytesMax`; undefined when `from` was compacted. Empty after the end.
+   * Returns the entries with `from <= index < to` that fit into `bytesMax`, but at least one. Returns undefined if
+   * `from` was compacted, and an empty list if `from` is past the end.
    */
   slice(from: number, to: number, bytesMax: number): readonly Entry[] | undefined;
   /** The newest durable snapshot, or undefined. */
   snapshot(): SnapshotMeta | undefined;
 }
 
-/** One write with one flush. Nothing in it may be relied on before `stored(token)` (docs/raft.md, Durability). */
+/**
+ * Changes that must be written to disk together, with one flush. Nothing may rely on them until the caller has
+ * confirmed the write with `stored(token)` (docs/raft.md, Durability).
+ */
 export interface Write {
   readonly token: number;
   /** When not null, all entries from this index on are removed before `entries` are appended. */
   readonly truncateFrom: number | null;
   readonly entries: readonly Entry[];
-  /** Present when term, vote or commit index changed. */
+  /** The hard state to save, or null if term, vote and commit index are unchanged. */
   readonly hardState: HardState | null;
 }
 
-/** The read may run after `index` is applied; `index` is null when the read failed. */
+/** The answer to a read request. The read may run once `index` has been applied. `index` is null if the read failed. */
 export interface ReadState {
   readonly context: number;
   readonly index: number | null;
 }
 
 export interface Ready {
-  /** Can be sent at once: appends, heartbeats and rejections depend on nothing that is not yet on disk. */
+  /** Messages that can be sent immediately. Appends, heartbeats and rejections do not depend on the pending write. */
   readonly messages: readonly RaftMessage[];
   readonly write: Write | null;
-  /** Sent only when `write` is durable, or the newest earlier write when `write` is null. */
+  /**
+   * Messages that may be sent only once `write` is durable. If `write` is null, they wait for the most recent earlier
+   * write.
+   */
   readonly messagesAfterWrite: readonly RaftMessage[];
   /** Entries to apply, in order; each index appears once. */
   readonly committed: readonly Entry[];
   readonly reads: readonly ReadState[];
-  /** The leader changed: stop fetching the snapshot. Handled before `fetchSnapshot`. */
+  /**
+   * True if the running snapshot fetch must be cancelled because the leader has changed. Handle this before
+   * `fetchSnapshot`.
+   */
   readonly cancelFetch: boolean;
   /**
-   * A snapshot to fetch and install; then call `snapshotInstalled` or `snapshotFailed`. Until then nothing is appended or
-   * applied, and this server does not become leader.
+   * A snapshot that the caller must fetch and install, and then report with `snapshotInstalled` or `snapshotFailed`.
+   * Until then nothing is appended or applied, and this server does not become leader.
    */
   readonly fetchSnapshot: { readonly from: ServerId; readonly meta: SnapshotMeta } | null;
-  /** Set when role, term or leader changed since the last batch. */
+  /** The new role, term and leader if any of them changed since the last batch, and otherwise null. */
   readonly softState: SoftState | null;
 }
 
@@ -71,7 +81,7 @@ export interface PeerStatus {
   readonly next: number;
   readonly state: 'probe' | 'replicate' | 'snapshot';
   readonly voter: boolean;
-  /** Ticks since the last message from it. */
+  /** Ticks since the leader last received a message from this peer. */
   readonly lastContactTicks: number;
 }
 

@@ -49,11 +49,14 @@ export class RaftState {
   durableHardState: HardState;
   /** First response of each voter in the current election, including the server's own vote. */
   readonly votes = new Map<ServerId, boolean>();
-  /** Not null exactly while this server is leader. */
+  /** The state that only a leader has, or null while this server is not the leader. */
   leaderState: LeaderState | null = null;
-  /** While this is set the log does not change, and this server does not start elections. */
+  /**
+   * The snapshot that this server is fetching, if any. During the fetch, the log does not change and this server starts
+   * no elections.
+   */
   snapshotFetch: SnapshotFetch | null = null;
-  /** Whether a snapshot fetch that was requested is no longer wanted. */
+  /** Whether the next `Ready` must cancel a snapshot fetch that was already requested. */
   cancelsFetch = false;
   reads: ReadState[] = [];
   /** Ticks since the start. */
@@ -79,7 +82,10 @@ export class RaftState {
     this.#randomizeElectionTimeout();
   }
 
-  /** The vote is cleared only when the term changes: a second vote in the same term could elect two leaders (paper 5.2). */
+  /**
+   * Makes this server a follower. Its vote is cleared only if the term changes, because a second vote in the same term
+   * could elect two leaders (paper 5.2).
+   */
   becomeFollower(term: number, leader: ServerId | null): void {
     assert(term >= this.term, 'terms do not decrease');
     assert(Number.isSafeInteger(term), 'a term is a safe integer');
@@ -93,7 +99,7 @@ export class RaftState {
     this.setLeader(leader);
   }
 
-  /** Changes neither term nor vote. */
+  /** Makes this server a pre-candidate, without changing its term or vote. */
   becomePreCandidate(): void {
     assert(this.role !== 'leader', 'a leader does not campaign');
     this.role = 'preCandidate';
@@ -122,8 +128,8 @@ export class RaftState {
     if (leader === this.leader) return;
     this.leader = leader;
     if (leader === null || this.snapshotFetch === null || this.snapshotFetch.from === leader) return;
-    // The server that offered the snapshot may be down, and the fetch would block until it times out. The new leader sends
-    // entries, or offers its own snapshot.
+    // Abandon the snapshot fetch from the old leader, which may be down and would block the fetch until it times out.
+    // The new leader will send entries or offer its own snapshot.
     this.cancelsFetch = this.snapshotFetch.requested;
     this.snapshotFetch = null;
   }
@@ -137,7 +143,11 @@ export class RaftState {
     this.messages.add(message, this.durableHardState.term === this.term);
   }
 
-  /** Whether votes are withheld: a leader is known, or this server may have confirmed a lease before it restarted. */
+  /**
+   * Whether this server must refuse to vote, because a leader may still be answering reads from its lease. This is the
+   * case if this server is the leader, has recently heard from a leader, or has just restarted and may have answered a
+   * heartbeat before that.
+   */
   get isInLease(): boolean {
     if (this.role === 'leader' || this.ticks < this.#noVoteTicks) return true;
     return this.leader !== null && this.electionElapsed < this.config.electionTicks;
@@ -150,8 +160,9 @@ export class RaftState {
   }
 
   /**
-   * Whether this server was removed by a change that may not be committed. It still starts elections, without a vote of its
-   * own: perhaps only the old voters have an entry that the new voters need (thesis 4.2.2).
+   * Whether a membership change that may not be committed yet has removed this server from the voters. Such a server
+   * still starts elections, without counting its own vote. It may be needed as the leader, because it can have entries
+   * that none of the new voters have yet (thesis 4.2.2).
    */
   get #wasVoter(): boolean {
     const { latest } = this.members;
@@ -159,12 +170,12 @@ export class RaftState {
     return isVoter(this.members.previous(this.log).membership, this.id);
   }
 
-  /** Whether its vote for itself in this term is on disk. */
+  /** Whether this server's vote for itself in the current term is on disk. */
   get ownVoteIsDurable(): boolean {
     return this.durableHardState.term === this.term && this.durableHardState.vote === this.id;
   }
 
-  /** A server whose disk takes longer than an election timeout for a write must not be leader. */
+  /** Whether a disk write has been pending for a whole election timeout. Such a server must not be the leader. */
   get diskIsStuck(): boolean {
     return this.log.oldestWriteAge(this.ticks) >= this.config.electionTicks;
   }
@@ -176,7 +187,10 @@ export class RaftState {
     this.#randomizeElectionTimeout();
   }
 
-  /** The election timer continues, so that a candidate whose vote request was rejected does not delay this server. */
+  /**
+   * Returns to the follower role. The election timer is reset only if this server was the leader. Otherwise a candidate
+   * that has a higher term but cannot win could keep delaying this server's own election.
+   */
   #leaveRole(): void {
     if (this.role === 'leader') this.resetElectionTimer();
     for (const context of this.leaderState?.reads.drain() ?? []) this.reads.push({ context, index: null });
@@ -186,7 +200,10 @@ export class RaftState {
     this.#randomizeElectionTimeout();
   }
 
-  /** A new random timeout at each role change, so that servers rarely start elections at the same time (paper 5.2). */
+  /**
+   * Picks a new random election timeout. This happens at each role change, so that servers rarely start elections at
+   * the same time (paper 5.2).
+   */
   #randomizeElectionTimeout(): void {
     const { electionTicks } = this.config;
     this.electionTimeout = electionTicks + Math.floor(this.#random.unit() * electionTicks);

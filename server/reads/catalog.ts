@@ -1,4 +1,4 @@
-/** Reads of the catalog, filtered by Consul's rules. */
+/** Reads of the catalog, filtered by Consul's ACL rules. */
 import type { Access } from '../../proto/acl/access.ts';
 import { canReadService } from '../../proto/acl/event-access.ts';
 import { applySelection } from '../../proto/filter/catalog-selection.ts';
@@ -19,7 +19,7 @@ const listsByNode = new Set<CatalogQuery['of']>([
 
 export const catalogRead: Read<CatalogQuery, CatalogRows> = {
   table: 'catalog',
-  // Alias checks read these. They must not fail because of other readers.
+  // Alias checks use these queries, and must not fail because other readers keep the server busy.
   isCheap: (query) => (query.of === 'node' || query.of === 'nodeChecks') && query.select === undefined,
   topics: ({ catalog }, query) => topicsOf(catalog, query),
   rows: ({ catalog }, query, access) => selectRows(catalog, query, access),
@@ -42,7 +42,8 @@ export const catalogRead: Read<CatalogQuery, CatalogRows> = {
       };
     }
     if (!listsByNode.has(query.of)) return null;
-    // The names of the nodes would show where a hidden service runs.
+    // If the token may not read the service, return null instead of the changes, because the names of the changed nodes
+    // would reveal where the service runs.
     const services = 'name' in query ? [query.name, catalog.findServiceName(query.name)] : [];
     if (!services.every((name) => access.allows('service:read', name))) return null;
     return {
@@ -63,7 +64,7 @@ function hidesRows(catalog: Catalog, query: CatalogQuery, access: Access): boole
       [query.name, catalog.findServiceName(query.name)].every((name) => access.allows('service:read', name)));
   if (readsServices && access.allowsAll('node:read')) return false;
   const names = nodesOf(catalog, query);
-  // One of the first nodes usually decides.
+  // Test the nodes in batches of doubling size, because a hidden row is usually found among the first few nodes.
   for (let from = 0; from < names.length; from = 2 * from + 1) {
     const rows = rowsOfNodes(catalog, query, names.slice(from, 2 * from + 1));
     if (count(readableRows(access, query, rows)) < count(rows)) return true;
@@ -77,7 +78,7 @@ function readableRows(access: Access, query: CatalogQuery, rows: CatalogRows): C
   if (rows.serviceNames !== undefined) {
     return { ...rows, serviceNames: rows.serviceNames.filter(({ name }) => allowsService(name)) };
   }
-  // The nodes alone would show where the service runs.
+  // Return nothing if the token may not read the service, because even the list of nodes would reveal where it runs.
   if ('name' in query && !allowsService(query.name)) return { nodes: [], services: [], checks: [] };
   const services = rows.services.filter(({ name }) => allowsService(name));
   return {
@@ -94,7 +95,10 @@ function readableRows(access: Access, query: CatalogQuery, rows: CatalogRows): C
   };
 }
 
-/** As in Consul, the list of services needs no right to their nodes. So it must not show where they run. */
+/**
+ * Strips a service row down to its name and tags. As in Consul, listing services needs no access to their nodes, so the
+ * rows must not reveal where they run.
+ */
 function nameAndTags({ name, tags }: ServiceRow): ServiceRow {
   return {
     name,
@@ -113,7 +117,7 @@ function nameAndTags({ name, tags }: ServiceRow): ServiceRow {
   };
 }
 
-/** Thousands of rows have few names. */
+/** Caches an access decision per name, because thousands of rows share only a few names. */
 function remember(decide: (name: string) => boolean): (name: string) => boolean {
   const decided = new Map<string, boolean>();
   return (name) => {

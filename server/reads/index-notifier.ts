@@ -1,16 +1,22 @@
-/** Tells readers when the result of their query has changed: they wait for its topics (`Indexes`), so other changes cost them nothing. */
+/**
+ * Wakes blocking queries when their result has changed. Each query waits only on its own topics, which are the keys in
+ * `Indexes` for the data that it reads. Other changes therefore cost the query nothing.
+ */
 
 import type { Clock } from '../../proto/host.ts';
 import { sleep } from '../../proto/notifier.ts';
 import type { State } from '../fsm/state.ts';
 import { indexOf, type Read } from './read.ts';
 
-/** Further changes within this time are reported together. */
+/** Pause after reporting a change, so that further changes within this time are reported together. */
 const gatherMs = 10;
 
 const prefixMark = '*';
 
-/** Stands for all topics that begin with this text. */
+/**
+ * Returns a wildcard topic. A blocking query that waits on it is woken by a change of any topic (key in `Indexes`) that
+ * begins with `prefix`.
+ */
 export function prefixTopic(prefix: string): string {
   return prefixMark + prefix;
 }
@@ -19,16 +25,16 @@ export class IndexNotifier {
   readonly #clock: Clock;
   readonly #state: () => State;
   readonly #waiting = new Map<string, Set<() => void>>();
-  /** How many of the topics in `#waiting` are a prefix of each length. */
+  /** Number of wildcard entries (see `prefixTopic`) in `#waiting`, by the length of their prefix. */
   readonly #prefixLengths = new Map<number, number>();
 
-  /** `state` returns the current one: an installed snapshot replaces it. */
+  /** `state` is a function because installing a snapshot replaces the state object. */
   constructor(clock: Clock, state: () => State) {
     this.#clock = clock;
     this.#state = state;
   }
 
-  /** Call this after the state has changed. */
+  /** Wakes the blocking queries whose data has changed. Call it after every change of the state. */
   notify(): void {
     const changed = this.#state().catalog.indexes.takeChanged();
     if (this.#waiting.size === 0) return;
@@ -54,7 +60,7 @@ export class IndexNotifier {
     else this.#prefixLengths.set(length, count);
   }
 
-  /** Returns the index of the result each time it has risen above `after`, until `signal` aborts. */
+  /** Yields the index of the query's result each time it rises, starting above `after`, until `signal` aborts. */
   async *indexes<Query>(
     read: Pick<Read<Query, unknown>, 'topics' | 'index'>,
     query: Query,

@@ -20,7 +20,7 @@ export const keyRead: Read<KeyQuery, KeyRows> = {
     const row = keys.rows.get(key);
     return { entries: row === undefined ? [] : [row] };
   },
-  // `rows` has checked a single key.
+  // Nothing is filtered here: `rows` has already checked access to a single key, and `filterInSlices` handles prefixes.
   filter: (_access, _query, rows) => ({ rows, isFiltered: false }),
   *filterInSlices(access, { key }, rows) {
     if (access.allowsPrefix('key:read', key)) return { rows, isFiltered: false };
@@ -35,16 +35,18 @@ export const keyRead: Read<KeyQuery, KeyRows> = {
       newest = Math.max(newest, modifyIndex);
       hasSurrogates ||= /[\ud800-\udbff]/.test(key);
     });
-    // A write raises the newest index, and a deletion without a write lowers the count.
+    // The count and the newest index identify the result: any write raises the newest index, and a deletion without a
+    // write lowers the count.
     const digest = `${rows.entries.length} ${newest}`;
-    // Strings are sorted by UTF-16 units, which is the order of UTF-8 bytes except for surrogates.
+    // Keys must be returned in the order of their UTF-8 bytes. The tree sorts them by UTF-16 code units, which differs
+    // only if there are surrogate pairs.
     const entries = hasSurrogates ? yield* sortSliced(rows.entries, compareBytes) : rows.entries;
     return of === 'tree'
       ? { entries, digest }
       : { entries: [], names: yield* namesOf(entries, prefix, separator), digest };
   },
   isCheap: ({ of }) => of === 'key',
-  // A kilobyte counts as a row.
+  // Count each key as one row, plus one more for each full kilobyte of its key and value.
   count: ({ entries, names = [] }) =>
     entries.reduce((sum, { key, value }) => sum + 1 + ((key.length + value.length) >> 10), names.length),
 };
@@ -66,7 +68,7 @@ function* namesOf(rows: readonly KeyRow[], prefix: string, separator: string): W
 export const sessionRead: Read<SessionQuery, readonly SessionRow[]> = {
   table: 'session',
   topics: () => [tableTopic('sessions')],
-  // A session does not change while it exists.
+  // A session never changes while it exists, so a query for one session uses its `createIndex`.
   index: (state, { of, name }) =>
     (of === 'id' ? state.sessions.get(name)?.createIndex : undefined) ?? tableIndex(state, 'sessions'),
   rows(state, { of, name }) {

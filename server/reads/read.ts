@@ -1,4 +1,7 @@
-/** What a table declares to get consistency modes, blocking queries and access control (`server/rpc/read-methods.ts`). */
+/**
+ * The interface that a table implements so that its queries get consistency modes, blocking and ACL filtering
+ * (`server/rpc/read-methods.ts`).
+ */
 import type { Access } from '../../proto/acl/access.ts';
 import { allRows, type ReadTable, readRights } from '../../proto/acl/read-rights.ts';
 import { ExpectedError } from '../../proto/errors.ts';
@@ -8,32 +11,59 @@ import type { State } from '../fsm/state.ts';
 
 export interface Read<Query, Rows> {
   readonly table: ReadTable;
-  /** The result changes only when one of these topics does: `tableTopic(name)`, or finer ones (`Indexes`). */
+  /**
+   * Returns the topics that the query depends on. A topic is a key in `Indexes` under which changes are tracked, either
+   * for a whole table (`tableTopic(name)`) or for a part of it. The query's result changes only when one of these
+   * topics changes.
+   */
   topics(state: State, query: Query): readonly string[];
-  /** For a table that keeps its own indexes, and only wakes its topics. Default: the highest index of the topics. */
+  /**
+   * Returns the Raft index of the query's result. Only a table that keeps its own indexes, such as the KV store, needs
+   * this method. Default: the highest index of the query's `topics`.
+   */
   index?(state: State, query: Query): number;
-  /** May return more than `filter` and `select` keep. Which readable rows it returns must not depend on rows that `access` hides. */
+  /**
+   * Reads the query's rows, possibly more than `filter` and `select` will keep. Which readable rows it returns must not
+   * depend on rows that `access` hides.
+   */
   rows(state: State, query: Query, access: Access): Rows;
-  /** Leaves out what the token may not read. It gets no state, so that it also works for a part of a result. */
+  /**
+   * Removes the rows that the token may not read. It is not given the state, so that it also works on a part of a
+   * result.
+   */
   filter(access: Access, query: Query, rows: Rows): Pick<ReadAnswer<Rows>, 'rows' | 'isFiltered'>;
-  /** For a table with too many rows for one step: does the work of `filter`, before `select`. Not called for a query that `isCheap`. */
+  /**
+   * Does the work of `filter` in time slices, for a table with too many rows for one step. It runs before `select`, and
+   * is not called for a query that `isCheap`.
+   */
   filterInSlices?(
     access: Access,
     query: Query,
     rows: Rows,
   ): Work<Pick<ReadAnswer<Rows>, 'rows' | 'isFiltered'>>;
-  /** If `rows` skips what `select` would drop: whether rows are hidden among those too. Otherwise `isFiltered` would show what they contain. */
+  /**
+   * Whether the token is denied any row of the query, ignoring the query's conditions such as a filter expression. A
+   * table needs this method if its `rows` already skips rows that do not match the conditions. Otherwise `isFiltered`
+   * would reveal whether the hidden rows match them.
+   */
   hidesRows?(state: State, query: Query, access: Access): boolean;
-  /** Keeps the readable rows that match the client's conditions, which can take long. It gets no state either. */
+  /**
+   * Keeps only the readable rows that match the API client's conditions, which can take long. Like `filter`, it is not
+   * given the state.
+   */
   select?(query: Query, rows: Rows): Work<Rows>;
-  /** True for a lookup without conditions, which does not wait for other reads. Default: false. */
+  /**
+   * Whether the query is a simple lookup without conditions, which need not queue behind other reads. Default: false.
+   */
   isCheap?(query: Query): boolean;
   count(rows: Rows): number;
-  /** See `readRights`. */
+  /** Returns the name of the service if the query reads only that one service; see `readRights`. */
   onlyService?(state: State, query: Query): string | undefined;
   /**
-   * As `rows`, for these sorted keys only, and those of the keys that the token may know. Null unless the result of this query consists
-   * of independent parts in the order of their keys. Default: views get whole results.
+   * Reads only the rows that belong to `keys` (sorted names of nodes or services), so that an agent's cached result can
+   * be updated with just those rows. Also returns the keys that the token may see. Returns null unless the query's
+   * result consists of one independent part per key, in the order of the keys. Without this method, agents are always
+   * sent whole results.
    */
   rowsOfKeys?(
     state: State,
@@ -54,7 +84,11 @@ export function indexOf<Query>(
   return Math.max(1, ...read.topics(state, query).map((topic) => indexes.of(topic)));
 }
 
-/** A recovery, which can lose entries and use their indexes again, leaves a gap in the event log. */
+/**
+ * Returns an id of the current Raft history. Two Raft indexes can be compared only if they have the same id. A recovery
+ * from quorum loss can lose entries and reuse their indexes. Such a recovery always skips event offsets, so the id
+ * changes whenever offsets are skipped.
+ */
 export function epochOf({ events }: State): string {
   return `${events.logId} ${events.gaps.at(-1)?.to ?? 0}`;
 }
@@ -71,7 +105,10 @@ export function versionOf<Query, Rows>(
 
 export type Result<Rows> = ReadVersion & Pick<ReadAnswer<Rows>, 'rows' | 'isFiltered' | 'changes'>;
 
-/** What has changed in a result after this index, before `selectedRows`. Null if this server cannot tell. */
+/**
+ * Returns the parts of a query's result that have changed since the index `after`, or null if this server cannot tell.
+ * `selectedRows` has not been applied yet.
+ */
 export function changesOf<Query, Rows>(
   read: Read<Query, Rows>,
   state: State,
@@ -89,7 +126,10 @@ export function changesOf<Query, Rows>(
   return { rows, isFiltered, epoch, index, rights, changes: { after, keys: found.keys } };
 }
 
-/** The result of a query for one token, before `filterInSlices` and `selectedRows`. Only its changes if the caller has a version to which they apply. */
+/**
+ * Returns the result of a query for one token, before `filterInSlices` and `selectedRows` are applied. If the caller
+ * already has the version `have`, returns only the changes since then where possible.
+ */
 export function resultOf<Query, Rows>(
   read: Read<Query, Rows>,
   state: State,
@@ -113,10 +153,13 @@ export function resultOf<Query, Rows>(
   };
 }
 
-/** CPU time for the conditions of one query. */
+/** Maximum CPU time for evaluating the conditions of one query. */
 const selectMsMax = 10_000;
 
-/** Runs `read.select`. Throws BAD_REQUEST if that takes too much CPU time, and TOO_MANY_READS if it gets too little. */
+/**
+ * Runs `read.select` in time slices. Throws BAD_REQUEST if it uses too much CPU time, and TOO_MANY_READS if it spends
+ * too long waiting for other reads.
+ */
 export function* selectedRows<Query, Rows>(
   read: Read<Query, Rows>,
   query: Query,

@@ -1,4 +1,7 @@
-/** Decides who is calling. Methods get only the result, never what the other side said about itself. */
+/**
+ * Determines who is calling an RPC method. Methods only see this verified result, never what the other side claimed
+ * about itself.
+ */
 
 import { z } from 'zod';
 import { type Access, fullAccess } from '../../proto/acl/access.ts';
@@ -10,24 +13,35 @@ import { consensusOf, type MethodContext } from './methods/context.ts';
 
 export interface Caller {
   /**
+   * Who is calling:
+   *
    *     server    another server, for itself or with a request that it forwards. `checkRole` has checked its certificate
    *     local     the agent in this process
    *     agent     the agent of a node: its token may write that node. Without access control, every other caller
    *     unknown   any other caller, including an agent that sends the token of an API client
    */
   readonly kind: 'server' | 'local' | 'agent' | 'unknown';
-  /** '' for an unknown caller. */
+  /** The caller's node id; '' for an unknown caller. */
   readonly nodeId: string;
-  /** For the options of a call that is made for this caller, so that the next server applies the same rights. */
+  /**
+   * The credentials to pass along when a call is forwarded for this caller, so that the next server applies the same
+   * permissions.
+   */
   readonly credentials: { readonly token?: string };
-  /** Its rights at this moment. Throws TOKEN_UNKNOWN, or NO_LEADER while this server is in no cluster. */
+  /**
+   * Returns the caller's current permissions. Throws TOKEN_UNKNOWN, or NO_LEADER while this server is in no cluster.
+   */
   access(): Access;
 }
 
-/** A running agent answers from memory. */
+/** Timeout for asking an agent for its token. It is short because a running agent answers from memory. */
 const tokenTimeoutMs = 1_000;
 const tokenAnswer = z.object({ secret: z.string().max(1_024) });
-/** The token that each connection showed last, first during its node id claim. With it, an agent stays verified while it is stalled. */
+/**
+ * The ACL token that the agent on each connection has presented most recently. An agent first presents it right after
+ * connecting, when it has its node id checked. Remembering the token lets an agent stay verified while its process
+ * hangs and cannot answer.
+ */
 const shownTokens = new WeakMap<AgentConnection, string>();
 
 const unrestricted = () => fullAccess;
@@ -35,7 +49,8 @@ const unrestricted = () => fullAccess;
 export function callerOf(context: MethodContext, peer: RpcPeer): Caller {
   const { nodeId } = peer;
   const kind = peer.inProcess === true ? 'local' : peer.kind;
-  // Servers and their agents send a token only for one of their clients.
+  // Everything is allowed without ACLs, and for a server or the agent in a server's process. If such a caller does send
+  // a token, it is acting for an API client, and that token's permissions apply.
   if (context.tokens === null || (kind !== 'agent' && peer.token === undefined)) {
     return { kind, nodeId, credentials: {}, access: unrestricted };
   }
@@ -66,7 +81,10 @@ export function requireNode(context: MethodContext, caller: Caller, { node, node
   if (owner !== undefined) access.require('node:write', owner.name);
 }
 
-/** An agent can only act for its own node. Servers forward requests of agents. */
+/**
+ * Throws PERMISSION_DENIED unless the caller may write this node and is the node's own agent, or is a server that
+ * forwards an agent's request.
+ */
 export function requireOwnNode(context: MethodContext, caller: Caller, node: NamedNode): void {
   requireNode(context, caller, node);
   if (caller.kind === 'server' || (caller.kind !== 'unknown' && node.nodeId === caller.nodeId)) return;
@@ -76,10 +94,13 @@ export function requireOwnNode(context: MethodContext, caller: Caller, node: Nam
   );
 }
 
-/** As `requireNode`. False also if this server does not know the token. */
+/**
+ * Whether the caller may write this node, by the rules of `requireNode`. Also false if this server does not know the
+ * token.
+ */
 export function ownsNode(context: MethodContext, caller: Caller, node: NamedNode): boolean {
   try {
-    // Most calls with the token of an API client end here, without the cost of an error.
+    // Fast path: most calls with an API client's token end here, which avoids the cost of throwing an error.
     if (!caller.access().allows('node:write', node.node)) return false;
     requireNode(context, caller, node);
     return true;
@@ -90,8 +111,9 @@ export function ownsNode(context: MethodContext, caller: Caller, node: NamedNode
 }
 
 /**
- * Resolves with the connection if it may answer for the node; otherwise rejects with an `ExpectedError`. Its token is checked each
- * time, because it can be set, replaced or deleted while the connection is open.
+ * Verifies that an agent connection may answer for this node, and resolves with the connection. Otherwise it rejects
+ * with an `ExpectedError`. The token is checked on every call, because it can be set, replaced or deleted while the
+ * connection is open.
  */
 export async function verifyAgent(
   context: MethodContext,
@@ -99,7 +121,8 @@ export async function verifyAgent(
   node: NamedNode,
 ): Promise<AgentConnection> {
   if (context.tokens === null || agent.isLocal) return agent;
-  // The agent of a server is in its process. A token that all hosts share must not be enough to stop a server.
+  // Reject a remote connection that claims to be a server's agent, because that agent runs in the server's own process.
+  // Otherwise an agent token that all hosts share would be enough to stop a server.
   if (context.consensus()?.fsm.state.servers.has(node.nodeId)) throw new ExpectedError('PERMISSION_DENIED');
   const isVerified = () => {
     const token = shownTokens.get(agent) ?? '';

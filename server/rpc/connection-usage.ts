@@ -1,10 +1,13 @@
-/** Measures the limits of the RPC listener of this server, for the leader's warnings at 80 %. */
+/** Measures how close this server's RPC listener is to its limits, so that the leader can warn at 80 %. */
 import type { RpcConnection } from '../../proto/rpc/connection.ts';
 import { streamsServedMax } from '../../proto/rpc/dispatcher.ts';
 import type { ServerUsages } from '../../proto/schema/rpc/self-monitoring.ts';
 import { quoted } from '../self-monitoring/limit-usage.ts';
 
-/** The streams are those of the connection that has the most, because each connection has its own limit. */
+/**
+ * Returns the usage of connections and streams. For streams it reports the busiest connection, because that limit
+ * applies per connection.
+ */
 export function connectionUsages(
   connections: ReadonlySet<RpcConnection>,
   connectionsMax: number,

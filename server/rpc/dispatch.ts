@@ -13,7 +13,10 @@ import { methods } from './methods/index.ts';
 
 type Named<Kind = Method['kind']> = Extract<Method, { kind: Kind }> & { readonly name: string };
 
-/** How long a follower waits for a token that the leader already has, and how often it looks. */
+/**
+ * How long a follower waits until a token that the leader already knows has been replicated to it, and how often it
+ * checks for the token.
+ */
 const replicationMsMax = 2_000;
 const replicationPollMs = 20;
 
@@ -40,7 +43,8 @@ async function runCall(
   const caller = knownCaller(context, method, peer) ?? (await waitForToken(context, method, peer));
   const request = new MethodRequest(context, caller);
   authorize(method, params, request);
-  // Lists for clients wait for a slice. What agents and servers need to report a failure never does.
+  // Reads that list data for API clients can be expensive, so they are queued and share limited time slices of the
+  // event loop. Calls that agents and servers need to report a failure never wait in that queue.
   const isList = method.access === 'filtered' && method.idempotency === 'read' && !method.isCheap?.(params);
   const relay = isList && !peer.inProcess;
   const handle = (given: unknown) =>
@@ -72,7 +76,7 @@ function runMessage(context: MethodContext, method: Named<'messages'>, raw: unkn
     authorize(method, params, request);
     method.handle(params, request);
   } catch (error) {
-    // There is no response that could tell the caller.
+    // Ignore expected errors, because a message has no response that could report them.
     if (!isExpected(error)) throw error;
   }
 }
@@ -95,7 +99,10 @@ async function* runStream(
   }
 }
 
-/** A stream does not wait for a leader, and is forwarded only once. */
+/**
+ * Opens a stream on this server, or forwards it to the leader. Unlike a call, a stream does not wait for a leader to be
+ * elected. It is forwarded at most once.
+ */
 async function openStream(
   method: Named<'streams'>,
   params: unknown,
@@ -117,7 +124,10 @@ async function openStream(
   });
 }
 
-/** Returns the value without unknown keys. Throws BAD_REQUEST with the first errors, in one line. */
+/**
+ * Validates a method's parameters and returns them without unknown keys. Throws BAD_REQUEST with the first few errors
+ * in one line.
+ */
 function validate(schema: z.ZodType, value: unknown): unknown {
   const parsed = parseUntrusted(schema, value);
   if (parsed.success) return parsed.data;
@@ -127,7 +137,7 @@ function validate(schema: z.ZodType, value: unknown): unknown {
   throw new ExpectedError('BAD_REQUEST', errors.join('; ').slice(0, 1_000));
 }
 
-/** Throws PERMISSION_DENIED or TOKEN_UNKNOWN. */
+/** Enforces the method's access rule. Throws PERMISSION_DENIED or TOKEN_UNKNOWN. */
 function authorize({ name, access: rule }: Named, params: unknown, request: MethodRequest): void {
   const { caller } = request;
   if (rule === 'anyone') return;
@@ -141,7 +151,9 @@ function authorize({ name, access: rule }: Named, params: unknown, request: Meth
   else if (rule !== 'filtered') access.require(rule);
 }
 
-/** Null if the method needs the caller's token, and this server does not have it. */
+/**
+ * Identifies the caller. Returns null if the method needs the caller's token and this server does not know that token.
+ */
 function knownCaller(context: MethodContext, { access }: Method, peer: RpcPeer): Caller | null {
   const caller = callerOf(context, peer);
   try {
@@ -153,7 +165,10 @@ function knownCaller(context: MethodContext, { access }: Method, peer: RpcPeer):
   }
 }
 
-/** The token may be new, or this server may be behind. Rejects with TOKEN_UNKNOWN only if the leader does not have it either. */
+/**
+ * Waits until a token that this server does not know has been replicated to it, because the token may be new or this
+ * server may lag. Rejects with TOKEN_UNKNOWN only if the leader does not know the token either.
+ */
 async function waitForToken(context: MethodContext, method: Method, peer: RpcPeer): Promise<Caller> {
   const resolve = { ...methods['acl.resolve'], name: 'acl.resolve' } as Named<'calls'>;
   await runCall(context, resolve, { secret: peer.token ?? '' }, peer);

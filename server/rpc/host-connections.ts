@@ -1,24 +1,38 @@
 /**
- * Limits what the connections of one client host cost together: their number, the bytes of requests that have not arrived completely, and
- * how fast the host can send large requests that are refused. Without this, a host at its rate limit could still keep a server busy.
+ * Limits the combined cost of one client host's connections: their number, the bytes of partly received requests, and
+ * how fast the host can send large requests that get refused. Without this, a host that has hit its rate limit could
+ * still keep a server busy.
  */
 import type { Clock } from '../../proto/host.ts';
 import type { ByteStream } from '../../proto/rpc/byte-stream.ts';
 import type { RpcConnection } from '../../proto/rpc/connection.ts';
 import { agentFrameBytesMax } from '../../proto/rpc/frames.ts';
 
-/** An agent has one connection, and a few more while it changes its server or a command runs. */
+/**
+ * Maximum number of connections per host. An agent normally has one, and a few more while it changes its server or a
+ * command runs.
+ */
 const connectionsMax = 16;
-/** After a refused request, the host is not read for as long as that request would take at this speed: 1 s for 4 MiB. */
+/**
+ * Determines the pause after a refused request. The server stops reading from the host for as long as the request would
+ * take at this speed, for example 1 s for 4 MiB.
+ */
 const refusedBytesPerMs = 4 * 1024;
-/** Smaller requests count four times, up to this pause, because many small records take longer to validate than one large value. */
+/**
+ * Maximum pause after a small refused request, in milliseconds. Up to this maximum, the pause is four times as long as
+ * `refusedBytesPerMs` gives, because many small entries take longer to validate than one large value.
+ */
 const shortPauseMsMax = 250;
-/** An agent passes on the writes of API clients, which are smaller than this. Their errors must not delay its own reports. */
+/**
+ * Size up to which a refused request does not make the server pause reading from the host. Such a request may be a
+ * write that the agent forwards for an API client, and a client's errors must not delay the agent's own reports. The
+ * exemption does not cover the `journal.*` calls, which are those reports.
+ */
 const clientWriteBytesMax = 2 * 1024 * 1024;
 
 export class HostConnections {
   readonly #clock: Clock;
-  /** Oldest first. */
+  /** The host's connections with their byte streams, oldest first. */
   readonly #streams = new Map<RpcConnection, ByteStream>();
   #pausedUntilMs = 0;
 
@@ -30,7 +44,10 @@ export class HostConnections {
     return this.#streams.size === 0;
   }
 
-  /** Closes the oldest connection if there are too many: it may be left over from before a restart of the host. */
+  /**
+   * Adds a connection. If the host has too many, the oldest is closed, because it may be left over from before a
+   * restart of the host.
+   */
   add(connection: RpcConnection, stream: ByteStream): void {
     this.#streams.set(connection, stream);
     if (this.#streams.size > connectionsMax) this.#drop([...this.#streams.keys()][0]!);
@@ -41,7 +58,10 @@ export class HostConnections {
     this.#streams.delete(connection);
   }
 
-  /** Call it when a connection has received bytes. Closes the one with the most if they wait for more than one largest request together. */
+  /**
+   * Call it when a connection has received bytes. If the host's incomplete requests together exceed the maximum size of
+   * one request, the connection with the most buffered bytes is closed.
+   */
   onData(): void {
     if (this.#streams.size < 2) return;
     const connections = [...this.#streams.keys()].sort((a, b) => b.incompleteBytes - a.incompleteBytes);
@@ -63,7 +83,7 @@ export class HostConnections {
     const waitMs = untilMs - this.#clock.nowMs();
     for (const stream of this.#streams.values()) stream.setPaused?.(true);
     this.#clock.after(waitMs, () => {
-      // Otherwise a later refusal has its own timer.
+      // Only resume if the pause was not extended. A later refusal has its own timer.
       if (this.#pausedUntilMs === untilMs)
         for (const stream of this.#streams.values()) stream.setPaused?.(false);
     });

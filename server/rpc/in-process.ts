@@ -3,7 +3,10 @@ import type { Clock } from '../../proto/host.ts';
 import { PendingCalls } from '../../proto/rpc/pending-calls.ts';
 import type { Rpc, RpcHandlers, RpcPeer } from '../../proto/rpc.ts';
 
-/** `peer` is this node. Values are not copied, so neither side may change them. */
+/**
+ * Returns an `Rpc` that calls the server's handlers directly. `peer` describes this node. Values are not copied, so
+ * neither side may modify them.
+ */
 export function localRpc(handlers: RpcHandlers, peer: RpcPeer, clock: Clock): Rpc {
   const calls = new PendingCalls(clock);
   let lastId = 0;

@@ -1,6 +1,7 @@
 /**
- * RPC server: accepts streams, performs the handshakes and keeps the connections. Rejected connections are counted by reason
- * and logged. Until its handshake is complete, a caller counts in the budget of the port (`proto/rpc/tcp.ts`).
+ * The RPC server: accepts connections, performs their handshakes and keeps track of them. Rejected connections are
+ * counted by reason and logged. Until its handshake is complete, a connection counts against the port's limits for
+ * unauthenticated connections (`proto/rpc/tcp.ts`).
  */
 
 import { ExpectedError } from '../../proto/errors.ts';
@@ -16,7 +17,7 @@ import {
 } from '../../proto/rpc/handshake/handshake-error.ts';
 import { HostConnections } from './host-connections.ts';
 
-/** Every agent of a large cluster has one connection. */
+/** Maximum number of RPC connections. It must be high enough for one connection from every agent of a large cluster. */
 export const connectionsMax = 16_384;
 
 export interface RejectedConnection {
@@ -31,7 +32,10 @@ export interface RejectedConnection {
 export interface ListenerOptions {
   readonly at: Endpoint;
   readonly onConnection?: (connection: RpcConnection) => void;
-  /** Gets the streams of hosts that enroll, and closes them. Default: they are refused. */
+  /**
+   * Called with each connection of a host that wants to enroll, and responsible for closing it. By default, such
+   * connections are refused.
+   */
   readonly onEnrollment?: ((stream: ByteStream) => void) | undefined;
   readonly onRejected?: (rejected: RejectedConnection) => void;
 }
@@ -54,7 +58,7 @@ export class RpcListener {
     this.#options = options;
   }
 
-  /** Returns the actual address. Rejects with a Node.js error (`EADDRINUSE` …). */
+  /** Starts listening and returns the actual address. Rejects with a Node.js error (`EADDRINUSE` …). */
   async start(): Promise<Endpoint> {
     this.#server = await this.#host.network.listen(
       this.#options.at,
@@ -65,12 +69,12 @@ export class RpcListener {
     return this.#server.address;
   }
 
-  /** Connections after their handshake. */
+  /** The connections that have completed their handshake. */
   get connections(): ReadonlySet<RpcConnection> {
     return this.#connections;
   }
 
-  /** Sends a cluster id that was unknown before. */
+  /** Tells all connected peers the cluster id, once it has become known. */
   announceCluster(clusterId: string): void {
     for (const connection of this.#connections) connection.announceCluster(clusterId);
   }
@@ -108,7 +112,8 @@ export class RpcListener {
           : this.#connectClient(stream, result),
       );
     } catch (error) {
-      // The budget reports the connections that it closes.
+      // Do not count a connection that was closed for exceeding the limits for unauthenticated connections, because the
+      // code that enforces those limits reports it itself.
       if (!(stream.budgeted?.isEvicted && error instanceof HandshakeError))
         this.#countRejected(stream.remote, error);
     } finally {
@@ -117,7 +122,9 @@ export class RpcListener {
   }
 
   #connectClient(stream: ByteStream, result: HandshakeResult): RpcConnection {
-    // Only an enrolled host proves its name. Other agents may share an address and a certificate.
+    // Group connections by host, so that limits apply per host. Only a host enrolled with a join token has a
+    // certificate that proves its name. Other agents may share an address and a certificate, so they are told apart by
+    // their address plus the name and id that they claim.
     const key =
       stream.certificate?.()?.enrolledAs ?? `${stream.remote.host} ${result.peer.node} ${result.peer.nodeId}`;
     const ofHost = this.#byHost.get(key) ?? new HostConnections(this.#host.clock);

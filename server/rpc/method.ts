@@ -16,7 +16,7 @@ export class MethodRequest {
     this.caller = caller;
   }
 
-  /** Throws NO_LEADER while this server is in no cluster. */
+  /** This server's Raft node and state machine. Throws NO_LEADER while the server is in no cluster. */
   get consensus(): Consensus {
     return consensusOf(this.context);
   }
@@ -26,6 +26,8 @@ export class MethodRequest {
 export type PerRequest<Params, Value> = Value | ((params: Params, request: MethodRequest) => Value);
 
 /**
+ * Who may call a method. Besides a permission that the caller's token must have, the rule can be:
+ *
  *     anyone       needs no token; say why next to it
  *     filtered     any valid token; the handler returns only what `caller.access()` allows
  *     servers      only servers and their own agents, and not for a client
@@ -45,9 +47,12 @@ export interface MessageDefinition<Params> {
 
 interface Routed<Params> {
   readonly access: AccessRule<Params>;
-  /** `any`: the server that received the request. */
+  /** Where the method runs: on the leader, or with `any` on the server that received the request. */
   readonly runsOn: PerRequest<Params, 'any' | 'leader'>;
-  /** How a request that runs on the leader first makes sure that it sees all earlier writes. Default: it does not. */
+  /**
+   * The read barrier that the leader passes before it handles the request, so that it sees all earlier writes. Default:
+   * none.
+   */
   readonly readBarrier?: PerRequest<Params, 'default' | 'consistent'>;
 }
 
@@ -57,11 +62,20 @@ export interface StreamDefinition<Params, Item> extends Routed<Params> {
 
 export interface CallDefinition<Params, Answer> extends Routed<Params> {
   readonly idempotency: PerRequest<Params, Idempotency>;
-  /** A `filtered` read waits for a slice and can fail with TOO_MANY_READS, unless this returns true. */
+  /**
+   * Whether a read with the access rule `filtered` is cheap enough to run at once. Other such reads are queued to share
+   * limited time slices of the event loop, and can fail with TOO_MANY_READS.
+   */
   isCheap?(params: Params): boolean;
-  /** Delays a request before it is forwarded to the leader or runs there. Default: it does not wait. */
+  /**
+   * Admission control: can delay a request before `run` handles it or forwards it to the leader. By default, requests
+   * do not wait.
+   */
   admit?(params: Params, request: MethodRequest, run: () => Promise<unknown>): Promise<unknown>;
-  /** Changes the parameters for each attempt on the leader, such as relative times after a wait. Default: unchanged. */
+  /**
+   * Adjusts the parameters before each attempt on the leader, for example to add `waitedMs` to relative times. By
+   * default, they stay unchanged.
+   */
   paramsForLeader?(params: Params, waitedMs: number): Params;
   handle(params: Params, request: MethodRequest): Answer | Promise<Answer>;
 }
@@ -79,10 +93,13 @@ export type Method =
   | (WireMethod<'messages'> & MessageDefinition<unknown>)
   | (WireMethod<'streams'> & StreamDefinition<unknown, unknown>);
 
-/** A read of the leader's state that sees all earlier writes. */
+/** Settings for a method that reads on the leader after a read barrier, so that it sees all earlier writes. */
 export const leaderRead = { runsOn: 'leader', idempotency: 'read', readBarrier: 'default' } as const;
 
-/** Joins the methods of a subject in `proto/schema/rpc/` with their definitions. Each must have one. */
+/**
+ * Combines a group of method schemas from `proto/schema/rpc/` with their server-side definitions. Every method must
+ * have a definition.
+ */
 export function defineMethods<M extends RpcMethod>(
   wire: Record<M, WireMethod>,
   definitions: NoInfer<Pick<Definitions, M>>,

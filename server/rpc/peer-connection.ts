@@ -1,10 +1,10 @@
 /**
- * The connection to one other server. It is opened again while the server's address is known.
+ * The connection to one other server. It is reopened for as long as that server's address is known.
  *
  *     idle ──address──▶ dialing ──▶ connected ──lost──▶ waiting ──▶ dialing …
  *
- * Both servers dial. When there are two connections, both sides keep the one that the server with the lower id dialed, so they
- * need not negotiate. A connection to an earlier process of the peer is always replaced.
+ * Both servers dial each other. If that results in two connections, both sides keep the connection that the server with
+ * the lower id dialed, so they need not negotiate. A connection to an earlier process of the peer is always replaced.
  */
 
 import { ExpectedError, isExpected } from '../../proto/errors.ts';
@@ -20,12 +20,18 @@ import { Backoff } from '../../proto/tasks.ts';
 /** Shortest and longest wait between two attempts. */
 const redialMsMin = 50;
 const redialMsMax = 1_000;
-/** Batches that wait for a connection. The oldest are dropped, because Raft repeats its messages. */
+/**
+ * Maximum number of batches of Raft messages that wait while the connection is being opened. The oldest are dropped,
+ * which is safe because Raft resends its messages.
+ */
 const batchesWaitingMax = 64;
 /** Raft messages are dropped when this many bytes are waiting for a slow peer. */
 const waitingBytesMax = 16 * 1024 * 1024;
 
-/** A running server answers within this time. A slower one would lose an election as well. */
+/**
+ * When a new process connects with the id of an already connected server, this is how long the old process has to
+ * answer before the new process replaces it. A server that is slower than this would also lose an election.
+ */
 const answerMsMax = 1_000;
 
 /** Time for pending calls on a connection that was replaced. */
@@ -49,7 +55,7 @@ export class PeerConnection {
   #lastError = '';
   readonly #abort = new AbortController();
 
-  /** `onDialed` gets each connection that this side has opened. */
+  /** `onDialed` is called with each connection that this side has opened. */
   constructor(id: ServerId, host: RpcHost, onDialed: OnDialed = () => {}) {
     this.#onDialed = onDialed;
     this.#id = id;
@@ -87,7 +93,10 @@ export class PeerConnection {
     }
   }
 
-  /** The current connection, or the one that is being opened. */
+  /**
+   * Returns the current connection, waiting for it if it is being opened. Rejects with CONNECTION_LOST if there is
+   * none.
+   */
   async connection(): Promise<RpcConnection> {
     if (!this.connected) await this.#dialing?.catch(() => {});
     if (this.#connection?.usable) return this.#connection;
@@ -98,8 +107,9 @@ export class PeerConnection {
   }
 
   /**
-   * Called during the handshake of another connection from the peer. While the connected process answers, only that process may
-   * open more connections: a copy of it would vote a second time. Rejects with NODE_ID_IN_USE.
+   * Decides during a handshake whether a further connection with this peer's server id is allowed. As long as the
+   * already connected process answers, only that process may open more connections, because a copy of the server could
+   * vote a second time in a Raft election. Rejects with NODE_ID_IN_USE.
    */
   async admit(nonce: string): Promise<void> {
     const current = this.#connection;
@@ -110,7 +120,7 @@ export class PeerConnection {
       if (await current.hasSeen(nonce, abort.signal)) return;
     } catch (error) {
       if (!isExpected(error)) throw error;
-      // The process has ended or hangs.
+      // The connected process has ended or hangs, so the new connection may replace it.
       void current.close();
       return;
     } finally {
@@ -121,7 +131,7 @@ export class PeerConnection {
     throw new HandshakeError('id_in_use', 'NODE_ID_IN_USE', text);
   }
 
-  /** Takes a connection that the peer opened, or our own after it was opened. */
+  /** Adopts a new connection, opened by either side, unless the current connection is preferred. */
   use(connection: RpcConnection): void {
     if (this.#stopped || !connection.usable || !this.#isPreferred(connection)) {
       void connection.close(drainMs);
@@ -180,7 +190,8 @@ export class PeerConnection {
         this.#drop(this.#batches.splice(0));
         if (!isExpected(error)) throw error;
         this.#lastError = `: ${error.message}`;
-        // A `HandshakeError` is our own complaint about the peer, not the peer's about us.
+        // Only react if the peer rejected this server's id. A `HandshakeError` means the opposite: this server rejected
+        // the peer.
         if (error.code === 'NODE_ID_IN_USE' && !(error instanceof HandshakeError)) this.#host.onIdInUse?.();
         if (!this.connected) this.#dialLater();
       },

@@ -7,7 +7,7 @@ import type { RpcConnection } from '../../proto/rpc/connection.ts';
 import type { Rpc } from '../../proto/rpc.ts';
 import { type OnDialed, PeerConnection, rpcVia } from './peer-connection.ts';
 
-/** Limits the memory that callers with invented server ids can use. */
+/** Maximum number of peers. It limits the memory that callers with invented server ids can use up. */
 const peersMax = 256;
 
 export class PeerConnections {
@@ -34,12 +34,12 @@ export class PeerConnections {
     void peer?.stop();
   }
 
-  /** See `HandshakeHost.admit`. */
+  /** Decides whether a new connection with this server id is allowed, see `HandshakeHost.admit`. */
   async admit(id: ServerId, nonce: string): Promise<void> {
     await this.#peers.get(id)?.admit(nonce);
   }
 
-  /** Takes a connection of a server that our listener accepted. */
+  /** Adopts a connection that another server has opened to this server. */
   use(connection: RpcConnection): void {
     const peer = this.#peer(connection.peer.nodeId);
     if (peer === undefined) void connection.close();
@@ -53,7 +53,10 @@ export class PeerConnections {
     else peer.send(messages);
   }
 
-  /** Calls reject with CONNECTION_LOST when there is no connection and none is being opened. */
+  /**
+   * Returns an `Rpc` for calling another server. Its calls reject with CONNECTION_LOST if there is no connection and
+   * none is being opened.
+   */
   rpc(to: ServerId): Rpc {
     const peer = this.#peer(to);
     if (peer === undefined) throw new ExpectedError('STOPPING', 'this server is stopping');

@@ -1,4 +1,7 @@
-/** `TABLE.query`, `TABLE.versions` and `TABLE.indexes` for any table. They return only what the token of the call may read at that moment. */
+/**
+ * Builds the RPC methods `TABLE.query`, `TABLE.versions` and `TABLE.indexes` for any table. They only return what the
+ * caller's token may read at that moment.
+ */
 import { ExpectedError } from '../../proto/errors.ts';
 import type { IndexChange, ReadAnswer, ReadOptions, ReadVersion, ReadVersions } from '../../proto/rpc.ts';
 import { runSliced, runStep, type Work } from '../../proto/slices/scheduler.ts';
@@ -16,7 +19,11 @@ import {
 import type { CallDefinition, MethodRequest, StreamDefinition } from './method.ts';
 import { untilStopped } from './methods/context.ts';
 
-/** Changes and results up to this size are sent with their index, which saves two round trips. Agents fetch larger ones only if a client waits. */
+/**
+ * Maximum number of rows that a server sends along when it tells an agent that the result of a blocking query has a new
+ * index. Sending the rows saves two round trips. For larger results, the agent fetches the rows itself, and only if a
+ * client is waiting.
+ */
 const streamedRowsMax = 200;
 
 /** Routes a read by its consistency mode. */
@@ -29,7 +36,8 @@ export function byReadMode<Params extends ReadOptions>(): Omit<CallDefinition<Pa
     },
     idempotency: 'read',
     readBarrier: ({ mode }) => (mode === 'consistent' ? 'consistent' : 'default'),
-    // A stale read that was too old here must not be answered by a server that has lost its leadership.
+    // A stale read is forwarded to the leader if this server's data is too old. Forward it as a default read, so that a
+    // server that has lost its leadership does not answer it.
     paramsForLeader: (params) => (params.mode === 'stale' ? { ...params, mode: 'default' } : params),
   };
 }
@@ -59,7 +67,8 @@ export function versionsMethod<Query, Rows>(
         for (const query of queries) {
           const { index, rights } = versionOf(read, fsm.state, query, access);
           versions.push([index, rights]);
-          // The topics can depend on a filter, which must be parsed.
+          // Let other work run after each query, because finding a query's index may mean parsing its filter
+          // expression.
           yield;
         }
         return versions;
@@ -83,7 +92,8 @@ export function indexesMethod<Query, Rows>(
     async *handle({ query, after }, request, signal) {
       const { context } = request;
       const { indexNotifier, raftNode } = request.consensus;
-      // A server without a leader gets no changes, but another server may.
+      // End the stream when this server has been without a leader for a while. It receives no changes then, but another
+      // server might.
       let stopWatching = () => {};
       try {
         const changes = untilStopped(context, signal, (ended) => {
@@ -101,7 +111,8 @@ export function indexesMethod<Query, Rows>(
           return result && answerOf(read, query, result, request);
         };
         for await (const { index } of changes) {
-          // The previous answer was made later than its change, and included this one.
+          // Skip a change that the previous answer already included, because that answer was built after this change
+          // was applied.
           if (index <= last) continue;
           const answer = await runStep(context.clock, nextAnswer);
           const isSmall = answer !== null && read.count(answer.rows) <= streamedRowsMax;
@@ -117,7 +128,10 @@ export function indexesMethod<Query, Rows>(
   };
 }
 
-/** Call this in the step that has made `result`, so that the offset belongs to its rows. */
+/**
+ * Adds the read metadata to a result and filters its rows. Call it right after producing `result`, with no `await` in
+ * between, so that the event log offset in the metadata matches the rows.
+ */
 async function answerOf<Query, Rows>(
   read: Read<Query, Rows>,
   query: Query,

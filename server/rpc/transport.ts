@@ -24,15 +24,15 @@ export interface RpcTransportOptions
   readonly socketsMax?: number;
   /** Methods of the agent in this process. */
   readonly agentHandlers: Handlers;
-  /** Default: hosts cannot enroll here. */
+  /** Handles hosts that enroll. By default, hosts cannot enroll at this server. */
   readonly enrollment?: EnrollmentExchanges | undefined;
-  /** See `RpcHost`. */
+  /** Called when another server rejects this server because its node id is in use, see `RpcHost`. */
   onIdInUse(): void;
 }
 
 export class RpcTransport implements ServerTransport {
   readonly peerConnections: PeerConnections;
-  /** Connections of agents by the node id that they state, newest first. */
+  /** The connections of agents, keyed by the node id that they claim, newest first. */
   readonly #agents = new Map<string, readonly RpcConnection[]>();
   readonly #localAgent: AgentConnection;
   readonly #identity: () => RpcPeer;
@@ -83,7 +83,10 @@ export class RpcTransport implements ServerTransport {
     });
   }
 
-  /** May be called again. Rejects with a Node.js error (`EADDRINUSE` …). */
+  /**
+   * Starts listening and returns the advertised address. Further calls return the same address. Rejects with a Node.js
+   * error (`EADDRINUSE` …).
+   */
   async start(): Promise<Endpoint> {
     this.#listening ??= this.#listener.start();
     return { host: this.#advertised, port: (await this.#listening).port };

@@ -1,11 +1,14 @@
-/** Compares `notify` between the servers. They exchange only digests, because it has credentials. */
+/**
+ * Compares the `notify` configuration between the servers. They exchange only digests of it, because it contains
+ * credentials.
+ */
 import { createHash } from 'node:crypto';
 import type { ServerId } from '../../proto/raft.ts';
 import type { NotifyConfig } from '../../proto/schema/notify/settings.ts';
 import type { NotifyDigests } from '../../proto/schema/rpc/self-monitoring.ts';
 import { joinNames } from '../../proto/text/join-names.ts';
 
-/** Keys of a receiver that name the sending host or its files. */
+/** Receiver settings that may differ between servers, because they name the sending host or its files. */
 const hostKeys = new Set(['from', 'hello', 'tls_ca_file', 'tls_cert_file', 'tls_key_file']);
 const receiverPrefix = 'receiver ';
 
@@ -25,7 +28,10 @@ export function digestsOf(config: NotifyConfig | null): NotifyDigests {
   );
 }
 
-/** The order of keys and of names has no meaning, except in the arguments of a program. */
+/**
+ * A `JSON.stringify` replacer that sorts object keys and lists of strings, whose order does not matter. A program's
+ * `args` keep their order.
+ */
 function sorted(key: string, value: unknown): unknown {
   if (typeof value !== 'object' || value === null || key === 'args') return value;
   if (Array.isArray(value)) return typeof value[0] === 'string' ? value.toSorted() : value;
@@ -33,8 +39,9 @@ function sorted(key: string, value: unknown): unknown {
 }
 
 /**
- * The servers that differ from the most common configuration with receivers, each with the rest of a sentence that begins with its name.
- * The result does not depend on which server leads.
+ * Finds the servers whose `notify` configuration differs from the usual one, which is the most common among the
+ * configurations that have receivers. Each returned text describes the difference, and is worded to follow the server's
+ * name in a sentence. The result does not depend on which server is the leader.
  */
 export function findDifferences(servers: ReadonlyMap<ServerId, NotifyDigests>): Map<ServerId, string> {
   const all = [...servers.keys()].sort().map((id) => servers.get(id)!);

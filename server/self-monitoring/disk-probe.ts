@@ -1,4 +1,7 @@
-/** Tests the disk of a server. While the log is idle, nothing else would show that it hangs. */
+/**
+ * Tests a server's disk with a small write. While nothing is written to the Raft log, a hanging disk would otherwise go
+ * unnoticed.
+ */
 import { messageOf } from '../../proto/errors.ts';
 import type { Clock, Disk } from '../../proto/host.ts';
 import { afterRunning } from '../../proto/running-time.ts';
@@ -16,7 +19,9 @@ export class DiskProbe {
   readonly #disk: Disk;
   readonly #clock: Clock;
   readonly #folder: string;
-  /** Stays until the write has ended, so that a disk that hangs gets only one. */
+  /**
+   * The probe in progress. It is reused until its write has finished, so that writes do not pile up on a hanging disk.
+   */
   #pending: Promise<Result> | null = null;
 
   constructor(disk: Disk, clock: Clock, folder: string) {
@@ -25,7 +30,7 @@ export class DiskProbe {
     this.#folder = folder;
   }
 
-  /** Resolves within `diskTimeoutMs`. Never rejects. */
+  /** Probes the disk. Resolves within `diskTimeoutMs`, and never rejects. */
   run(): Promise<Result> {
     this.#pending ??= new Promise((resolve) => {
       const timer = afterRunning(this.#clock, diskTimeoutMs, () => resolve(hanging));

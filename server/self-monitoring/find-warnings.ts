@@ -17,12 +17,18 @@ export interface MonitorContext {
   readonly notifyTask: NotifyTask;
 }
 
-/** A restart is faster. */
+/** How long a voter must be down before a warning is raised. An ordinary restart takes less time. */
 const voterDownMs = 90_000;
-/** After all servers have tried, and in any case. */
+/**
+ * How long deliveries to a receiver must fail before a warning is raised: `min` if every server has already tried and
+ * failed, and otherwise `max`.
+ */
 const undeliveredMs = { min: 60_000, max: 90_000 };
 const notifyStuckMs = 45_000;
-/** A disk near its limit must not cause one warning after the other. */
+/**
+ * A disk warning ends only when the free space reaches this multiple of the minimum, so that a disk near its limit does
+ * not cause one warning after another.
+ */
 const diskRecoveryFactor = 1.25;
 
 export function findWarnings(context: MonitorContext): WarningDraft[] {
@@ -76,7 +82,9 @@ function deliveryWarning(
   const { isOpen, ...draft } = draftOf(leader, 'delivery', name, leader.id);
   const health = delivery.health.get(name);
   if (health === undefined) {
-    // Rejected notifications do not wait. The warning itself is then the next attempt.
+    // This leader has not tried to send to the receiver yet, so it cannot tell whether the receiver works again. Keep
+    // an open warning as long as an attempt is still to come. That attempt may be a queued notification or, since
+    // rejected notifications are not queued again, the delivery of this warning itself.
     const isUnsent = findOpenWarning(leader.state(), draft)?.receivers.some(
       (each) => each.name === name && each.sent === 0,
     );
@@ -86,9 +94,10 @@ function deliveryWarning(
   if (sinceMs === null) return null;
   const haveAllTried = delivery.senders().every((id) => failedSenders.has(id));
   if (!isOpen && leader.clock.nowMs() - sinceMs < undeliveredMs[haveAllTried ? 'min' : 'max']) return null;
-  // The reason is not named: it is the answer of the receiver, and reading it needs `operator:read`.
+  // Leave out the reason, because it quotes the receiver's response, which only tokens with `operator:read` may see.
   const output = `Notifications cannot be delivered to the receiver ${name}. \`rollcall notify status\` shows the reason.`;
-  // A receiver that has rejected one message may accept this one.
+  // Send the warning to all other receivers. If the failing receiver is reachable and only rejected a message, send the
+  // warning to it too, because it may accept this message.
   return {
     ...draft,
     output,
@@ -117,7 +126,10 @@ function configWarnings({ leader, probes }: MonitorContext): WarningDraft[] {
   });
 }
 
-/** A warning without its text, and whether it is open already. `server` is the one on whose node it is shown. */
+/**
+ * Returns a warning without its text, and whether that warning is already open. The warning is shown on the node of
+ * `server`.
+ */
 export function draftOf(
   { state, notify }: Pick<LeaderContext, 'state' | 'notify'>,
   kind: WarningDraft['kind'],

@@ -1,14 +1,17 @@
 /**
- * Requests an address outside of the cluster while the servers work. The service there, such as healthchecks.io, raises an alarm when the
- * requests end, for example because all servers are down.
+ * Regularly requests a URL outside the cluster for as long as the servers work. The service behind the URL, such as
+ * healthchecks.io, raises an alarm when the requests stop, for example because all servers are down.
  */
 import { isExpected, messageOf } from '../../proto/errors.ts';
 import { sleep } from '../../proto/notifier.ts';
 import type { LeaderContext } from '../leader/context.ts';
 
-/** How often the configuration is read while there is no heartbeat. */
+/** Interval at which the configuration is read again while no heartbeat is configured. */
 const idleMs = 60_000;
-/** How soon a heartbeat that was held back is considered again. */
+/**
+ * The leader sends no heartbeats while the cluster is not working. This is the interval at which it checks whether it
+ * may resume them.
+ */
 const heldMs = 1_000;
 
 export async function sendHeartbeats(

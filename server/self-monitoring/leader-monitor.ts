@@ -1,6 +1,7 @@
 /**
- * The part of self-monitoring that runs on the leader. When rollcall cannot record or deliver, a person must learn it within two minutes:
- * by a notification if a server can send one, and otherwise because the heartbeat stops.
+ * The part of self-monitoring that runs on the leader. When rollcall cannot record events or deliver notifications, a
+ * person must find out within two minutes: from a notification if a server can send one, and otherwise because the
+ * heartbeat stops.
  */
 import { runSliced } from '../../proto/slices/scheduler.ts';
 import { every } from '../../proto/tasks.ts';
@@ -17,10 +18,16 @@ import { ProgressProbes } from './progress-probes.ts';
 import { WarningSender } from './warning-sender.ts';
 
 const intervalMs = 2_500;
-/** A failure of a receiver is forgotten when nothing has waited for it and nothing was tried for this time. */
+/**
+ * A receiver's last failed delivery is forgotten after this long without a new attempt, provided that no notification
+ * is queued for the receiver.
+ */
 const forgetMs = 120_000;
 
-/** Runs until `signal` aborts at the end of the term. All notifications have to be sent through the result. */
+/**
+ * Starts the leader's self-monitoring, which runs until `signal` aborts at the end of the term. All notifications must
+ * be sent through the returned `Delivery`.
+ */
 export function startLeaderMonitor(
   leader: LeaderContext,
   notifyTask: NotifyTask,
@@ -30,14 +37,16 @@ export function startLeaderMonitor(
   const delivery = new Delivery(leader, probes);
   const sender = new WarningSender(leader, delivery, signal);
   const context = { leader, probes, delivery, notifyTask };
-  // The log of a leader that notifies nobody must say why.
+  // Log the open configuration warnings again, so that if this leader has no receivers, its own log says why nobody is
+  // notified.
   for (const { kind, output } of openWarnings(leader.state())) {
     if (kind === 'config') leader.logger.warn(output);
   }
   void probes.run(signal);
   void sendHeartbeats(leader, () => probes.hasProgress && canNotify(context), signal);
   void every({ clock: leader.clock, signal, intervalMs }, async () => {
-    // Without progress the quorum alarm applies, and everything else would look broken too.
+    // Raise no warnings while the cluster cannot write to Raft. The alarm about a lost quorum covers that case, and
+    // everything else would look broken too.
     if (!probes.hasProgress) return;
     forgetOldFailures(context);
     const ofLimits = await runSliced(leader.clock, findLimitWarnings(leader, probes.results));
@@ -63,7 +72,11 @@ async function recordWarnings(leader: LeaderContext, found: readonly WarningDraf
   }
 }
 
-/** Work on the host of the leader must not hide that notifications fail. */
+/**
+ * Whether a silence or maintenance suppresses the warning. Only warnings about a server's host (a voter is down, a disk
+ * is nearly full) can be suppressed. Otherwise maintenance on the leader's host would also hide the warning that
+ * notifications are failing.
+ */
 function isPlanned({ state, clock }: LeaderContext, warning: WarningDraft): boolean {
   const isAboutHost = warning.kind === 'voter' || warning.kind === 'disk';
   return isAboutHost && plannedOf(state(), { ...namesOf(warning), labels: {} }, clock.wallMs()) !== null;
@@ -76,7 +89,10 @@ function forgetOldFailures({ leader, delivery, notifyTask }: MonitorContext): vo
   }
 }
 
-/** False while notifications are stuck, or while a receiver fails and no other one was told. */
+/**
+ * Whether the leader can still reach a person. False while the notification task is stuck, or while a receiver is
+ * failing and no receiver has been told about that.
+ */
 function canNotify(context: MonitorContext): boolean {
   return findWarnings(context).every((warning) => {
     if (warning.kind !== 'delivery') return warning.kind !== 'notify';

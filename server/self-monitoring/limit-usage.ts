@@ -1,9 +1,10 @@
 /**
- * Measures how much of each shared limit is used, and by whom. The amounts are read every few seconds, so they are cheap. The users are
- * only counted when a warning begins.
+ * Measures how much of each cluster-wide limit is used, and by whom. The totals are read every few seconds, so they
+ * must be cheap to compute. The largest users are determined only when a warning begins.
  *
- * Rows do not record the token that wrote them, so a user is what the rows have in common, such as a node or the start of their names.
- * Every token that may read the node of a server sees the warning, so a user is never a secret, the id of a session or a whole key.
+ * Rows do not record the token that wrote them, so a "user" is something that rows have in common, such as a node or
+ * the start of their names. Any token that may read a server's node can see the warning, so the text that names a user
+ * must never contain a secret, a session id or a whole key.
  */
 
 import type { KeyRow } from '../../proto/rpc.ts';
@@ -21,15 +22,20 @@ import type { LimitName } from '../fsm/shared-limits.ts';
 import { lastEnd } from '../fsm/silences/table.ts';
 import type { State } from '../fsm/state.ts';
 
-/** The limits of the replicated state. Each server measures the other ones itself. */
+/**
+ * The limits that apply to the replicated state. The remaining limits apply per server, and each server measures those
+ * itself.
+ */
 export type StateLimitName = Exclude<LimitName, ServerLimitName>;
 
 export interface Usage {
-  /** Never less than `used()`, and takes constant time. */
+  /** An upper bound for `used()` that is available in constant time. */
   readonly atMost: number;
-  /** Leaves out the rows that the servers delete when they need their place, such as expired tokens. */
+  /**
+   * Computes the exact usage. It leaves out rows that the servers delete when they need room, such as expired tokens.
+   */
   used(): Work<number>;
-  /** For each way to group the rows, the largest group. */
+  /** Returns the largest group of rows for each way of grouping them, such as by name and by node. */
   largestUsers(): Work<Array<{ readonly user: string; readonly amount: number }>>;
 }
 
@@ -37,18 +43,18 @@ interface Table<Row> {
   rows(): Iterable<Row>;
   /** The sum of `amountOf` of all rows. */
   readonly total: number;
-  /** Each returns the name of a group, such as `the node "web-1"`. */
+  /** The ways of grouping rows. Each function returns the name of a row's group, such as `the node "web-1"`. */
   readonly groupings: ReadonlyArray<(row: Row) => string>;
-  /** Default: 1. */
+  /** Returns how much a row counts toward the limit. Default: 1. */
   readonly amountOf?: (row: Row) => number;
-  /** Default: all rows count. */
+  /** Whether a row counts toward the limit. Default: all rows count. */
   readonly counts?: (row: Row) => boolean;
 }
 
 const nameLengthMax = 60;
 const keysPerStep = 1_000;
 
-/** `wallMs` is the time of the leader in Unix milliseconds. */
+/** Returns the usage of each limit of the replicated state. `wallMs` is the leader's time in Unix milliseconds. */
 export function usagesOf(state: Readonly<State>, wallMs: number): Record<StateLimitName, Usage> {
   const { acl, fleet, keys } = state;
   const isValid = ({ expiresWallMs }: AclToken) => expiresWallMs === null || expiresWallMs > wallMs;
@@ -149,7 +155,7 @@ function usageOf<Row>({ rows, total, groupings, amountOf = () => 1, counts }: Ta
   };
 }
 
-/** The sums over all applied definitions change only with an `apply`, so they are computed once for each. */
+/** Cache of the totals over all applied definitions, which change only with a `rollcall apply`. */
 const knownTotals = new WeakMap<State['fleet'], { index: number; targetChecks: number; length: number }>();
 
 function fleetTotals(
@@ -168,7 +174,7 @@ function fleetTotals(
   return totals;
 }
 
-/** Reads the store in parts, because an iterator of its tree must not be used after a write. */
+/** Iterates over all keys in chunks, because an iterator of the B-tree must not be used after a write. */
 function* keyRows({ keys }: Readonly<State>): Iterable<KeyRow> {
   for (let from = ''; ; ) {
     const last = keys.rows.maxKey();
@@ -198,8 +204,8 @@ function byDescription({ description }: { readonly description: string }): strin
 }
 
 /**
- * Programs number their rows or give them random ids, which may be secrets. So a name ends before its first word with a digit:
- * `celery-task-meta-4f1c…` becomes `celery-task-meta-*`.
+ * Cuts a name before its first word that contains a digit: `celery-task-meta-4f1c…` becomes `celery-task-meta-*`.
+ * Programs number their rows or give them random ids, and those ids may be secrets.
  */
 function namePattern(name: string): string {
   const start = name.slice(0, nameLengthMax);
@@ -208,16 +214,22 @@ function namePattern(name: string): string {
   return start === name ? name : `${start}*`;
 }
 
-/** The first folder of a key, such as `vault/*`. Of a key without a folder, the start of its name without the last word. */
+/**
+ * Returns the first folder of a key, such as `vault/*`. For a key without a folder, returns the start of its name
+ * without the last word.
+ */
 function keyPrefix(key: string): string {
   const start = key.slice(0, nameLengthMax);
   const folderEnd = start.indexOf('/', 1) + 1;
-  // A folder such as `k8s/` is a name, and one with more digits is probably an id.
+  // Show a folder with up to two digits, such as `k8s/`. A folder with more digits is probably an id.
   if (folderEnd > 0 && !/\d.*\d.*\d/.test(start.slice(0, folderEnd))) return `${start.slice(0, folderEnd)}*`;
   return namePattern(start).replace(/[A-Za-z]*\*?$/, '*');
 }
 
-/** Names come from clients, so they are shortened and their control characters are escaped. */
+/**
+ * Quotes a name for a message. Names come from API clients, so they are shortened and their control characters are
+ * escaped.
+ */
 export function quoted(name: string): string {
   return JSON.stringify(name.slice(0, 2 * nameLengthMax));
 }

@@ -9,12 +9,18 @@ import { draftOf } from './find-warnings.ts';
 import { type StateLimitName, type Usage, usagesOf } from './limit-usage.ts';
 import type { ProbeResult } from './progress-probes.ts';
 
-/** Shares of a limit at which its warning begins and ends. They differ, so that a use near 80 % causes only one warning. */
+/**
+ * Fractions of a limit at which its warning begins and ends. They differ so that usage hovering around 80 % causes only
+ * one warning.
+ */
 const share = { begin: 0.8, end: 0.7 };
 
 type Leader = Pick<LeaderContext, 'id' | 'clock' | 'state' | 'notify' | 'storeBytesMax'>;
 
-/** The warnings that apply now. One that is open already has an empty output, because its text stays. Run it with `runSliced`. */
+/**
+ * Returns the limit warnings that apply now. The output may be empty for a warning that is already open, because it
+ * keeps its original text. Run this generator with `runSliced`.
+ */
 export function* findLimitWarnings(
   leader: Leader,
   probes: ReadonlyMap<ServerId, Pick<ProbeResult, 'usages'>>,
@@ -34,7 +40,7 @@ export function* findLimitWarnings(
     for (const name of serverLimitNames) {
       const { isOpen, ...draft } = draftOf(leader, name, id, id);
       const usage = ofServer?.[name];
-      // A server that does not answer may still be near its limit.
+      // Keep an open warning if the server did not answer the probe, because it may still be near its limit.
       if (usage === undefined ? !isOpen : !isHigh(usage.used, usage.max, isOpen)) continue;
       const output = usage && textOf(name, `Server ${draft.node}`, usage.used, usage.max, [usage.largest]);
       warnings.push({ ...draft, output: output ?? '' });

@@ -1,11 +1,10 @@
 /**
- * The leader tests whether it could record an event, without writing to Raft. Having a leader does not prove that: Raft's heartbeats are
- * small and need no disk. A round succeeds if
- *
+ * Lets the leader test whether it could record an event, without writing to Raft. Merely having a leader does not prove
+ * that, because Raft's heartbeats are small and need no disk. A round of probes succeeds if
  * - the leader and a majority of the voters have exchanged a large message and written to their disks, and
- * - the entries that the log had at the last round are applied.
+ * - all entries that were in the Raft log at the previous round have been applied.
  *
- * The cluster makes progress from the second successful round in a row within one term.
+ * The cluster counts as making progress after two consecutive successful rounds within one term.
  */
 
 import { isExpected } from '../../proto/errors.ts';
@@ -18,30 +17,33 @@ import type { LeaderContext } from '../leader/context.ts';
 import { diskTimeoutMs } from './disk-probe.ts';
 
 export interface ProbeResult {
-  /** '' if the server works. */
+  /** Why the server failed the probe; '' if it works. */
   readonly problem: string;
-  /** How long it has failed probes; 0 after two successes in a row, so that a restart loop does not count as a recovery. */
+  /**
+   * How long the server has been failing probes. It is reset to 0 only after two consecutive successes, so that a
+   * restart loop does not count as a recovery.
+   */
   readonly failingMs: number;
-  /** Successful probes in a row. */
+  /** Number of consecutive times that the server has passed the leader's probe. */
   readonly successes: number;
   readonly space: DiskSpace | null;
-  /** Null if it has not answered this probe. */
+  /** The server's usage of its per-server limits; null if it did not answer this probe. */
   readonly usages: ServerUsages | null;
-  /** From its last answer; null if it has not answered in this term. */
+  /** Digests of the server's `notify` configuration from its last answer; null if it has not answered in this term. */
   readonly notify: NotifyDigests | null;
-  /** Its monotonic clock minus that of the leader. */
+  /** The server's monotonic clock minus the leader's. */
   readonly clockOffsetMs: number;
 }
 
 const intervalMs = 5_000;
 const timeoutMs = diskTimeoutMs + 1_000;
 const roundMsMax = intervalMs + timeoutMs;
-/** More than a jumbo frame. */
+/** Padding that makes a probe larger than a jumbo frame, so that a network that drops large packets is detected. */
 const padding = new Uint8Array(10_000);
 /** A leader whose own disk has failed for this time transfers its leadership. */
 const transferAfterMs = 15_000;
 
-/** For one term. */
+/** Probes all voters regularly during one term of the leader. */
 export class ProgressProbes {
   readonly #leader: LeaderContext;
   /** Measures how long a server has failed its probes. A pause of the leader is not the fault of that server. */
@@ -58,7 +60,7 @@ export class ProgressProbes {
     this.#endedMs = leader.clock.nowMs();
   }
 
-  /** Of the voters in the last round. */
+  /** The result of the latest probe of each voter. */
   get results(): ReadonlyMap<ServerId, ProbeResult> {
     return this.#results;
   }

@@ -1,6 +1,7 @@
 /**
- * Notifies the receivers in `on_quorum_loss` when the cluster has made no progress for a minute (see `progress-probes.ts`). Nothing can
- * be written to Raft then. So the servers take turns in the order of their ids, and each asks the others what they have delivered.
+ * Notifies the receivers in `on_quorum_loss` when the cluster has made no progress for a minute, meaning that it could
+ * not have written to Raft (see `progress-probes.ts`). The servers cannot coordinate through Raft then. So they take
+ * turns in the order of their ids, and each asks the others which receivers they have already notified.
  */
 
 import { setMaxListeners } from 'node:events';
@@ -32,7 +33,10 @@ export interface QuorumAlarmOptions {
   readonly skipped: SkippedEntries;
   readonly gossip: Pick<GossipView, 'members'>;
   rpc(server: ServerId): Rpc;
-  /** After its start, a server runs no Raft and calls no other server until enough of them have confirmed its node id. */
+  /**
+   * Whether this server has just started and is still waiting for enough other servers to confirm its node id. Until
+   * then it does not run Raft and calls no other server.
+   */
   isWaiting(): boolean;
 }
 
@@ -40,31 +44,43 @@ type Loss = Pick<Notice, 'incident' | 'alerts' | 'total' | 'createdWallMs' | 'co
 type Kind = 'quorum_lost' | 'quorum_back';
 
 const checkMs = 2_500;
-/** Longer than the time between two probes. */
+/**
+ * If the leader has not confirmed for this long that the cluster works, this server asks the other servers whether they
+ * know more. The time is longer than the interval between two probes from the leader.
+ */
 const askAfterMs = 15_000;
 const alarmAfterMs = 60_000;
-/** Until the next server sends what is still missing. */
+/**
+ * The servers send the alarm one after another, in the order of their ids, with this delay between two servers. Each
+ * server notifies only the receivers that have not been notified yet.
+ */
 const turnMs = 10_000;
 const retryMs = 15_000;
-/** The process has five seconds to stop. */
+/** Maximum time to wait for the alarm to be sent while exiting. The process has only five seconds to stop. */
 const exitMsMax = 2_500;
-/** How long a server that cannot apply an entry waits for the receivers before it exits. Its next process tries again. */
+/**
+ * Maximum time that a server waits for its alarm to be delivered before it exits because it cannot apply a Raft entry.
+ * After its restart, the server tries to send the alarm again.
+ */
 const failedEntryMsMax = 30_000;
 
 export class QuorumAlarm {
   readonly #options: QuorumAlarmOptions;
   readonly #saved: SentAlarms;
   readonly #partial: PartialDeliveries;
-  /** Receivers of which only some recipients have got `quorum_lost`. They need its end too. */
+  /** Mail receivers for which only some recipients have received `quorum_lost`. They must be sent `quorum_back` too. */
   readonly #partlyNotified = new Set<string>();
   readonly #stopped = new AbortController();
   #progress: { readonly period: string; readonly atMs: number } | null = null;
-  /** Another server has reported progress. The leader probes only voters, and may not reach this one. */
+  /**
+   * Whether another server has reported that the cluster worked recently. This server may never hear that from the
+   * leader itself, because the leader probes only voters and may be unable to reach this server.
+   */
   #hasHeardOfProgress = false;
   #stalledMs = 0;
-  /** Number of other voters that answered the last check. */
+  /** Number of other voters that answered when this server last asked them whether the cluster works. */
   #answers = 0;
-  /** Names of the receivers that were notified of this loss. */
+  /** Names of the receivers that this server has notified of the current loss of quorum. */
   readonly #notified = new Set<string>();
   readonly #notifiedByOthers = new Set<string>();
   readonly #sending = new Set<string>();
@@ -74,7 +90,7 @@ export class QuorumAlarm {
   #restored: Promise<void> = Promise.resolve();
 
   constructor(options: QuorumAlarmOptions, saved: SentAlarms) {
-    // The request to each receiver listens to it.
+    // The request to each receiver adds a listener to this signal, so turn off Node.js's leak warning.
     setMaxListeners(0, this.#stopped.signal);
     this.#saved = saved;
     this.#options = options;
@@ -94,7 +110,11 @@ export class QuorumAlarm {
     this.#stopped.abort();
   }
 
-  /** `period` is the same on all servers, and so is the key of the notification about its end. */
+  /**
+   * Records that the leader has just confirmed that the cluster works. `period` identifies the current uninterrupted
+   * stretch of working. It is the same on all servers, so they all use the same idempotency key for the alarm when that
+   * stretch ends.
+   */
   noteProgress(period: string): void {
     this.#progress = { period, atMs: this.#options.clock.nowMs() };
   }
@@ -105,13 +125,15 @@ export class QuorumAlarm {
   }
 
   /**
-   * This server exits because of an error. If it is the last one, nobody could send the alarm in a minute, so it does that now. In a
-   * restart loop only the first process has seen progress, and the others send nothing.
+   * Called when this server exits because of an error. If it is the last voter alive, it sends the alarm at once,
+   * because nobody would be left to send it a minute later. The alarm is sent only if this process has seen the cluster
+   * work, so a restart loop sends just one alarm.
    */
   async beforeExit(): Promise<void> {
     const { clock, notify } = this.#options;
     if (this.#isExiting || this.#progress === null || this.#otherServers().length > 0) return;
-    // Otherwise the progress of a moment ago would end the alarm while this process stops.
+    // The cluster was working a moment ago, so `#check` would conclude that the quorum is back. This flag keeps it from
+    // sending `quorum_back` while the process stops.
     this.#isExiting = true;
     this.#loss ??= this.#describe(
       `Server ${this.#name()} has stopped because of an error, and it reaches no other voter.`,
@@ -122,8 +144,9 @@ export class QuorumAlarm {
   }
 
   /**
-   * This server is about to exit at an entry that it cannot apply. Each receiver gets the alarm once, however often the server
-   * restarts, and also if it knows of a lost quorum already, because this text has the repair. Never rejects.
+   * Sends the alarm when this server is about to exit because it cannot apply a Raft entry. Each receiver gets this
+   * alarm once, however often the server restarts. It is sent even to receivers that already know of a lost quorum,
+   * because its text explains the repair. Never rejects.
    */
   async reportFailedEntry(text: string): Promise<void> {
     const { clock, logger, notify, skipped } = this.#options;
@@ -131,7 +154,8 @@ export class QuorumAlarm {
     await this.#restored;
     if (skipped.failed === null) return;
     const { index, notified } = skipped.failed;
-    // All servers use the same incident, and an open one goes on, so that one `quorum_back` ends it.
+    // Continue the open incident, or else use an id that is the same on all servers, so that a single `quorum_back`
+    // ends it.
     const incident = this.#loss?.incident ?? `quorum-0-0-0-${index}`;
     const context = `Server ${this.#name()} has stopped: it ${text}`;
     this.#loss = { incident, alerts: [], total: 0, createdWallMs: clock.wallMs(), context };
@@ -174,7 +198,8 @@ export class QuorumAlarm {
     if (this.#stalledMs < askAfterMs) {
       // A server that has just started does not know yet whether the quorum is back.
       if ((this.#progress === null && !this.#hasHeardOfProgress) || this.#isExiting) return;
-      // The cluster may work, but this server is going to stop at the same entry again.
+      // Do not send `quorum_back`: the cluster may be working, but this server is going to stop at the same Raft entry
+      // again.
       if (this.#options.skipped.failed !== null) return;
       this.#notifiedByOthers.clear();
       for (const name of this.#partlyNotified) this.#notified.add(name);
@@ -190,7 +215,10 @@ export class QuorumAlarm {
     return this.#notified.has(name) || this.#notifiedByOthers.has(name);
   }
 
-  /** A server that only lacks its own connection to the leader learns here that the cluster works. False without an answer. */
+  /**
+   * Asks another server when it last saw the cluster work, and which receivers it has notified. This is how a server
+   * that is only cut off from the leader learns that the cluster works. Returns false if there is no answer.
+   */
   async #ask(server: ServerId): Promise<boolean> {
     try {
       const { ageMs, notified } = await this.#options
@@ -206,7 +234,10 @@ export class QuorumAlarm {
     }
   }
 
-  /** The other voters that are alive in gossip. Any member can claim to be a server, which must not delay the alarm. */
+  /**
+   * Returns the other voters that are alive in gossip. Voters are taken from the Raft configuration, because any gossip
+   * member can claim to be a server and could otherwise delay the alarm.
+   */
   #otherServers(): ServerId[] {
     const { id, gossip, consensus } = this.#options;
     const alive = new Set(
@@ -218,7 +249,7 @@ export class QuorumAlarm {
     return consensus.raftNode.status().membership.voters.filter((voter) => voter !== id && alive.has(voter));
   }
 
-  /** The servers that are down are the usual cause. */
+  /** Describes the loss of quorum. It lists the servers that are down, since they are the usual cause. */
   #describe(cause?: string): Loss {
     const { gossip, consensus, clock, isWaiting } = this.#options;
     const createdWallMs = clock.wallMs();
@@ -240,10 +271,14 @@ export class QuorumAlarm {
         labels: { datacenter: member.datacenter },
       }));
     const { commit, term } = consensus.raftNode.status();
-    // A waiting server has not applied its log. The commit index tells its loss from an earlier one in the same term.
+    // The incident id normally comes from the leader's last confirmation that the cluster works. If this server has
+    // received none, it uses the term of the last election (`electedTerm`). A server that has just started and is
+    // waiting for the others has not applied its log, and does not know that term. It uses its Raft term and commit
+    // index instead, which distinguishes this loss of quorum from an earlier one in the same term.
     const ownPeriod = isWaiting() ? `${term}-0-${commit}` : `${consensus.fsm.state.electedTerm}`;
     const period = this.#progress?.period ?? ownPeriod;
-    // A server that is cut off twice must not repeat a key.
+    // If this server is cut off twice while the cluster keeps working, `period` is the same both times. Add the time to
+    // the second incident's id, so that its notifications do not reuse an idempotency key.
     const incident =
       period === this.#lastPeriod ? `quorum-${period}-${Math.round(createdWallMs)}` : `quorum-${period}`;
     this.#lastPeriod = period;
@@ -257,7 +292,11 @@ export class QuorumAlarm {
     return { incident, alerts, total: alerts.length, createdWallMs, context };
   }
 
-  /** A server cannot tell a stopped majority from one that works without it. '' if the silent servers are no majority. */
+  /**
+   * Returns a sentence for the alarm that says that the unreachable servers may still be working. This server cannot
+   * tell whether a majority has stopped or is running without it. Returns '' if the unreachable servers are not a
+   * majority.
+   */
   #describeMinority(): string {
     const { id, consensus } = this.#options;
     const { voters } = consensus.raftNode.status().membership;
@@ -271,7 +310,10 @@ export class QuorumAlarm {
     return gossip.members().find((member) => member.id === id)?.name ?? id;
   }
 
-  /** Never rejects. A receiver that fails does not delay the others. */
+  /**
+   * Sends `quorum_lost` or `quorum_back` to one receiver. Never rejects. A receiver that fails does not delay the other
+   * receivers.
+   */
   async #send(name: string, kind: Kind): Promise<void> {
     const { clock, logger } = this.#options;
     if (this.#sending.has(name)) return;
@@ -295,7 +337,10 @@ export class QuorumAlarm {
     }
   }
 
-  /** Resolves with the reason for another attempt, or with null. `keySuffix` tells a further alarm of an incident from the first. */
+  /**
+   * Makes one attempt to notify a receiver. Resolves with the reason if it should be retried, and otherwise with null.
+   * `keySuffix` gives a further alarm of the same incident its own idempotency key.
+   */
   async #attempt(name: string, kind: Kind, keySuffix = ''): Promise<string | null> {
     const { notify, consensus } = this.#options;
     const config = notify.config();

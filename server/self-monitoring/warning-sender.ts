@@ -1,4 +1,7 @@
-/** Delivers the warnings about the servers. It uses neither the routes nor the task of notifications, whose failure it has to report. */
+/**
+ * Delivers the warnings about the servers. It bypasses the routes and the regular notification task, because it must
+ * also be able to report that this task has failed.
+ */
 import { isExpected, messageOf } from '../../proto/errors.ts';
 import { sleep } from '../../proto/notifier.ts';
 import type { NotifyConfig, ReceiverConfig } from '../../proto/schema/notify/settings.ts';
@@ -11,19 +14,25 @@ import { notificationOf } from '../notify/text/render.ts';
 
 const retryMs = 5_000;
 const rejectedRetryMs = 60_000;
-/** The servers differ for a while whenever a change is rolled out. */
+/**
+ * Delay before a configuration difference is notified, because the servers always differ for a while when a change is
+ * rolled out.
+ */
 const configDelayMs = 300_000;
 const unauthorizedRetryMs = 120_000;
 
-/** For one term. */
+/** Sends the warnings about the servers during one term of the leader. */
 export class WarningSender {
   readonly #leader: LeaderContext;
   readonly #delivery: Delivery;
   readonly #signal: AbortSignal;
   readonly #receivers = new WeakMap<ReceiverConfig, Receiver>();
-  /** Receivers with a request in progress, or with a pause after one. */
+  /** Names of the receivers that have a request in progress, or are waiting to retry one. */
   readonly #busy = new Set<string>();
-  /** When the open warnings are next sent again to a receiver; see `Receiver.refreshMs`. */
+  /**
+   * Time at which the open warnings are next repeated, by receiver name. Only receivers that need periodic repeats
+   * (Alertmanager) have an entry; see `Receiver.refreshMs`.
+   */
   readonly #refreshAtMs = new Map<string, number>();
 
   constructor(leader: LeaderContext, delivery: Delivery, signal: AbortSignal) {
@@ -32,7 +41,7 @@ export class WarningSender {
     this.#signal = signal;
   }
 
-  /** Starts to send what is due. */
+  /** Starts sending the warnings that are due, without waiting for the results. */
   run(): void {
     const { state, notify, logger } = this.#leader;
     const config = notify.config();
@@ -74,7 +83,8 @@ export class WarningSender {
       const result = await receiver.send(this.#notificationOf(warning, name, number, config), this.#signal);
       if (result.kind === 'retry') {
         pauseMs = result.afterMs ?? (result.unauthorized ? unauthorizedRetryMs : retryMs);
-        // One deferred recipient must not keep the next warning from the others.
+        // After a failure, stop sending to this receiver until the retry. The exception is a mail that was only
+        // deferred for some recipients, because the other recipients should still get the next warning.
         if (result.accepted === undefined) break;
       } else if (result.kind === 'rejected' && isOpen) pauseMs = rejectedRetryMs;
       else if (number > sent && !this.#signal.aborted)
@@ -83,7 +93,7 @@ export class WarningSender {
     await sleep(clock, pauseMs, this.#signal);
   }
 
-  /** Number 1 is the warning, number 2 its end. */
+  /** Builds the notification for a warning. `number` is 1 for the warning itself and 2 for its end. */
   #notificationOf(
     warning: ServerWarning,
     receiver: string,

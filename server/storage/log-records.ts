@@ -16,7 +16,10 @@ export const recordType = { entry: 1, cut: 2, hardState: 3, reset: 4 } as const;
 const kinds: readonly EntryKind[] = ['noop', 'command', 'membership'];
 const entryHeaderBytes = 13;
 
-/** State at the start of a segment. It is needed after the earlier segments have been deleted. */
+/**
+ * The Raft state that is stored at the start of each segment file. Replaying the log begins with it once the earlier
+ * segments have been deleted.
+ */
 export interface SegmentHead {
   readonly hardState: HardState;
   readonly lastIndex: number;
@@ -32,8 +35,8 @@ let block = Buffer.alloc(0);
 let blockUsed = 0;
 
 /**
- * Memory for an entry. Entries stay in memory for long. In the pool of `Buffer.allocUnsafe`, which everything in this process
- * uses, each of them could keep 8 KiB. Entries therefore share blocks only with each other.
+ * Allocates memory for a log entry, from blocks that only entries share. Entries stay in memory for a long time, so in
+ * the process-wide pool of `Buffer.allocUnsafe`, each of them could keep a whole 8 KiB slab alive.
  */
 function allocateEntry(bytes: number): Buffer {
   if (bytes > blockBytes / 8) return Buffer.allocUnsafeSlow(bytes);
@@ -51,13 +54,14 @@ export function entryRecord(entry: Entry): RaftRecord {
   body.writeUIntLE(entry.term, 6, 6);
   body[12] = kinds.indexOf(entry.kind);
   body.set(entry.data, entryHeaderBytes);
-  // A copy: the data may be a small part of a large message, which would otherwise stay in memory.
+  // Let the entry refer to the copy in `body`. The original data may be a small part of a large message, which it would
+  // keep in memory.
   const { index, term, kind } = entry;
   const data = body.subarray(entryHeaderBytes);
   return { type: recordType.entry, body, entry: { index, term, kind, data } };
 }
 
-/** The entry's data shares memory with the record. */
+/** Parses an entry record. The entry's data is a view into the record, not a copy. */
 export function parseEntry(record: LogRecord): Entry {
   const body = bufferOf(record.body);
   const kind = kinds[body[12] ?? -1];
@@ -104,7 +108,7 @@ export function encodeHead(head: SegmentHead): Uint8Array {
   return encode(head);
 }
 
-/** Undefined for the first segment of a log. */
+/** Parses the state at the start of a segment. Returns undefined for the first segment of a log, which has none. */
 export function parseHead(head: Uint8Array): SegmentHead | undefined {
   return head.length === 0 ? undefined : (decode(head) as SegmentHead);
 }

@@ -1,6 +1,6 @@
 /**
- * The state that results from the records of the Raft log: entries, hard state, and the positions of the entries on disk. All
- * entries stay in memory, as in etcd. Snapshots limit their number.
+ * Builds the Raft state by replaying the records of the log on disk: the entries, the hard state, and where each entry
+ * is stored. All entries stay in memory, as in etcd. Snapshots limit their number.
  *
  *     base │ first ……………… last         base is the entry before the first; its term may be known
  */
@@ -24,7 +24,7 @@ export class LogReplay {
   #baseIndex = 0;
   #baseTerm: number | undefined = 0;
   #entries: Entry[] = [];
-  /** Positions of the entries in the segment log. */
+  /** For each entry, the position (record number) of its record in the `SegmentLog` on disk. */
   #positions: number[] = [];
   #begun = false;
 
@@ -36,12 +36,12 @@ export class LogReplay {
     return this.#baseIndex + 1;
   }
 
-  /** `first - 1` when there are no entries. */
+  /** Index of the last entry, or `first - 1` if there are no entries. */
   get last(): number {
     return this.#baseIndex + this.#entries.length;
   }
 
-  /** Position of the first entry; undefined when there are no entries. */
+  /** Position of the first entry's record in the segment log, or undefined if there are no entries. */
   get firstPosition(): number | undefined {
     return this.#positions[0];
   }
@@ -57,12 +57,15 @@ export class LogReplay {
     return index === this.#baseIndex ? this.#baseTerm : this.#entries[index - this.first]?.term;
   }
 
-  /** Entries `from <= index < to`, at least one, within `bytesMax`. */
+  /** Returns the entries with `from <= index < to` that fit into `bytesMax`, but at least one. */
   slice(from: number, to: number, bytesMax: number): readonly Entry[] {
     return sliceWithin(this.#entries, from - this.first, to - this.first, bytesMax);
   }
 
-  /** The state at the start of a segment. Only that of the first segment is new information. */
+  /**
+   * Initializes the replay from the state stored at the start of the oldest segment. Calls for later segments are
+   * ignored, because the replayed records already lead to their state.
+   */
   begin(head: Uint8Array): void {
     if (this.#begun) return;
     this.#begun = true;
@@ -103,7 +106,10 @@ export class LogReplay {
     this.#positions.push(position);
   }
 
-  /** Removes the entries up to `index`, except the last `trailing` of them, which may have up to `bytesMax` bytes. */
+  /**
+   * Removes the entries up to `index`, except the last `trailing` of these entries. Fewer are kept if they would exceed
+   * `bytesMax` bytes.
+   */
   compact(index: number, trailing: number, bytesMax: number): void {
     const oldest = Math.max(this.first, index + 1 - trailing);
     let first = Math.min(index, this.last) + 1;

@@ -32,24 +32,28 @@ export interface RaftIds {
 export interface RaftLogStoreOptions {
   /** The newest durable snapshot; the log must have all entries after it. */
   readonly snapshot: SnapshotMeta | null;
-  /** Entries before a snapshot that stay in the log for slow followers. Default 10,240, or fewer if they have more than 64 MiB. */
+  /**
+   * Number of entries before a snapshot that stay in the log for slow followers. Fewer are kept if they exceed 64 MiB.
+   * Default: 10,240.
+   */
   readonly trailingEntries?: number;
   /** Size of a segment file. Default 16 MiB. */
   readonly segmentBytes?: number;
-  /** For the commit hint: see `CommitHint`. */
+  /** Clock for the delayed writes of the file that stores the last acknowledged log position; see `CommitHint`. */
   readonly clock?: Clock;
 }
 
 const trailingBytesMax = 64 * 1024 * 1024;
 
 /**
- * Entries that are lost. Such a server must not vote or acknowledge, because its term and vote may be lost too
- * (docs/raft.md, Damaged disks). It recovers when it joins again as a new server and installs a snapshot.
+ * Describes the entries that a corrupt Raft log has lost. A server with such a log must not vote or acknowledge
+ * entries, because its term and vote may be lost too (docs/raft.md, Damaged disks). It recovers by joining again as a
+ * new server and installing a snapshot.
  */
 export interface RaftLogCorruption {
   readonly file: string;
   readonly reason: string;
-  /** First missing index, and the last one known to have existed, or null. */
+  /** Index of the first missing entry. `to` is the last index known to have existed, or null if that is unknown. */
   readonly from: number;
   readonly to: number | null;
 }
@@ -60,7 +64,7 @@ export class RaftLogStore implements LogView {
   readonly #stored: LogReplay;
   #snapshot: SnapshotMeta | null;
   #damage: RaftLogCorruption | null = null;
-  /** State of the disk when all pending writes are complete. */
+  /** The hard state and last index that the disk will have once all pending writes are complete. */
   #pendingHead: SegmentHead;
   #lastWrite: Promise<void> = Promise.resolve();
 
@@ -125,7 +129,7 @@ export class RaftLogStore implements LogView {
     return this.#damage;
   }
 
-  /** Describes an incomplete write that was removed from the end of the log; null without one. */
+  /** Describes an incomplete write that was removed from the end of the log, or is null if there was none. */
   get torn(): string | null {
     return this.#log.torn;
   }
@@ -158,8 +162,8 @@ export class RaftLogStore implements LogView {
   }
 
   /**
-   * Resolves when everything is durable and visible. Rejects with CANNOT_WRITE, which is final, or with DISK_DAMAGED when there
-   * is `damage`.
+   * Stores the writes, and resolves once they are durable and visible through `LogView`. Rejects with CANNOT_WRITE,
+   * after which no write succeeds any more, or with DISK_DAMAGED if the log has `damage`.
    */
   write(writes: readonly Write[]): Promise<void> {
     if (this.#damage) return Promise.reject(damageError(this.#damage));
@@ -172,11 +176,11 @@ export class RaftLogStore implements LogView {
   }
 
   /**
-   * Called when a snapshot of this server is durable. Removes entries before it, except `trailingEntries`. Rejects with
-   * CANNOT_WRITE.
+   * Removes the entries that a snapshot covers, except the last `trailingEntries`. Call it once this server's own
+   * snapshot is durable. Rejects with CANNOT_WRITE.
    */
   async compactTo(meta: SnapshotMeta): Promise<void> {
-    // A newer snapshot was installed in the meantime.
+    // Nothing is left to do if a newer snapshot was installed in the meantime.
     if (meta.index <= (this.#snapshot?.index ?? 0)) return;
     assert(this.term(meta.index) === meta.term, 'the snapshot was taken from this log');
     this.#snapshot = meta;
@@ -185,8 +189,9 @@ export class RaftLogStore implements LogView {
   }
 
   /**
-   * Called when a snapshot of the leader is durable. It replaces the whole log, even if the logs conflict (docs/raft.md,
-   * Snapshots). This also clears `damage`; the server must have joined as a new server before.
+   * Replaces the whole log with a snapshot from the leader, even if the two conflict (docs/raft.md, Snapshots). Call it
+   * once that snapshot is durable. This also clears `damage`, so a damaged server must first have rejoined as a new
+   * server.
    */
   async installSnapshot(meta: SnapshotMeta): Promise<void> {
     if (this.#damage) {
@@ -242,13 +247,17 @@ export class RaftLogStore implements LogView {
     return written;
   }
 
-  /** Checks that the log continues the snapshot. */
+  /**
+   * Checks that the log continues where the snapshot ends, and sets `damage` if entries are missing. Also completes a
+   * snapshot installation that a crash has interrupted.
+   */
   async #reconcileWithSnapshot(folder: string): Promise<void> {
     const { first, last } = this.#stored;
     const { commit } = this.#stored.hardState;
     const snapshot = this.#snapshot;
     const covered = snapshot?.index ?? 0;
-    // A crash happened after the leader's snapshot was stored and before it replaced the log.
+    // The log does not contain the snapshot's last entry. The server must have crashed after it stored a snapshot from
+    // the leader and before that snapshot replaced the log, so finish the installation.
     if (snapshot && (covered > last || this.term(covered) !== snapshot.term)) {
       await this.installSnapshot(snapshot);
     } else if (first > covered + 1) {

@@ -17,7 +17,7 @@ import {
 export interface StoredSnapshot {
   readonly path: string;
   readonly header: SnapshotHeader;
-  /** Bytes of the file. */
+  /** Size of the file in bytes. */
   readonly size: number;
 }
 
@@ -32,10 +32,10 @@ const kept = 2;
 export class SnapshotStore {
   readonly #disk: Disk;
   readonly #folder: string;
-  /** Newest first. */
+  /** The stored snapshots, newest first. */
   #stored: StoredSnapshot[] = [];
   readonly #damage: SnapshotCorruption[] = [];
-  /** Makes the names of temporary files unique. */
+  /** Counter that makes the names of temporary files unique. */
   #attempts = 0;
 
   private constructor(disk: Disk, folder: string) {
@@ -78,7 +78,8 @@ export class SnapshotStore {
   }
 
   /**
-   * Stores a snapshot. Each piece of content may have up to 64 MiB. Resolves when it is durable. Rejects with CANNOT_WRITE.
+   * Stores a snapshot. Each chunk of `content` may have up to 64 MiB. Resolves when the snapshot is durable. Rejects
+   * with CANNOT_WRITE.
    */
   async write(
     header: SnapshotHeader,
@@ -100,7 +101,10 @@ export class SnapshotStore {
     }
   }
 
-  /** The verified content of a snapshot, in the pieces in which it was written. Throws DISK_DAMAGED. */
+  /**
+   * Reads and verifies the content of a snapshot, and yields it in the same chunks in which it was written. Throws
+   * DISK_DAMAGED.
+   */
   async *content(snapshot: StoredSnapshot): AsyncGenerator<Uint8Array> {
     try {
       const { reader } = await SnapshotReader.open(this.#disk, snapshot.path);
@@ -114,7 +118,10 @@ export class SnapshotStore {
     }
   }
 
-  /** Bytes of the file; empty after its end. Rejects with NOT_FOUND when the snapshot is no longer stored. */
+  /**
+   * Reads raw bytes from a snapshot file. The result is empty past the end of the file. Rejects with NOT_FOUND if the
+   * snapshot has been deleted.
+   */
   async readBytes(snapshot: StoredSnapshot, position: number, length: number): Promise<Uint8Array> {
     let file: DiskFile;
     try {
@@ -218,7 +225,7 @@ export class SnapshotReceiver {
     this.#adopt = adopt;
   }
 
-  /** Position of the next bytes. After a connection error the transfer continues from here. */
+  /** Number of bytes received so far. After a connection error, the transfer continues from this offset. */
   get position(): number {
     return this.#position;
   }
@@ -281,7 +288,7 @@ export async function checkSnapshot(
   const { reader, header } = await SnapshotReader.open(disk, path);
   try {
     while (whole && (await reader.next())) {
-      // `next` verifies each piece.
+      // Nothing to do here: `next` verifies each frame as it reads it.
     }
     return { header, size: await reader.size() };
   } finally {

@@ -1,4 +1,8 @@
-/** Chooses the agents that check each target. An agent keeps its targets unless a move makes the spread or the load more even. */
+/**
+ * Chooses the agents that check each target, that is, each host or URL that has no agent of its own. A target keeps its
+ * agents unless replacing one distributes them better over the target's `spread` key (for example over racks), or evens
+ * out the agents' load.
+ */
 import { fnvMix, hashText } from '../../proto/hash.ts';
 import type { NodeRow } from '../../proto/schema/catalog.ts';
 import type { Target } from '../../proto/schema/definitions/fleet.ts';
@@ -8,15 +12,25 @@ import { isSelected, refusalOn } from '../fsm/fleet/definitions.ts';
 export interface Assignment {
   readonly target: Target;
   readonly agents: readonly string[];
-  /** All its agents have results, so one can be replaced while the others go on. */
+  /**
+   * Whether one of the agents may be replaced just to distribute the agents or their load better. True once all
+   * assigned agents have reported results, so that the remaining agents can determine the status while the new agent
+   * starts.
+   */
   readonly mayMove: boolean;
-  /** Agents that turned out to refuse one of its checks, for example for lack of a variable. They are chosen only if no other is left. */
+  /**
+   * The agents that have refused to run one of the checks of this target (the host or URL to check), for example
+   * because a variable is not set. They are chosen only if no other agent is left.
+   */
   readonly refusing: ReadonlySet<string>;
 }
 
 export interface AvailableAgent {
   readonly row: NodeRow;
-  /** It has been available for some time. Only then does it take targets from agents that work, which it might give back soon. */
+  /**
+   * Whether the agent has been available for a while. Only then may it take over checks from agents that are working,
+   * because a newly arrived agent may soon be gone again.
+   */
   readonly isSettled: boolean;
 }
 
@@ -24,18 +38,25 @@ export type Move = readonly [target: string, agents: readonly string[]];
 
 interface Candidate extends AvailableAgent {
   readonly hash: number;
-  /** Number of targets. */
+  /** Number of targets (hosts or URLs to check) that are assigned to this agent. */
   load: number;
 }
 
-/** Equal for targets that the same agents can check. */
+/**
+ * Returns a key that is equal for all targets (hosts or URLs to check) that can be checked by the same agents and have
+ * the same `spread` setting.
+ */
 export function requirementsKey({ select, spread, checks }: Target): string {
   return JSON.stringify([select, spread, checks.flatMap(({ rights }) => rights)]);
 }
 
 /**
- * The targets whose agents have to change, with their new agents. Those that lack agents come first. Of any other, at most one agent
- * is replaced, so repeat this until it returns nothing: then no single move would improve the spread, or the load by more than one.
+ * Plans which agents check which target (a host or URL without an agent). Returns the targets whose agents must change,
+ * each with its new agents.
+ *
+ * Targets that have too few agents are served first. For any other target, at most one agent is replaced per call, so
+ * call this function repeatedly until it returns nothing. At that point no single replacement would distribute a
+ * target's agents better over its `spread` key, or even out a load difference of more than one.
  */
 export function* planMoves(
   assignments: readonly Assignment[],
@@ -82,7 +103,11 @@ function candidatesOf({ select, checks }: Target, all: readonly Candidate[]): Ma
   return new Map(able.map((agent) => [agent.row.name, agent]));
 }
 
-/** Replaces one of `chosen` if that is better. Each replacement lowers the shared values or the sum of the squared loads, so they end. */
+/**
+ * Replaces one agent in `chosen` if that distributes the agents better over the `spread` key (such as racks) or evens
+ * out their load. Returns whether it replaced an agent. Repeated calls cannot go on forever, because each replacement
+ * reduces either the number of agents with equal `spread` values or the sum of the squared loads.
+ */
 function improve(
   assignment: Assignment,
   chosen: Candidate[],
@@ -103,7 +128,11 @@ function improve(
   return false;
 }
 
-/** The candidate that shares its value of `spread` with the fewest of `chosen`, and of those the one with the fewest targets. */
+/**
+ * Returns the best agent to add to `chosen`. It prefers the agent whose value of the `spread` metadata key (its rack,
+ * for example) is rarest among the chosen agents. Among those, it prefers the agent with the fewest hosts or URLs to
+ * check.
+ */
 function best(
   { target, agents, refusing }: Assignment,
   chosen: readonly Candidate[],
@@ -115,10 +144,12 @@ function best(
   let foundRank = Number.POSITIVE_INFINITY;
   for (const agent of candidates.values()) {
     if ((mustBeSettled && !agent.isSettled) || chosen.includes(agent)) continue;
-    // Ties are broken differently for each target. Otherwise the same agents would check together, and lose their majority together.
+    // Break ties differently for each target (host or URL to check). Otherwise many targets would get the same set of
+    // agents, and the failure of a few agents would leave all of them without a majority of results.
     const tieBreak = (fnvMix(agent.hash, targetHash) >>> 0) / 2 ** 32;
     const { name } = agent.row;
-    // Of those that refuse, the current ones stay: they report when that ends.
+    // If only agents that refuse to run the check are left, prefer those that are already assigned. An assigned agent
+    // keeps reporting, so the leader learns when it stops refusing.
     const rank = refusing.has(name)
       ? refusingRank + Number(!agents.includes(name))
       : sharing(target, agent, chosen) * loadMax + agent.load + tieBreak;
@@ -127,11 +158,17 @@ function best(
   return found;
 }
 
-/** More than the targets of one agent. */
+/**
+ * Weight that makes distributing the agents over the `spread` key (such as racks) always count more than their load. It
+ * is larger than any agent's load can be.
+ */
 const loadMax = 1e6;
 const refusingRank = 1e9;
 
-/** How many of `others` have the same value of the key `spread`. Agents without that key count as one group. */
+/**
+ * Counts the agents in `others` that have the same value as this agent for the metadata key `spread`. Agents without
+ * that key count as having the same value.
+ */
 function sharing({ spread }: Target, { row }: Candidate, others: readonly Candidate[]): number {
   return spread === '' ? 0 : others.filter((other) => other.row.meta?.[spread] === row.meta?.[spread]).length;
 }

@@ -1,7 +1,10 @@
-/** How the results of several agents become the status of one check of a target. */
+/**
+ * Combines the results of several agents into the status of one check of a target (a host or URL that has no agent of
+ * its own).
+ */
 import type { AgentView, TargetResult } from '../../proto/schema/rpc/fleet.ts';
 
-/** From the best to the worst. */
+/** The statuses that agents can vote for, from best to worst. */
 const severities: readonly string[] = ['passing', 'warning', 'critical'];
 
 /** What an assigned agent has reported for the current definition; undefined if it has reported nothing yet. */
@@ -9,29 +12,36 @@ export type AgentResult = Pick<TargetResult, 'status' | 'isConfirmed'> | undefin
 
 export interface Majority {
   readonly status: string;
-  /** All results are in, and no status has a majority. */
+  /** Whether all results have arrived but no status has a majority. */
   readonly isTie: boolean;
-  /** At least one agent runs the check. */
+  /** Whether at least one agent is running the check. */
   readonly isChecked: boolean;
-  /** An agent has no usable result yet, but will have one. */
+  /** Whether an agent has no usable result yet, but is expected to deliver one. */
   readonly isWaiting: boolean;
-  /** At least half of the agents, including the awaited ones, see something worse than `status`. */
+  /**
+   * Whether at least half of the assigned agents report something worse than `status`. Agents that have no result yet
+   * count toward the total.
+   */
   readonly isHalfWorse: boolean;
 }
 
-/** Whether a result counts for a check with the status `current`. */
+/** Whether an agent's result counts as a vote for a check whose status is `current`. */
 export function isUsable(result: AgentResult, current: string): boolean {
   if (result === undefined || !severities.includes(result.status)) return false;
-  // The thresholds of a check, such as failures_before_critical, also hold for an agent that has just taken over.
+  // A result that differs from the current status counts only once it is confirmed, that is, once the agent has seen it
+  // as often as `failures_before_critical` or a similar threshold requires. Otherwise an agent that has just taken over
+  // the check would bypass the threshold with its first result.
   return result.isConfirmed || result.status === current || !severities.includes(current);
 }
 
 /**
- * The status is the median of the results: critical if more than half are critical, passing if more than half are passing.
- * With an even number, any status between the two middle results stays as it is.
+ * Computes a check's status as the median of the agents' results: critical if more than half are critical, passing if
+ * more than half are passing. With an even number of results, the current status is kept if it lies between the two
+ * middle results.
  *
- * An agent whose result is still to come could have any, so the status changes only if it does so for all of them. Otherwise the
- * first agent to report, to a new leader or after a move, would be a majority by itself.
+ * A result that is still outstanding could be anything, so the status changes only if it would change whatever those
+ * results are. Otherwise the first agent to report to a new leader, or after a reassignment, would be a majority by
+ * itself.
  */
 export function majorityOf(current: string, reported: readonly AgentResult[]): Majority {
   const now = severities.indexOf(current);
@@ -58,7 +68,9 @@ export function majorityOf(current: string, reported: readonly AgentResult[]): M
   return { status: severities[next] ?? current, isTie, isChecked, isWaiting, isHalfWorse };
 }
 
-/** The output of the check: what the majority saw, and for a failure also who saw what. */
+/**
+ * Builds the check's output: the output of an agent in the majority and, for a failure, the status that each agent saw.
+ */
 export function outputOf(status: string, views: readonly AgentView[]): string {
   const agreeing = views.filter((view) => view.status === status);
   const { output = '' } = agreeing[0] ?? {};
@@ -67,7 +79,7 @@ export function outputOf(status: string, views: readonly AgentView[]): string {
   return `${output.trimEnd()}\n${agreeing.length} of ${views.length} ${agents}: ${summaryOf(views)}`.trim();
 }
 
-/** `web-1 critical, web-2 passing, web-3 no result yet` */
+/** Lists each agent's status, such as `web-1 critical, web-2 passing, web-3 no result yet`. */
 export function summaryOf(views: readonly AgentView[]): string {
   return views
     .map(({ node, status }) => `${node} ${status === 'pending' ? 'no result yet' : status}`)

@@ -1,7 +1,8 @@
 /**
- * The leader's part in checking targets. Each round it finds the agents that are available, gives each target its agents, and only then
- * compares their results with the catalog: so the agents that remain after a failure never decide without their replacements.
- * While nothing changes, nothing is written.
+ * The leader's task for targets, which are hosts or URLs that have no agent and are checked by several other agents.
+ * The task runs in rounds. In each round it finds the available agents, assigns agents to each target, and only then
+ * compares their results with the catalog. This order ensures that when agents fail, the remaining agents never decide
+ * a status without the replacements. Nothing is written to Raft while nothing changes.
  */
 
 import { isExpected } from '../../proto/errors.ts';
@@ -21,19 +22,31 @@ import { Reports } from './reports.ts';
 import { TargetStatuses } from './statuses.ts';
 
 const roundMs = 500;
-/** Between two rounds that reports cause. After a long round it is longer, so that rounds take at most a quarter of the time. */
+/**
+ * Minimum pause between two evaluations of the agents' results, which applies when new reports trigger an evaluation
+ * early. The pause is longer after a slow evaluation, so that evaluations take at most a quarter of the leader's time.
+ */
 const gatherMs = 50;
-/** An agent that has been available for this long takes its share of the targets of other agents. */
+/**
+ * How long an agent must have been available before the leader moves checks from other agents to it in order to even
+ * out the load.
+ */
 const settleMs = 60_000;
-/** While moves remain that only improve the load, they are planned again after this time. */
+/**
+ * Interval at which the leader plans again which agents check which hosts and URLs, as long as further reassignments
+ * may still even out the load.
+ */
 const replanMs = 5_000;
-/** Limits for one Raft command. */
+/** Maximum number of reassignments, and of status updates, in one Raft command. */
 const movesMax = 2_000;
 const updatesMax = 200;
 
 type Leader = Pick<LeaderContext, 'clock' | 'state' | 'propose' | 'gossip'>;
 
-/** One for each term. */
+/**
+ * Assigns the targets (hosts or URLs without an agent) to agents, and derives each target's status from the agents'
+ * results. One instance serves one term of the leader.
+ */
 export class TargetMonitor {
   readonly #leader: Leader;
   readonly #reports = new Reports();
@@ -41,9 +54,9 @@ export class TargetMonitor {
   readonly #changes: Notifier;
   /** Measures all waits for agents. A pause of this server does not count, because agents cannot report to it then. */
   readonly #running: RunningClock;
-  /** When each available agent became so. */
+  /** The time at which each available agent became available, by node name. */
   #availableSince = new Map<string, number>();
-  /** What the last plan was made from, and when to make the next one without a change. */
+  /** A fingerprint of the inputs of the last assignment plan, and when to plan again even if they have not changed. */
   #planned = { inputs: '', againMs: 0 };
   #hasNews = false;
 
@@ -55,7 +68,10 @@ export class TargetMonitor {
     void this.#run(signal);
   }
 
-  /** Returns false if the agent has to send all its results. */
+  /**
+   * Stores an agent's report. Returns false if the report cannot be used, in which case the agent must send all its
+   * results again.
+   */
   receive(report: ParamsOf<'targets.report'>): boolean {
     const isAccepted = this.#reports.receive(report);
     if (isAccepted) this.#noteRefusals(report);
@@ -78,7 +94,7 @@ export class TargetMonitor {
     }
   }
 
-  /** Whether the agent has reported this status for the check before. */
+  /** Whether the result has the same status as the agent's previous result for this check. */
   isRepetition(node: string, { target, check, revision, status }: TargetResult): boolean {
     return this.#reports.resultOf(node, target, check, revision)?.status === status;
   }
@@ -124,7 +140,8 @@ export class TargetMonitor {
   async #assign(signal: AbortSignal): Promise<void> {
     const { clock, state, propose } = this.#leader;
     const available = this.#availableAgents();
-    // The index of a row rises with its metadata and settings.
+    // Include `modifyIndex`, which rises when a node's metadata or settings change, so that such a change triggers a
+    // new plan.
     const agents = available.map(({ row, isSettled }) => `${row.name} ${row.modifyIndex} ${isSettled}`);
     const inputs = `${state().fleetRevision} ${this.#reports.refusalChanges} ${agents}`;
     if (inputs === this.#planned.inputs && this.#running.nowMs() < this.#planned.againMs) return;

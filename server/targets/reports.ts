@@ -1,12 +1,21 @@
-/** What the agents have reported about their targets, and which of them have stopped reporting. Only the leader has it, in memory. */
+/**
+ * Stores the check results that agents have reported for their targets (hosts or URLs without an agent), and detects
+ * agents that have stopped reporting. This data exists only in the leader's memory.
+ */
 
 import type { ParamsOf } from '../../proto/rpc.ts';
 import { targetCheckId } from '../../proto/schema/constants.ts';
 import { fleetDefinitionsMax, type TargetResult } from '../../proto/schema/rpc/fleet.ts';
 
-/** Agents report every 3 s. After this time without a report, the results of an agent are not fresh, and others take over. */
+/**
+ * If an agent sends no report for this long, its results are discarded and other agents take over the hosts and URLs
+ * that it was checking. Agents report every 3 s.
+ */
 const silentMsMax = 9_000;
-/** After this many agents have refused a target, no further ones are tried. */
+/**
+ * When agents refuse to run the checks of a target (a host or URL without an agent), the leader tries other agents, up
+ * to this many.
+ */
 const refusalsMax = 12;
 const nobody: ReadonlySet<string> = new Set();
 
@@ -14,24 +23,27 @@ interface Reporter {
   runId: string;
   sequence: number;
   silentMs: number;
-  /** By `targetCheckId`. */
+  /** The agent's latest result for each check, keyed by `targetCheckId`. */
   results: Map<string, TargetResult>;
 }
 
 export class Reports {
   readonly #reporters = new Map<string, Reporter>();
   readonly #silent = new Set<string>();
-  /** The agents that have refused a check of each target, also after they were replaced. */
+  /**
+   * For each target (a host or URL to check), the agents that have refused to run one of its checks. An agent stays
+   * listed after another agent has replaced it.
+   */
   readonly #refusals = new Map<string, { readonly revision: number; readonly agents: Set<string> }>();
-  /** Rises with each change of `refusing`. */
+  /** Counter that rises whenever an agent starts or stops refusing to run a check that it was assigned. */
   refusalChanges = 0;
 
-  /** Returns false if the report has only changes, and the earlier ones are missing. */
+  /** Stores an agent's report. Returns false if the report contains only changes and an earlier report is missing. */
   receive({ node, runId, sequence, isComplete, results }: ParamsOf<'targets.report'>): boolean {
     this.heardOf(node);
     const known = this.#reporters.get(node);
     const isSameRun = known?.runId === runId;
-    // A call that timed out may arrive after the next one.
+    // Ignore an old report. A call that timed out may still arrive after the next call.
     if (isSameRun && sequence <= known.sequence) return true;
     if (!isComplete && (!isSameRun || sequence !== known.sequence + 1)) return false;
     const all = isComplete ? new Map<string, TargetResult>() : known!.results;
@@ -41,7 +53,10 @@ export class Reports {
     return true;
   }
 
-  /** Call it for a report of an agent that the target has now. `isRefusing`: for at least one of its checks. */
+  /**
+   * Records whether an agent refuses to run at least one check of a target (a host or URL without an agent). Call it
+   * only for an agent that is currently assigned to the target.
+   */
   noteRefusal(target: string, revision: number, node: string, isRefusing: boolean): void {
     const agents = new Set(this.refusing(target, revision));
     if (agents.has(node) === isRefusing || (isRefusing && agents.size >= refusalsMax)) return;
@@ -55,7 +70,10 @@ export class Reports {
     return known?.revision === revision ? known.agents : nobody;
   }
 
-  /** Forgets the refusals of targets that are gone, and of agents that are not available: they may return with other settings. */
+  /**
+   * Forgets that an agent refused to run a check if the checked host or URL was removed, or if the agent is
+   * unavailable. An unavailable agent may return with settings that allow the check.
+   */
   forgetRefusals(targets: ReadonlyMap<string, unknown>, available: ReadonlyMap<string, unknown>): void {
     for (const [target, { agents }] of this.#refusals) {
       for (const node of agents) if (!available.has(node)) agents.delete(node);
@@ -63,12 +81,16 @@ export class Reports {
     }
   }
 
-  /** The agent reaches the leader, so it can have targets again. */
+  /** Records that the agent can reach the leader, so that it may again be assigned hosts and URLs to check. */
   heardOf(node: string): void {
     this.#silent.delete(node);
   }
 
-  /** Counts `passedMs` of silence for all agents that have targets or have reported. `exists`: the node is in the catalog. */
+  /**
+   * Adds `passedMs` to the time since each agent's last report, and marks the agents that have been silent for too
+   * long. It covers the agents that have reported before or have been assigned something to check. `exists` tells
+   * whether a node is in the catalog.
+   */
   count(passedMs: number, assigned: ReadonlyMap<string, unknown>, exists: (node: string) => boolean): void {
     for (const node of assigned.keys()) {
       if (this.#reporters.has(node) || this.#silent.has(node)) continue;
@@ -83,7 +105,10 @@ export class Reports {
     for (const node of this.#silent) if (!exists(node)) this.#silent.delete(node);
   }
 
-  /** An agent that had no targets has not reported either, so its time begins now. */
+  /**
+   * Restarts the report timeout of an agent that has just been assigned its first hosts or URLs to check, because it
+   * had nothing to report before.
+   */
   assigned(node: string): void {
     const reporter = this.#reporters.get(node);
     if (reporter?.results.size === 0) reporter.silentMs = 0;
@@ -93,7 +118,10 @@ export class Reports {
     return this.#silent.has(node);
   }
 
-  /** Undefined if the agent has reported nothing for this revision of the target. */
+  /**
+   * Returns the agent's latest result for one check of a target (a host or URL without an agent). Returns undefined if
+   * the agent has reported no result for this version (`revision`) of the target's definition.
+   */
   resultOf(node: string, target: string, check: string, revision: number): TargetResult | undefined {
     const result = this.#reporters.get(node)?.results.get(targetCheckId(target, check));
     return result?.revision === revision ? result : undefined;

@@ -1,4 +1,8 @@
-/** Compares the majority for each check of a target with the catalog, and finds what has lasted too long: a tie, or no result at all. */
+/**
+ * Determines the status of each check of a target (a host or URL that several agents check) from the majority of the
+ * agents' results, and compares it with the status in the catalog. Also detects when a tie between the agents, or a
+ * lack of any result, has lasted too long.
+ */
 
 import { builtInChecks, isReservedCheckId } from '../../proto/schema/built-in-checks.ts';
 import type { CheckRow } from '../../proto/schema/catalog.ts';
@@ -16,10 +20,16 @@ import { AwaitedAgents, restartMs } from './awaited.ts';
 import { isUsable, type Majority, majorityOf, outputOf, summaryOf } from './majority.ts';
 import type { Reports } from './reports.ts';
 
-/** A tie or a lack of results is a problem after this many intervals. A check with `cron` counts as one with this interval. */
+/**
+ * A tie between the agents that run a check, or a lack of any result, is reported after this many check intervals. For
+ * a check with `cron`, `cronIntervalMs` is used as the interval.
+ */
 const intervalsMax = 3;
 const cronIntervalMs = 60_000;
-/** Bounds of the time without any result. The lower one is for a takeover or a restart of the only agent. */
+/**
+ * Lower and upper bound of the time without any result after which a check becomes stale. The lower bound leaves time
+ * for another agent to take over, or for the only agent to restart.
+ */
 const uncheckedMsMin = 15_000;
 const uncheckedMsMax = 60_000;
 
@@ -29,13 +39,20 @@ type Check = Pick<TargetUpdate, 'check' | 'status' | 'output'>;
 export class TargetStatuses {
   readonly #leader: Leader;
   readonly #reports: Reports;
-  /** Since when a check has had a tie, or no agent, by `tie TARGET/CHECK` and `unchecked TARGET/CHECK`. Each round makes it anew. */
+  /**
+   * The time since which the agents have been tied about a check, or since which no agent has been running it. The keys
+   * are `tie TARGET/CHECK` and `unchecked TARGET/CHECK`. Each call of `compare` rebuilds the map.
+   */
   #since = new Map<string, number>();
-  /** By the definition of a target and the id of its check, so that a changed definition starts all waits again. */
+  /**
+   * Tracks how long the leader has waited for missing results, by the definition of the target (the host or URL to
+   * check) and then by check id. A changed definition is a new key, so it restarts all waits.
+   */
   readonly #awaited = new WeakMap<FleetRow, Map<string, AwaitedAgents>>();
   /**
-   * By target: how many agents it had before it lost some without a replacement, and until when they are awaited. The restart of an
-   * agent must not leave the others to decide.
+   * The targets (hosts or URLs to check) that have lost agents for which there is no replacement. Each entry holds the
+   * former number of agents, and the time until which the lost agents still count toward the majority. Without this
+   * wait, restarting two of three agents would let the third decide the status alone.
    */
   readonly #lost = new Map<string, { readonly agents: number; readonly untilMs: number }>();
 
@@ -44,7 +61,10 @@ export class TargetStatuses {
     this.#reports = reports;
   }
 
-  /** Adds the changes of the catalog to `updates`. `rows` are all targets and cron jobs. */
+  /**
+   * Compares the agents' results with the catalog, and appends the necessary catalog changes to `updates`. `rows` must
+   * contain the definitions of all targets (hosts or URLs without an agent) and cron jobs.
+   */
   *compare(rows: readonly FleetRow[], nowMs: number, updates: TargetUpdate[]): Work<void> {
     for (const [name, { untilMs }] of this.#lost) if (untilMs <= nowMs) this.#lost.delete(name);
     const before = this.#since;
@@ -57,7 +77,11 @@ export class TargetStatuses {
     this.#since = since;
   }
 
-  /** Call it before the target gets fewer agents than it should have. */
+  /**
+   * Call this just before a target (a host or URL to check) loses agents that cannot be replaced. For the next
+   * `restartMs`, its majority is still computed from the old number of agents, in case the lost agents are only
+   * restarting.
+   */
   noteLoss(name: string, nowMs: number): void {
     const agents = Math.max(this.#agents({ name }).length, this.#lost.get(name)?.agents ?? 0);
     this.#lost.set(name, { agents, untilMs: nowMs + restartMs });
@@ -84,7 +108,7 @@ export class TargetStatuses {
   ): void {
     const { name, revision } = row;
     const { catalog, fleet } = this.#leader.state();
-    // An `apply` may have replaced it since the round began.
+    // Skip this definition if a `rollcall apply` has replaced it since the comparison began.
     if (fleet.targets.get(name) !== row) return;
     const update = (check: Check, views: readonly AgentView[] | null) => {
       const evidence = views && {
@@ -100,7 +124,7 @@ export class TargetStatuses {
       const definition = target?.checks.find((each) => each.definition.id === id)?.definition;
       this.#noteAwaited(row, check, definition, nowMs);
       const { status, isChecked, isWaiting, ...majority } = this.#majority(row, id, current);
-      // When half of the agents see a failure, it does not matter whether the others contradict them or say nothing.
+      // If half of the agents see a failure, treat that as a tie, whether the other agents disagree or have no result.
       const isTie = majority.isTie || majority.isHalfWorse;
       isDecided &&= !isTie && !isWaiting;
       if (status !== current) {
@@ -130,7 +154,7 @@ export class TargetStatuses {
     } else if (hasTie && isDecided) update({ check: disagreement.id, status: '', output: '' }, null);
   }
 
-  /** Counts how long each agent has had no usable result for this check. */
+  /** Updates how long the leader has waited for a usable result from each agent that is assigned to this check. */
   #noteAwaited(
     row: FleetRow,
     { id, status }: CheckRow,
@@ -141,7 +165,9 @@ export class TargetStatuses {
     const results = agents.map((node) => this.#reports.resultOf(node, row.name, id, row.revision));
     const usable = results.filter((result) => isUsable(result, status)).length;
     const expected = Math.max(1, agents.length, this.#lost.get(row.name)?.agents ?? 0);
-    // A stale check hides nothing, and agents that return to it need their whole time.
+    // Stop timing the wait for missing results when all results are usable, or when the check is stale and has no
+    // usable result at all. In the second case waiting cannot hide a failure, and agents that start reporting again
+    // should get the full waiting time.
     if (usable === expected || (usable === 0 && status === 'stale')) {
       this.#awaited.get(row)?.delete(id);
       return;
@@ -153,8 +179,10 @@ export class TargetStatuses {
   }
 
   /**
-   * The output is that of the last change of the status, unless it has become false: because the definition is another one, or the
-   * agents of a failing check see something else than it says. Otherwise each new response time would be a write.
+   * Returns the output to store for a check whose status has not changed. Normally that is the output of the last
+   * status change, because otherwise every new response time would cause a Raft write. The output is replaced only if
+   * it has become wrong: the check's definition has changed, or the output of a failing check lists statuses that the
+   * agents no longer report.
    */
   #newerOutput(row: FleetRow, { id, status, output, modifyIndex }: CheckRow): string {
     const isOfOldDefinition = modifyIndex <= row.revision;
@@ -165,7 +193,10 @@ export class TargetStatuses {
     return output.endsWith(summaryOf(views)) && !isOfOldDefinition ? output : outputOf(status, views);
   }
 
-  /** The servers refuse an agent that has the name of a target or cron job, and its own log would be the only sign of that. */
+  /**
+   * Adds or removes a warning that an agent has the same node name as this cron job or target (a host or URL that other
+   * agents check). The servers refuse such an agent, and without the warning only that agent's log would show it.
+   */
   #compareName({ name, revision }: FleetRow, updates: TargetUpdate[]): void {
     const { gossip, state } = this.#leader;
     const { id } = builtInChecks.nameConflict;
@@ -203,7 +234,9 @@ export class TargetStatuses {
     const majority = majorityOf(current, reported);
     const lost = (this.#lost.get(row.name)?.agents ?? 0) - reported.length;
     if (lost <= 0 || majority.status === current) return majority;
-    // A tie among the remaining agents still counts from its start.
+    // Compute the status again as if the agents that were just lost had not voted yet, so that the remaining agents
+    // cannot decide alone. Keep the original `isTie`, so that a tie among the remaining agents is timed from when it
+    // began.
     const { status, isHalfWorse } = majorityOf(current, [...reported, ...Array<undefined>(lost)]);
     return { ...majority, status, isHalfWorse, isWaiting: majority.isWaiting || status === current };
   }

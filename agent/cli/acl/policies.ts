@@ -83,7 +83,9 @@ async function bodyOf({ name, description, rules, validDatacenter }: PolicyOptio
   };
 }
 
-/** As in Consul: `@FILE`, `-`, or the rules themselves. */
+/**
+ * Returns the text of `--rules`. As in Consul, the value is `@FILE`, `-` for standard input, or the rules themselves.
+ */
 async function readRules(text: string): Promise<string> {
   if (text !== '-' && !text.startsWith('@')) return text;
   try {
@@ -93,7 +95,7 @@ async function readRules(text: string): Promise<string> {
   }
 }
 
-/** By the beginning of its id, or by its name. */
+/** Finds the one policy whose id begins with `--id`, or whose name is `--name`. */
 async function find(api: Api, { id, name }: PolicyOptions): Promise<Policy> {
   if (id === undefined && name === undefined) throw new Exit(exitUsage, 'use --id or --name');
   const found = (await api.json('/v1/acl/policies')).filter(({ ID, Name }) =>

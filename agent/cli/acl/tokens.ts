@@ -110,7 +110,7 @@ function bodyOf(options: TokenOptions) {
   };
 }
 
-/** By the beginning of its accessor id. */
+/** Finds the one token whose accessor id begins with `id`. */
 async function find(api: Api, id: string): Promise<Token> {
   const found = await api.json('/v1/acl/tokens');
   const beginning = id === 'anonymous' ? anonymousId : id.toLowerCase();

@@ -23,7 +23,7 @@ export function command(io: Io): Command {
   });
 }
 
-/** Options of `rollcall agent`, also used by `rollcall config explain`. */
+/** Adds the options of `rollcall agent` to a command. `rollcall config explain` uses them too. */
 export function withAgentFlags(command: Command): Command {
   return command
     .option(
@@ -61,7 +61,7 @@ export function requestOf(options: Options): LoadRequest {
   return { paths: config, flags };
 }
 
-/** Loads the configuration and prints its problems. Throws `Exit` if there is an error. */
+/** Loads the configuration and prints its errors and warnings. Throws `Exit` if there is an error. */
 export async function loadOrExit(
   request: LoadRequest,
   io: Io,

@@ -1,4 +1,7 @@
-/** `rollcall apply PATH…`: stores fleet checks, targets and cron jobs on the servers. */
+/**
+ * `rollcall apply PATH…`: stores definitions on the servers. These are fleet checks (checks for many hosts), targets
+ * (nodes without an agent, which other agents check) and cron jobs.
+ */
 
 import { Command } from 'commander';
 import { redactor } from '../../../proto/text/redact.ts';
@@ -58,12 +61,12 @@ const kindNames = { fleet_checks: 'fleet check', targets: 'target', cron_jobs: '
 function linesOf({ Action, Kind, Name, Before, After, Hosts }: Change): string[] {
   const title = `${signs[Action]} ${kindNames[Kind]} ${Name}${Hosts === null ? '' : `, on ${hostsText(Hosts)}`}`;
   if (Action !== 'change') return [title];
-  // The output of this command often ends up in the log of a pipeline.
+  // Hide credentials, because this command's output often ends up in the log of a CI pipeline.
   const redact = redactor(credentialsIn(namedValues([Before, After], '')));
   return [title, ...differences(Before, After, '').map((line) => redact(line))];
 }
 
-/** Each single value with the nearest key above it. */
+/** Lists every scalar in `value`, each paired with the nearest key above it. */
 function namedValues(value: unknown, key: string): Array<[string, unknown]> {
   if (Array.isArray(value)) return value.flatMap((item) => namedValues(item, key));
   return isRecord(value)

@@ -1,4 +1,7 @@
-/** `rollcall check run ID`: makes an agent run a check now. The result changes the status like any other. */
+/**
+ * `rollcall check run ID`: makes an agent run a check now. The result affects the check's status like the result of a
+ * scheduled run.
+ */
 import { Command } from 'commander';
 import type { ApiCheckRun } from '../../http/consul/agent-checks-schemas.ts';
 import type { ApiLocalCheck } from '../../http/consul/row-schemas.ts';
@@ -8,7 +11,7 @@ import { list, unknownName } from '../names.ts';
 import { checkResultLines } from '../output/format-check-result.ts';
 import { Exit, exitFailed, type Io, stripControlChars } from '../terminal.ts';
 
-/** The agent responds when the run has ended, and the check has its own timeout. */
+/** The request needs no timeout: the agent responds when the run has ended, and the check has its own timeout. */
 const noTimeout = 0;
 
 export function command(io: Io): Command {
@@ -45,7 +48,10 @@ async function* runAll(api: Api, name: string): AsyncGenerator<ApiCheckRun> {
   yield first;
 }
 
-/** TTL checks cannot be run. Throws `unknownCheck` if there is nothing better to say. */
+/**
+ * Returns the ids of the service's checks, except TTL checks, which cannot be run. Rethrows `unknownCheck` if the agent
+ * lists no checks at all.
+ */
 async function checksOfService(api: Api, name: string, unknownCheck: HttpError): Promise<string[]> {
   const checks = (await list<ApiLocalCheck>(api, '/v1/agent/checks')) ?? [];
   if (checks.length === 0) throw unknownCheck;

@@ -20,7 +20,7 @@ interface Options extends SharedOptions {
   readonly repeat: number;
 }
 
-/** The default of an agent. */
+/** Maximum size of the output of one check run. It equals an agent's default `check_output_max_size`. */
 const outputBytesMax = 4_096;
 const repeatMax = 10_000;
 
@@ -61,7 +61,7 @@ async function test(target: string, options: Options, io: Io): Promise<void> {
       }
     });
   } finally {
-    // Also kills processes that a script has left behind.
+    // Stopping the sandbox also kills processes that a script has left behind.
     await ports.sandbox.stop();
   }
   if (last?.result.status !== 'passing') throw new Exit(exitFailed);
@@ -75,7 +75,9 @@ function onlyCheck(service: string, checks: readonly CheckDefinition[]): CheckDe
   );
 }
 
-/** The check with this id or of this service, or the only check if `id` is ''. */
+/**
+ * Finds the check to test. `id` is a check id, or a service that has one check, or '' if the file has only one check.
+ */
 function findCheck(loaded: LoadResult, id: string): CheckDefinition {
   const checks = allChecks(loaded.definitions);
   const ofService = loaded.definitions.services
@@ -104,7 +106,10 @@ function findCheck(loaded: LoadResult, id: string): CheckDefinition {
   return chosen;
 }
 
-/** Alias and clock checks need a running agent. */
+/**
+ * Stand-ins for the data that alias checks and clock checks normally get from a running agent, because `check test`
+ * runs without one.
+ */
 const withoutAgent = {
   aliases: {
     checksOf: () =>

@@ -13,7 +13,10 @@ import { type Io, stripControlChars } from '../terminal.ts';
 import { type WatchOptions, watch, withWatch } from '../watch.ts';
 
 type AddedKeys = 'RollcallStatus' | 'LastChange' | Exclude<keyof ApiLocalCheck, keyof CatalogCheck>;
-/** Agents of Consul lack the keys that rollcall adds, and only `--local` has those of a local check. */
+/**
+ * A check as this command receives it from the API. Some keys are optional: Consul agents do not send the keys that
+ * rollcall adds, and keys such as `Interval` are sent only with `--local`.
+ */
 type ApiCheck = Omit<ApiLocalCheck, AddedKeys> & Partial<Pick<ApiLocalCheck, AddedKeys>>;
 
 interface Options extends SharedOptions, WatchOptions {
@@ -24,7 +27,7 @@ interface Options extends SharedOptions, WatchOptions {
 }
 
 const nameFields = ['Node', 'ServiceID', 'ServiceName', 'CheckID', 'Name'] as const;
-/** Worst status first. */
+/** The check statuses, from worst to best. */
 const order = ['critical', 'stale', 'warning', 'maintenance', 'pending', 'passing'];
 
 export function command(io: Io): Command {
@@ -73,7 +76,7 @@ async function show(name: string | undefined, options: Options, io: Io): Promise
   if (name !== undefined) for (const check of checks) await printOutput(check, io);
 }
 
-/** The table has only the first line. */
+/** Prints a check's whole output. The table shows only its first line. */
 async function printOutput(check: ApiCheck, io: Io): Promise<void> {
   const text = textOf(check).trimEnd();
   if (text === '') return;
@@ -92,7 +95,10 @@ function namesOf(check: ApiCheck): string[] {
   return nameFields.map((field) => check[field]).filter(Boolean);
 }
 
-/** The servers select. The result can have more than is asked for: their statuses are those of Consul. */
+/**
+ * Fetches the checks, filtered by the servers as far as possible. The caller must filter by status again, because the
+ * API uses Consul's statuses: a request for `critical` also returns checks that are stale or in maintenance.
+ */
 async function read(name: string | undefined, options: Options, api: Api): Promise<readonly ApiCheck[]> {
   const { local, node, status = 'any' } = options;
   if (local) return Object.values(await api.json('/v1/agent/checks'));
@@ -114,7 +120,7 @@ function statusOf(check: ApiCheck): string {
   return check.RollcallStatus ?? check.Status;
 }
 
-/** Age of a status from before the agent's start. */
+/** Returns a suffix such as " (5m old)" if the status was restored from before the agent's start, otherwise ''. */
 function ageOf({ Restored = false, LastResult = '' }: ApiCheck): string {
   if (!Restored) return '';
   const seconds = Math.max(0, Math.round((Date.now() - Date.parse(LastResult)) / 1_000));

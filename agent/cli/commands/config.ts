@@ -56,13 +56,13 @@ export function command(io: Io): Command {
   return config;
 }
 
-/** Throws `Exit` if there is an error. */
+/** Prints the configuration's errors and warnings, and throws `Exit` if there is an error. */
 async function reportProblems(problems: readonly Problem[], io: Io): Promise<void> {
   for (const problem of problems) await io.printError(`${stripControlChars(formatProblem(problem))}\n`);
   if (problems.some((problem) => problem.level === 'error')) throw new Exit(exitFailed);
 }
 
-/** Existing files are not overwritten. */
+/** Writes the converted files to `folder`. Fails rather than overwrite an existing file. */
 async function writeFiles(files: readonly ConvertedFile[], folder: string): Promise<void> {
   try {
     await mkdir(folder, { recursive: true });

@@ -46,13 +46,13 @@ async function printUrl(name: string, options: SharedOptions, io: Io): Promise<v
   await (options.format === 'json' ? printJson(io, { Name: name, URL: url }) : io.print(`${url}\n`));
 }
 
-/** By the name of the job. */
+/** Returns the secret URL of each cron job, keyed by the job's name. */
 async function readUrls(api: Api): Promise<Map<string, string>> {
   const paths = await api.json('/v1/cron-jobs/paths');
   return new Map(Object.entries(paths).map(([name, path]) => [name, api.base + path]));
 }
 
-/** `2026-12-24 22:00Z` */
+/** Formats a time like `2026-12-24 22:00Z`, or as `-` if there is none. */
 function minuteOf(iso: string): string {
   return iso === '' ? '-' : `${iso.slice(0, 16).replace('T', ' ')}Z`;
 }

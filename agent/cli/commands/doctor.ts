@@ -49,14 +49,16 @@ async function askAgent(options: SharedOptions, io: Io): Promise<Diagnosis> {
   } catch (error) {
     if (!(error instanceof Exit) || error.code !== exitFailed) throw error;
     const configDir = error instanceof HttpError ? undefined : findEnrolledConfig(api.base, io);
-    // The agent of an enrolled host may not start at all, for example because the host was removed.
+    // The agent did not answer. If this host was enrolled with a join token, its configuration folder is known, so
+    // examine the host without the agent. The agent may be unable to start, for example because the host was removed
+    // from the cluster.
     if (configDir !== undefined) {
       const { Node, Findings } = await examineHost({ config: [configDir] }, io);
       return { Node, Findings: [{ Subject: 'agent', ...critical(error.message, '') }, ...Findings] };
     }
     const local =
       'To examine this host without the agent, pass the options of the agent: rollcall doctor --config PATH --data-dir PATH';
-    // An agent needs a server to verify any other token.
+    // Suggest the recovery token, because it is the only token that an agent can verify without a server.
     const recovery = `Use the token of acl.tokens.agent_recovery. ${local}`;
     const status = error instanceof HttpError ? error.status : 0;
     const advice = status === 403 ? adviceFor(error.message) || recovery : status >= 500 ? recovery : local;
@@ -65,7 +67,7 @@ async function askAgent(options: SharedOptions, io: Io): Promise<Diagnosis> {
 }
 
 async function examineHost(flags: Parameters<typeof requestOf>[0], io: Io): Promise<Diagnosis> {
-  // Loaded first, because the user of the agent may not be able to read this program.
+  // Import this before switching to the agent's user, who may not be able to read this program's files.
   const { diagnose } = await import('../../doctor/diagnose.ts');
   const { config, problems, unit } = await loadAsAgent(requestOf(flags), io);
   const asFinding = (problem: Problem) => ({
@@ -79,14 +81,16 @@ async function examineHost(flags: Parameters<typeof requestOf>[0], io: Io): Prom
     null,
     unit && { ...unit, read: hostOfService(unit).read },
   );
-  // Both find ports that are in use.
+  // `startProblemsOf` and `diagnose` both report ports that are in use, so drop the duplicates.
   const isNew = ({ message }: Problem) => !Findings.some(({ Message }) => Message.includes(message));
   return { Node, Findings: [...[...problems, ...ofStart.filter(isNew)].map(asFinding), ...Findings] };
 }
 
 /**
- * Root first becomes the user of the agent, for good. The findings then apply to that user. Also, that user controls the data
- * directory, and must not get root to follow a link there and to send a private file as the token of the agent.
+ * Loads the configuration as the agent's user. If the command runs as root, it first switches to that user permanently,
+ * so that the findings reflect that user's permissions. The switch also protects root. The agent's user controls the
+ * data directory, and could replace the token file with a symlink to a file that only root may read. Root would then
+ * send that file's content as the token.
  */
 async function loadAsAgent(request: LoadRequest, io: Io): Promise<LoadResult & { unit?: ServiceUnit }> {
   const service = await serviceWith(request.paths, io);
@@ -111,7 +115,10 @@ function formatDiagnosis({ Node, Findings }: Diagnosis, display: Display): strin
   return Findings.map((finding) => formatFinding(finding, display)).join('') + summary;
 }
 
-/** Unlike in a table, no text is cut. A command in backticks stays on one line, so that it can be copied. */
+/**
+ * Formats one finding, wrapping long text instead of cutting it. A command in backticks stays on one line, so that it
+ * can be copied.
+ */
 function formatFinding({ Status, Subject, Message, Advice }: Finding, { columns, colors }: Display): string {
   const [status, subject] = [stripControlChars(Status).padEnd(10), stripControlChars(Subject).padEnd(14)];
   const indent = ' '.repeat(status.length + subject.length);

@@ -50,9 +50,9 @@ interface Attempt {
 }
 
 interface Outcome {
-  /** Whether more has changed than the list of servers. */
+  /** Whether the agent must be restarted, because more than the list of servers has changed. */
   readonly needsRestart: boolean;
-  /** A line for the output, or ''. */
+  /** An extra line for the command's output, or ''. */
   readonly note: string;
   readonly gossipKeys: readonly string[];
   readonly servers: readonly ServerAddresses[];
@@ -169,7 +169,8 @@ async function enroll(attempt: Attempt): Promise<Outcome> {
   const isComplete =
     plan.exists && !files.hasChanged && validity !== null && validity.untilWallMs > Date.now();
   const isEnrolled = answer.outcome === 'refused' && answer.isEnrolled;
-  // Configuration management repeats the command long after the token has expired.
+  // A refused join token is not an error if this host is already enrolled. Configuration management tools repeat this
+  // command long after the token has expired.
   if (isEnrolled && isComplete) {
     const note = `The token was not needed, and works for no other host (${reason.replace(/: run .*/, '')}).\n`;
     const reply = await askWithOwnCertificate(attempt);
@@ -201,7 +202,8 @@ async function askWithOwnCertificate({ token: { role }, cluster, plan, files, cl
 }
 
 async function ask({ token, cluster, plan, files, clusterId, waitMs }: Attempt) {
-  // They are on disk before the request, so that a repetition after a lost answer is recognized by its key.
+  // Write the host's private key and token secrets to disk before sending the request. If the answer is lost, the retry
+  // uses the same key, and the servers recognize the host by it.
   const { key, secretHashes } = await files.secrets(token.role);
   const host = { node: plan.config.nodeName, role: token.role, secretHashes };
   const own = { key, cert: await selfSign(key) };
@@ -223,16 +225,21 @@ async function install({ token: { role }, cluster, plan, files }: Attempt, grant
   else await files.write(paths.caKey, grant.caKey);
   const formerRole: Role = role === 'server' ? 'client' : 'server';
   await files.remove(files.adminTokenPath(formerRole));
-  // After a rotation the agent gets the new key from the servers, and keeps it in its own keyring.
+  // Do not overwrite an existing gossip key file. If the cluster's key has been rotated since, the agent fetches the
+  // new key from the servers and stores it in its own keyring.
   await files.readOrCreate(paths.gossipKey, () => grant.gossipKey);
-  // That keyring replaces the configured key. Without a configuration it is from a cluster that was set up by hand.
+  // A keyring file overrides the configured key. If there is no `enrollment.yaml` yet, that keyring is left over from a
+  // cluster that was set up by hand.
   if (!plan.exists) await files.remove(join(files.dataDir, 'local', 'gossip.keyring'));
   const validity = await certificateValidity(files, cluster.ca);
   const isCurrent = validity !== null && !isDue(validity, Date.now());
   if (!isCurrent) await files.write(paths.certificate, grant.certificate);
 }
 
-/** Writes the configuration last, so that no agent starts with a part of its files. A running agent finds the new list by itself. */
+/**
+ * Writes the list of servers and then `enrollment.yaml`. That file is written last, so that an agent cannot start
+ * before all the files that it refers to exist. A running agent picks up the new server list by itself.
+ */
 async function storeServers(
   { plan, files }: Attempt,
   servers: readonly ServerAddresses[],
@@ -240,7 +247,8 @@ async function storeServers(
 ): Promise<void> {
   const stored = (await files.read(files.paths.servers))?.split('\n') ?? [];
   const addresses = servers.map(({ rpc }) => rpc);
-  // The agent writes this file too, in another order.
+  // Rewrite the server list only if an address is missing from it. Ignore the order, because the agent also writes this
+  // file and orders it differently.
   if (!addresses.every((address) => stored.includes(address)))
     await files.write(files.paths.servers, formatServerList(addresses));
   // The only server of a cluster has nobody to join, and keeps `bootstrap_expect`.
@@ -248,16 +256,20 @@ async function storeServers(
   await files.writeConfiguration(plan.textWith({ join, certificateTtl }));
 }
 
-/** A warning if other hosts cannot reach this one, or if that could not be tested; otherwise ''. */
+/**
+ * Tests whether other hosts can reach this host. Returns a warning if they cannot or if the test was not possible, and
+ * otherwise ''.
+ */
 async function testReachability({ plan, files }: Attempt, outcome: Outcome): Promise<string> {
   if (outcome.servers.length === 0) return '';
   const { paths } = files;
   const isAgentRunning = (await lockOwner(files.dataDir)) !== null;
   const later =
     'Run `rollcall doctor` when the agent has joined, to test whether other hosts can reach this one.';
-  // Such an agent holds the ports, and may have another key or address than the server would test.
+  // Skip the test while an agent is running with the configuration from before this enrollment. That agent occupies the
+  // ports, and may use a different gossip key or address than the server would test.
   if (isAgentRunning && (outcome.needsRestart || outcome.member === null)) return later;
-  // `plan.config` lacks the certificate files.
+  // Load the configuration again, because `plan.config` was built without the certificate files.
   const { config } = await loadConfig({ paths: [files.configDir], flags: {} });
   const { Status, Message, Advice } = await examineReachability({
     config: config ?? plan.config,
@@ -270,14 +282,17 @@ async function testReachability({ plan, files }: Attempt, outcome: Outcome): Pro
   return Status === 'skipped' ? `${Message} ${later}` : `Warning: ${Message} ${Advice}`;
 }
 
-/** Null if the host has no certificate for its key. */
+/** Returns the validity period of the host's certificate, or null if the host has no certificate for its key. */
 async function certificateValidity(files: HostFiles, ca: string) {
   const certificate = (await files.read(files.paths.certificate)) ?? '';
   const key = (await files.read(files.paths.key)) ?? '';
   return attempted(() => isCertificateFor(certificate, { ca, key })) ? validityOf(certificate) : null;
 }
 
-/** Undefined for a damaged file, which is then written again. */
+/**
+ * Returns the result of `parse`, or undefined if it throws. Parsing fails if a certificate or key file is damaged, and
+ * the command then writes that file again.
+ */
 function attempted<T>(parse: () => T): T | undefined {
   try {
     return parse();

@@ -108,16 +108,21 @@ async function showEvents(given: Options, io: Io): Promise<void> {
   for await (const record of withExitErrors(api, records)) {
     isEmpty = false;
     await print(record, options, io);
-    // Breaking out of the loop leaves the event unacknowledged.
+    // If the `--exec` command was interrupted, leave the loop. The event then stays unacknowledged, so a cursor
+    // delivers it again.
     if (command !== null && 'Kind' in record && !(await command.run(record))) break;
   }
-  // A removed node may still have events.
+  // Report unknown node or service names only if no event was found, because a node that was removed from the catalog
+  // may still have events.
   if (isEmpty && !follow) await explainNoEvents(api, options, io);
   if (signal.aborted && !follow) throw new Exit(exitFailed, 'stopped before the end');
   if (command !== null && command.skipped > 0) throw new Exit(exitFailed);
 }
 
-/** `--check SERVICE` selects the checks that the service has now. `--local` must not wait for servers. */
+/**
+ * Expands `--check SERVICE` to the ids of that service's current checks. This is skipped with `--local`, which must
+ * work without servers.
+ */
 async function withChecksOfServices(api: Api, options: Options): Promise<Options> {
   if (options.check === undefined || options.local) return options;
   const ids = new Set(options.check);
@@ -136,13 +141,13 @@ async function explainNoEvents(api: Api, options: Options, io: Io): Promise<void
   for (const name of node) await requireNode(api, name);
   for (const name of local ? [] : [...service, ...check]) {
     const known = await similarNames(api, checkNameFields, name);
-    // No error: a service that was removed may still have events.
+    // Only warn, because a removed service may still have events.
     if (known?.includes(name) === false)
       await io.printError(`rollcall: ${unknownName('service or check', name, known).message}\n`);
   }
 }
 
-/** The node may be added later, so the command still waits for its events. */
+/** Warns about unknown `--node` names. They are no error with `--follow`, because the node may be added later. */
 async function warnOfUnknownNodes(api: Api, { node = [] }: Options, io: Io): Promise<void> {
   for (const name of node) {
     await requireNode(api, name).catch((error) => io.printError(`rollcall: ${messageOf(error)}\n`));
@@ -165,7 +170,8 @@ async function* fromLog(api: Api, options: Options, signal: AbortSignal, io: Io)
     signal,
   };
   if (follow) {
-    // Fails now if the agent is not reachable. Later the client reconnects.
+    // Make one plain request first, so that the command fails at once if the agent is unreachable. The client for
+    // `--follow` would keep reconnecting instead.
     await api.get('/v1/events', { limit: '1' });
     yield* makeFollowingClient(api, io).records(cursor === undefined ? start : { ...start, cursor });
   } else if (after !== undefined) yield* makeClient(api).read(start);
@@ -173,7 +179,10 @@ async function* fromLog(api: Api, options: Options, signal: AbortSignal, io: Io)
   else if (last > 0) yield* await newestMatching(api, options, signal);
 }
 
-/** The last events that match, oldest first, with the gaps between and after them. */
+/**
+ * Returns the newest events that match the filters, oldest first. The result also has a record for each gap (a range of
+ * offsets that is missing from the event log) between or after those events.
+ */
 async function newestMatching(api: Api, options: Options, signal: AbortSignal): Promise<Shown[]> {
   const events: HealthEvent[] = [];
   let gaps: GapRecord[] = [];
@@ -194,7 +203,8 @@ async function* fromGossip(api: Api, options: Options, signal: AbortSignal, io: 
 
 async function print(record: Shown, options: Options, io: Io): Promise<void> {
   if (options.format === 'json') return io.print(`${JSON.stringify(record)}\n`);
-  // Positions are useful only to programs.
+  // A `Position` record only reports how far the stream has read. That is useful only to programs, so the text output
+  // omits it.
   if (!('Position' in record))
     await io.print(`${formatRecord(record, { display: io.display, isLive: options.follow === true })}\n`);
 }

@@ -1,4 +1,7 @@
-/** `rollcall force-leave NODE`: retires a failed or stopped node, sets it to "left", and with `--prune` removes it. */
+/**
+ * `rollcall force-leave NODE`: tells the cluster to stop expecting a failed or stopped node back, and sets its state to
+ * "left". `--prune` also removes it from the member list.
+ */
 import { Command } from 'commander';
 import { tryParseJson } from '../../../proto/text/try-parse-json.ts';
 import { isRecord } from '../../../proto/type-guards.ts';
@@ -43,7 +46,7 @@ export function command(io: Io): Command {
         });
       if (options.revoke && !isRevoked)
         await io.printError(`${stripControlChars(node)} is not enrolled, or is revoked already.\n`);
-      // The token of this command may have been one of that node.
+      // Ignore errors after a revocation: this command's own token may have belonged to the revoked node.
       const members = await api
         .json('/v1/agent/members', { filter: anyEquals(['Name'], node) })
         .catch((error) => {

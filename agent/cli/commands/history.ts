@@ -28,12 +28,12 @@ interface Options extends SharedOptions, WatchOptions {
 
 interface Subject {
   readonly node: string;
-  /** '' for the node itself. */
+  /** Id of the check, or '' for the node itself. */
   readonly check: string;
 }
 
 const spansShown = 20;
-/** Each node or check takes one request. */
+/** Maximum number of nodes and checks to show. Each costs one request. */
 const subjectsMax = 200;
 
 export function command(io: Io): Command {
@@ -58,7 +58,8 @@ async function showAll(name: string, options: Options, io: Io): Promise<void> {
       for (const subject of wanted) shown.push(await readHistory(api, subject, options));
     },
   );
-  // A name that is not in the catalog was also read as that of a removed node.
+  // If the name is not in the catalog, it was looked up in the event log as a removed node. Drop that history if it is
+  // empty.
   const all = [...service, ...shown.filter(({ Spans }) => count > 0 || Spans.length > 0)];
   if (all.every(({ Spans }) => Spans.length === 0)) {
     if (count === 0) throw await unknown(api, name, io);
@@ -87,11 +88,12 @@ async function show([first, ...others]: readonly ShownHistory[], { last }: Optio
   );
 }
 
-/** The recorded availability of the service with this name; empty if there is none. */
+/** Returns the uptime history of the service with this name, or an empty list if the servers have none. */
 async function serviceHistory(api: Api, name: string, { since }: Options): Promise<ShownHistory[]> {
   const path = `/v1/events/history/service/${encodeURIComponent(name)}` as const;
   const found = await api.json(path, { since, timezone: localTimezone() }).catch((error) => {
-    // The name may be that of a check, and need not be readable as a service.
+    // Ignore 403 and 404: the name may belong to a check and not to a service, and the token may lack `service:read`
+    // for that name.
     if (error instanceof HttpError && [403, 404].includes(error.status)) return null;
     throw error;
   });
@@ -116,8 +118,10 @@ function readHistory(api: Api, { node, check }: Subject, { since }: Options): Pr
 }
 
 /**
- * A node with its checks, or all checks of a service or with this id, or NODE/CHECK. `count` is the number of those in the catalog; of too
- * many, `subjects` has the worst. A name that is not in the catalog may belong to a removed node or check that is still in the event log.
+ * Resolves `name` to the nodes and checks whose history is shown. `name` may be a node (shown with its checks), a
+ * service (all its checks), a check id, or NODE/CHECK. `count` is the number of matches in the catalog. If there are
+ * too many, `subjects` contains only those with the worst status. A name that is not in the catalog is still returned,
+ * because a removed node or check may be in the event log.
  */
 async function find(
   api: Api,
@@ -141,13 +145,16 @@ async function findChecks(api: Api, query: Query) {
   return { subjects: found.Rows.map(({ Node, ID }) => ({ node: Node, check: ID })), count: found.Matching };
 }
 
-/** Without those that Consul has for gossip and maintenance. Their changes are node and maintenance events. */
+/**
+ * Returns the checks of a node, except `serfHealth` and the maintenance checks. Their changes are logged as node and
+ * maintenance events, not as check events.
+ */
 async function checksWithEvents(api: Api, node: string) {
   const checks = await checksOfNode(api, node);
   return checks.filter(({ CheckID }) => CheckID !== serfHealth && !isMaintenanceId(CheckID));
 }
 
-/** Check ids may contain slashes, names of nodes do not. */
+/** Splits NODE/CHECK at the first slash. Check ids may contain slashes, but node names cannot. */
 function splitPath(name: string): [node: string, check: string] {
   const [node = '', ...check] = name.split('/');
   return [node, check.join('/')];

@@ -42,7 +42,7 @@ function oneLine(value: unknown): string {
   return parts.join(', ');
 }
 
-/** `JournalLength` → `Journal length` */
+/** Converts a key to a label: `JournalLength` becomes `Journal length`. */
 function spaced(name: string): string {
   const words = name.replaceAll(/([a-z0-9])([A-Z])/g, '$1 $2').replaceAll('_', ' ');
   const rest = words.slice(1).replaceAll(/\b[A-Z](?=[a-z])/g, (letter) => letter.toLowerCase());

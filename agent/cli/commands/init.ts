@@ -32,7 +32,7 @@ interface Options extends HostOptions, Pick<SharedOptions, 'format'> {
   readonly certificateTtl?: string;
 }
 
-/** The CA cannot be replaced in a running cluster. */
+/** Lifetime of the cluster's CA. It is long because the CA cannot be replaced in a running cluster. */
 const caDays = 20 * 365;
 const joinTokenTtlMs = 24 * 3_600_000;
 
@@ -57,7 +57,10 @@ export function command(io: Io): Command {
     });
 }
 
-/** A second run must not create a second cluster, or another CA for the first one. */
+/**
+ * Throws unless this host is new, or was set up by an earlier `rollcall init` and still has all its files. Running the
+ * command again must not create a second cluster or a second CA.
+ */
 async function requireFirstServer(files: HostFiles, { config, exists }: EnrollmentPlan): Promise<void> {
   const { paths, dataDir } = files;
   const refuse = (text: string) => new Exit(exitFailed, `${text}. Nothing was changed.`);
@@ -124,7 +127,8 @@ async function writeFiles(
   } as const;
   const { datacenter } = plan.config;
   let init = await readInit(files);
-  // After the first start the servers have the tokens, and this file no longer changes them.
+  // The init file tells the first server which join tokens to create. Write it only before that server's first start:
+  // afterwards the tokens are stored in Raft, and changing the file has no effect.
   if (init === null || (await files.clusterId()) === '') {
     const random = hostRandom();
     const joinSecrets = { server: makeJoinSecret(random), client: makeJoinSecret(random) };
@@ -150,7 +154,8 @@ async function writeFiles(
     const authority = await loadAuthority({ ...plan.config, enrollment });
     await files.write(paths.certificate, await authority.issue(host));
   }
-  // The join tokens have this address, so the agent must choose it too, even if a VPN comes up before its first start.
+  // Save the chosen IP address, because the join tokens contain it. The agent must advertise the same address, even if
+  // a VPN comes up before its first start.
   const address = plan.config.addressChoice && addressToSave(plan.config.addressChoice);
   if (address !== null)
     await files.readOrCreate(savedAddressPath(files.dataDir), () => JSON.stringify(address, null, 2));
@@ -186,7 +191,8 @@ async function printResult(
       Expires: expires,
     });
   }
-  // Only the other servers know whether this one was removed, and the join tokens have only its address.
+  // Print no join tokens if this server has run before but is stopped. The tokens contain only this server's address,
+  // and it may have been removed from the cluster in the meantime, which only the other servers know.
   if ((await files.clusterId()) !== '' && (await lockOwner(files.dataDir)) === null) {
     const paragraphs = [
       `${config.nodeName} was set up as the first server, and its agent is not running. ${files.hasChanged ? 'Its files were updated' : 'Nothing was changed'}.\n`,

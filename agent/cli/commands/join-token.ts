@@ -1,4 +1,7 @@
-/** `rollcall join-token …`: the tokens with which hosts enroll. */
+/**
+ * `rollcall join-token …`: manages the secrets with which new hosts enroll, that is, obtain their certificate, keys and
+ * ACL tokens.
+ */
 import { Command, Option } from 'commander';
 import { hashSecret } from '../../../proto/acl/secret.ts';
 import { joinTokenId, parseJoinToken, type Role, roles } from '../../../proto/enrollment/join-token.ts';
@@ -26,7 +29,7 @@ interface RevokeOptions extends SharedOptions {
   readonly hosts?: boolean;
 }
 
-/** In the table; `--format json` has more. */
+/** Maximum number of hosts that the table shows per token. `--format json` shows more. */
 const shownHostsMax = 5;
 
 export function command(io: Io): Command {
@@ -107,7 +110,7 @@ function namesText(names: readonly string[], count: number): string {
   return names.join(', ') + (count > names.length ? ` and ${count - names.length} more` : '');
 }
 
-/** The API has Go's durations, which have no days. */
+/** Converts days to hours (`7d` to `168h`), because the API uses Go's durations, which have no unit for days. */
 function inHours(text: string): string {
   const converted = text.replace(/^(\d{1,6})d$/, (_, days) => `${days * 24}h`);
   durationMs(converted);

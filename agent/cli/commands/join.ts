@@ -28,7 +28,7 @@ export function command(io: Io): Command {
     });
 }
 
-/** Consul's error lists start with their number, and each error with an asterisk. */
+/** Reduces Consul's list of errors to one line, by removing "N errors occurred:" and the asterisks. */
 function oneLine(message: string): string {
   return message
     .replace(/^\d+ errors? occurred:\s*/, '')

@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { Command } from 'commander';
 import type { Io } from '../terminal.ts';
 
-/** AES-256, as in Consul and Serf. */
+/** Key length for AES-256, as in Consul and Serf. */
 const keyBytes = 32;
 
 export function command(io: Io): Command {

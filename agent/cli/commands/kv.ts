@@ -95,7 +95,7 @@ function withCas(subcommand: Command, more: string): Command {
   return withConnection(subcommand);
 }
 
-/** Warns about hidden keys, so that nobody takes an incomplete export for a backup. */
+/** Reads keys, and warns if ACLs hid some of them, so that nobody mistakes an incomplete export for a backup. */
 async function read<Row = Pair>(key: string, query: Query, options: AgentOptions, io: Io): Promise<Row[]> {
   const api = apiOf(options, io);
   const rows = await readKeys<Row>(api, key, query);
@@ -128,13 +128,16 @@ async function get(key: string, options: GetOptions, io: Io): Promise<void> {
   await printLines(io, lines);
 }
 
-/** The value follows. */
+/**
+ * Formats a key's metadata for `--detailed`. The text ends with the `Value` label, after which the caller prints the
+ * value.
+ */
 function details({ CreateIndex, Flags, Key, LockIndex, ModifyIndex, Session = '-' }: Pair): string {
   const fields = Object.entries({ CreateIndex, Flags, Key, LockIndex, ModifyIndex, Session, Value: '' });
   return fields.map(([name, field]) => `${name.padEnd(17)}${field}`).join('\n');
 }
 
-/** As a `Buffer`, so that a pipe gets the exact bytes. */
+/** Prints the lines as one `Buffer`, so that a pipe receives the exact bytes of each value. */
 function printLines(io: Io, lines: ReadonlyArray<string | Buffer>): Promise<void> {
   return io.print(Buffer.concat(lines.flatMap((line) => [Buffer.from(line), Buffer.from('\n')])));
 }
@@ -169,7 +172,8 @@ async function remove(written: string, options: WriteOptions, io: Io): Promise<v
   if ((recurse ? written : key) === '')
     throw new Exit(exitUsage, 'the key must not be empty; `--recurse /` deletes all keys');
   const api = apiOf(options, io);
-  // The API does not tell, and `delete dir` must not look as if it had deleted `dir/`.
+  // Check first whether the key exists, because the API reports success either way. Otherwise `delete dir` would seem
+  // to have deleted `dir/`.
   if (!recurse && (await readKeys(api, key, {})).length === 0)
     return io.print(`There is no key ${key}. --recurse deletes the keys with a prefix.\n`);
   const answer = await api.delete(keyPath(key), { cas, recurse: recurse ? '' : undefined });

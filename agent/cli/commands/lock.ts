@@ -11,7 +11,7 @@ import { Lock } from '../lock/lock.ts';
 import { lockDelayExtraMsMin, supervise } from '../lock/supervise.ts';
 import { Exit, exitUsage, type Io } from '../terminal.ts';
 
-/** Durations are milliseconds. */
+/** Options of `rollcall lock`. Durations are in milliseconds. */
 interface LockOptions extends AgentOptions {
   readonly timeout?: number;
   readonly name?: string;
@@ -22,7 +22,7 @@ interface LockOptions extends AgentOptions {
 
 const exitTimeout = 124;
 const exitLost = 125;
-/** These also end the wait for the lock. */
+/** Unix signals that abort the wait for the lock. Once the user's command runs, they are forwarded to that command. */
 const endingSignals: readonly NodeJS.Signals[] = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT'];
 const passedSignals: readonly NodeJS.Signals[] = [...endingSignals, 'SIGUSR1', 'SIGUSR2', 'SIGWINCH'];
 
@@ -80,7 +80,8 @@ async function runWithLock(key: string, argv: string[], options: LockOptions, io
     if (message !== lastMessage) void io.printError(`rollcall: ${message}\n`);
     lastMessage = message;
   };
-  // Arguments may contain secrets, and others can read the name.
+  // The session name has only the program, because its arguments may contain secrets and other clients can read the
+  // name.
   const name = options.name ?? `rollcall lock ${basename(argv[0]!)}`;
   const lock = new Lock(
     { key, name, ttlMs, lockDelayMs },
@@ -93,7 +94,8 @@ async function runWithLock(key: string, argv: string[], options: LockOptions, io
   let running: CommandProcesses | undefined;
   const interrupted = new AbortController();
   const onSignal = (signal: NodeJS.Signals) => {
-    // Ctrl-Z would stop the confirmations, but not the command.
+    // Ignore Ctrl-Z. It would suspend this process but not the user's command, so the command would keep running while
+    // nobody checks that the lock is still held.
     if (signal === 'SIGTSTP') tell('cannot be suspended');
     else if (running !== undefined) running.signal(signal);
     else if (endingSignals.includes(signal)) interrupted.abort(new Exit(statusOfSignal(signal)));
@@ -116,7 +118,7 @@ async function runWithLock(key: string, argv: string[], options: LockOptions, io
     return (await supervise({ clock, lock, lockDelayMs, stopTimeoutMs, start, onLost })) ?? exitLost;
   } finally {
     running?.close();
-    // From here on, a signal ends this process at once.
+    // Remove the signal handlers, so that a Unix signal ends this process at once while it releases the lock.
     for (const signal of handled) process.off(signal, onSignal);
     await lock.release().catch((error) => tell(`the session is left to expire: ${messageOf(error)}`));
   }

@@ -53,7 +53,7 @@ async function set(options: Options, io: Io): Promise<void> {
   await io.print(`Maintenance mode of the ${what} is ${enable ? 'on' : 'off'}.\n`);
 }
 
-/** A name stands for all instances on this agent. */
+/** Resolves `--service` to service ids. A service name selects all its instances on this agent. */
 async function serviceIds(api: Api, name: string): Promise<string[]> {
   const services = (await list<ApiLocalService>(api, '/v1/agent/services')) ?? [];
   if (services.length === 0 || services.some(({ ID }) => ID === name)) return [name];

@@ -46,12 +46,18 @@ export function stateOf(member: ApiMember): string {
   return states[member.Status] ?? String(member.Status);
 }
 
-/** The tag has the compatible version of Consul first and the version of rollcall last; Consul has its revision there. */
+/**
+ * Returns the last part of a member's `build` tag. In rollcall the tag is the compatible Consul version followed by the
+ * rollcall version. In Consul the last part is the revision.
+ */
 function buildOf({ Tags: { build = '' } }: ApiMember): string {
   return build.split(':').findLast((part) => part !== '') ?? '';
 }
 
-/** Servers of rollcall have the tag `rc_port`, agents of Consul the tag `role`; agents of Serf have neither. */
+/**
+ * Returns "server", "agent" or '' from a member's tags. rollcall servers have the tag `rc_port`, and Consul agents have
+ * the tag `role`. Plain Serf agents have neither.
+ */
 export function typeOf(member: ApiMember): string {
   if (member.Tags.rc_port !== undefined || member.Tags.role === 'consul') return 'server';
   return member.Tags.role === 'node' ? 'agent' : '';

@@ -31,7 +31,7 @@ function formatExplanation(found: Explanation, display: Display): string {
     whenText(each),
   ]);
   const heading = stripControlChars(`If ${Check === '' ? `node ${Node}` : `${Node}/${Check}`} fails:`);
-  // The end of the last column must not be cut.
+  // Ignore the terminal's width, so that the last column is never cut off.
   const options = { display: { ...display, columns: Number.POSITIVE_INFINITY } };
   const table =
     rows.length === 0 ? '' : formatTable(['Status', 'Receiver', 'Route', 'Repeat', 'When'], rows, options);

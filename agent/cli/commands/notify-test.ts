@@ -1,4 +1,7 @@
-/** `rollcall notify test RECEIVER`: sends a sample with the receivers in the configuration, without an agent. */
+/**
+ * `rollcall notify test RECEIVER`: sends a sample notification to a receiver from the configuration files, without an
+ * agent.
+ */
 import { randomUUID } from 'node:crypto';
 import { hostname } from 'node:os';
 import { Command, Option } from 'commander';
@@ -32,7 +35,10 @@ interface NotifySettings {
   readonly page_url?: string;
 }
 
-/** Receivers that accept a message before they know whether they can deliver it. */
+/**
+ * Receiver types that accept a message before they know whether they can deliver it, each with an explanation for the
+ * user.
+ */
 const laterFailures: Partial<Record<ReceiverConfig['type'], string>> = {
   email: 'a mail server can accept a mail and bounce it later, as Exim does without a smarthost',
   teams: 'a workflow accepts a request before it runs, and shows errors only in its run history',
@@ -79,7 +85,10 @@ async function test(name: string, options: Options, io: Io): Promise<void> {
   }
 }
 
-/** Throws `Exit` with the reason if the sample cannot be sent. */
+/**
+ * Finds the notification receiver `name` in the configuration. Throws `Exit` if it does not exist, or if its settings
+ * have errors or warnings.
+ */
 async function findReceiver(
   name: string,
   paths: readonly string[],
@@ -102,7 +111,8 @@ async function findReceiver(
     const hint = near === undefined ? `there is ${names.join(', ') || 'none'}` : `did you mean "${near}"?`;
     throw new Exit(exitUsage, `no receiver "${name}" in the configuration: ${hint}`);
   }
-  // Such as a variable that is not set here. For other receivers it does not matter.
+  // Even a warning about this receiver, such as an unset environment variable, stops the test. Warnings about other
+  // receivers do not matter.
   await printAll(problems.filter(({ key }) => key.startsWith(`notify.receivers[${index}]`)));
   return { receiver, settings, secrets: collectSecrets(tree) };
 }

@@ -56,7 +56,7 @@ async function status(options: SharedOptions, io: Io): Promise<void> {
   ]);
   const header = ['Receiver', 'Reachable', 'Waiting', 'Open', 'Delivered', 'Failed', 'Last error'];
   await io.print(formatTable(header, rows, { display: io.display, optional: ['Delivered'] }));
-  // A terminal has no room for the end of the error, which has the cause.
+  // On a terminal the table cuts off the end of an error, which names the cause, so print each error in full.
   for (const { Name, LastError } of isTerminal(io.display) ? found.Receivers : []) {
     if (LastError !== '') await io.print(`\n${stripControlChars(`${Name}: ${LastError}`)}\n`);
   }

@@ -88,8 +88,9 @@ const peers = z
   .min(1);
 
 /**
- * Reads Consul's `peers.json`. In Consul all listed voters keep their logs, which may differ. Here one server keeps its log, and
- * the others copy it before they vote.
+ * Reads a `peers.json` file in Consul's format. Unlike in Consul, only this server may be listed as a voter. In Consul
+ * all listed voters keep their Raft logs, which may differ. In rollcall only this server keeps its log, and the other
+ * servers copy that log before they vote.
  */
 async function readPeers(file: string | undefined, nodeId: string): Promise<RemainingServers> {
   if (file === undefined) return { address: '', learners: {} };
@@ -133,7 +134,10 @@ function jsonOf(text: string): unknown {
   }
 }
 
-/** Copies into memory, because opening a log truncates an incomplete last record. */
+/**
+ * Copies the folders to an in-memory disk for inspection. Opening the real Raft log could change it, because opening
+ * truncates an incomplete last entry.
+ */
 async function copyOf(disk: Disk, folders: readonly string[]): Promise<Disk> {
   const copy = new MemoryDisk();
   for (const folder of folders) {

@@ -12,7 +12,10 @@ import { type Display, type Io, stripControlChars } from '../terminal.ts';
 import { type WatchOptions, watch, withWatch } from '../watch.ts';
 
 const indent = ' '.repeat(10);
-/** Enough for a service and the causes that it names. */
+/**
+ * Maximum number of output lines shown per problem. For a failing service, that is enough for the summary line and the
+ * lines that name the causes.
+ */
 const outputLinesMax = 4;
 
 export function command(io: Io): Command {
@@ -36,7 +39,10 @@ function expectedLast(problems: readonly ApiProblem[]): ApiProblem[] {
   return problems.toSorted((a, b) => Number(a.Expected) - Number(b.Expected));
 }
 
-/** Not a table: both the output and the reason for a missing notification must be readable in 80 columns. */
+/**
+ * Formats one problem as an indented block. A table of 80 columns would have no room for both the check's output and
+ * the reason why nobody was notified.
+ */
 function formatProblem(problem: ApiProblem, display: Display): string {
   const status = stripControlChars(problem.Status).padEnd(indent.length);
   const [first, ...rest] = [
@@ -52,7 +58,7 @@ function formatProblem(problem: ApiProblem, display: Display): string {
   return [(display.colors ? paintStatus(status) : status) + first, ...rest].join(`\n${indent}`);
 }
 
-/** Has the name that `rollcall ack` takes. */
+/** Returns the name of the failing node, check or service, including the name that `rollcall ack` accepts for it. */
 function subjectOf({ ID, Kind, Node, ServiceName, CheckID, CheckName }: ApiProblem): string {
   if (Kind === 'service') return `service ${ServiceName} (${ID})`;
   const names = [CheckName === CheckID ? '' : CheckName, ServiceName && `service ${ServiceName}`].filter(

@@ -47,7 +47,7 @@ function queryOf({ node, tag, ack, relay, timeout }: Options): Query {
   };
 }
 
-/** Each line starts with the name of the member. */
+/** Formats the responses with the member's name at the start of each line, followed by a summary. */
 function formatResponses({ Acks, Answers }: QueryResponses, withAcks: boolean): string {
   const acks = withAcks ? [...Acks].sort().map((name) => `${name} received the query`) : [];
   const responses = Answers.flatMap(({ From, Payload }) => {

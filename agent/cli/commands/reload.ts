@@ -18,7 +18,10 @@ export function command(io: Io): Command {
   });
 }
 
-/** Prints several errors of the configuration on a line each. */
+/**
+ * Asks the agent to reload, and returns its response. If the configuration has several errors, prints each on its own
+ * line.
+ */
 async function requestReload(api: Api, io: Io): Promise<string> {
   try {
     return await api.put('/v1/agent/reload');
@@ -31,7 +34,7 @@ async function requestReload(api: Api, io: Io): Promise<string> {
 
 const signs = { added: '+', changed: '~', removed: '-' } as const;
 
-/** One line per changed service or check. Ends with a newline. */
+/** Formats the result of a reload, with one line per changed service or check. The text ends with a newline. */
 export function formatDifference(difference: ConfigDifference): string {
   const { items, live, restart } = difference;
   const lines = items.map(

@@ -80,7 +80,10 @@ async function add(options: AddOptions, io: Io): Promise<void> {
   );
 }
 
-/** Rejects a misspelled node, and reads `--check SERVICE` as `--service SERVICE`. */
+/**
+ * Checks the names in the options against the catalog. It rejects an unknown `--node`, and treats `--check NAME` as
+ * `--service NAME` if NAME is a service and not a check.
+ */
 async function resolveNames(
   api: Api,
   options: AddOptions,
@@ -120,7 +123,7 @@ function stateOf({ ActiveUntil, Next }: ApiSilence, { display }: Io): string {
   return Next === '' ? 'over' : `from ${timeOf(Next)}`;
 }
 
-/** `2026-12-24 22:00Z` */
+/** Formats a time like `2026-12-24 22:00Z`. */
 function timeOf(iso: string): string {
   return `${iso.slice(0, 16).replace('T', ' ')}Z`;
 }

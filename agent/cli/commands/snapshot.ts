@@ -17,9 +17,12 @@ import { apiOf, printJson, type SharedOptions, withAgent, withFormat } from '../
 import { printTable } from '../output/table.ts';
 import { Exit, exitFailed, type Io } from '../terminal.ts';
 
-/** A restore takes as long as the servers need. */
+/** A restore request has no timeout, because it takes as long as the servers need. */
 const noTimeout = 0;
-/** Longest time without data; the servers need some time before they send the first bytes. */
+/**
+ * How long a snapshot download may receive no data before it fails. The servers need some time before they send the
+ * first bytes.
+ */
 const idleTimeoutMs = 60_000;
 
 export function command(io: Io): Command {
@@ -54,7 +57,7 @@ async function save(file: string, options: SharedOptions & { stale?: boolean }, 
   const query = options.stale ? { stale: '' } : {};
   const api = apiOf(options, io);
   const archive = await api.download('/v1/snapshot', query, idleTimeoutMs);
-  // An incomplete download must not replace an older snapshot.
+  // Download to a temporary file, so that an incomplete download does not replace an older snapshot.
   const partial = `${file}.partial`;
   try {
     const output = createWriteStream(partial, { mode: 0o600 });
@@ -93,7 +96,7 @@ async function show(facts: Facts, { format }: Pick<SharedOptions, 'format'>, io:
   );
 }
 
-/** Reads the whole file. Throws `Exit` if it is damaged. */
+/** Verifies the whole snapshot file and returns its metadata and counts. Throws `Exit` if it is damaged. */
 async function inspect(file: string, io: Io): Promise<Facts> {
   const builder = new StateBuilder();
   let read: { readonly header: SnapshotHeader; readonly size: number } | undefined;
@@ -155,7 +158,10 @@ async function archiveOf(file: string): Promise<Readable> {
   return writeArchive({ meta: header.meta, size, sha256: hash.digest('hex'), bytes });
 }
 
-/** Archives are gzip files. */
+/**
+ * Whether the file is a saved archive rather than a snapshot from a data directory. Archives begin with gzip's magic
+ * bytes.
+ */
 async function isArchive(file: string): Promise<boolean> {
   try {
     const handle = await open(file);

@@ -1,4 +1,7 @@
-/** `rollcall targets [NAME]`: the status of each target, and what its agents see. */
+/**
+ * `rollcall targets [NAME]`: shows the status of each target (a node without an agent, which other agents check), and
+ * the result of each checking agent.
+ */
 import { Command } from 'commander';
 import type { ApiTarget } from '../../http/fleet/targets-schemas.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
@@ -24,7 +27,7 @@ async function list(options: SharedOptions, io: Io): Promise<void> {
   if (targets.length === 0) return io.print('There are no targets. Define them with `rollcall apply`.\n');
   const rows = targets.flatMap(({ Name, Checks }) =>
     Checks.map(({ CheckID, Status, Agents }) => {
-      // Those that differ come first, because the column may be cut.
+      // List the agents that disagree with the majority first, because the column may be cut off.
       const differing = Agents.filter((agent) => agent.Status !== Status).map(
         (agent) => `${agent.Node} (${agent.Status})`,
       );

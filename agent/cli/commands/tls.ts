@@ -31,7 +31,7 @@ const caDays = 1_825;
 const certificateDays = 365;
 const caFile = 'rollcall-agent-ca.pem';
 const caKeyFile = 'rollcall-agent-ca-key.pem';
-/** Highest number in a file name. */
+/** Limit for the number N in the file names of certificates, such as `dc1-server-rollcall-N.pem`. */
 const numberMax = 10_000;
 
 export function command(io: Io): Command {
@@ -96,7 +96,10 @@ async function readAuthority({ ca, key }: CertOptions): Promise<CertificateAutho
   }
 }
 
-/** As Consul does: dc1-server-rollcall-0.pem, then -1, … */
+/**
+ * Returns the first unused pair of file names. They are numbered as in Consul: `dc1-server-rollcall-0.pem`, then `-1`,
+ * and so on.
+ */
 async function freeNames(prefix: string): Promise<{ cert: string; key: string }> {
   for (let number = 0; number < numberMax; number++) {
     const names = { cert: `${prefix}-${number}.pem`, key: `${prefix}-${number}-key.pem` };
@@ -112,7 +115,10 @@ async function exists(path: string): Promise<boolean> {
   );
 }
 
-/** Never overwrites a file: without the key of its CA, a cluster gets no more certificates. */
+/**
+ * Writes a certificate and its key. It never overwrites a file, because a cluster that loses its CA key can get no more
+ * certificates.
+ */
 async function write(io: Io, names: { cert: string; key: string }, pair: KeyPair): Promise<void> {
   try {
     await writeFile(names.key, pair.key, { flag: 'wx', mode: 0o600 });

@@ -24,7 +24,8 @@ export function command(io: Io): Command {
       if (!isTerminal(io.display) || !process.stdin.isTTY || io.env.TERM === 'dumb') {
         throw new Exit(exitUsage, 'top needs a terminal: use `ssh -t`, or `rollcall problems --watch`');
       }
-      // A wrong address or token is an ordinary error. Later errors are shown on the screen.
+      // Make one request before opening the full screen, so that a wrong address or token fails as an ordinary error.
+      // Later errors are shown on the screen.
       await apiOf(options, io).get('/v1/status/gossip');
       const { showTop } = await import('../top/screen.ts');
       const quit = new AbortController();

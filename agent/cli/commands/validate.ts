@@ -20,13 +20,16 @@ interface Options extends AgentFlags, Pick<SharedOptions, 'format'> {
 interface Plan {
   readonly request: LoadRequest;
   readonly host: HostFacts;
-  /** Says in which way the files were checked. */
+  /** A sentence that tells the user how the files were checked, or ''. */
   readonly note: string;
-  /** If the files are those of the service. */
+  /** The systemd unit, if the files are the configuration of the rollcall service. */
   readonly unit?: ServiceUnit;
 }
 
-/** Stands for the data directory that the agent will get as an option. */
+/**
+ * Placeholder for `data_dir` when the files do not set it. The real agent is then assumed to get its data directory
+ * from `--data-dir`.
+ */
 const unknownDataDir = '/nonexistent';
 const partialNote = 'Checked as a part of a configuration, which does not show whether an agent would start';
 
@@ -62,7 +65,10 @@ export function command(io: Io): Command {
   });
 }
 
-/** For the files of the systemd service, this process becomes the user of the service. */
+/**
+ * Decides whether to check the files as a whole configuration or as a part. If they belong to the systemd service, this
+ * process switches to the service's user.
+ */
 async function planFor(given: LoadRequest, io: Io): Promise<Plan> {
   const host = thisHost();
   const asPart = { ...given, partial: true };
@@ -83,7 +89,8 @@ async function planFor(given: LoadRequest, io: Io): Promise<Plan> {
   if (given.partial) return { request: given, host, note: '' };
   if (given.flags.dev || given.flags.dataDir !== undefined) return { request: given, host, note: '' };
   const kinds = await Promise.all(given.paths.map((path) => stat(path).catch(() => null)));
-  // A pipe can be read only once.
+  // Looking for `data_dir` means reading the files an extra time. Skip that if a path is a pipe, which can be read only
+  // once.
   const canReadTwice = kinds.every((kind) => kind?.isFile() || kind?.isDirectory());
   if (canReadTwice && valueAt((await loadConfig(asPart)).tree, ['data_dir']))
     return { request: given, host, note: '' };

@@ -16,7 +16,10 @@ import { agentLines, formatEvidence } from '../output/format-evidence.ts';
 import { Exit, exitFailed, type Io, isTerminal, stripControlChars } from '../terminal.ts';
 
 const pageEvents = 20;
-/** More than an agent keeps of what it gets by gossip. */
+/**
+ * The `limit` for reading the events that the agent has received by gossip. It is higher than the number of events that
+ * an agent keeps, so all of them are returned.
+ */
 const localEventsMax = 100_000;
 const kinds = ['node.failed', 'node.evidence', 'node.recovered', 'node.joined', 'node.left', 'node.reaped'];
 
@@ -29,7 +32,7 @@ export function command(io: Io): Command {
         if (await hasUnrecordedFailure(api, node)) {
           return await printFromGossip(api, new Error('the servers have no leader'), node, options, io);
         }
-        // The failures are shown also if the checks cannot be read.
+        // Ignore errors here, so that the node's failure is shown even if its checks cannot be read.
         const checks = await api.json(`/v1/health/node/${encodeURIComponent(node)}`).catch(() => []);
         if (checks.length > 0 && !checks.some(({ CheckID }) => isLivenessCheckId(CheckID))) {
           return await printFailedCheck(api, node, options, io);
@@ -49,7 +52,10 @@ export function command(io: Io): Command {
     });
 }
 
-/** Without a leader, a server still returns its event log, but new failures are missing in it. */
+/**
+ * Whether the cluster has no leader and gossip has reported a failure of the node. The event log may then lack that
+ * failure: servers still serve the log without a leader, but cannot add to it.
+ */
 async function hasUnrecordedFailure(api: Api, node: string): Promise<boolean> {
   const status = await api.json('/v1/status/cluster').catch(() => null);
   return (
@@ -57,7 +63,10 @@ async function hasUnrecordedFailure(api: Api, node: string): Promise<boolean> {
   );
 }
 
-/** A node without an agent, such as a target, fails by its checks. */
+/**
+ * Prints the latest check failure of a node that has no agent and is checked by other agents. Such a node is not in
+ * gossip, so it can fail only through its checks.
+ */
 async function printFailedCheck(api: Api, node: string, options: SharedOptions, io: Io): Promise<void> {
   const isFailure = ({ To }: HealthEvent) => To === 'critical' || To === 'stale';
   const { events, logSince } = await readHistory(api, node, ['check.added', 'check.changed'], isFailure);
@@ -116,7 +125,10 @@ async function printFromLog(
   await printSince(since, io);
 }
 
-/** Used while no server responds. Only the agent that declared the failure has evidence. */
+/**
+ * Prints the failure from this agent's gossip events, for when the event log is unavailable. Evidence is available only
+ * on the agent that declared the failure.
+ */
 async function printFromGossip(
   api: Api,
   reason: Error,

@@ -1,4 +1,4 @@
-/** The side of the host in `proto/enrollment/exchange.ts`. */
+/** The enrolling host's side of the protocol in `proto/enrollment/exchange.ts`. */
 import { setTimeout as pause } from 'node:timers/promises';
 import {
   type Answer,
@@ -22,16 +22,19 @@ import type { KeyPair } from '../../enrollment/x509.ts';
 import { shortDuration } from '../output/age.ts';
 
 export interface Cluster {
-  /** PEM. It has the fingerprint of the token. */
+  /** The cluster's CA certificate in PEM format. Its fingerprint matches the join token. */
   readonly ca: string;
   readonly datacenter: string;
-  /** The one that has answered is the first. */
+  /** Addresses of the servers, starting with the server that answered. */
   readonly servers: readonly string[];
 }
 
 const retryMs = 500;
 
-/** Sends no secret. Rejects with FOREIGN_CLUSTER, with BAD_REQUEST for a wrong clock, or with NO_SERVERS after `waitMs`. */
+/**
+ * Contacts the servers in a join token and verifies their CA, without sending any secret. Rejects with FOREIGN_CLUSTER,
+ * with BAD_REQUEST for a wrong clock, or with NO_SERVERS after `waitMs`.
+ */
 export function findCluster({ servers, caFingerprint }: JoinToken, waitMs: number): Promise<Cluster> {
   return askEach(servers, waitMs, async (server) => {
     const greeting = await readGreeting(server);
@@ -40,14 +43,18 @@ export function findCluster({ servers, caFingerprint }: JoinToken, waitMs: numbe
       const text = `the join token is for another cluster than that of the server at ${server}, so it was not sent`;
       throw new ExpectedError('FOREIGN_CLUSTER', text);
     }
-    // Before the certificate is verified, because a wrong clock makes it seem invalid.
+    // Compare the clocks before verifying the certificate, because a wrong clock would make the certificate seem
+    // invalid.
     requireSameTime(server, greeting.nowWallMs);
     const cluster = { ca, datacenter: greeting.datacenter, servers: [...new Set([server, ...servers])] };
     return withServer(server, verifying(cluster), async () => cluster);
   });
 }
 
-/** `own` is a self-signed certificate for the key of this host. After NO_SERVERS the host may or may not be enrolled. */
+/**
+ * Asks a server to enroll this host. `own` is this host's key with a self-signed certificate. If the call rejects with
+ * NO_SERVERS, the host may or may not be enrolled.
+ */
 export function requestEnrollment(
   cluster: Cluster,
   own: KeyPair,
@@ -72,7 +79,10 @@ function requireSameTime(server: string, serverWallMs: number): void {
   throw new ExpectedError('BAD_REQUEST', text);
 }
 
-/** An address may belong to another cluster by now, so a final error of one server counts only if no other one answers. */
+/**
+ * Tries each server in turn until one answers, retrying for up to `waitMs`. A permanent error from one server is thrown
+ * only if no other server answers, because that address may belong to another cluster by now.
+ */
 async function askEach<T>(
   servers: readonly string[],
   waitMs: number,

@@ -1,6 +1,7 @@
 /**
- * What `rollcall init` and `rollcall enroll` write. Each file is replaced atomically, and the configuration is the last one, so a
- * run that was interrupted leaves no agent that starts with a part of its keys, and the next run continues with the same ones.
+ * Writes the files of `rollcall init` and `rollcall enroll`. Each file is replaced atomically, and the configuration is
+ * written last. After an interrupted run, no agent can start with only some of its keys, and the next run continues
+ * with the same keys.
  */
 
 import { generateKeyPairSync } from 'node:crypto';
@@ -42,7 +43,10 @@ export class HostFiles {
   /** Whether a file was written or removed. */
   hasChanged = false;
   readonly #disk = new RealDisk();
-  /** The user of the service, if this process is root and the data directory belongs to another user. */
+  /**
+   * The owner of the data directory, as whom files in it are written. Null unless this process is root and the
+   * directory belongs to another user.
+   */
   readonly #owner: Owner | null;
   /** Files and folders that did not exist before, in the order of their creation. */
   readonly #created: string[] = [];
@@ -54,7 +58,10 @@ export class HostFiles {
     this.#owner = owner;
   }
 
-  /** Both paths are absolute. Writes nothing. Rejects with an `ExpectedError` if one of the directories cannot be used. */
+  /**
+   * Checks that both directories are writable, without writing anything. Both paths must be absolute. Rejects with an
+   * `ExpectedError` if a directory cannot be used.
+   */
   static async open(configDir: string, dataDir: string): Promise<HostFiles> {
     if (isInside(configDir, dataDir)) {
       throw new ExpectedError('BAD_REQUEST', '--config must be a directory outside of --data-dir');
@@ -69,23 +76,30 @@ export class HostFiles {
     return new HostFiles(configDir, dataDir, process.geteuid?.() === 0 && found?.uid ? found : null);
   }
 
-  /** '' if the data directory belongs to no cluster. Rejects if the agent could not use the directory. */
+  /**
+   * Returns the id of the cluster that the data directory belongs to, or '' if it belongs to none. Rejects if the agent
+   * could not use the directory.
+   */
   async clusterId(): Promise<string> {
     return (await this.#as(this.dataDir, () => inspectDataDir(this.#disk, this.dataDir)))?.clusterId ?? '';
   }
 
-  /** '' if no agent has used the data directory. */
+  /** Returns the node id stored in the data directory, or '' if no agent has used the directory. */
   async nodeId(): Promise<string> {
     return (await this.#as(this.dataDir, () => inspectDataDir(this.#disk, this.dataDir)))?.nodeId ?? '';
   }
 
-  /** Creates the directories, and runs `work` while no other `init` or `enroll` uses them. Call it after `clusterId`, which refuses a foreign directory. */
+  /**
+   * Creates the directories, and runs `work` under a lock that excludes other runs of `init` or `enroll`. Call
+   * `clusterId` first, which refuses a directory that the agent could not use.
+   */
   async locked<T>(work: () => Promise<T>): Promise<T> {
     // The service must be able to read the configuration, whatever the umask of its administrator is.
     await this.#makeFolder(this.configDir, 0o755);
     await this.#makeFolder(this.dataDir, 0o700);
     await this.#makeFolder(this.paths.directory, 0o700);
-    // If that fails, the new files are private all the same, and the agent warns when it starts.
+    // Try to make the data directory private. If that fails, the new files are still private through their own modes,
+    // and the agent warns when it starts.
     await this.#as(this.dataDir, () => makeDataDirPrivate(this.dataDir));
     const release = await folderLock.acquire(this.paths.directory);
     try {
@@ -95,7 +109,7 @@ export class HostFiles {
     }
   }
 
-  /** Without the newline at its end; null if the file does not exist. */
+  /** Returns a file's text without the trailing newline, or null if the file does not exist. */
   async read(path: string): Promise<string | null> {
     try {
       return (await this.#as(path, () => readFile(path, 'utf8'))).trimEnd();
@@ -114,7 +128,7 @@ export class HostFiles {
     if (before === null) this.#created.push(path);
   }
 
-  /** The content of the file, which is written first if it does not exist. */
+  /** Returns the content of the file. If the file does not exist, it is first created with the text from `make`. */
   async readOrCreate(path: string, make: () => string): Promise<string> {
     const text = (await this.read(path)) ?? make().trimEnd();
     await this.write(path, text);
@@ -125,7 +139,7 @@ export class HostFiles {
     if ((await this.read(path)) !== null) await this.#change(path, () => rm(path));
   }
 
-  /** `text` null: the file is up to date. */
+  /** Writes `enrollment.yaml`. Does nothing if `text` is null, which means that the file is up to date. */
   async writeConfiguration(text: string | null): Promise<void> {
     if (text !== null) await this.write(join(this.configDir, enrollmentFileName), text, 0o644);
   }
@@ -134,7 +148,10 @@ export class HostFiles {
     return join(this.configDir, adminTokenNames[role]);
   }
 
-  /** Generates what is missing. Only the hashes of the tokens leave this host. */
+  /**
+   * Returns this host's private key and the hashes of its tokens, generating any that are missing. The tokens
+   * themselves never leave this host.
+   */
   async secrets(role: Role): Promise<HostSecrets> {
     const { paths } = this;
     const key = await this.readOrCreate(paths.key, generateKey);
@@ -149,7 +166,11 @@ export class HostFiles {
     return { key, secretHashes };
   }
 
-  /** For a host that was removed: whoever has its old secrets must not get its new rights. The key goes last, since it marks them as revoked. */
+  /**
+   * Deletes the old key and tokens of a host that was removed from the cluster, so that whoever has copies of them
+   * gains nothing when the host enrolls again. The key is deleted last. If this cleanup is interrupted, the next run
+   * still presents the old key, and the servers' refusal of that key starts the cleanup again.
+   */
   async forgetSecrets(): Promise<void> {
     const { certificate, init, agentToken, dnsToken, recoveryToken, key } = this.paths;
     const adminTokens = [this.adminTokenPath('server'), this.adminTokenPath('client')];
@@ -157,7 +178,7 @@ export class HostFiles {
       await this.remove(path);
   }
 
-  /** Removes what this run has created, except for folders that have other files by now. */
+  /** Removes the files and folders that this run has created. A folder that contains other files is kept. */
   async undo(): Promise<void> {
     for (const path of this.#created.splice(0).reverse())
       await this.#change(path, () =>
@@ -182,7 +203,11 @@ export class HostFiles {
     });
   }
 
-  /** In the data directory root acts as its owner: the files then belong to the service, and root follows no link that the service has made. */
+  /**
+   * Runs the callback as the owner of the data directory if this process is root and `path` is inside that directory.
+   * New files then belong to the agent's user, and a symlink that this user has created cannot make root read or
+   * overwrite other files.
+   */
   async #as<T>(path: string, work: () => Promise<T>): Promise<T> {
     if (this.#owner === null || !isInside(path, this.dataDir)) return work();
     const gid = process.getegid!();

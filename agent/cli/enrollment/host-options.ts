@@ -30,7 +30,10 @@ export interface HostOptions extends Pick<AgentFlags, (typeof hostFlags)[number]
   readonly config: string;
 }
 
-/** `more` are further options of `rollcall agent`, by their attribute names. */
+/**
+ * Adds the options that `init` and `enroll` share. `more` names additional options of `rollcall agent` to add, by their
+ * attribute names.
+ */
 export function withHostOptions(command: Command, ...more: Array<keyof AgentFlags>): Command {
   command
     .option('-c, --config <folder>', 'configuration directory', (path) => resolve(path), defaultConfigDir)
@@ -52,7 +55,7 @@ export function httpUrlOf({ clientHosts, ports }: AgentConfig): string | null {
   return ports.http > 0 ? `http://${formatAddress({ host, port: ports.http })}` : null;
 }
 
-/** Which address the other hosts will use, why, and how to choose another one. */
+/** Returns a text that says which address the other hosts will use, why, and how to choose another one. */
 export function addressAdvice({ addressChoice, advertise }: AgentConfig): string {
   const lines =
     addressChoice === null
@@ -64,7 +67,10 @@ export function addressAdvice({ addressChoice, advertise }: AgentConfig): string
   return `${lines.join('\n')}\nThe other hosts must reach it there. To choose another address, repeat this command with --advertise ADDRESS.\n`;
 }
 
-/** How to start the agent. `needsRestart`: one that runs already has other keys or settings. */
+/**
+ * Returns a text that says how to start or restart the agent. `needsRestart` is true if an agent that already runs
+ * would have outdated keys or settings.
+ */
 export async function startAdvice(files: HostFiles, needsRestart: boolean): Promise<string> {
   const hasService = files.configDir === defaultConfigDir && existsSync('/run/systemd/system');
   if ((await lockOwner(files.dataDir)) === null) {
@@ -77,7 +83,10 @@ export async function startAdvice(files: HostFiles, needsRestart: boolean): Prom
   return `The agent is running with its old files. Restart it${hasService ? ':\n\n  sudo systemctl restart rollcall' : '.'}\n`;
 }
 
-/** Makes commands find the tokens of this host, and returns a text that says how they do. */
+/**
+ * Sets things up so that later commands find this host's ACL token by themselves. Returns a text that tells the user
+ * where the token is, and which environment variables are still needed.
+ */
 export async function tokenAdvice(
   files: HostFiles,
   config: AgentConfig,

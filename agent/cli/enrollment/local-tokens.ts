@@ -1,7 +1,8 @@
 /**
- * The tokens that `rollcall init` and `rollcall enroll` leave in the configuration directory for the person who ran them, and how
- * commands find them. A token is found only for the address of the agent that it was made for, and `own-agent.ts` verifies that this
- * agent is the one that listens there: any other program could keep the token.
+ * Finds the ACL tokens that `rollcall init` and `rollcall enroll` leave in the configuration directory for the person
+ * who ran them. A command sends such a token only to the address of the agent that the token was made for. Another
+ * program could listen at that address and steal the token, so `own-agent.ts` first verifies that the listener is that
+ * agent.
  */
 import { existsSync, readFileSync, realpathSync } from 'node:fs';
 import { mkdir, rm, symlink } from 'node:fs/promises';
@@ -13,12 +14,17 @@ import type { OwnAgent } from './own-agent.ts';
 
 export const defaultConfigDir = '/etc/rollcall.d';
 
-/** `recovery` works only for the agent itself, but also while no server answers. */
+/**
+ * The kinds of token files that enrollment leaves on a host. The `recovery` token can manage only this host's agent,
+ * but unlike the `admin` token it also works while no server answers.
+ */
 export type LocalToken = 'admin' | 'recovery';
 
 /**
- * `base` is the URL of the agent. Undefined if there is no such token, or this user may not read it: the request is then sent without a
- * token, and its error says how to give one. Throws `Exit` if the recovery token, without which the agent cannot be verified, is unreadable.
+ * Looks for a token file on this host for the agent at the URL `base`. Returns undefined if there is none or this user
+ * may not read it. The request is then sent without a token, and its error explains how to give one. Throws `Exit` if a
+ * token is found but the recovery token is unreadable, because the recovery token is needed to verify the agent's
+ * identity.
  */
 export function findLocalToken(
   kind: LocalToken,
@@ -40,7 +46,7 @@ export function findLocalToken(
   return undefined;
 }
 
-/** '' if the file cannot be read. */
+/** Returns the token in a file, or '' if the file cannot be read. */
 function readToken(path: string): string {
   try {
     return readFileSync(path, 'utf8').trim();
@@ -60,7 +66,10 @@ function configDirsOf(base: string, env: Io['env']): string[] {
   return [linkPath(base, env), isDefault ? defaultConfigDir : null].filter((folder) => folder !== null);
 }
 
-/** Makes `findLocalToken` find the tokens in `configDir`. Returns false if that is not possible, such as without a home directory. */
+/**
+ * Creates a symlink in the user's configuration folder through which `findLocalToken` finds the tokens in `configDir`.
+ * Returns false if the tokens cannot be made findable, for example because the user has no home directory.
+ */
 export async function linkLocalTokens(
   configDir: string,
   base: string,

@@ -6,15 +6,15 @@ import { challengeHeader, proofFor, proofHeader } from '../../http/access/agent-
 
 const headerCharsMax = 64 * 1024;
 
-/** The agent that a token was made for. */
+/** Identifies the agent on this host for which a locally stored ACL token was made. */
 export interface OwnAgent {
-  /** Its configuration directory, in which the token was found. */
+  /** The agent's configuration directory, in which the token was found. */
   readonly configDir: string;
-  /** The key of its proof. */
+  /** The agent's recovery token, which is the HMAC key of its proof. */
   readonly recoveryToken: string;
 }
 
-/** The listener has answered without the right proof. */
+/** Thrown if the program on the agent's port answers without the correct proof. */
 export class NoProofError extends Error {
   override readonly name = 'NoProof';
   readonly advice: string;
@@ -29,8 +29,8 @@ export class NoProofError extends Error {
 }
 
 /**
- * Wraps a connector of undici, which then gets a connection only after the proof. `signal` and `timeoutMs` end the wait for the proof.
- * A wrong or missing proof is a `NoProofError`.
+ * Wraps an undici connector, so that undici gets a connection only after the agent's proof has been verified. `signal`
+ * and `timeoutMs` end the wait for the proof. A wrong or missing proof is a `NoProofError`.
  */
 export function withProof(
   connect: buildConnector.connector,
@@ -38,7 +38,8 @@ export function withProof(
   { signal, timeoutMs }: { readonly signal: AbortSignal | undefined; readonly timeoutMs: number },
 ): buildConnector.connector {
   return (options, callback) => {
-    // The token was found for 127.0.0.1. The name may also resolve to ::1, where anybody can listen beside the agent.
+    // Replace `localhost` with 127.0.0.1, the address for which the token was found. `localhost` may also resolve to
+    // ::1, where any user could listen on the agent's port.
     const hostname = options.hostname === 'localhost' ? '127.0.0.1' : options.hostname;
     connect({ ...options, hostname }, (error, socket) => {
       if (error !== null) return callback(error, null);
@@ -66,12 +67,16 @@ async function requireProof(
   socket.write(`OPTIONS / HTTP/1.1\r\nHost: localhost\r\n${challengeHeader}: ${challenge}\r\n\r\n`);
   const lines = (await readHeaders(socket, signal, timeoutMs)).toLowerCase().split('\r\n');
   if (lines.includes(`${proofHeader}: ${expected}`)) return;
-  // An agent sends this status before it reads the request.
+  // Even the real agent sends no proof with status 429 (too many connections), because it sends that response before it
+  // reads the request.
   if (lines[0]!.startsWith('http/1.1 429 ')) throw failure('TOO_MANY_CONNECTIONS', 'too many connections');
   throw new NoProofError(agent);
 }
 
-/** The errors have codes that `unreachable` explains. Not UND_ERR_SOCKET: after that one, undici connects again without end. */
+/**
+ * Reads the response headers from the socket. Its errors carry codes that `unreachable` in `http-api.ts` turns into
+ * advice. It never uses the code UND_ERR_SOCKET, which would make undici reconnect forever.
+ */
 function readHeaders(socket: Socket, signal: AbortSignal | undefined, timeoutMs: number): Promise<string> {
   return new Promise((resolve, reject) => {
     let text = '';

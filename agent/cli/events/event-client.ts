@@ -21,7 +21,10 @@ export function makeClient(api: Api, options: ConnectOptions = {}): Client {
   });
 }
 
-/** Node's own `fetch` rejects some ports, as browsers do, but an agent may use them. */
+/**
+ * A `fetch` for the client library that sends through `api`. Node's own `fetch` refuses some ports, as browsers do, but
+ * an agent may use those ports.
+ */
 async function fetchAnyPort(
   api: Api,
   url: string,
@@ -32,7 +35,7 @@ async function fetchAnyPort(
     headers: headers as Record<string, string>,
     body: (body as string | undefined) ?? null,
     signal: signal ?? undefined,
-    // The client has its own timeouts.
+    // Turn off undici's timeouts, because the client library has its own.
     headersTimeout: 0,
     bodyTimeout: 0,
   });
@@ -48,7 +51,7 @@ export function makeFollowingClient(api: Api, io: Io): Client {
   let problem = '';
   return makeClient(api, {
     onError: (message) => {
-      // Each attempt reports the same problem.
+      // Print a connection error only once, although each reconnect attempt reports it again.
       if (message !== problem) void io.printError(`rollcall: ${stripControlChars(message)}; retrying\n`);
       problem = message;
     },

@@ -7,19 +7,22 @@ import type { HealthEvent } from '../../../proto/schema/event.ts';
 import type { LocalEvent } from '../../../proto/schema/local-event.ts';
 import { escapeControlChars } from '../../../proto/text/control-chars.ts';
 
-/** `rollcall events` without `--exec` does not need it. Loading fails without free file descriptors. */
+/**
+ * Loaded on demand, because only `--exec` needs execa. Loading can fail if the process has no free file descriptors.
+ */
 const loadExeca = lazyImport(() => import('execa'));
 
 export type ExecResult =
   | { readonly kind: 'ok' }
-  /** `message` continues "the command …". */
+  /** The command failed. `message` completes the sentence "the command …". */
   | { readonly kind: 'failed'; readonly message: string }
   /** The host had no free file descriptor, process or memory. Does not count as a failed attempt. */
   | { readonly kind: 'not started'; readonly message: string };
 
 /**
- * The command has its own process group, so that its children are killed too when it times out or when this process exits.
- * SIGKILL of this process cannot be handled: then the command continues to run.
+ * Runs the command once for an event. The command gets its own process group, so that its children are killed too when
+ * it times out or when this process exits. If this process gets SIGKILL, it cannot clean up, and the command keeps
+ * running.
  */
 export async function runEventCommand(
   command: string,
@@ -31,7 +34,7 @@ export async function runEventCommand(
   if (loaded instanceof Error) return notStarted(loaded);
   const { child, error } = await startProcess(() =>
     loaded.execa('/bin/sh', ['-c', command], {
-      // The command may print its input.
+      // Escape control characters, because the command may print its input to a terminal.
       input: `${escapeControlChars(JSON.stringify(event))}\n`,
       stdout: 'inherit',
       stderr: 'inherit',
@@ -48,7 +51,7 @@ export async function runEventCommand(
   const { timedOut, exitCode, signal } = await child;
   process.off('exit', kill);
   if (timedOut) {
-    // execa has killed only the shell.
+    // execa has killed only the shell, so kill the rest of its process group.
     kill();
     return failed(`was killed after ${timeoutMs} ms`);
   }

@@ -7,7 +7,7 @@ import { Backoff } from '../../../proto/tasks.ts';
 import { type Io, stripControlChars } from '../terminal.ts';
 import { type ExecResult, runEventCommand } from './exec-hook.ts';
 
-/** Time before the first retry; it doubles with each one up to the maximum. */
+/** Time before the first retry. The time doubles with each further retry, up to `retryMsMax`. */
 const retryMsMin = 1_000;
 const retryMsMax = 60_000;
 
@@ -17,7 +17,7 @@ export interface EventCommandOptions {
   readonly timeoutMs: number;
   /** Number of failed runs after which an event is skipped; 0 for no limit. */
   readonly attempts: number;
-  /** Stops retrying. A running command is not interrupted. */
+  /** Aborting this AbortSignal stops the retries. A running command is not interrupted. */
   readonly signal: AbortSignal;
   /** Time before the first retry, for tests. Default 1,000. */
   readonly retryMs?: number;
@@ -38,7 +38,10 @@ export class EventCommand {
     return this.#skipped;
   }
 
-  /** Returns false if `signal` stopped the retries: the event must not be acknowledged. */
+  /**
+   * Runs the command for one event, retrying until it succeeds or the event is skipped. Returns false if `signal`
+   * stopped the retries, in which case the event must not be acknowledged.
+   */
   async run(event: HealthEvent | LocalEvent): Promise<boolean> {
     const { command, timeoutMs, attempts, signal, retryMs = retryMsMin } = this.#options;
     const name =

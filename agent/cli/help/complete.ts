@@ -1,14 +1,17 @@
-/** `rollcall __complete WORD…`: completions of the last word, from the definitions of the commands and the names in the catalog. */
+/**
+ * `rollcall __complete WORD…`: the command that shell completion scripts call. It completes the last word from the
+ * definitions of the commands and from the names in the catalog.
+ */
 import type { Argument, Command, Option } from 'commander';
 import { type AgentOptions, apiOf } from '../common-options.ts';
 import { memberNames, type NameField, unlessFailed } from '../names.ts';
 import type { Io } from '../terminal.ts';
 
-/** The shell accepts no input while it waits. */
+/** How long to wait for names from the agent. It is short because the shell accepts no input in the meantime. */
 const agentTimeoutMs = 2_000;
 
 const anyName: readonly NameField[] = ['Node', 'ServiceName', 'CheckID'];
-/** Names that an option takes, or the argument of a command. */
+/** The kinds of catalog names to offer for an option's value, or for a command's argument. */
 const nameFields: Readonly<Record<string, readonly NameField[]>> = {
   '--node': ['Node'],
   '--service': ['ServiceName'],
@@ -21,7 +24,7 @@ const nameFields: Readonly<Record<string, readonly NameField[]>> = {
   why: ['Node'],
 };
 
-/** What the words before the last one have selected. */
+/** The parser state after the words that precede the word being completed. */
 interface Position {
   command: Command;
   /** The option that still needs its value. */
@@ -96,7 +99,7 @@ async function readNames(
   io: Io,
 ): Promise<string[]> {
   const api = apiOf(options, { ...io, signal: AbortSignal.timeout(agentTimeoutMs) });
-  // Members are known without servers.
+  // Take node names from the member list, which is available even without servers.
   const names = fields.every((field) => field === 'Node')
     ? await memberNames(api)
     : (await unlessFailed(api.json('/v1/lists/names', { field: fields, prefix })))?.Names;

@@ -55,7 +55,7 @@ end
 complete -c rollcall -f -a '(__rollcall_complete)'
 `;
 
-/** `path` is where the shell looks for the script, below /usr/share. */
+/** The script for each shell. `path` is where that shell looks for the script, relative to /usr/share. */
 export const completionScripts = {
   bash: { text: bash, path: 'bash-completion/completions/rollcall' },
   zsh: { text: zsh, path: 'zsh/vendor-completions/_rollcall' },

@@ -16,13 +16,13 @@ const variables: readonly Item[] = [
   ['NO_COLOR', 'Turns colors off.'],
 ];
 
-/** Returns roff text by file name. `program` must have all commands loaded. */
+/** Returns the roff text of each man page, keyed by file name. `program` must have all commands loaded. */
 export function manPages(program: Command, date: Date): Map<string, string> {
   const page = (command: Command, rest: readonly string[]): [string, string] => {
     const name = pathOf(command).join('-');
     const lines = [
       `.TH ${name.toUpperCase()} 1 ${date.toISOString().slice(0, 10)} "rollcall ${program.version()}"`,
-      // A hyphenated option could not be copied.
+      // Turn hyphenation off, because an option that is split across lines could not be copied.
       '.nh',
       '.ad l',
       ...section('NAME', [`${roff(name)} \\- ${roff(command.description().replace(/\.$/, ''))}`]),
@@ -65,7 +65,10 @@ function usageOf(command: Command): string {
   return `\\fB${roff(pathOf(command).join(' '))}\\fR ${roff(command.usage())}`;
 }
 
-/** With the text of `addHelpText`, which commander only gives to its output. Indented lines are examples. */
+/**
+ * Returns a command's description followed by its `addHelpText` text. commander has no getter for that text, so this
+ * captures the help output. Indented lines are formatted as examples.
+ */
 function descriptionOf(command: Command): string[] {
   let text = '';
   const output = { ...command.configureOutput() };
@@ -96,7 +99,10 @@ function isForConnection(option: Option): boolean {
   return option.helpGroupHeading === connectionGroup;
 }
 
-/** They are the same for all subcommands that use an agent, so a page lists them once. */
+/**
+ * Returns the connection options of a command or of its subcommands. They are the same for all subcommands, so a page
+ * lists them once.
+ */
 function connectionOptionsOf({ options, commands }: Command): string[] {
   const own = items(options.filter(isForConnection).map(({ flags, description }) => [flags, description]));
   return [own, ...commands.map(connectionOptionsOf)].find((lines) => lines.length > 0) ?? [];
@@ -110,7 +116,10 @@ function items(list: readonly Item[]): string[] {
   return list.flatMap(([term, description]) => ['.TP', `\\fB${roff(term)}\\fR`, roff(description)]);
 }
 
-/** roff would print typographic forms of these, which a shell does not understand. */
+/**
+ * Escapes for characters that roff would otherwise print in typographic forms, which a shell does not understand when
+ * they are pasted.
+ */
 const escapes: Readonly<Record<string, string>> = {
   '\\': '\\e',
   '-': '\\-',

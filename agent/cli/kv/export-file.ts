@@ -17,7 +17,7 @@ export function formatExport(pairs: readonly Pair[]): string {
   return `${unquoteFlags(JSON.stringify(entries, null, '\t'))}\n`;
 }
 
-/** Puts `prefix` before each key. Throws `Exit` for the first entry that is invalid. */
+/** Parses and validates an export, and puts `prefix` before each key. Throws `Exit` at the first invalid entry. */
 export function parseExport(text: string, prefix: string): Entry[] {
   const invalid = (reason: string) =>
     new Exit(exitFailed, `nothing was imported: ${stripControlChars(reason)}`);
@@ -30,7 +30,7 @@ export function parseExport(text: string, prefix: string): Entry[] {
   }
   if (!Array.isArray(list)) throw invalid('the data must be a JSON list, as `rollcall kv export` prints it');
   return list.map((item, at) => {
-    // Consul reads the names in any case.
+    // Consul ignores the case of the field names.
     const fields = Object.entries(item ?? {}).map(([name, field]) => [name.toLowerCase(), field]);
     const { key, flags: written, value: encoded, namespace } = Object.fromEntries(fields);
     if (typeof key !== 'string' || /^$|\p{Cs}/u.test(key))
@@ -49,7 +49,10 @@ export function parseExport(text: string, prefix: string): Entry[] {
   });
 }
 
-/** Writes the entries in their order, and reports how many are written. Throws `Exit` with that number if a write fails. */
+/**
+ * Writes the entries to the key/value store in order, and calls `onWritten` with the number written so far. If a write
+ * fails, throws an `Exit` whose message says how many entries were written.
+ */
 export async function importEntries(
   api: KeyApi,
   entries: readonly Entry[],
@@ -68,12 +71,12 @@ export async function importEntries(
   }
 }
 
-/** Upper limit for the JSON of its operation. */
+/** Returns an upper bound for the size of an entry's operation in a transaction's JSON. */
 function bytesOf({ key, value }: Entry): number {
   return 100 + Buffer.byteLength(JSON.stringify(key)) + (value.length * 4) / 3;
 }
 
-/** As many as fit into a transaction, and at least one. */
+/** Returns the leading entries that fit into one transaction, and always at least one entry. */
 function firstBatch(entries: readonly Entry[]): readonly Entry[] {
   let bytes = 0;
   const end = entries.findIndex((entry) => {
@@ -85,7 +88,7 @@ function firstBatch(entries: readonly Entry[]): readonly Entry[] {
 
 async function write(api: KeyApi, batch: readonly Entry[]): Promise<void> {
   const { key, flags, value } = batch[0]!;
-  // In base64, the largest values do not fit into a transaction.
+  // The largest values do not fit into a transaction once they are in base64, so write such a value with a plain PUT.
   if (bytesOf(batch[0]!) > kvBytesMax) return void (await api.put(keyPath(key), { flags }, value));
   const { refusal } = await transact(
     api,

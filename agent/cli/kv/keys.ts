@@ -1,4 +1,7 @@
-/** Requests for keys, with exact 64-bit flags. */
+/**
+ * Requests to the key/value API for the commands. They treat the 64-bit `Flags` as a string, because a JavaScript
+ * number would lose digits.
+ */
 import { fitsUrl, urlRule } from '../../../proto/schema/kv.ts';
 import { quoteFlags, unquoteFlags } from '../../../proto/text/flags-json.ts';
 import { type Api, HttpError, parseJson, pathSegment, type Query } from '../http-api.ts';
@@ -9,9 +12,9 @@ export type KeyApi = Pick<Api, 'base' | 'get' | 'put'>;
 /** A key as the API returns it. */
 export interface Pair {
   readonly Key: string;
-  /** Decimal digits. */
+  /** The key's 64-bit flags, as decimal digits. */
   readonly Flags: string;
-  /** Base64; null if it is empty. */
+  /** The value in base64, or null if it is empty. */
   readonly Value: string | null;
   readonly Session?: string;
   readonly LockIndex: number;
@@ -25,13 +28,13 @@ export interface Operation extends Partial<Pick<Pair, 'Flags' | 'Value' | 'Sessi
   readonly Index?: number;
 }
 
-/** Throws `Exit` for a key that a URL cannot name. */
+/** Returns the API path of a key. Throws `Exit` if the key cannot be expressed in a URL. */
 export function keyPath(key: string): string {
   if (!fitsUrl(key)) throw new Exit(exitUsage, `${key}: ${urlRule}`);
   return `/v1/kv/${pathSegment(key)}`;
 }
 
-/** Resolves with [] if no key matches. */
+/** Reads one key, or the keys with a prefix, depending on `query`. Resolves with [] if no key matches. */
 export async function readKeys<Row = Pair>(api: KeyApi, key: string, query: Query): Promise<Row[]> {
   try {
     return parseJson(quoteFlags(await api.get(keyPath(key), query)), api.base);
@@ -41,7 +44,10 @@ export async function readKeys<Row = Pair>(api: KeyApi, key: string, query: Quer
   }
 }
 
-/** `refusal` is the text of the first operation that failed, and then nothing was changed; otherwise it is ''. */
+/**
+ * Runs a transaction. If an operation fails, nothing is changed and `refusal` is the first error message. On success
+ * `refusal` is ''.
+ */
 export async function transact(
   api: KeyApi,
   operations: readonly Operation[],
@@ -57,7 +63,10 @@ export async function transact(
   return { pairs: (Results ?? []).map(({ KV }) => KV), refusal: Errors?.[0]?.What ?? '' };
 }
 
-/** Null if the text is not base64, which `Buffer.from` would partly skip. Line breaks are allowed. */
+/**
+ * Decodes base64 that may contain line breaks. Returns null for invalid text, whereas `Buffer.from` would silently skip
+ * the invalid parts.
+ */
 export function decodeBase64(text: string): Buffer | null {
   const joined = text.replace(/[\r\n]/g, '');
   const bytes = Buffer.from(joined, 'base64');

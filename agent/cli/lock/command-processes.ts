@@ -1,6 +1,7 @@
 /**
- * The processes of a command that runs under a lock. They have their own process group. On Linux, those that leave the group, as
- * `timeout` and `setsid` do, are found by a variable that they inherit.
+ * Starts the command that `rollcall lock` runs, and sends Unix signals to its processes. The processes get their own
+ * process group. Some programs, such as `timeout` and `setsid`, leave that group. On Linux they are still found,
+ * through an environment variable that they inherit.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
@@ -10,8 +11,10 @@ import { Exit, exitFailed } from '../terminal.ts';
 import type { RunningCommand } from './supervise.ts';
 
 /**
- * Kills the command when `rollcall lock` cannot. It reads the process group, and then one line for each `killAfter`. The end of its input
- * means that `rollcall lock` was killed. A shell needs less memory than Node.js, and is not hit by `killall node`.
+ * Watchdog script that kills the user's command if `rollcall lock` itself is killed or frozen. From standard input it
+ * reads the id of the command's process group, and then one delay for each call of `killAfter`. The end of the input
+ * means that `rollcall lock` was killed. It is a shell script because a shell needs less memory than Node.js and
+ * survives `killall node`.
  */
 const watchdogScript = `
 marker=$1 stop_timeout=$2
@@ -31,13 +34,13 @@ kill_all
 kill -KILL 0
 `;
 
-/** As in shells: 128 plus the number of the signal. */
+/** Returns the exit status for a process ended by a signal: 128 plus the signal's number, as in shells. */
 export function statusOfSignal(name: NodeJS.Signals): number {
   return 128 + constants.signals[name];
 }
 
 export class CommandProcesses implements RunningCommand {
-  /** Rejects with `Exit` if the program cannot be started. */
+  /** Resolves with the command's exit status. Rejects with `Exit` if the program cannot be started. */
   readonly exited: Promise<number>;
   readonly #marker = `ROLLCALL_LOCK_RUN_${randomBytes(8).toString('hex')}`;
   readonly #processes = hostProcesses();
@@ -45,7 +48,7 @@ export class CommandProcesses implements RunningCommand {
   readonly #child: ChildProcess;
   #isKilled = false;
 
-  /** Throws `Exit` if the watchdog cannot be started. */
+  /** Starts the watchdog and then the command. Throws `Exit` if the watchdog cannot be started. */
   constructor([program = '', ...args]: readonly string[], env: NodeJS.ProcessEnv, stopTimeoutMs: number) {
     const words = ['-c', watchdogScript, 'lock-watchdog', this.#marker, seconds(stopTimeoutMs)];
     this.#watchdog = spawn('/bin/sh', words, {
@@ -101,6 +104,6 @@ function signalGroup({ pid }: ChildProcess, name: NodeJS.Signals): void {
   try {
     if (pid !== undefined) process.kill(-pid, name);
   } catch {
-    // The group has ended.
+    // All processes of the group have already exited.
   }
 }

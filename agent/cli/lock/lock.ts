@@ -1,4 +1,7 @@
-/** A lock with the key and the flags of Consul's Go client, so that it excludes `consul lock`. */
+/**
+ * A lock that uses the same key and flags as Consul's Go client, so that `rollcall lock` and `consul lock` exclude each
+ * other.
+ */
 import { messageOf } from '../../../proto/errors.ts';
 import type { Clock } from '../../../proto/host.ts';
 import { sleep } from '../../../proto/notifier.ts';
@@ -10,7 +13,7 @@ import { Exit, exitFailed, stripControlChars } from '../terminal.ts';
 
 export interface LockSettings {
   readonly key: string;
-  /** Of the session. */
+  /** Name of the session that holds the lock. */
   readonly name: string;
   readonly ttlMs: number;
   readonly lockDelayMs: number;
@@ -18,18 +21,23 @@ export interface LockSettings {
 
 export interface LockPorts {
   readonly clock: Clock;
-  /** The signal cancels the requests. */
+  /** Returns an API client whose requests are cancelled by `signal`. */
   api(signal: AbortSignal): KeyApi;
   /** Tells the user why the lock is not acquired yet. */
   onWaiting(reason: string): void;
 }
 
-/** `lockFlagValue` of the Go client. */
+/** The flags that mark a key as a lock: `LockFlagValue` in Consul's Go client. */
 const lockFlags = '3304740253564472344';
-/** An agent may hang instead of failing. Servers report a missing leader after 7 s. */
+/**
+ * Timeout of each request, because an agent may hang instead of failing. It exceeds the 7 s after which servers report
+ * a missing leader.
+ */
 const requestTimeoutMs = 10_000;
 const blockingMsMax = 5_000;
-/** The end of a lock delay wakes no query. */
+/**
+ * Time between attempts to acquire the lock. Polling is needed because the end of a lock delay wakes no blocking query.
+ */
 const retryMs = 1_000;
 const renewalsPerTtl = 5;
 
@@ -37,7 +45,7 @@ export class Lock {
   readonly #settings: LockSettings;
   readonly #ports: LockPorts;
   readonly #closed = new AbortController();
-  /** '' before the first one. */
+  /** Id of the current session, or '' before the first session is created. */
   #session = '';
   #needsSession = true;
 
@@ -49,7 +57,8 @@ export class Lock {
       signal: this.#closed.signal,
       intervalMs: settings.ttlMs / renewalsPerTtl,
     };
-    // The next renewal does not wait for one that hangs. `acquire` and `isHeld` notice the end of the session.
+    // Do not await a renewal, so that a hanging request cannot delay the next one. Errors are ignored because `acquire`
+    // and `isHeld` notice when the session has ended.
     void every(loop, () => {
       if (this.#needsSession) return;
       this.#request((api) => api.put(`/v1/session/renew/${this.#session}`)).catch(() => {});
@@ -57,8 +66,9 @@ export class Lock {
   }
 
   /**
-   * Resolves with the fencing token, or with null after `timeoutMs` or when the signal aborts. Tries at least once. Rejects if the first
-   * session cannot be created or a request is not allowed; after other errors it tries again.
+   * Acquires the lock and resolves with its fencing token, a number that is higher for each new holder. Resolves with
+   * null after `timeoutMs` or when the AbortSignal aborts, but tries at least once. Rejects if the first session cannot
+   * be created or a request is refused, and retries after other errors.
    */
   async acquire(timeoutMs: number, signal: AbortSignal): Promise<number | null> {
     const { clock, onWaiting } = this.#ports;
@@ -90,7 +100,10 @@ export class Lock {
     return null;
   }
 
-  /** True: the lock was held at some time after this call began. Rejects if that is unknown. */
+  /**
+   * Resolves with true if this session held the lock at some time after the call began, and with false if it has lost
+   * the lock. Rejects if that is unknown.
+   */
   async isHeld(): Promise<boolean> {
     return (await this.#request((api) => this.#read(api)))?.Session === this.#session;
   }
@@ -112,7 +125,10 @@ export class Lock {
     }
   }
 
-  /** Returns the key if a session holds it, which may be this one. */
+  /**
+   * Makes one attempt to acquire the lock. Returns the key if any session now holds it, which may be this lock's own
+   * session.
+   */
   async #attempt(api: KeyApi): Promise<Pair | undefined> {
     const { key: Key, name: Name, ttlMs, lockDelayMs } = this.#settings;
     if (this.#needsSession) {
@@ -120,7 +136,7 @@ export class Lock {
       this.#session = parseJson<{ ID: string }>(await api.put('/v1/session/create', {}, body), api.base).ID;
       this.#needsSession = false;
     }
-    // This also finds an acquisition whose answer was lost.
+    // Reading first also detects an earlier attempt that succeeded but whose response was lost.
     const found = await this.#read(api);
     if (found !== undefined && found.Flags !== lockFlags)
       throw new HttpError(409, `${Key} exists and is not a lock; it may belong to a semaphore`);
@@ -135,7 +151,7 @@ export class Lock {
     return pairs.at(-1);
   }
 
-  /** With its name and node, if the token may read them. */
+  /** Describes a session for a message, including its name and node if the token may read them. */
   async #describe(id: string, signal: AbortSignal): Promise<string> {
     const read = async (api: KeyApi) =>
       parseJson<Array<{ Name: string; Node: string }>>(await api.get(`/v1/session/info/${id}`), api.base);
@@ -145,7 +161,10 @@ export class Lock {
     );
   }
 
-  /** A transaction, because an agent may answer a GET with the result of a call that began earlier. */
+  /**
+   * Reads the lock's key. It uses a transaction instead of a GET, because the agent may answer a GET with the shared
+   * result of a read that began earlier, which could show a lock that is already lost.
+   */
   async #read(api: KeyApi): Promise<Pair | undefined> {
     return (await transact(api, [{ Verb: 'get', Key: this.#settings.key }], { consistent: '' })).pairs[0];
   }

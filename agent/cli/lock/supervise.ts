@@ -1,11 +1,12 @@
 /**
- * Decides how long a command may run under a lock. A session can end at any time, whatever its TTL: with its node, or by an operator.
- * Only the lock delay then keeps others out. So all times count from when the last successful confirmation was sent:
- *
- *     0                      the lock was held at this time or later
- *     kill − stop timeout    SIGTERM
- *     lock delay − 1 s       SIGKILL
- *     lock delay             another session may have the lock
+ * Decides how long a command may run under a lock. A session can end at any time, whatever its TTL, for example when
+ * its node fails or an operator destroys it. After that, only the lock delay keeps other sessions out. So the
+ * supervisor regularly confirms that it holds the lock, and counts all deadlines from the moment when the last
+ * successful confirmation was sent:
+ *   0                      the lock was held at this time or later
+ *   kill − stop timeout    SIGTERM
+ *   lock delay − 1 s       SIGKILL
+ *   lock delay             another session may have the lock
  */
 import { messageOf } from '../../../proto/errors.ts';
 import type { Clock, Timer } from '../../../proto/host.ts';
@@ -15,12 +16,15 @@ import { formatDuration } from '../../../proto/text/duration.ts';
 import type { Lock } from './lock.ts';
 
 export interface RunningCommand {
-  /** Exit status of the first process. */
+  /** Resolves with the exit status of the command's main process. */
   readonly exited: Promise<number>;
-  /** Whether one of its other processes still runs. */
+  /** Whether any of the command's other processes is still running. */
   hasProcesses(): Promise<boolean>;
   signal(name: NodeJS.Signals): void;
-  /** It is killed after this time, also if this process is stopped. Replaces the time of the last call. */
+  /**
+   * Schedules the command to be killed after `delayMs`, even if this process is suspended. Each call replaces the
+   * previous deadline.
+   */
   killAfter(delayMs: number): void;
 }
 
@@ -28,21 +32,33 @@ export interface Supervision {
   readonly clock: Clock;
   readonly lock: Pick<Lock, 'isHeld'>;
   readonly lockDelayMs: number;
-  /** From SIGTERM to SIGKILL. */
+  /** Time between SIGTERM and SIGKILL. */
   readonly stopTimeoutMs: number;
   start(): RunningCommand;
-  /** Called at most once, when the command is stopped or not started. */
+  /**
+   * Called at most once, when the lock is lost or could not be confirmed in time. The command is then stopped, or never
+   * started.
+   */
   onLost(reason: string): void;
 }
 
 const confirmEveryMs = 1_000;
-/** For late timers, clocks of different speed, and the end of the processes. */
+/**
+ * Safety margin before the lock delay ends. It allows for late timers, clocks that run at different speeds, and the
+ * time that processes need to die.
+ */
 const marginMs = 1_000;
 const pollMs = 50;
-/** By this time the lock delay must exceed the stop timeout, or one slow confirmation would stop the command. */
+/**
+ * Minimum amount by which the lock delay must exceed the stop timeout. With less, a single slow check of whether the
+ * lock is still held would stop the command.
+ */
 export const lockDelayExtraMsMin = marginMs + 2 * confirmEveryMs;
 
-/** Starts the command after the first confirmation. Resolves when all its processes have ended: with its exit status, or null if the lock was lost. */
+/**
+ * Starts the command once the lock is first confirmed. After all its processes have ended, resolves with its exit
+ * status, or with null if the lock was lost.
+ */
 export async function supervise(options: Supervision): Promise<number | null> {
   const { clock, lock, lockDelayMs, stopTimeoutMs, onLost } = options;
   const unconfirmedMsMax = lockDelayMs - marginMs - stopTimeoutMs;
@@ -74,7 +90,8 @@ export async function supervise(options: Supervision): Promise<number | null> {
   const confirm = async () => {
     const sentMs = clock.nowMs();
     if (!(await lock.isHeld())) return lose('the lock was lost');
-    // After a pause of this process, the answer can be handled before the timer.
+    // Check the deadline here too: if this process was paused, the response can be handled before the overdue timer
+    // fires.
     if (until(stopMs()) === 0) expire();
     if (isLost || done.signal.aborted || sentMs < confirmedMs) return;
     confirmedMs = sentMs;
@@ -84,7 +101,7 @@ export async function supervise(options: Supervision): Promise<number | null> {
     command?.killAfter(until(stopMs()) + stopTimeoutMs);
     decided.abort();
   };
-  // The next confirmation does not wait for one that hangs.
+  // Do not await the request that confirms the lock, so that a hanging request cannot delay the next one.
   void every({ clock, signal: done.signal, firstMs: 0, intervalMs: confirmEveryMs }, () => {
     confirm().catch((error) => {
       problem = messageOf(error);
@@ -101,7 +118,7 @@ export async function supervise(options: Supervision): Promise<number | null> {
     const result = isLost ? null : status;
     stop();
     while (await command.hasProcesses()) await sleep(clock, pollMs, done.signal);
-    // For processes of the group that `hasProcesses` cannot see.
+    // Also kill any processes in the group that `hasProcesses` cannot see.
     command.signal('SIGKILL');
     return result;
   } finally {

@@ -1,4 +1,4 @@
-/** The HTTP API has Consul's error texts, which do not say what to do. */
+/** Advice to print after common errors. The HTTP API uses Consul's error messages, which do not say what to do. */
 
 const advice: ReadonlyArray<readonly [RegExp, string]> = [
   [
@@ -12,7 +12,7 @@ const advice: ReadonlyArray<readonly [RegExp, string]> = [
   ],
 ];
 
-/** '' if there is none. */
+/** Returns the advice for an error message, or '' if there is none. */
 export function adviceFor(message: string): string {
   return advice.find(([pattern]) => pattern.test(message))?.[1] ?? '';
 }

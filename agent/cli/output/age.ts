@@ -1,4 +1,7 @@
-/** Times for people. In a pipe or a file, and with `--format json`, times are complete: an age would soon be wrong. */
+/**
+ * Formats times as ages for a terminal. Output to a pipe or a file, and `--format json`, use full timestamps, because
+ * an age would soon be wrong.
+ */
 import { type Display, isTerminal } from '../terminal.ts';
 
 const units = [
@@ -8,13 +11,16 @@ const units = [
   ['s', 1_000],
 ] as const;
 
-/** `12m ago`, `3h ago`; '' for an empty or unknown time. A time in the future, of a host with another clock, is `0s ago`. */
+/**
+ * Formats a time as an age such as `12m ago`, or as '' if it is empty or invalid. A future time, which can come from a
+ * host with a different clock, becomes `0s ago`.
+ */
 export function ago(time: string | undefined, nowWallMs = Date.now()): string {
   const ms = Date.parse(time ?? '');
   return Number.isNaN(ms) ? '' : `${shortDuration(nowWallMs - ms)} ago`;
 }
 
-/** One unit, rounded down, such as `12m`. */
+/** Formats a duration in its largest unit, rounded down, such as `12m`. */
 export function shortDuration(ms: number): string {
   const [unit, size] = units.find(([, length]) => ms >= length) ?? ['s', 1_000];
   return `${Math.max(0, Math.floor(ms / size))}${unit}`;
@@ -25,7 +31,7 @@ export function timeOrAge(time: string | undefined, display: Display): string {
   return isTerminal(display) ? ago(time) : (time ?? '');
 }
 
-/** Local time of a person: `20:41:05`, with the date if it is another day. */
+/** Formats a time in the local time zone, such as `20:41:05`. The date is added if it is not today. */
 export function clockTime(time: string, nowWallMs = Date.now()): string {
   const date = new Date(time);
   const two = (value: number) => String(value).padStart(2, '0');
@@ -34,7 +40,7 @@ export function clockTime(time: string, nowWallMs = Date.now()): string {
   return `${date.getFullYear()}-${two(date.getMonth() + 1)}-${two(date.getDate())} ${clock}`;
 }
 
-/** `STALE: data of 20:41:05, 25s ago` */
+/** Returns the banner for outdated data, such as `STALE: data of 20:41:05, 25s ago`. */
 export function staleSince(readAtWallMs: number, nowWallMs = Date.now()): string {
   const time = new Date(readAtWallMs).toISOString();
   return `STALE: data of ${clockTime(time, nowWallMs)}, ${ago(time, nowWallMs)}`;

@@ -24,9 +24,10 @@ export function paintStatus(status: string, text = status): string {
   return style === undefined ? text : paint(style, text);
 }
 
-/** The caller knows whether the output has colors. */
+/** Applies a style to `text` unconditionally. The caller must check whether the output supports colors. */
 export function paint(style: Parameters<typeof styleText>[0], text: string): string {
-  // Only the sequences around the text are ours.
+  // Output is later escaped, except for control sequences that `ownSequences` has marked. Mark only the color sequences
+  // and not `text`, which may contain control sequences from other hosts.
   const [before, after] = ownSequences(styleText(style, ' ', { validateStream: false })).split(' ');
   return `${before}${text}${after}`;
 }

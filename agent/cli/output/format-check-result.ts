@@ -10,7 +10,7 @@ export interface ShownResult {
   readonly durationMs: number;
 }
 
-/** The first line has the status; output, metrics and details follow, indented. */
+/** Formats a check result as lines. The first line has the status. Output, metrics and details follow, indented. */
 export function checkResultLines(title: string, result: ShownResult, { colors } = plainDisplay): string[] {
   const output = result.output.trimEnd();
   return [

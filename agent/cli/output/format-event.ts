@@ -13,13 +13,16 @@ const indent = ' '.repeat(8);
 
 export interface EventFormat {
   readonly display: Display;
-  /** On a terminal: events that have just happened get the time of day, others their age. */
+  /** True for events that are printed as they happen. A terminal then shows their time of day instead of their age. */
   readonly isLive: boolean;
 }
 
 const plain: EventFormat = { display: plainDisplay, isLive: false };
 
-/** Returns one line without a newline. On a terminal the parts that do not fit are on further lines. */
+/**
+ * Formats an event, or a gap, position or error of an event stream, as one line without a newline. On a terminal, the
+ * parts that do not fit continue on further lines.
+ */
 export function formatRecord(record: StreamRecord | LocalRecord, format = plain): string {
   if ('Kind' in record) return formatEvent(record, format);
   if ('Gap' in record) {
@@ -68,7 +71,10 @@ function change({ From, To }: Pick<HealthEvent, 'From' | 'To'>): string {
   return `${From === '' ? '(new)' : From} → ${To === '' ? '(gone)' : To}`;
 }
 
-/** The usual cause, a check result, is not printed. */
+/**
+ * Formats an event's cause and the event that it refers to, in parentheses. The usual cause, a check result, is
+ * omitted.
+ */
 function cause({ Cause, Ref }: Pick<HealthEvent, 'Cause' | 'Ref'>): string {
   const words = [
     Cause === '' || Cause === 'check' ? '' : Cause === 'late' ? 'reported late' : `by ${Cause}`,

@@ -9,7 +9,10 @@ import { firstLine, formatTable } from './table.ts';
 import { wrap } from './width.ts';
 
 const lineWidth = 60;
-/** From best to worst. A cell of the timeline shows the worst status in its time. */
+/**
+ * The timeline's characters and the statuses that they stand for, from best to worst. Each cell shows the worst status
+ * in its time span.
+ */
 const cells: ReadonlyArray<readonly [cell: string, statuses: readonly string[]]> = [
   ['·', ['', 'pending', 'unknown']],
   ['─', ['passing', 'alive']],
@@ -19,10 +22,13 @@ const cells: ReadonlyArray<readonly [cell: string, statuses: readonly string[]]>
   ['█', ['critical', 'failed']],
 ];
 
-/** That of a service has its name, and neither a node nor a check. */
+/** A history to print. A service's history has `Service` set, and an empty `Node` and `Check`. */
 export type ShownHistory = ApiHistory & { readonly Service?: string; readonly Estimated?: boolean };
 
-/** Ends with a newline. */
+/**
+ * Formats a history as a summary, a timeline and a table of the last `spansShown` statuses. The text ends with a
+ * newline.
+ */
 export function formatHistory(history: ShownHistory, spansShown: number, display = plainDisplay): string {
   const { Node, Check, Since, Until, Changes, Uptime, Truncated, Spans } = history;
   const name = stripControlChars(history.Service ?? (Check === '' ? Node : `${Node}/${Check}`));
@@ -54,7 +60,7 @@ function leaderlessLines({ Leaderless }: ApiHistory): string[] {
   ];
 }
 
-/** Cells of a table row. */
+/** Returns the table cells that summarize one history. */
 export function summaryRow(
   { Node, Check, Status, StatusSince, Changes, Uptime }: ApiHistory,
   display: Display,
@@ -69,7 +75,7 @@ export function summaryRow(
   ];
 }
 
-/** `···──────█──`: each cell is an equal part of the time. */
+/** Draws a timeline such as `···──────█──`, in which each character covers an equal part of the period. */
 function timeline({ Since, Until, Spans }: ApiHistory): string {
   const sinceWallMs = Date.parse(Since);
   const cellMs = Math.max(1, Date.parse(Until) - sinceWallMs) / lineWidth;

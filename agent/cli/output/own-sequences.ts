@@ -1,20 +1,27 @@
 /**
- * Tells the control sequences of this program, for colors and for the screen, from those in names and outputs of checks. Ours carry a
- * random mark until they are printed, which text from outside cannot know.
+ * Distinguishes this program's terminal control sequences, such as colors, from sequences in untrusted text, such as
+ * names and check outputs. The program's own sequences carry a random marker until they are printed, and untrusted text
+ * cannot guess that marker.
  */
 import { randomInt } from 'node:crypto';
 import { escapeControlChars } from '../../../proto/text/control-chars.ts';
 
 const sequenceStart = '\u001b[';
-/** The mark has the form of parameters, so that `stripVTControlCharacters` also removes marked colors. */
+/**
+ * The start of a control sequence with the random marker that identifies it as this program's own. The marker looks
+ * like ordinary numeric parameters, so that `stripVTControlCharacters` still removes such sequences.
+ */
 const markedStart = `${sequenceStart}${[0, 1, 2, 3].map(() => randomInt(10_000)).join(';')};`;
 
-/** Marks the control sequences in `text`, which must have no part from outside. */
+/** Marks the control sequences in `text` as our own. `text` must not contain untrusted input. */
 export function ownSequences(text: string): string {
   return text.replaceAll(sequenceStart, markedStart);
 }
 
-/** The text as it may be written to a terminal: marked sequences work, and all other control characters are escaped. */
+/**
+ * Makes text safe to write to a terminal. The control sequences that `ownSequences` has marked are kept, and all other
+ * control characters are escaped.
+ */
 export function printable(text: string): string {
   return text.split(markedStart).map(escapeControlChars).join(sequenceStart);
 }

@@ -1,8 +1,11 @@
-/** One line on a terminal that says what a command waits for, and for how long. Short work shows nothing. */
+/**
+ * A progress line on the terminal that says what a command is waiting for, and for how long. An operation that finishes
+ * quickly shows no line.
+ */
 import { printable } from './own-sequences.ts';
 import { cutEnd } from './width.ts';
 
-/** A function is called for each redraw, so that its text can have a count. */
+/** The text of the progress line. A function is called on each redraw, so that the text can include a running count. */
 export type ProgressText = string | (() => string);
 
 const delayMs = 700;
@@ -19,7 +22,7 @@ export class ProgressLine {
     this.#stream = stream;
   }
 
-  /** Work that starts during other work keeps the first text. */
+  /** Shows the progress line while `work` runs. A nested call keeps the text of the outer call. */
   async during<T>(text: ProgressText, work: () => Promise<T>): Promise<T> {
     if (this.#isRunning) return work();
     this.#isRunning = true;
@@ -34,7 +37,7 @@ export class ProgressLine {
     }
   }
 
-  /** Call it before other output. The next frame appears below that output. */
+  /** Erases the progress line. Call it before printing other output. The line then reappears below that output. */
   clear(): void {
     if (this.#isShown) this.#stream.write(clearLine);
     this.#isShown = false;

@@ -1,15 +1,15 @@
-/** Redraws the whole terminal. Uses its second screen, so that the shell's output is there again afterwards. */
+/** Redraws the whole terminal. It uses the alternate screen, so that the shell's output is restored afterwards. */
 import type { Io } from '../terminal.ts';
 import { ownSequences } from './own-sequences.ts';
 
 export interface Screen {
-  /** Lines that do not fit are left out, and the last line says how many. */
+  /** Replaces the screen's content with `text`. Lines that do not fit are left out, and the last line says how many. */
   draw(text: string): Promise<void>;
   close(): Promise<void>;
 }
 
 const csi = ownSequences('\u001b[');
-/** Second screen, no cursor, and no line breaks in long lines. */
+/** Switches to the alternate screen, hides the cursor, and turns off line wrapping. */
 const enter = `${csi}?1049h${csi}?25l${csi}?7l`;
 const leave = `${csi}?7h${csi}?25h${csi}?1049l`;
 const home = `${csi}H`;
@@ -21,7 +21,8 @@ export async function openScreen(io: Io): Promise<Screen> {
   return {
     draw: async (text) => {
       const lines = fitRows(text.trimEnd().split('\n'), io.display.rows);
-      // Overwriting lines does not flicker, as clearing the screen first would. Clearing after a full line would erase its last character.
+      // Overwrite line by line, because clearing the whole screen first would flicker. Clear each line before writing
+      // it: clearing afterwards would erase the last character of a full line.
       await io.print(
         `${home}${lines.map((line, index) => (index === lines.length - 1 ? clearBelow : clearLine) + line).join('\r\n')}`,
       );

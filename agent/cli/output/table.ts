@@ -10,11 +10,11 @@ export interface TableOptions {
 }
 
 const gap = '  ';
-/** A column is not cut to less than this, even if the lines get too long. */
+/** Minimum width to which a column is shortened, even if the lines are then too long for the terminal. */
 const cellWidthMin = 8;
-/** These columns are never cut: people copy them into other commands. */
+/** Matches the headers of columns that are never shortened, because people copy their values into other commands. */
 const copied = /^(?:Id|ID|Key|URL)$/;
-/** The last column usually has a text, which is cut first. */
+/** Minimum width of the last column. That column usually holds free text, and is cut first. */
 const textWidthMin = 20;
 
 export function printTable(
@@ -26,7 +26,7 @@ export function printTable(
   return io.print(formatTable(header, rows, { display: io.display, ...options }));
 }
 
-/** Ends with a newline. */
+/** Formats a table that fits the width of the display. The text ends with a newline. */
 export function formatTable(
   header: readonly string[],
   rows: ReadonlyArray<readonly string[]>,
@@ -77,7 +77,10 @@ function chooseColumns(
   return shown;
 }
 
-/** Cuts the last column, then the widest one again and again, until a line fits. */
+/**
+ * Computes column widths that fit in `columnsMax`. It narrows the last column first, and then keeps narrowing whichever
+ * column is widest.
+ */
 function fitWidths(
   columns: ReadonlyArray<{ readonly width: number; readonly isFixed: boolean }>,
   columnsMax: number,

@@ -21,12 +21,15 @@ export function padded(text: string, width: number): string {
   return text + ' '.repeat(Math.max(0, width - widthOf(text)));
 }
 
-/** Cuts the end, which gets an ellipsis. */
+/** Shortens a text to `widthMax` by replacing its end with an ellipsis. */
 export function cutEnd(text: string, widthMax: number): string {
   return widthOf(text) <= widthMax ? text : `${start(text, widthMax - 1)}…`;
 }
 
-/** Cuts the middle: names of hosts often differ only at their ends. */
+/**
+ * Shortens a text to `widthMax` by replacing its middle with an ellipsis, because host names often differ only at their
+ * ends.
+ */
 export function cutMiddle(text: string, widthMax: number): string {
   if (widthOf(text) <= widthMax) return text;
   const end = [...start([...text].reverse().join(''), Math.floor((widthMax - 1) / 2))].reverse().join('');
@@ -44,7 +47,10 @@ function start(text: string, widthMax: number): string {
   return kept;
 }
 
-/** Breaks one line at spaces. A longer word stays whole, so that a path can be copied. `words` can keep more together. */
+/**
+ * Wraps one line at spaces. An overlong word stays whole, so that a path can be copied. Pass `words` to keep larger
+ * parts together.
+ */
 export function wrap(text: string, widthMax: number, words = text.split(' ')): string[] {
   if (widthOf(text) <= widthMax) return [text];
   const lines: string[] = [];

@@ -1,6 +1,6 @@
 /**
- * The data of `rollcall top`: the counts, and the rows of the open tab. Each source is read on its own: members are also known while no server
- * responds.
+ * Polls the data of `rollcall top`: the counts, and the rows of the open tab. Each source is read independently, so
+ * that members are still shown while no server responds.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { messageOf } from '../../../proto/errors.ts';
@@ -17,17 +17,20 @@ export type TabName = 'problems' | 'checks' | 'members' | 'events';
 export interface Source<Value> {
   /** The last response; null before the first one. */
   value: Value | null;
-  /** Unix milliseconds of that response, or of the start. */
+  /** When the last response arrived, in Unix milliseconds. Before the first response, it is the start time. */
   readAtWallMs: number;
-  /** Of the last request; '' if it succeeded. */
+  /** Error message of the last request, or '' if it succeeded. */
   error: string;
 }
 
-/** The filter finds the others. */
+/** Maximum number of rows fetched per tab. The user can reach other rows with the filter. */
 const rowsMax = 200;
-/** The details show this much of an output. */
+/** Maximum number of characters fetched of each output, for the details view. */
 const outputMax = 16_384;
-/** Without servers, an agent needs 3 s for the status. */
+/**
+ * How late an API response may be before `rollcall top` shows its data as stale. It must exceed the 3 s that an agent
+ * needs to answer a status request while no server responds.
+ */
 const responseMsMax = 4_000;
 
 export class ClusterData {
@@ -36,7 +39,7 @@ export class ClusterData {
   readonly problems = emptySource<ApiProblemPage>();
   readonly checks = emptySource<ListPage<ListedCheck>>();
   readonly members = emptySource<readonly ApiMember[]>();
-  /** Newest first. */
+  /** The most recent events, newest first. */
   readonly events = emptySource<readonly HealthEvent[]>();
   readonly #api: Api;
   readonly #intervalMs: number;
@@ -50,7 +53,7 @@ export class ClusterData {
     this.#intervalMs = intervalMs;
   }
 
-  /** The rows of this tab that match are read at once, and then repeatedly. */
+  /** Switches to another tab or filter. The matching rows are fetched at once, and then polled. */
   select(tab: TabName, filter: string): void {
     if (tab === this.#tab && filter === this.#filter) return;
     if (tab !== this.#tab && (tab === 'members' || tab === 'events')) Object.assign(this[tab], emptySource());
@@ -59,7 +62,7 @@ export class ClusterData {
     this.#selection = new AbortController();
   }
 
-  /** Reads all sources repeatedly until the signal. */
+  /** Polls all sources until `signal` aborts. */
   async poll(signal: AbortSignal, onChange: () => void): Promise<void> {
     const api = this.#api;
     signal.addEventListener('abort', () => this.#selection.abort(), { once: true });
@@ -92,7 +95,10 @@ export class ClusterData {
     ]);
   }
 
-  /** Why the source is not current, or ''. A request that hangs has no error yet. */
+  /**
+   * Returns why the data from one API request is out of date, or '' if it is current. The data is also out of date
+   * while the request hangs without an error.
+   */
   problemOf({ error, readAtWallMs }: Source<unknown>, nowWallMs: number): string {
     const isLate = nowWallMs - readAtWallMs > this.#intervalMs + responseMsMax;
     return error || (isLate ? `no response from ${this.#api.base}` : '');

@@ -7,7 +7,7 @@ import { cutEnd, padded, wrap } from '../output/width.ts';
 import { type Display, stripControlChars } from '../terminal.ts';
 import type { ClusterData, Source } from './cluster-data.ts';
 
-/** Why the screen may be wrong; empty while the data is current. */
+/** Returns the reasons why the screen may be out of date. The list is empty while the data is current. */
 export function warningsOf(data: ClusterData, shown: Source<unknown>, nowWallMs: number): string[] {
   const { status, checks, gossip } = data;
   const warnings =

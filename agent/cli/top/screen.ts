@@ -6,10 +6,10 @@ import type { Io } from '../terminal.ts';
 import type { ClusterData } from './cluster-data.ts';
 import { TopView } from './view.ts';
 
-/** Ages change also while no response arrives. */
+/** Interval of redraws. The ages on the screen must advance even while no response arrives. */
 const redrawMs = 1_000;
 
-/** Runs until a key or a signal aborts `quit`, and restores the terminal. */
+/** Shows the full-screen view until a key press or a Unix signal aborts `quit`, and then restores the terminal. */
 export async function showTop(data: ClusterData, quit: AbortController, io: Io): Promise<void> {
   const { terminal } = terminalKit;
   const view = new TopView(data);
@@ -24,7 +24,8 @@ export async function showTop(data: ClusterData, quit: AbortController, io: Io):
         .moveTo(1, index + 1)
         .styleReset()
         .eraseLine();
-      // Outputs of checks may contain terminal-kit's markup, such as `^r` and `%s`.
+      // Use `noFormat`, because check outputs may contain text that terminal-kit would treat as markup, such as `^r`
+      // and `%s`.
       terminal.noFormat(printable(line));
     }
     shown = lines;

@@ -9,7 +9,7 @@ import { firstLine } from '../output/table.ts';
 import type { ClusterData, TabName } from './cluster-data.ts';
 
 export interface Row {
-  /** The selection follows it when the order changes. */
+  /** Identifies the row, so that it stays selected when the order of the rows changes. */
   readonly key: string;
   readonly cells: readonly string[];
   details(): string;
@@ -20,9 +20,9 @@ export interface Tab {
   readonly header: readonly string[];
   /** Columns that a narrow terminal leaves out. */
   readonly optional?: readonly string[];
-  /** Those that match the filter. */
+  /** Returns the tab's rows that match the filter. */
   rows(data: ClusterData, nowWallMs: number, filter: string): Row[];
-  /** Number of rows that match, if `rows` has only the first of them. */
+  /** Returns the total number of matching rows, for tabs where `rows` returns only the first page. */
   matching?(data: ClusterData): number | undefined;
 }
 
@@ -65,7 +65,7 @@ export const tabs: readonly Tab[] = [
     header: ['State', 'Node', 'Address', 'Type', 'DC'],
     rows: ({ members }, _, filter) =>
       (members.value ?? [])
-        // `failed` has the highest number.
+        // Sort failed members first: `failed` has the highest status number.
         .toSorted((a, b) => b.Status - a.Status || a.Name.localeCompare(b.Name))
         .map((member) => ({
           key: member.Name,

@@ -14,10 +14,13 @@ export class TopView {
   #tab = tabs[0]!;
   #mode: 'list' | 'filter' | 'details' = 'list';
   #filter = '';
-  /** Key of the selected row. Null: the first row, so that new failures appear on the screen. */
+  /**
+   * Key of the selected row. Null keeps the selection on whichever row is first, so that new failures appear on the
+   * screen.
+   */
   #selected: string | null = null;
   #firstDetailsLine = 0;
-  /** Both as last rendered. */
+  /** The rows and the page size from the last render. */
   #rows: readonly Row[] = [];
   #pageRows = 1;
 
@@ -25,7 +28,10 @@ export class TopView {
     this.#data = data;
   }
 
-  /** `key` is a character, or a name of terminal-kit such as `PAGE_UP`. Returns false to quit. */
+  /**
+   * Handles a key press. `key` is a character, or a terminal-kit key name such as `PAGE_UP`. Returns false if the
+   * program should quit.
+   */
   press(key: string): boolean {
     if (key === 'CTRL_C' || (key === 'q' && this.#mode !== 'filter')) return false;
     if (this.#mode === 'filter') this.#editFilter(key);
@@ -39,10 +45,10 @@ export class TopView {
     return true;
   }
 
-  /** Returns `display.rows` lines. */
+  /** Renders the whole screen as exactly `display.rows` lines. */
   render(display: Display, nowWallMs: number): string[] {
     const warnings = warningsOf(this.#data, this.#data[this.#tab.name], nowWallMs);
-    // Old data must not look green.
+    // Turn colors off while the data is stale, so that outdated statuses do not look green.
     const content = { ...display, colors: display.colors && warnings.length === 0 };
     const heading = [
       ...titleLines(this.#data, content, nowWallMs),
@@ -127,7 +133,7 @@ export class TopView {
 
   #emptyText(isStale: boolean): string {
     const { name } = this.#tab;
-    // Of a list that was not open, only the count is known.
+    // Right after a tab is opened, only its count is known, because rows are fetched only for the open tab.
     if (this.#data[name].value === null || this.#tab.matching?.(this.#data))
       return `Waiting for the ${name} …`;
     if (this.#data.gossip.value?.Members.length === 0) return nodesHidden;
@@ -158,14 +164,17 @@ export class TopView {
     const count = matching > length ? `the worst ${length} of ${matching}` : all;
     const position = length === 0 ? '' : `${this.#index + 1} of ${count}`;
     const filter = this.#filter === '' ? '/ filter' : `Esc clear "${this.#filter}"`;
-    // The position must fit into 80 columns.
+    // Show fewer key hints if the position text is long, so that the line fits in 80 columns.
     const keys =
       count !== `${length}` ? 'q quit  Tab next list' : 'q quit  Tab next list  ↑↓ select  Enter details';
     return `${keys}  ${filter}   ${position}`;
   }
 }
 
-/** Tables have a minimum width. On a narrower terminal, their lines would overwrite each other. */
+/**
+ * Cuts a line to the terminal's width. Tables have a minimum width, so on a very narrow terminal their lines would wrap
+ * and overwrite each other.
+ */
 function fitLine(line: string, columns: number): string {
   const plain = stripVTControlCharacters(line);
   return widthOf(plain) <= columns ? line : cutEnd(plain, columns);

@@ -15,13 +15,13 @@ import { credentialsFolder, readServiceUnit, type ServiceUnit } from './service-
 
 export interface Service {
   readonly unit: ServiceUnit;
-  /** What the agent of the service loads, and the other paths of the command. */
+  /** The paths and flags that the service's agent loads, plus any other paths given to the command. */
   readonly request: LoadRequest;
   /** Whether the paths of the command are the whole configuration of the service, and not only some of its files. */
   readonly isWhole: boolean;
 }
 
-/** Null unless one of `paths` belongs to the configuration of the installed service. */
+/** Returns the installed systemd service if one of `paths` belongs to its configuration, otherwise null. */
 export async function serviceWith(
   paths: readonly string[],
   { env }: Pick<Io, 'env'>,
@@ -47,7 +47,7 @@ export async function serviceWith(
       exitFailed,
       `ExecStart of rollcall.service is wrong: ${messageOf(wrongOption).replace(/^error: /, '')}`,
     );
-  // Such as a new file that is to be copied into the configuration directory.
+  // Add the paths outside the service's configuration, such as a new file that is about to be copied into it.
   request.paths.push(...given.filter((path) => !isOwn(path)));
   return { unit, request, isWhole: given.some((path) => own.includes(path)) };
 }
@@ -57,8 +57,8 @@ function realPaths(paths: readonly string[]): Promise<string[]> {
 }
 
 /**
- * Changes the user and groups of this process to those of the service, for good. Returns false if this process is neither root nor that
- * user. Throws an `Exit` if the user or one of the groups does not exist.
+ * Permanently switches this process to the user and groups of the service. Returns false if this process is neither
+ * root nor that user. Throws `Exit` if the user or one of the groups does not exist.
  */
 export function becomeServiceUser({ user, group, supplementaryGroups }: ServiceUnit): boolean {
   if (process.geteuid?.() !== 0) return [userInfo().username, String(process.geteuid?.())].includes(user);
@@ -81,7 +81,7 @@ export function becomeServiceUser({ user, group, supplementaryGroups }: ServiceU
   }
 }
 
-/** Changes the user and groups of this process, which must be root, to those of the owner of a file, for good. */
+/** Permanently switches this process, which must be root, to the user and groups of a file's owner. */
 export function becomeOwner({ uid, gid }: { readonly uid: number; readonly gid: number }): void {
   // The owner may have no entry in /etc/passwd, as in a container.
   const groups = spawnSync('id', ['-G', `${uid}`], { encoding: 'utf8' }).stdout?.match(/\d+/g) ?? [];
@@ -91,12 +91,18 @@ export function becomeOwner({ uid, gid }: { readonly uid: number; readonly gid: 
   process.setuid!(uid);
 }
 
-/** This host with the environment, the working directory and the credentials of the service. */
+/**
+ * Returns the facts about this host as the service would see them, with its environment, working directory and
+ * credentials.
+ */
 export function hostOfService(unit: ServiceUnit): HostFacts {
   return { ...thisHost(), env: unit.env, folder: unit.workingDirectory, read: readingCredentials(unit) };
 }
 
-/** Reads files as the service would at its next start, when systemd has copied the credentials anew. */
+/**
+ * Returns a file reader that sees systemd credentials as the service would at its next start, when systemd copies them
+ * again.
+ */
 function readingCredentials({ credentials }: ServiceUnit): ReadText {
   return async (path) => {
     if (!path.startsWith(`${credentialsFolder}/`)) return readText(path);

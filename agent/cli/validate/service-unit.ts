@@ -1,6 +1,7 @@
 /**
- * Reads from the unit files of systemd how the service `rollcall` starts the agent: its arguments, user, environment and credentials.
- * `systemctl show` does not print credentials, and does not work while an image is built.
+ * Reads systemd's unit files to find how the `rollcall` service starts the agent: its arguments, user, environment and
+ * credentials. `systemctl show` is not used, because it does not print credentials and does not work while an image is
+ * being built.
  */
 import { execFile } from 'node:child_process';
 import { readdir, readFile } from 'node:fs/promises';
@@ -11,7 +12,7 @@ export interface ServiceUnit {
   /** The arguments after `rollcall agent`. */
   readonly args: readonly string[];
   readonly user: string;
-  /** '' for the primary group of the user. */
+  /** The value of `Group=`, or '' for the user's primary group. */
   readonly group: string;
   readonly supplementaryGroups: readonly string[];
   readonly workingDirectory: string;
@@ -20,7 +21,7 @@ export interface ServiceUnit {
   /** With `ProtectSystem=strict`, the service can write only below these folders. Null without that setting. */
   readonly writableFolders: readonly string[] | null;
   readonly env: Readonly<Record<string, string>>;
-  /** The content of each credential that this process can read, by the path that it has while the service runs. */
+  /** The content of each credential that this process can read, keyed by its path inside the running service. */
   readonly credentials: ReadonlyMap<string, string>;
   /** Whether the unit grants the capability for ports below 1024. */
   readonly mayUseLowPorts: boolean;
@@ -28,7 +29,7 @@ export interface ServiceUnit {
 
 const unitName = 'rollcall.service';
 export const credentialsFolder = `/run/credentials/${unitName}`;
-/** In the order of precedence. */
+/** Folders in which systemd looks for unit files, highest precedence first. */
 const unitFolders = ['/etc', '/run', '/usr/local/lib', '/usr/lib', '/lib'].map(
   (top) => `${top}/systemd/system`,
 );
@@ -44,10 +45,13 @@ const specifiers: Readonly<Record<string, string>> = {
   p: 'rollcall',
 };
 
-/** The values of a key of the section `[Service]`, in the order of the files. */
+/** A function that returns all values of a key in the unit's `[Service]` section, in the order of the files. */
 type Settings = (key: string) => readonly string[];
 
-/** Null if there is no such unit, or if it does not run `rollcall agent`. Like systemd, it honours SYSTEMD_UNIT_PATH in `env`. */
+/**
+ * Reads `rollcall.service`. Returns null if there is no such unit, or if it does not run `rollcall agent`. Like
+ * systemd, it honors SYSTEMD_UNIT_PATH in `env`.
+ */
 export async function readServiceUnit(
   env: Readonly<Record<string, string | undefined>>,
 ): Promise<ServiceUnit | null> {
@@ -69,7 +73,7 @@ export async function readServiceUnit(
     ...foldersOf('CacheDirectory', '/var/cache'),
     ...foldersOf('LogsDirectory', '/var/log'),
     ...foldersOf('ReadWritePaths', '/'),
-    // SOURCE[:DESTINATION[:OPTIONS]]
+    // Each bind path has the form SOURCE[:DESTINATION[:OPTIONS]].
     ...foldersOf('BindPaths', '/').map((bind) => bind.split(':')[1] ?? bind),
     '/dev',
   ];
@@ -146,7 +150,9 @@ async function credentialsOf(all: Settings): Promise<Map<string, string>> {
   const pairsOf = (key: string) => all(key).map((value) => value.split(/:(.*)/s) as [string, string?]);
   const sourcesOf = (source: string, suffix: string) =>
     isAbsolute(source) ? [source] : credentialStores.map((store) => join(store + suffix, source));
-  // The sources of these are not read here, and only root can read the others. A running service has copies.
+  // Some systemd credentials cannot be read from their source files: `ImportCredential` and `SetCredentialEncrypted`
+  // are not supported here, and the other sources are readable only by root. In those cases, start with the copies that
+  // systemd has made for the running service.
   const isIncomplete =
     process.geteuid?.() !== 0 || [...all('ImportCredential'), ...all('SetCredentialEncrypted')].length > 0;
   for (const name of isIncomplete ? await namesIn(credentialsFolder) : [])
@@ -173,7 +179,10 @@ function wordsOf(text: string): string[] {
   return words.map((word) => word.replaceAll(/"([^"]*)"|'([^']*)'/g, '$1$2'));
 }
 
-/** A word `$NAME` becomes the words of the value. A name in braces is replaced within its word. */
+/**
+ * Expands variables in one word of a command line, as systemd does. A word that is only `$NAME` becomes the words of
+ * the value. `${NAME}` is replaced within its word.
+ */
 function expandVariables(word: string, env: Readonly<Record<string, string>>): string[] {
   if (/^\$\w+$/.test(word)) return wordsOf(env[word.slice(1)] ?? '');
   return [word.replaceAll(/\$\{(\w+)\}/g, (_, name: string) => env[name] ?? '')];

@@ -1,6 +1,6 @@
 /**
- * Finds what would stop an agent after it has loaded a valid configuration: certificates, keys, the data directory and ports. It calls
- * the functions that the start calls, but writes nothing.
+ * Finds what would stop an agent after it has loaded a valid configuration: errors with certificates, keys, the data
+ * directory and ports. It calls the same functions as a starting agent, but writes nothing.
  */
 
 import { existsSync } from 'node:fs';
@@ -24,7 +24,10 @@ import type { ServiceUnit } from './service-unit.ts';
 
 const at = { file: 'start', line: 0, column: 0 };
 
-/** `config.dataDir` is null if the agent has none, or if it is unknown. `unit` is the systemd service that starts the agent. */
+/**
+ * Returns the problems that an agent would meet when starting with this configuration. `dataDir` is null if the agent
+ * has none or if it is unknown. `unit` is the systemd service that starts the agent, if any.
+ */
 export async function startProblemsOf(given: AgentConfig, unit?: ServiceUnit): Promise<readonly Problem[]> {
   const { stateDirectories = [], writableFolders = null, mayUseLowPorts = false } = unit ?? {};
   const read = (unit && hostOfService(unit).read) ?? readText;
@@ -44,14 +47,17 @@ export async function startProblemsOf(given: AgentConfig, unit?: ServiceUnit): P
       problems[config.server ? 'error' : 'warning'](at, [], text);
     }
   }
-  // The ports may be those of the very agent that is to be restarted.
+  // Ignore ports in use if the agent may be running, because it would hold those ports itself.
   const mayBeRunning = dataDir === null || (await lockOwner(dataDir)) !== null;
   const ignored = [...(mayBeRunning ? ['EADDRINUSE'] : []), ...(mayUseLowPorts ? ['EACCES'] : [])];
   for (const { Message } of await listenProblems(config, ignored)) problems.error(at, [], Message);
   return problems.sorted([]);
 }
 
-/** A server replaces its own expired certificate at the start. Here the new one stays in memory. */
+/**
+ * Loads the certificates as a starting agent would. A server renews its own expired certificate at the start, but here
+ * the new certificate is kept in memory and not written.
+ */
 async function readCertificates(config: AgentConfig, read: ReadText): Promise<void> {
   let renewed: string | undefined;
   const tls = new TlsReloader(async (path) => (path === config.tls?.certFile && renewed) || read(path));
@@ -74,7 +80,8 @@ async function examineDataDir(
   const advice = `give ${dataDir} and its files to the user of the agent (chown -R)`;
   const unreadable = await firstDenied([...parts, ...files.flat()], constants.R_OK);
   if (unreadable !== undefined) throw new Error(`cannot read ${unreadable}: ${advice}`);
-  // The files in `local` are replaced and not changed, which only needs the folder.
+  // Files in `local` need not be writable. The agent replaces them instead of modifying them, which needs write access
+  // only to the folder.
   const changed = files.flat().filter((path) => !path.startsWith(join(dataDir, 'local/')));
   const unwritable = await firstDenied([folder, ...parts, ...changed], constants.W_OK);
   if (unwritable !== undefined) {

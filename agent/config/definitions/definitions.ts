@@ -1,7 +1,7 @@
 /**
- * Parses the definitions of checks and services in the merged tree. `proto/schema/definitions.ts` validates
- * single definitions; this file adds file and line to their problems, and checks ids, references to services
- * and the settings for script checks.
+ * Parses the check and service definitions in the merged configuration files. `proto/schema/definitions.ts` validates
+ * each single definition. This file adds the file name and line to those errors, and validates ids, references to
+ * services and the settings for script checks.
  */
 
 import { runsPrograms } from '../../../proto/schema/definitions/runs-programs.ts';
@@ -59,7 +59,9 @@ export function readDefinitions(
   reportForbiddenScripts(tree, checks, options, problems);
   const definitions = services.map(({ definition }) => definition);
   reportRelativePrograms(checks, problems);
-  // Other files may have services. A file of Consul's is left alone unless it is known to affect one.
+  // A failing node check takes all services of the host out of DNS, which deserves a warning only if the host has
+  // services. If only some files are validated, the services may be in other files. Assume so for YAML files, but warn
+  // about Consul's files only if a service is known.
   const mayHideServices = ({ tree }: Placed<CheckDefinition>) =>
     services.length > 0 || (!options.complete && /\.ya?ml$/.test(tree.at.file));
   suggestNotifyOnly(alone.filter(mayHideServices), problems);
@@ -108,7 +110,7 @@ function named(check: SourceNode): SourceNode {
   return map([...check.entries, ['name', id]], check.at);
 }
 
-/** Adds file and line to a problem of the definition `item`. */
+/** Reports a problem that was found in the definition `item`, with its file and line. */
 export function report(
   level: 'error' | 'warning',
   item: SourceNode,
@@ -133,9 +135,9 @@ function checksOf(service: Placed<ServiceDefinition>): Placed<CheckDefinition>[]
 }
 
 /**
- * Two definitions with the same id in one file are an error. In two files the later one replaces the earlier
- * one, with a warning, if `canReplace` allows it: a service that lost its check to another service would
- * always be healthy.
+ * Keeps one definition per id. A duplicate id within one file is an error. Across files, the later definition replaces
+ * the earlier definition with a warning, unless `canReplace` forbids that. For example, the check of one service must
+ * not replace the check of another service, because a service without a check always looks healthy.
  */
 function onePerId<Definition extends { readonly id: string }>(
   all: readonly Placed<Definition>[],
@@ -199,7 +201,10 @@ function reportForbiddenScripts(
   }
 }
 
-/** `/` is never the folder of a script, so such a check would always be critical. */
+/**
+ * Warns about a script check whose program has a relative path while its working directory is `/`. Scripts are never
+ * stored there, so the check would always be critical.
+ */
 function reportRelativePrograms(checks: ReadonlyArray<Placed<CheckDefinition>>, problems: Problems): void {
   for (const { definition, tree, path } of checks) {
     const { spec } = definition;
@@ -215,7 +220,10 @@ function reportRelativePrograms(checks: ReadonlyArray<Placed<CheckDefinition>>, 
   }
 }
 
-/** A TTL of this length is the heartbeat of a job, and says little about the host. */
+/**
+ * Minimum TTL at which a TTL check is assumed to monitor a periodic job. A failure of such a check says little about
+ * the host's health.
+ */
 const jobTtlMs = 60 * 60_000;
 
 function suggestNotifyOnly(checks: ReadonlyArray<Placed<CheckDefinition>>, problems: Problems): void {

@@ -1,4 +1,4 @@
-/** Checks `depends_on` within one configuration: unknown checks, and checks that depend on themselves. */
+/** Validates `depends_on` within one configuration. It reports unknown checks and dependency cycles. */
 import type { CheckDefinition, ServiceDefinition } from '../../../proto/schema/definitions.ts';
 import { suggest } from '../../../proto/text/suggest.ts';
 import type { Problems } from '../problems.ts';
@@ -10,7 +10,10 @@ interface PlacedCheck {
   readonly path: Path;
 }
 
-/** `complete`: other files cannot define the missing checks. */
+/**
+ * Reports dependency cycles, and dependencies on unknown checks. Unknown checks are reported only if `complete` is
+ * true, which means that no other file can define them.
+ */
 export function reportDependencies(
   checks: readonly PlacedCheck[],
   services: readonly ServiceDefinition[],
@@ -47,7 +50,10 @@ type Graph = ReadonlyMap<string, readonly string[]>;
 const checkKey = (id: string) => `check ${id}`;
 const serviceKey = (name: string) => `service ${name}`;
 
-/** A service depends on its checks: it is down when one of them is critical. */
+/**
+ * Maps each check and service to what it depends on. A service depends on its checks, because it is down when one of
+ * them is critical.
+ */
 function dependencyGraph(checks: readonly PlacedCheck[], services: readonly ServiceDefinition[]): Graph {
   const graph = new Map<string, string[]>();
   const nameOf = new Map(services.map(({ id, name }) => [id, name]));
@@ -64,10 +70,10 @@ function dependencyGraph(checks: readonly PlacedCheck[], services: readonly Serv
   return graph;
 }
 
-/** The keys of a circle in order; [] if there is none. */
+/** Returns the keys of one dependency cycle in order, or [] if there is no cycle. */
 function findCircle(graph: Graph): readonly string[] {
   const dependents = new Map<string, string[]>([...graph.keys()].map((key) => [key, []]));
-  /** Number of dependencies that may still be part of a circle. */
+  /** For each check or service in the graph, the number of its dependencies that may still be part of a cycle. */
   const open = new Map<string, number>();
   for (const [key, targets] of graph) {
     const known = targets.filter((target) => graph.has(target));
@@ -75,7 +81,7 @@ function findCircle(graph: Graph): readonly string[] {
     for (const target of known) dependents.get(target)!.push(key);
   }
   const settled = [...graph.keys()].filter((key) => open.get(key) === 0);
-  // The list grows while it is read.
+  // Remove the keys that cannot be in a cycle. The loop also visits the keys that it appends to `settled`.
   for (const key of settled) {
     open.delete(key);
     for (const dependent of dependents.get(key)!) {
@@ -84,7 +90,8 @@ function findCircle(graph: Graph): readonly string[] {
       if (left === 0) settled.push(dependent);
     }
   }
-  // Each remaining key depends on another remaining one, so this comes back to a key that it has seen.
+  // Each remaining key depends on another remaining key, so following the dependencies must return to a key that was
+  // already visited.
   const trail = new Set<string>();
   let [key] = open.keys();
   while (key !== undefined && !trail.has(key)) {

@@ -19,7 +19,7 @@ import {
 } from '../sources/source-tree.ts';
 import { namesIn, substituteMap, type Values } from './template-params.ts';
 
-/** Maximum number of copies of one definition. */
+/** Maximum number of copies that `for_each` may make of one definition. */
 const copiesMax = 1_000;
 
 type Kind = 'check' | 'service' | 'target' | 'job';
@@ -58,7 +58,7 @@ class Expansion {
     return list(items, located.at);
   }
 
-  /** The definition itself, or one copy for each value of `for_each`. */
+  /** Expands one list item into a single definition, or into one copy for each value of `for_each`. */
   #item(item: SourceObject, kind: Kind, path: Path): SourceNode[] {
     const forEach = item.entries.get('for_each');
     if (forEach === undefined) return [this.#definition(item, kind, path)];
@@ -93,7 +93,10 @@ class Expansion {
     );
   }
 
-  /** Each key of a map value has its own name: `${each.host}`. */
+  /**
+   * Builds the parameters for one `for_each` value. If the value is a map, each of its keys becomes a parameter, such
+   * as `${each.host}`.
+   */
   #round(parts: ReadonlyArray<readonly [string, SourceNode]>, path: Path): Values {
     const values = new Map<string, Scalar>();
     for (const [name, located] of parts) {
@@ -191,7 +194,10 @@ class Expansion {
     return map([...check.entries, ...named], check.at);
   }
 
-  /** Expands the checks of a service or target in the same way. */
+  /**
+   * Expands templates, defaults and `for_each` in the checks that are nested in a service or in a target (a node
+   * without an agent).
+   */
   #withChecks(service: SourceObject, path: Path): SourceObject {
     const entries = new Map(service.entries);
     for (const [key, entry] of service.entries) {
@@ -206,7 +212,10 @@ class Expansion {
   }
 }
 
-/** The defaults that would be errors in a check with these keys: TTL, alias and cron checks have no interval. */
+/**
+ * Returns the keys of `defaults.check` that must not be applied to a check with the keys `own`, because they would be
+ * errors there. For example, TTL, alias and cron checks have no interval.
+ */
 function unusedDefaults(own: ReadonlySet<string>): readonly string[] {
   const isLocalAlias = own.has('aliasservice') && !own.has('aliasnode');
   if (own.has('ttl') || isLocalAlias) return ['interval', 'stale_after', ...intervalKeys];
@@ -214,7 +223,7 @@ function unusedDefaults(own: ReadonlySet<string>): readonly string[] {
   return own.has('aliasnode') ? ['interval'] : [];
 }
 
-/** Definitions written for the HTTP API use CamelCase keys. */
+/** Normalizes a key for comparison, because definitions written for the HTTP API use CamelCase keys. */
 function plain(key: string): string {
   return key.toLowerCase().replaceAll('_', '');
 }

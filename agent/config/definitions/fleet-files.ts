@@ -25,14 +25,17 @@ import { expandDefinitions } from './expand.ts';
 const sharedKeys = ['defaults', 'templates'];
 
 export interface FleetFiles {
-  /** As plain values, with templates and defaults expanded. Has the kinds whose key is in a file, also with an empty list. */
+  /**
+   * The definitions by kind, as plain values with templates and defaults expanded. A kind is present if any file has
+   * its key, even with an empty list.
+   */
   readonly definitions: Partial<Record<FleetKind, unknown[]>>;
-  /** Ordered by file, line and column. */
+  /** Errors and warnings, ordered by file, line and column. */
   readonly problems: readonly Problem[];
   readonly files: readonly string[];
 }
 
-/** `paths` are files and folders. */
+/** Reads and validates the definitions in `paths`, which may be files or folders. */
 export async function readFleetFiles(paths: readonly string[]): Promise<FleetFiles> {
   const problems = new Problems();
   const read = await readConfigFiles(paths, problems);
@@ -44,7 +47,7 @@ export async function readFleetFiles(paths: readonly string[]): Promise<FleetFil
   return { definitions, problems: problems.sorted(files), files };
 }
 
-/** The valid top-level keys of one file. */
+/** Parses one file, and keeps only its valid top-level keys. */
 function treeOf({ path, text }: ConfigFile, problems: Problems): SourceObject | undefined {
   const tree = parseConfigText(path, text, problems);
   if (tree === undefined) return undefined;

@@ -1,6 +1,6 @@
 /**
- * `script: COMMAND` of a check, as in Consul before 1.0, becomes `args: [/bin/sh, -c, COMMAND]`. Only files
- * have it: the HTTP API rejects it, as Consul does.
+ * Converts the check key `script: COMMAND` from before Consul 1.0 to `args: [/bin/sh, -c, COMMAND]`. Only configuration
+ * files may use the old key. The HTTP API rejects it, as Consul does.
  */
 import type { Problems } from '../problems.ts';
 import {
@@ -42,7 +42,7 @@ export function withoutScriptKeys(file: SourceObject, problems: Problems): Sourc
         return [key, entry] as const;
       }
       problems.warning(keyAt, inner, 'is deprecated: write args: [/bin/sh, -c, COMMAND]');
-      // Only a docker check has a shell.
+      // A docker check can name its own `shell`.
       const shell = find('shell') ?? scalar('/bin/sh', value.at);
       return ['args', { keyAt, value: list([shell, scalar('-c', value.at), value], value.at) }] as const;
     });

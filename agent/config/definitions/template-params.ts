@@ -61,7 +61,7 @@ export function substituteMap(
   return visitMap(body, path);
 }
 
-/** Names of all parameters in the tree. */
+/** Returns the names of all `${name}` parameters that a template uses. */
 export function namesIn(located: SourceNode): Set<string> {
   const names = new Set<string>();
   function collect(text: string): void {

@@ -1,4 +1,4 @@
-/** Translates conditions on `[BODY]` to keys of `assert`. */
+/** Translates Gatus conditions on `[BODY]` to the `assert` keys of an HTTP check. */
 import {
   type Condition,
   holdsFor,
@@ -26,7 +26,7 @@ export class BodyAssertions {
   readonly #texts = new Map<TextKey, string[]>();
   readonly #json = new Map<string, Expectation>();
 
-  /** Throws `Untranslatable`. */
+  /** Adds one condition. Throws `Untranslatable` if no assertion can express it. */
   add(condition: Condition): void {
     if (condition.path === '') {
       this.#addText(...ofWholeBody(condition));
@@ -66,7 +66,8 @@ function ofWholeBody(condition: Condition): [TextKey, readonly string[]] {
   const { wrapper, operator } = condition;
   if (wrapper === 'has') return [isRequired(condition) ? 'body_not_equals' : 'body_equals', ['']];
   if (wrapper === 'len') {
-    // Gatus counts the items of a JSON list, and the bytes of other bodies. No assertion does both.
+    // In Gatus, `len([BODY])` is the number of items if the body is a JSON list, and the number of bytes otherwise. No
+    // rollcall assertion covers both cases.
     throw new Untranslatable(
       'for a JSON list, assert "$.length" in json; for a text, body_equals or body_not_equals',
     );
@@ -92,7 +93,7 @@ function ofValue(condition: Condition): Expectation {
   if (!isEquality(condition)) {
     if (!/^\d+$/.test(condition.operand))
       throw new Untranslatable('Gatus compares only whole numbers as written');
-    // Gatus drops the decimals of the value.
+    // Gatus drops the decimals of the value before it compares, so `> 5` means at least 6.
     const bound = numberOf(condition) + (operator === '>' || operator === '<=' ? 1 : 0);
     return operator.startsWith('>') ? { min: bound } : { below: bound };
   }
@@ -108,7 +109,10 @@ function ofValue(condition: Condition): Expectation {
   return operator === '==' ? { one_of: values } : { none_of: values };
 }
 
-/** Gatus compares texts, so that `1` equals the number and the string. */
+/**
+ * Returns the JSON values that Gatus would treat as equal to `text`. Gatus compares as text, so `1` matches both the
+ * number and the string.
+ */
 function jsonFormsOf(text: string): Scalar[] {
   if (text === 'null' || /^[[{]/.test(text)) {
     throw new Untranslatable('null, lists and maps cannot be compared; assert "exists" or ".length" in json');
@@ -124,7 +128,7 @@ function merged(before: Expectation, added: Expectation): Expectation {
   return both;
 }
 
-/** `.data[0].a b` becomes `$.data[0]["a b"]`. */
+/** Converts a Gatus path to a JSON path: `.data[0].a b` becomes `$.data[0]["a b"]`. */
 function jsonPathOf(path: string): string {
   const steps = path.replace(/^\./, '').split('.');
   const translated = steps.map((step) => {

@@ -2,9 +2,12 @@
 import { parseDuration } from '../../../proto/text/duration.ts';
 import { matchesStars } from '../../../proto/text/glob.ts';
 
-/** Something that has no translation. The message says why. */
+/** Thrown for a part of a Gatus configuration that rollcall cannot express. The message says why. */
 export class Untranslatable extends Error {
-  /** True if the check would be critical for a healthy service without it, so that the endpoint is left out. */
+  /**
+   * True if the whole endpoint must be left out, because a check without the untranslatable part would be critical for
+   * a healthy service.
+   */
   readonly isEssential: boolean;
 
   constructor(message: string, { isEssential = false } = {}) {
@@ -13,12 +16,15 @@ export class Untranslatable extends Error {
   }
 }
 
-/** In the order in which Gatus looks for them, each with the operator for swapped sides. */
+/**
+ * The comparison operators, in the order in which Gatus searches for them. Each maps to the operator to use when the
+ * two sides are swapped.
+ */
 const operators = { '==': '==', '!=': '!=', '<=': '>=', '>=': '<=', '>': '<', '<': '>' } as const;
 type Operator = keyof typeof operators;
 
 export interface Condition {
-  /** In upper case, without brackets: `STATUS`. */
+  /** The placeholder's name in upper case and without brackets, such as `STATUS`. */
   readonly placeholder: string;
   /** What follows `[BODY]`, such as `.items[0].id`; '' if nothing does. */
   readonly path: string;
@@ -29,7 +35,7 @@ export interface Condition {
 
 const subject = /^(?:(len|has)\()?\[([A-Za-z_]+)\]([.[].*?)?(\))?$/;
 
-/** Throws `Untranslatable`. */
+/** Parses a condition that compares one placeholder with one value. Throws `Untranslatable` for anything else. */
 export function parseCondition(text: string): Condition {
   const operator = (Object.keys(operators) as Operator[]).find((each) => text.includes(` ${each} `));
   const sides = operator === undefined ? [] : text.split(` ${operator} `).map((side) => side.trim());
@@ -53,13 +59,16 @@ export function isEquality({ operator }: Condition): boolean {
   return operator === '==' || operator === '!=';
 }
 
-/** The values of `any(…)`, or the only one. */
+/** Returns the values listed in an `any(…)` operand, or else the operand as a single value. */
 export function valuesOf({ operand }: Condition): string[] {
   const list = /^any\((.*)\)$/s.exec(operand)?.[1];
   return list === undefined ? [operand] : list.split(',').map((value) => value.trim());
 }
 
-/** The pattern of `pat(…)`, with `*` as its only special character; null for other operands. Throws `Untranslatable`. */
+/**
+ * Returns the pattern inside a `pat(…)` operand, or null for other operands. Throws `Untranslatable` if the pattern
+ * uses a wildcard other than `*`.
+ */
 export function patternOf({ operand }: Condition): string | null {
   const pattern = /^pat\((.*)\)$/s.exec(operand)?.[1];
   if (pattern === undefined) return null;
@@ -69,7 +78,10 @@ export function patternOf({ operand }: Condition): string | null {
   });
 }
 
-/** A whole number, or a duration in milliseconds. Throws `Untranslatable`. */
+/**
+ * Parses the operand as a whole number, or as a duration that it converts to milliseconds. Throws `Untranslatable` for
+ * anything else.
+ */
 export function numberOf({ operand }: Condition): number {
   if (/^(?:0|[1-9]\d{0,14})$/.test(operand)) return Number(operand);
   const duration = parseDuration(operand);

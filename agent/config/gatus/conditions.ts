@@ -1,4 +1,4 @@
-/** Translates the conditions of one endpoint to keys of its check. */
+/** Translates the conditions of one Gatus endpoint to the keys of a rollcall check. */
 import { isIP } from 'node:net';
 import { BodyAssertions } from './body-conditions.ts';
 import {
@@ -14,7 +14,7 @@ import type { Keys, Request } from './request.ts';
 
 const dayMs = 86_400_000;
 const allStatuses = Array.from({ length: 500 }, (_, index) => 100 + index);
-/** Records that both programs write in the same way. */
+/** DNS record types whose values Gatus and rollcall format in the same way. */
 const comparableRecords = ['A', 'AAAA', 'CNAME', 'NS', 'PTR'];
 
 export class Conditions {
@@ -22,7 +22,7 @@ export class Conditions {
   readonly #body = new BodyAssertions();
   readonly #records: string[] = [];
   #statuses = allStatuses;
-  /** Critical from this time on. */
+  /** The response time at which the check becomes critical. */
   #slowMs = Number.POSITIVE_INFINITY;
   #certificateMs: number | null = null;
 
@@ -30,7 +30,10 @@ export class Conditions {
     this.#request = request;
   }
 
-  /** Returns a sentence if the translation differs from what Gatus does. Throws `Untranslatable`. */
+  /**
+   * Adds one Gatus condition. Returns a note for the user if the translation behaves differently from Gatus, otherwise
+   * null. Throws `Untranslatable`.
+   */
   add(text: string): string | null {
     const all = text.split(/ && (?=(?:len\(|has\()?\[[A-Z_]+\])/);
     const alternatives = text.split(/ \|\| (?=(?:len\(|has\()?\[[A-Z_]+\])/);
@@ -44,12 +47,18 @@ export class Conditions {
     return forbidsSlash ? 'Gatus ignores each / in a pattern and in the body; the new check does not' : null;
   }
 
-  /** Whether some status or content of an answer makes the check fail. */
+  /**
+   * Whether the conditions so far check the response's status or content, so that a wrong response would fail the
+   * check.
+   */
   get judgesAnswer(): boolean {
     return this.#statuses.length < allStatuses.length || !this.#body.isEmpty || this.#records.length > 0;
   }
 
-  /** Throws `Untranslatable` if no response can fulfill all conditions. */
+  /**
+   * Returns the check keys that express all added conditions. Throws `Untranslatable` if no response can satisfy them
+   * all.
+   */
   keys(): Keys {
     const { type, timeoutMs } = this.#request;
     const slow = Number.isFinite(this.#slowMs) ? `${this.#slowMs}ms` : null;
@@ -65,10 +74,11 @@ export class Conditions {
     }
     if (type === 'icmp') return slow === null ? {} : { critical: slow };
     return {
-      // Gatus has no warnings.
+      // Use the same threshold for warning and critical, because Gatus has no warning status.
       ...(type === 'tls' && { warning: days ?? 0, critical: days ?? 0 }),
       ...(this.#records.length > 0 && { dns_expect: this.#records }),
-      // Without a body, Gatus sends nothing over UDP and waits for nothing.
+      // A response time limit becomes the check's timeout. UDP checks keep their timeout, because for a UDP endpoint
+      // without a body, Gatus sends nothing and waits for no response.
       ...(type !== 'udp' && this.#slowMs < timeoutMs && { timeout: slow }),
     };
   }
@@ -145,7 +155,7 @@ export class Conditions {
   #addRecord(condition: Condition): void {
     const { path, wrapper, operator, operand } = condition;
     const recordType = String(this.#request.keys.dns_type);
-    // The check requires a record in any case.
+    // `len([BODY]) > 0` needs no key, because a DNS check always requires at least one record.
     if (path === '' && wrapper === 'len' && operator === '>' && operand === '0') return;
     const isEqual = path === '' && wrapper === null && operator === '==';
     const pattern = patternOf(condition);
@@ -159,7 +169,11 @@ export class Conditions {
   }
 }
 
-/** Gatus asks the resolver of the system. A DNS check does not, and would be critical for a name from /etc/hosts. */
+/**
+ * Accepts an `[IP]` condition only if it repeats the IP address in the endpoint's URL, and throws `Untranslatable`
+ * otherwise. Other `[IP]` conditions cannot become a DNS check: Gatus uses the system's resolver, which also reads
+ * /etc/hosts, and a DNS check would be critical for a name that exists only there.
+ */
 function requireOwnAddress({ operator, operand }: Condition, host: string | null): void {
   if (operator === '==' && operand === host && isIP(operand) !== 0) return;
   throw new Untranslatable(
@@ -167,13 +181,19 @@ function requireOwnAddress({ operator, operand }: Condition, host: string | null
   );
 }
 
-/** For what a check requires in any case. */
+/**
+ * Handles a condition that every check enforces anyway, such as `[CONNECTED] == true`. Throws `Untranslatable` if the
+ * condition expects a failure instead.
+ */
 function requireSuccess(condition: Condition, success: string): void {
   if (holdsFor(condition, success)) return;
   throw new Untranslatable('a check cannot require a failure', { isEssential: true });
 }
 
-/** `200`, `"200-399"`, or a list of them. */
+/**
+ * Compresses a sorted list of HTTP statuses into the form of `assert.status`: `200`, `"200-399"`, or a list of such
+ * values.
+ */
 function statusRanges(statuses: readonly number[]): unknown {
   if (statuses.length === 0) {
     throw new Untranslatable('no status from 100 to 599 fulfills its conditions', { isEssential: true });

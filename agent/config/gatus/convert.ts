@@ -1,4 +1,7 @@
-/** Converts the files of Gatus to one file for `rollcall apply`. What is not translated becomes a warning, and a comment in that file. */
+/**
+ * Converts the configuration of the monitoring tool Gatus to one file for `rollcall apply`. Each part that cannot be
+ * translated produces a warning, and a comment in the new file.
+ */
 
 import { Document, isScalar, visit, type YAMLSeq } from 'yaml';
 import { replaceControlChars } from '../../../proto/text/control-chars.ts';
@@ -17,7 +20,7 @@ import { type Alert, alertSchema } from './schema.ts';
 
 const guide = 'docs/moving-from-gatus.md';
 
-/** Keys at the top of a file, with what replaces them. */
+/** Top-level keys of Gatus that are not translated, each with advice on what to use instead. */
 const settings: Readonly<Record<string, string>> = {
   alerting: `nobody is notified until the servers have receivers; see ${guide}`,
   maintenance: 'add a silence with "rollcall silence add --cron"',
@@ -28,10 +31,10 @@ const settings: Readonly<Record<string, string>> = {
   security: 'see docs/security.md',
   ...Object.fromEntries(['ui', 'announcements', 'web', 'storage'].map((key) => [key, `see ${guide}`])),
 };
-/** They only tune the process of Gatus. */
+/** Top-level keys that are dropped without a warning, because they only tune the Gatus process. */
 const needless = ['metrics', 'debug', 'concurrency', 'disable-monitoring-lock', 'skip-invalid-config-update'];
 
-/** The lists of Gatus, with those that they become. */
+/** Maps each list of Gatus to the rollcall list that it becomes. */
 const lists = { endpoints: 'targets', 'external-endpoints': 'cron_jobs' } as const;
 
 interface Item extends Translation {
@@ -60,7 +63,7 @@ export function convertGatus(files: readonly GatusFile[], problems: Problems): G
       warn(keyAt, key, 'Gatus 5 has no such key; only anchors in it are used');
   }
   const kept = items.filter(({ keys }) => keys !== null);
-  // Such a file would remove everything with `apply --prune`.
+  // An empty result is an error, because `apply --prune` with that file would remove all definitions.
   if (kept.length === 0 && !problems.failed) {
     problems.error(
       { file: files[0]!.path, line: 0, column: 0 },
@@ -90,7 +93,7 @@ function translateList(
     const item =
       key === 'endpoints' ? translateEndpoint(value, defaultAlerts) : translateExternalEndpoint(value);
     for (const { path, text } of item.notes) {
-      // With the name, since endpoints that share an anchor have the same line.
+      // Name the endpoint in the warning, because endpoints that share a YAML anchor report the same line.
       problems.warning(placeOfKey(node, path), [key, index, ...path], `${titleOf(item)}: ${text}`);
     }
     return { ...item, list: lists[key] };

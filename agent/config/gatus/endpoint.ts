@@ -1,4 +1,7 @@
-/** Translates one endpoint of Gatus to a target, or an external one to a cron job. */
+/**
+ * Translates one Gatus endpoint to a rollcall target (a node without an agent, which other agents check). An external
+ * endpoint of Gatus, to which a program reports its own result, becomes a cron job.
+ */
 import type { z } from 'zod';
 import { type FleetKind, parseFleetDefinition } from '../../../proto/schema/definitions/fleet.ts';
 import { parseDuration } from '../../../proto/text/duration.ts';
@@ -18,17 +21,17 @@ import {
 import { hasVariable, withReferences } from './variables.ts';
 
 export interface Note {
-  /** Below the endpoint. */
+  /** Path of the key that the note is about, relative to the endpoint. */
   readonly path: Path;
   readonly text: string;
 }
 
 export interface Translation {
   readonly outcome: 'complete' | 'partial' | 'left out' | 'disabled';
-  /** As in Gatus; '' if not set. */
+  /** The endpoint's name in Gatus, or '' if it has none. */
   readonly name: string;
   readonly group: string;
-  /** The target or the cron job without its name; null if there is none. */
+  /** The keys of the resulting target or cron job, except its name. Null if the endpoint was left out. */
   readonly keys: Keys | null;
   readonly notes: readonly Note[];
 }
@@ -39,7 +42,10 @@ export type DefaultAlerts = ReadonlyMap<string, Alert>;
 /** Defaults of Gatus. */
 const defaults = { interval: '60s', failures: 3, successes: 2 };
 const metaValueCharsMax = 512;
-/** The real names are chosen later. They are valid, and not longer than this one. */
+/**
+ * Placeholder name that is used while a definition is validated. The real names are chosen later. They are always
+ * valid, and never longer than this placeholder.
+ */
 const longestName = 'x'.repeat(128);
 
 class Notes {
@@ -151,7 +157,8 @@ function targetOf(endpoint: Endpoint, defaultAlerts: DefaultAlerts, notes: Notes
     ),
     labels: labels.length === 0 ? undefined : Object.fromEntries(labels),
   };
-  // Not "none" for a variable, since routes exclude that.
+  // If an alert's type is a variable, write "unknown" into `meta.alerts`. Writing "none" would be unsafe, because
+  // notification routes may be set up to ignore endpoints with "none".
   const types = alerts.map(({ type = '' }) => fixed(type, ['alerts'], 'the type is "unknown"') ?? 'unknown');
   const meta = {
     group: fixed(endpoint.group, ['group'])?.slice(0, metaValueCharsMax) || undefined,
@@ -160,7 +167,10 @@ function targetOf(endpoint: Endpoint, defaultAlerts: DefaultAlerts, notes: Notes
   return validated('targets', { address: request.host ?? undefined, meta, checks: [check] }, notes);
 }
 
-/** Throws `Untranslatable` if the check would be misleading without the conditions that have no translation. */
+/**
+ * Translates the endpoint's conditions, and adds a note for each one that it must drop. Throws `Untranslatable` if the
+ * check would be misleading without the dropped conditions.
+ */
 function conditionsOf({ conditions: texts = [] }: Endpoint, request: Request, notes: Notes): Conditions {
   if (texts.length === 0) throw new Untranslatable('it has no conditions');
   const conditions = new Conditions(request);
@@ -178,7 +188,8 @@ function conditionsOf({ conditions: texts = [] }: Endpoint, request: Request, no
       notes.skip(['conditions', index], reason);
     }
   }
-  // An HTTP check would pass with status 500. The other types say enough by connecting, unless the answer was to be checked.
+  // An HTTP check without a condition on the response would pass even with status 500. For other check types,
+  // connecting is a useful test, unless a dropped condition was about the body.
   const needsAnswer = dropped.some(({ text }) => isHttp || /\[BODY\]/i.test(text));
   if (dropped.length === texts.length || (needsAnswer && !conditions.judgesAnswer)) {
     const reasons = dropped.map(({ reason }) => reason).join('; ');
@@ -187,14 +198,14 @@ function conditionsOf({ conditions: texts = [] }: Endpoint, request: Request, no
   return conditions;
 }
 
-/** The enabled ones, with the defaults of their providers. */
+/** Returns the endpoint's enabled alerts, each merged with the `default-alert` of its provider. */
 function alertsOf({ alerts = [] }: Endpoint, defaultAlerts: DefaultAlerts): Alert[] {
   return alerts
     .map((alert) => ({ ...defaultAlerts.get(alert.type ?? ''), ...alert }))
     .filter(({ enabled }) => enabled !== false);
 }
 
-/** Without the keys that are not set. Throws `Untranslatable` if `rollcall apply` would refuse it. */
+/** Removes the unset keys and validates the definition. Throws `Untranslatable` if `rollcall apply` would refuse it. */
 function validated(kind: FleetKind, keys: Keys, notes: Notes): Keys {
   const written: Keys = JSON.parse(JSON.stringify(keys));
   const parsed = parseFleetDefinition(kind, { name: longestName, ...written });

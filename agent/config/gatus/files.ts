@@ -6,7 +6,7 @@ import { type ConfigFile, readConfigFiles } from '../sources/files.ts';
 import { parseConfigText } from '../sources/parse.ts';
 import type { SourceObject } from '../sources/source-tree.ts';
 
-/** Neither Consul nor rollcall has these at the top of a file. */
+/** Top-level keys that identify a Gatus file. Neither Consul nor rollcall uses them. */
 const gatusKeys = ['endpoints', 'external-endpoints', 'suites', 'alerting'];
 
 export interface GatusFile {
@@ -15,8 +15,8 @@ export interface GatusFile {
 }
 
 /**
- * Null, and no problem reported, if `inputs` are not of Gatus. Gatus merges all YAML files of a folder and of its subfolders, so these
- * are read too.
+ * Parses the Gatus configuration at `path`, including its subfolders, because Gatus merges all YAML files below a
+ * folder. Returns null, and reports no problems, if the files are not for Gatus.
  */
 export async function readGatusFiles(
   path: string,
@@ -41,12 +41,15 @@ export async function readGatusFiles(
 function isGatusFile({ path, text }: ConfigFile): boolean {
   if (!gatusKeys.some((key) => text.includes(key))) return false;
   const tree = parseConfigText(path, text, new Problems());
-  // A file with a syntax error must be reported, and not skipped as that of another program.
+  // Recognize a Gatus file even if it has a syntax error, so that the error is reported and the file is not skipped as
+  // another program's.
   if (tree === undefined) return new RegExp(`^(?:${gatusKeys.join('|')}):`, 'm').test(text);
   return gatusKeys.some((key) => tree.entries.has(key));
 }
 
-/** None for a file. Links are not followed, as in Gatus. */
+/**
+ * Lists all subfolders of `path` recursively, or none if it is a file. As in Gatus, symbolic links are not followed.
+ */
 async function subfoldersOf(path: string): Promise<string[]> {
   const entries = await readdir(path, { withFileTypes: true }).catch(() => []);
   const names = entries

@@ -1,6 +1,9 @@
-/** Names of targets for the endpoints of Gatus, whose names are free text and unique only within a group. */
+/**
+ * Chooses a valid, unique node name for each Gatus endpoint. In Gatus, names are free text and unique only within a
+ * group.
+ */
 
-/** Leaves room for a number within the 128 characters of a node name. */
+/** Maximum length of a generated name. It leaves room to append a number within the 128 characters of a node name. */
 const charsMax = 120;
 
 interface Named {
@@ -8,7 +11,10 @@ interface Named {
   readonly group: string;
 }
 
-/** In the order of the endpoints. Equal names get their group in front, and then a number at the end. */
+/**
+ * Returns a unique name for each endpoint, in the same order. Duplicate names are prefixed with their group, and get a
+ * number at the end if they are still equal.
+ */
 export function uniqueNames(endpoints: readonly Named[]): string[] {
   const counts = new Map<string, number>();
   for (const { name } of endpoints) counts.set(slugOf(name), (counts.get(slugOf(name)) ?? 0) + 1);
@@ -27,7 +33,7 @@ export function uniqueNames(endpoints: readonly Named[]): string[] {
   });
 }
 
-/** `Café (EU)` becomes `cafe-eu`. */
+/** Converts free text to a node name. For example, `Café (EU)` becomes `cafe-eu`. */
 function slugOf(text: string): string {
   const plain = text.normalize('NFKD').replace(/\p{M}/gu, '').toLowerCase();
   const words = plain.match(/[a-z0-9]+(?:[._][a-z0-9]+)*/g) ?? ['endpoint'];

@@ -1,4 +1,4 @@
-/** Translates what an endpoint of Gatus asks, and how, to the type and the keys of a check. */
+/** Translates the request that a Gatus endpoint sends (URL, method, client options) to the type and keys of a check. */
 import { isIP } from 'node:net';
 import { isHost, parseAddress } from '../../../proto/text/address.ts';
 import { parseDuration } from '../../../proto/text/duration.ts';
@@ -11,7 +11,7 @@ export type Keys = Record<string, unknown>;
 
 export interface Request {
   readonly type: 'http' | 'tcp' | 'udp' | 'icmp' | 'tls' | 'grpc' | 'dns';
-  /** Null if it has a variable or is not valid. */
+  /** The host that is checked. Null if the address contains a variable or is not valid. */
   readonly host: string | null;
   readonly timeoutMs: number;
   readonly keys: Keys;
@@ -20,17 +20,18 @@ export interface Request {
 /** Reports a key of the endpoint that is not translated. */
 export type Skip = (path: Path, reason: string) => void;
 
-/** The same in both programs. */
+/** The default timeout, which is the same in Gatus and rollcall. */
 const timeoutMsDefault = 10_000;
 
-/** Throws `Untranslatable`. */
+/** Translates an endpoint's request. Throws `Untranslatable` if no check can send it. */
 export function requestOf(endpoint: Endpoint, skip: Skip): Request {
   const { client = {} } = endpoint;
   for (const key of ['oauth2', 'identity-aware-proxy', 'tunnel'] as const) {
     if (client[key] !== undefined) throw new Untranslatable(`checks have nothing like client.${key}`);
   }
   const { type, address, keys } = targetOf(endpoint, skip);
-  // Gatus ignores it for the other types, except HTTP.
+  // Only gRPC and STARTTLS need this warning: for HTTP `dns-resolver` is translated, and for the other types Gatus
+  // ignores it.
   if (client['dns-resolver'] && (type === 'grpc' || keys.starttls)) {
     skip(['client', 'dns-resolver'], 'the check uses the name servers of the checking host');
   }
@@ -42,13 +43,17 @@ export function requestOf(endpoint: Endpoint, skip: Skip): Request {
   }
   const given = withoutVariable(client.timeout, ['client', 'timeout'], skip, 'the timeout is 10s');
   const parsed = parseDuration(given ?? '0');
-  // Gatus ignores a shorter one.
+  // Gatus ignores a timeout below 1 ms.
   const timeout = parsed.ok && parsed.ms < 1 ? undefined : given;
   const timeoutMs = timeout !== undefined && parsed.ok ? parsed.ms : timeoutMsDefault;
   return { type, host: hostOf(address), timeoutMs, keys: { ...keys, timeout } };
 }
 
-/** For the keys in which `apply` refuses references. Undefined if the value has one; `instead` says what follows from that. */
+/**
+ * Returns `value` if it contains no variable. Use this for keys in which `rollcall apply` does not allow `${env:…}`
+ * references. If the value contains a variable, adds a warning and returns undefined. `instead` is the part of the
+ * warning that tells the user what replaces the value.
+ */
 export function withoutVariable(
   value: string | undefined,
   path: Path,
@@ -72,7 +77,7 @@ function targetOf(endpoint: Endpoint, skip: Skip): Pick<Request, 'type' | 'keys'
     return { type: 'dns', address: url, keys: { dns: asked, dns_type: recordType, dns_server: url } };
   }
   const [, scheme, address = ''] = /^([a-z]+):\/\/(.*)$/s.exec(url) ?? [];
-  // If the URL is a variable, a condition on the status shows what it is.
+  // If the URL is a variable, its scheme is unknown, but a `[STATUS]` condition shows that it is HTTP.
   const isHttp = url.startsWith('${') && conditions.some((text) => /\[STATUS\]/.test(text));
   switch (isHttp ? 'http' : scheme) {
     case 'http':
@@ -128,7 +133,8 @@ function httpKeys(endpoint: Endpoint, skip: Skip): Keys {
       header.set(key, value);
   };
   if (graphql) addDefault('Content-Type', 'application/json');
-  // A check prefers text/plain, as in Consul. Gatus does not, and may get another body.
+  // As in Consul, an HTTP check asks for text/plain in its `Accept` header by default. Gatus does not, so the check
+  // must override that header or it could get a different body.
   if (conditions.some((text) => /\[BODY\]/i.test(text))) addDefault('Accept', '*/*');
   return {
     http: url,

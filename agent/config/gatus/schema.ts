@@ -1,13 +1,16 @@
 /** The keys of Gatus 5 that the conversion reads. */
 import { z } from 'zod';
 
-/** Gatus takes any scalar where it needs a string, and also the booleans of YAML 1.1. */
+/**
+ * Gatus accepts any scalar where it needs a string. For flags, it also accepts the YAML 1.1 booleans such as `yes` and
+ * `off`.
+ */
 const text = z.union([z.string(), z.number(), z.boolean()], 'must be a string').transform(String);
 const flag = z.union(
   [z.boolean(), z.stringbool({ truthy: ['yes', 'on', 'y'], falsy: ['no', 'off', 'n'] })],
   'must be true or false',
 );
-/** What a variable switches on or off is taken to be on. */
+/** A boolean that may also be a variable. A variable counts as true, because its value is unknown. */
 const enabled = z.union(
   [
     flag,
@@ -20,7 +23,7 @@ const enabled = z.union(
 );
 const count = z.int('must be a whole number');
 const texts = z.record(z.string(), text, 'must be a map');
-/** Has no translation; its presence is reported. */
+/** Schema for a key that has no translation. The converter only reports that the key is there. */
 const present = z.unknown();
 const map = <Shape extends z.ZodRawShape>(shape: Shape) => z.object(shape, 'must be a map').partial();
 

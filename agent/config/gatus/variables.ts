@@ -3,15 +3,21 @@ import { referencesIn } from '../../../proto/schema/fleet-rights.ts';
 import { isRecord } from '../../../proto/type-guards.ts';
 import { Untranslatable } from './condition.ts';
 
-/** With the special variables of a shell, which Go replaces too. */
+/**
+ * Matches `$$` or a variable. It also matches the shell's special variables such as `$1` and `$?`, which Go replaces
+ * too.
+ */
 const variable = /\$(?:\$(?:\{(?:env|file):)?|\{([^}]*)\}|([A-Za-z_]\w*|[\d*#@!?-]))/g;
 
-/** For a result of `withReferences`. */
+/** Whether a text that has gone through `withReferences` contains a variable. */
 export function hasVariable(text: string | undefined): boolean {
   return referencesIn(text ?? '').length > 0;
 }
 
-/** Writes variables as `${env:NAME}`, and removes keys without a value. Throws `Untranslatable`. */
+/**
+ * Rewrites Gatus variables as `${env:NAME}`, and removes keys whose value is null. Throws `Untranslatable` for any
+ * other use of `$`.
+ */
 export function withReferences(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(withReferences);
   if (isRecord(value)) {
@@ -23,7 +29,7 @@ export function withReferences(value: unknown): unknown {
     if (mark === '$$') return '$';
     const name = inBraces ?? bare ?? '';
     if (/^[A-Za-z_]\w*$/.test(name)) return `\${env:${name}}`;
-    // The text is not shown, since it may be part of a password.
+    // The error does not quote the value, because it may be part of a password.
     throw new Untranslatable('a $ in it begins neither a variable such as $NAME nor $$');
   });
 }

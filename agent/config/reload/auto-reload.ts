@@ -10,16 +10,16 @@ const pollMs = 2_000;
 
 export interface AutoReloadPorts {
   readonly clock: Clock;
-  /** A text that changes when the files change. */
+  /** Returns a fingerprint of the configuration files, which changes whenever the files change. */
   signature(): Promise<string>;
   onChange(): void;
 }
 
 interface Polling {
   timer: Timer | null;
-  /** Signature when the files were last loaded. */
+  /** Fingerprint of the configuration files when they were last loaded. */
   known: string | null;
-  /** Signature at the last poll. */
+  /** Fingerprint of the configuration files at the last poll. */
   seen: string | null;
 }
 
@@ -31,7 +31,7 @@ export class AutoReload {
     this.#ports = ports;
   }
 
-  /** Changes made while it is off are not detected later. */
+  /** Turns polling on or off. Changes made to the files while it is off do not trigger a reload later. */
   set(on: boolean): void {
     if (on === (this.#polling !== null)) return;
     this.#polling?.timer?.cancel();

@@ -13,9 +13,9 @@ export interface DefinitionChange {
 }
 
 export interface ConfigDifference {
-  /** Services come before checks. A check of a service is a separate item. */
+  /** The changed definitions, services before checks. A service's check is listed as a separate item. */
   readonly items: readonly DefinitionChange[];
-  /** Configuration keys that took effect. */
+  /** Changed configuration keys whose new values took effect with the reload. */
   readonly live: readonly string[];
   /** Configuration keys that keep their old value until the agent restarts. */
   readonly restart: readonly string[];
@@ -23,7 +23,7 @@ export interface ConfigDifference {
   readonly warnings?: readonly string[];
 }
 
-/** The changed configuration keys. */
+/** Returns the keys of the changed settings, split into those that a reload applies and those that need a restart. */
 export function compareSettings(
   before: AgentConfig,
   after: AgentConfig,
@@ -38,8 +38,8 @@ export function compareSettings(
 export type Registered = Pick<AgentConfig, 'services' | 'checks'>;
 
 /**
- * Changes of services and checks. Compares what is registered, not the files: a reload restores a definition
- * that an API client has deregistered.
+ * Lists the added, changed and removed services and checks. The new files are compared with what is currently
+ * registered, not with the old files, so a reload restores a definition that an API client has deregistered.
  */
 export function diffDefinitions(before: Registered, after: Registered): DefinitionChange[] {
   return [
@@ -48,11 +48,11 @@ export function diffDefinitions(before: Registered, after: Registered): Definiti
   ];
 }
 
-/** `after`, but with the old values of settings that need a restart. */
+/** Returns the configuration `after`, except that settings that need a restart keep their values from `before`. */
 export function applyReloadable(before: AgentConfig, after: AgentConfig): AgentConfig {
   const restart = after.settingTable.filter(({ reload }) => reload === 'restart');
   const kept = Object.fromEntries(restart.map(({ field }) => [field, before[field]]));
-  // A replaced gossip key, for example, is in use until the restart.
+  // Keep hiding old secrets that are still in use. For example, a replaced gossip key is used until the restart.
   const keptText = JSON.stringify(Object.values(kept));
   const inUse = before.secrets.filter((secret) => keptText.includes(JSON.stringify(secret).slice(1, -1)));
   return Object.freeze({ ...after, ...kept, secrets: [...new Set([...after.secrets, ...inUse])] });

@@ -1,7 +1,10 @@
 import type { AgentConfig } from '../agent-config.ts';
 import { applyReloadable, type ConfigDifference, compareSettings } from './config-diff.ts';
 
-/** The configuration in effect: that of the start, with the reloadable settings of the last reload. */
+/**
+ * Holds the configuration in effect: the configuration that the agent started with, plus the reloadable settings of the
+ * last reload.
+ */
 export class CurrentConfig {
   #config: AgentConfig;
 
@@ -13,7 +16,9 @@ export class CurrentConfig {
     return this.#config;
   }
 
-  /** Returns the keys that have changed. Those that need a restart keep their value. */
+  /**
+   * Applies a reloaded configuration and returns the changed keys. Settings that need a restart keep their old value.
+   */
   update(next: AgentConfig): Omit<ConfigDifference, 'items'> {
     const difference = compareSettings(this.#config, next);
     this.#config = applyReloadable(this.#config, next);

@@ -1,7 +1,7 @@
 /**
- * Reloads the configuration after a signal, an API request or a file change. Reloads run one at a time and
- * apply everything or nothing. The result is logged item by item; a failed reload is also reported to the
- * caller and as a critical check.
+ * Reloads the configuration after SIGHUP, an API request or a file change. Reloads run one at a time and apply
+ * everything or nothing. Each changed check or service is logged. A failed reload is logged too, returned to the
+ * caller, and shown as a critical check.
  */
 import { messageOf } from '../../../proto/errors.ts';
 import type { Logger } from '../../../proto/logger.ts';
@@ -9,11 +9,11 @@ import type { AgentConfig } from '../agent-config.ts';
 import type { ConfigDifference } from './config-diff.ts';
 
 export interface ReloaderPorts {
-  /** Rejects with all errors of the configuration. */
+  /** Loads the configuration files. Rejects with all their errors. */
   read(): Promise<AgentConfig>;
   /** Applies a valid configuration. Must not fail. */
   apply(next: AgentConfig): ConfigDifference;
-  /** Error of the last reload, or null. */
+  /** Called after each reload with its error message, or with null if it succeeded. */
   report(problem: string | null): void;
   readonly logger: Logger;
 }
@@ -21,14 +21,19 @@ export interface ReloaderPorts {
 export class Reloader {
   readonly #ports: ReloaderPorts;
   #running: Promise<ConfigDifference> | null = null;
-  /** A reload that is requested while one runs; the files may have changed since. */
+  /**
+   * The reload that is queued behind the running reload. A second reload is needed because the files may have changed
+   * since the running reload read them.
+   */
   #next: Promise<ConfigDifference> | null = null;
 
   constructor(ports: ReloaderPorts) {
     this.#ports = ports;
   }
 
-  /** Rejects with the errors in the files; the agent then keeps its configuration. */
+  /**
+   * Reloads the configuration. Rejects if the files have errors, and the agent then keeps its current configuration.
+   */
   reload(): Promise<ConfigDifference> {
     if (this.#running === null) {
       this.#running = this.#reload().finally(() => {

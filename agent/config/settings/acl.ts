@@ -13,7 +13,7 @@ const token = {
 } as const;
 
 export const aclSettings = block('acl', 'Access control with tokens and policies.', {
-  /** Null: access control is off, and every client may do everything. */
+  /** The ACL settings. Null if ACLs are off, in which case every client may do everything. */
   acl: combined({
     key: 'acl',
     from: {
@@ -45,7 +45,7 @@ export const aclSettings = block('acl', 'Access control with tokens and policies
         key: 'acl.token_ttl',
         description: 'How long an agent uses the rights of a token without asking a server.',
         schema: duration(0, '0s'),
-        // As in Consul.
+        // Same default as Consul.
         default: '30s',
         convert: toMs,
       }),
@@ -53,7 +53,7 @@ export const aclSettings = block('acl', 'Access control with tokens and policies
     convert: ({ enabled, ...acl }) => (enabled ? acl : null),
     reload: 'restart',
   }),
-  /** Secrets of tokens; '' if not set. */
+  /** The secrets of the tokens in `acl.tokens`. A token that is not set is ''. */
   aclTokens: combined({
     key: 'acl.tokens',
     from: block(
@@ -107,7 +107,10 @@ export const aclSettings = block('acl', 'Access control with tokens and policies
   }),
 });
 
-/** `openHost`: an address of the HTTP API that other hosts can reach. */
+/**
+ * Reports ACL settings that lack `acl.enabled`, and warns if the HTTP API is open to other hosts without ACLs.
+ * `openHost` is an address of the HTTP API that other hosts can reach, if any.
+ */
 export function checkAcl(tree: SourceObject, openHost: string | undefined, problems: Problems): void {
   const isOn = valueAt(tree, ['acl', 'enabled'])?.kind === 'scalar' && read(tree, 'enabled') === true;
   const path = ['acl'];

@@ -32,11 +32,14 @@ export interface AdvertiseContext {
 
 export interface Advertised {
   readonly tree: SourceObject;
-  /** Null if the configuration names the address, or if there is none. */
+  /** How the address was chosen. Null if the configuration names the address, or if the host has no usable address. */
   readonly choice: AddressChoice | null;
 }
 
-/** Also changes the default of `bind_addr` to `::` if the advertised address is IPv6. Reports an error if the host has no address. */
+/**
+ * Returns the tree with `advertise_addr` filled in. If that address is IPv6, the default of `bind_addr` becomes `::`.
+ * Reports an error if the host has no usable address.
+ */
 export async function deriveAdvertise(
   tree: SourceObject,
   { network, folder, servers }: AdvertiseContext,
@@ -55,7 +58,7 @@ export async function deriveAdvertise(
 
   const given = read('advertise_addr');
   if (given !== undefined) return { tree: listeningFor(String(given)), choice: null };
-  // An invalid address was reported before.
+  // An invalid `bind_addr` has already been reported.
   if (isIP(bind) === 0) return { tree, choice: null };
   if (!isUnspecified(bind))
     return { tree: derived(tree, 'advertise_addr', bind, 'follows from bind_addr'), choice: null };

@@ -44,7 +44,7 @@ export const checkSettings = {
     key: 'check_output_max_size',
     description: 'Maximum output kept per run, in bytes.',
     schema: integer(1, 1_048_576),
-    // As in Consul.
+    // Same default as Consul.
     default: 4096,
     reload: 'live',
   }),

@@ -21,7 +21,7 @@ const member = text((value) => {
 const gossipKeyBytes = [16, 24, 32];
 
 export const clusterSettings = {
-  /** Absolute path. Null: everything stays in memory (`--dev`). */
+  /** Absolute path of the data directory. Null with `--dev`, which keeps everything in memory. */
   dataDir: setting({
     key: 'data_dir',
     description: 'Data directory.',
@@ -51,7 +51,7 @@ export const clusterSettings = {
   bootstrapExpect: combined({
     key: 'bootstrap_expect',
     from: {
-      // `rules.ts` converts it to `bootstrap_expect`.
+      // `rules.ts` converts `bootstrap: true` to `bootstrap_expect: 1`.
       bootstrap: value({
         key: 'bootstrap',
         description: 'Same as bootstrap_expect: 1.',
@@ -68,7 +68,7 @@ export const clusterSettings = {
     convert: ({ expect }) => expect,
     reload: 'restart',
   }),
-  /** `host`, `host:port`, `[::1]:port` or `::1`. The default port is the gossip port. */
+  /** Members to join, each as `host`, `host:port`, `[::1]:port` or `::1`. The default port is the gossip port. */
   retryJoin: setting({
     key: 'retry_join',
     description: 'Members to join, HOST[:PORT]; retried until one of them answers.',
@@ -107,7 +107,7 @@ export const clusterSettings = {
     secret: true,
     reload: 'restart',
   }),
-  /** Store installed and rotated gossip keys on disk and load them after a restart. */
+  /** Whether installed and rotated gossip keys are stored on disk and loaded after a restart. */
   keepsKeyring: setting({
     key: 'disable_keyring_file',
     description: 'Do not store gossip keys on disk; after a restart only `encrypt` is used.',

@@ -1,7 +1,7 @@
 /**
- * Keys of Consul's agent configuration that rollcall does not support, up to Consul 2.1. Most only cause a
- * warning. Keys that protect something are errors, because the agent would be less secure than its
- * configuration says. A listed block includes all keys in it.
+ * Keys of Consul's agent configuration that rollcall does not support, up to Consul 2.1. Most only cause a warning.
+ * Keys that turn on a security feature are errors, because the agent would be less secure than its configuration says.
+ * Listing a block covers all keys inside it.
  */
 
 import type { Problems } from '../problems.ts';
@@ -71,7 +71,7 @@ export function consulKeysOf(block: string): readonly string[] {
 
 interface Protection {
   readonly path: Path;
-  /** Whether the value turns the protection on. */
+  /** Whether this value of the key turns on Consul's security feature. */
   readonly asks: (value: unknown) => boolean;
   /** What is missing in rollcall, and what the operator can do. */
   readonly message: string;
@@ -137,7 +137,7 @@ const protections: readonly Protection[] = [
   },
 ];
 
-/** Settings that rollcall always fulfils, so they need no warning. */
+/** Consul settings that describe what rollcall always does. With these values they cause no warning. */
 const always: ReadonlyArray<readonly [key: string, value: unknown]> = [
   ['disable_anonymous_signature', true],
   ['disable_remote_exec', true],
@@ -146,7 +146,7 @@ const always: ReadonlyArray<readonly [key: string, value: unknown]> = [
   ['encrypt_verify_outgoing', true],
 ];
 
-/** The part of a layer that consists of keys that only Consul has. */
+/** Returns the part of one file's settings that consists of keys that only Consul has. */
 export function consulPart(settings: SourceObject): SourceObject {
   const visit = (tree: SourceObject, path: Path): SourceObject =>
     map(
@@ -161,7 +161,7 @@ export function consulPart(settings: SourceObject): SourceObject {
   return visit(settings, []);
 }
 
-/** Consul ignores the case of keys in its blocks. */
+/** Converts all keys of a map to lower case, because Consul ignores the case of keys in its blocks. */
 function lowered(value: SourceNode): SourceNode {
   if (value.kind !== 'map') return value;
   const entries = [...value.entries].map(
@@ -170,7 +170,7 @@ function lowered(value: SourceNode): SourceNode {
   return map(entries, value.at);
 }
 
-/** Reports each key once, at the file that sets it. `part` is the merged result of `consulPart`. */
+/** Reports each unsupported Consul key once, at the file that sets it. `part` is the merged result of `consulPart`. */
 export function reportConsulKeys(part: SourceObject, problems: Problems): void {
   const reported = new Set<string>();
   for (const { path, asks, message } of protections) {
@@ -196,7 +196,10 @@ function holdsAnyway(path: Path, value: SourceNode): boolean {
   return always.some(([key, wanted]) => formatPath(path) === key && toPlain(value) === wanted);
 }
 
-/** Without them, the agent would have other access control than its configuration says. */
+/**
+ * Reports Consul's old top-level ACL keys, such as `acl_default_policy`, as errors. Ignoring them would give the agent
+ * different access control than its configuration says.
+ */
 function reportOldAclKeys(part: SourceObject, problems: Problems, reported: Set<string>): void {
   for (const key of part.entries.keys()) {
     const value = toPlain(valueAt(part, [key])!);

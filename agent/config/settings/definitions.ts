@@ -44,11 +44,14 @@ const templates = z.record(
     .partial(),
 );
 
-/** `check` and `service` are moved to the lists when a file is read, so that their secrets are found there. */
+/**
+ * Options for the singular keys `check` and `service`. They report no secrets, because their values are moved into
+ * `checks` and `services` when a file is read.
+ */
 const single = { schema: z.record(z.string(), z.unknown()), secret: () => [] };
 
 export const definitionSettings = {
-  /** Checks of the node. Checks of a service are in its definition. */
+  /** The checks of the node itself. The checks of a service are part of that service's definition. */
   checks: combined({
     key: 'checks',
     from: {

@@ -65,7 +65,8 @@ const answers = block('dns_config', 'Answers of the DNS server.', {
     key: 'dns_config.udp_answer_limit',
     description: 'Maximum number of records in a UDP answer to a client without EDNS; 0: as many as fit.',
     schema: integer(0),
-    // Consul's default is 3. HAProxy does not repeat a truncated answer over TCP and would use only three servers.
+    // Consul's default is 3. With that limit HAProxy would use only three servers, because it does not retry a
+    // truncated answer over TCP.
     default: 0,
   }),
   aRecordLimit: value({
@@ -78,7 +79,7 @@ const answers = block('dns_config', 'Answers of the DNS server.', {
     key: 'dns_config.enable_truncate',
     description: 'Set the TC flag when records were left out, so that clients repeat the query over TCP.',
     schema: z.boolean(),
-    // Consul's default is false, so that its clients do not notice missing records.
+    // Consul's default is false, which leaves its clients unaware that records are missing.
     default: true,
   }),
   nodeMetaTxt: value({
@@ -152,7 +153,7 @@ export const dnsSettings = {
     convert: (servers) => (servers ?? []).map((server) => parseAddress(server, 53)),
     reload: 'live',
   }),
-  /** TTLs and the values of `soa` are in seconds. */
+  /** Settings for DNS answers. TTLs and the values of `soa` are in seconds. */
   dns: combined({
     key: 'dns_config',
     from: { ...answers, ...soa },

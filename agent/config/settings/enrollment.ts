@@ -11,7 +11,10 @@ import { duration, toMs } from './value-types.ts';
 const ttlMsMax = 366 * 24 * 3_600_000;
 
 export const enrollmentSettings = {
-  /** Null: this host was not enrolled, and its certificate is not renewed. */
+  /**
+   * The enrollment settings. Null if this host was not enrolled, in which case the agent does not renew its
+   * certificate.
+   */
   enrollment: combined({
     key: 'enrollment',
     from: block('enrollment', 'Written by `rollcall init` and `rollcall enroll`.', {
@@ -39,7 +42,10 @@ export const enrollmentSettings = {
   }),
 };
 
-/** Enrolled hosts rely on all of these. Call it for complete configurations only. */
+/**
+ * Reports an error if a host that was enrolled with a join token lacks gossip encryption, ACLs or verified TLS, because
+ * enrollment relies on all three. Do not call it when only some of the configuration files are validated.
+ */
 export function checkEnrollment(tree: SourceObject, problems: Problems): void {
   const path = ['enrollment', 'directory'];
   if (valueAt(tree, path) === undefined) return;

@@ -1,4 +1,4 @@
-/** Consul's `gossip_lan` block: single values that differ from the gossip profile. */
+/** Consul's `gossip_lan` block. Each key overrides one timing value of the preset that `gossip_profile` selects. */
 import { z } from 'zod';
 import { formatDuration } from '../../../proto/text/duration.ts';
 import { type GossipConfig, type GossipProfileName, gossipProfiles } from '../../gossip/config.ts';
@@ -49,7 +49,7 @@ export const gossipTimingSetting = setting({
   reload: 'restart',
 });
 
-/** Returns only the values that are set. The tree must be valid. */
+/** Returns the timing values that `gossip_lan` overrides. The tree must already be validated. */
 export function gossipTiming(tree: SourceObject): GossipTiming {
   return Object.fromEntries(
     Object.entries(names).flatMap(([key, name]) => {
@@ -59,7 +59,10 @@ export function gossipTiming(tree: SourceObject): GossipTiming {
   );
 }
 
-/** Value of a key of the block in a profile, formatted as in a file; undefined for other keys. */
+/**
+ * Returns the value that a gossip profile has for a `gossip_lan` key, formatted as in a file. Returns undefined for an
+ * unknown key.
+ */
 export function timingOfProfile(profile: GossipProfileName, key: string): string | number | undefined {
   if (!Object.hasOwn(names, key)) return undefined;
   const name = names[key as keyof typeof names];
@@ -67,7 +70,10 @@ export function timingOfProfile(profile: GossipProfileName, key: string): string
   return name.endsWith('Ms') ? formatDuration(value) : value;
 }
 
-/** Indirect pings are sent after the probe timeout, so the probe interval must be longer than the timeout. */
+/**
+ * Reports an error unless the probe timeout is shorter than the probe interval. Indirect pings are sent after the
+ * timeout, and need the rest of the interval.
+ */
 export function checkGossipTiming(tree: SourceObject, problems: Problems): void {
   const profile = toPlain(valueAt(tree, ['gossip_profile'])!) as GossipProfileName;
   const { probeIntervalMs, probeTimeoutMs } = { ...gossipProfiles[profile], ...gossipTiming(tree) };

@@ -14,7 +14,7 @@ export const gossipSettings = {
     convert: toMs,
     reload: 'restart',
   }),
-  /** Leave the cluster on SIGTERM, so that other members do not report a failure. */
+  /** Whether the agent leaves the cluster on SIGTERM, so that other members do not report it as failed. */
   leaveOnTerminate: setting({
     key: 'leave_on_terminate',
     description: 'Leave the cluster on SIGTERM.',
@@ -22,7 +22,10 @@ export const gossipSettings = {
     default: true,
     reload: 'live',
   }),
-  /** Null: never. */
+  /**
+   * How long this agent may stay shut down before the servers report its node as missing, which is a critical problem.
+   * Null for `never`.
+   */
   missingAfterMs: setting({
     key: 'missing_after',
     description:
@@ -36,7 +39,7 @@ export const gossipSettings = {
     convert: (value) => (value === 'never' ? null : toMs(value)),
     reload: 'restart',
   }),
-  /** `lan` within a site, `wan` between sites, `local` for many agents on one machine. */
+  /** Preset of gossip timings: `lan` within a site, `wan` between sites, `local` for many agents on one host. */
   gossipProfile: setting({
     key: 'gossip_profile',
     description: 'Timing of gossip.',
@@ -46,7 +49,10 @@ export const gossipSettings = {
     reload: 'restart',
   }),
   gossipTiming: gossipTimingSetting,
-  /** Packets with another label are dropped, so that two clusters do not merge; '' for none. */
+  /**
+   * Label of all gossip packets, or '' for none. Packets with another label are dropped, so that two clusters cannot
+   * merge.
+   */
   gossipLabel: setting({
     key: 'gossip_label',
     description: 'Label of all gossip packets. Members with different labels ignore each other.',

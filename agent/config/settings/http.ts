@@ -58,7 +58,7 @@ export const httpSettings = {
       convert: (prefixes) => prefixes ?? [],
       reload: 'live',
     }),
-    /** Networks (CIDR) whose clients may send write requests; empty: all. */
+    /** Networks (CIDR) whose clients may send write requests. An empty list allows all clients. */
     writeNetworks: setting({
       key: 'http_config.allow_write_http_from',
       description: 'Networks whose clients may send write requests; default: all.',
@@ -109,7 +109,8 @@ export const httpSettings = {
       key: 'limits.kv_max_store_size',
       description:
         'On servers: maximum size of the key/value store in bytes. A key counts with its name, its value and 200 bytes.',
-      // Deleting or reading all keys has a step without a pause, which must stay far below the election timeout.
+      // The setting has an upper limit because deleting or reading all keys blocks the thread for a time that grows
+      // with the store. That time must stay far below the Raft election timeout.
       schema: integer(1024 * 1024, 256 * 1024 * 1024),
       default: storeBytesDefault,
       reload: 'restart',

@@ -18,7 +18,7 @@ import { statusPageSettings } from './status-page.ts';
 import { tlsSettings } from './tls.ts';
 import { watchSettings } from './watches.ts';
 
-/** By field of `AgentConfig`, in the order of the reference. */
+/** All settings, keyed by their field in `AgentConfig`, in the order of the configuration reference. */
 export const settings = {
   ...nodeSettings,
   ...listenerSettings,
@@ -39,7 +39,7 @@ export const settings = {
   ...watchSettings,
 } satisfies Record<string, Setting>;
 
-/** Each key and block once, also if several settings use it. */
+/** All keys and blocks of a configuration file. Each is listed once, even if several settings use it. */
 export const allKeys: readonly FileKey[] = [
   ...new Map(
     Object.values(settings).flatMap(({ keys }) => keys.map((each) => [each.key, each] as const)),
@@ -49,7 +49,7 @@ export const allKeys: readonly FileKey[] = [
 /** What the running agent needs to know about a setting, as plain data. */
 export interface SettingInfo extends ReloadRule {
   readonly field: keyof typeof settings;
-  /** The value is or contains a secret. */
+  /** Whether the setting's value is or contains a secret. */
   readonly secret: boolean;
 }
 

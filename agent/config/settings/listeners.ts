@@ -68,7 +68,7 @@ const clientAddress = value({
   default: '127.0.0.1',
 });
 
-/** Addresses of one listener; at least one. */
+/** Defines the setting for one listener's addresses, which default to `client_addr`. The list is never empty. */
 function hosts({ key, description }: { key: string; description: string }) {
   return combined({
     key,
@@ -93,13 +93,13 @@ export const listenerSettings = {
     description:
       'IP address on which gossip and server RPC listen. If it is not set and the advertised address is IPv6, they listen on `::`.',
     schema: address,
-    // All addresses of the host. `advertise.ts` chooses the one that other members use.
+    // Listen on all addresses of the host. `advertise.ts` chooses the address that other members use.
     default: '0.0.0.0',
     devDefault: '127.0.0.1',
     convert: (host, context): Endpoint => ({ host, port: ports.serf.read(context) }),
     reload: 'restart',
   }),
-  /** Address that other members use to reach this agent; never an unspecified address. */
+  /** Address that other members use to reach this agent. It is never `0.0.0.0` or `::`. */
   advertise: setting({
     key: 'advertise_addr',
     description:
@@ -137,7 +137,7 @@ export const listenerSettings = {
     key: 'addresses.dns',
     description: 'Addresses of the DNS server; overrides client_addr.',
   }),
-  /** 0 lets the system choose a port; -1 disables the listener. */
+  /** The port of each listener. 0 lets the system choose a port, and -1 disables the listener. */
   ports: combined({
     key: 'ports',
     from: ports,

@@ -1,11 +1,14 @@
-/** Routes that can never match, and keys without an effect. Both are errors, because their author expects notifications. */
+/**
+ * Finds notification routes that can never match, and route keys that have no effect. Both are errors, because the
+ * route's author expects notifications that would never come.
+ */
 import { isDeepStrictEqual } from 'node:util';
 import { builtInChecks } from '../../../proto/schema/built-in-checks.ts';
 import type { NotifySettings, RouteConfig, RouteMatch } from '../../../proto/schema/notify/settings.ts';
 import { matchesGlob, matchesPatterns, splitPatterns } from '../../../proto/text/glob.ts';
 import type { Path } from '../sources/source-tree.ts';
 
-/** The path begins within the route. */
+/** An error in a route. Its path is relative to the route. */
 type RouteError = readonly [path: Path, message: string];
 
 export function* findUnusedKeys(route: NonNullable<NotifySettings['routes']>[number]): Iterable<RouteError> {
@@ -24,7 +27,7 @@ export function* findUnusedKeys(route: NonNullable<NotifySettings['routes']>[num
     ];
 }
 
-/** The reasons why a route, or one of its patterns, can never match. */
+/** Yields the reasons why a notification route, or one of its patterns, can never match. */
 export function* findNeverMatching(
   route: RouteConfig,
   earlier: readonly RouteConfig[],
@@ -51,7 +54,8 @@ function patternsError(field: string, patterns: readonly string[]): string | nul
   for (const pattern of [...included, ...excluded]) {
     if (pattern === '' || pattern.startsWith('!')) return '"!" needs a name after it, such as "!api"';
     if (pattern !== pattern.trim()) return `"${pattern}" begins or ends with a space`;
-    // Names of checks, tags and labels are free text.
+    // Detect regular expressions written by mistake. The test is stricter for nodes and services, because names of
+    // checks, tags and labels are free text.
     const foreignSyntax =
       field === 'node' || field === 'service' ? /^[~=/]|[\^$|,\\[\]{}]|\.\+|(^|-)\.\*/ : /^(\^|=?~|\.[*+])/;
     if (foreignSyntax.test(pattern))
@@ -72,7 +76,10 @@ function patternsError(field: string, patterns: readonly string[]): string | nul
   return null;
 }
 
-/** Why no problem of this kind matches; null if one can. */
+/**
+ * Returns why a route's `match` can never select a failure of this kind (`node`, `check` or `service`), or null if it
+ * can.
+ */
 function kindError(kind: string, match: RouteMatch): string | null {
   const { id, name } = builtInChecks.serfHealth;
   const required = fieldsOf(match)
@@ -90,7 +97,10 @@ function kindError(kind: string, match: RouteMatch): string | null {
   return matchesPatterns(match.check ?? [], [id, name]) ? null : `the check of a failed node is ${id}`;
 }
 
-/** Whether `wide` applies whenever `narrow` does. Finds only simple cases. */
+/**
+ * Whether the notification route `wide` matches every failure that the route `narrow` matches. It detects only simple
+ * cases.
+ */
 function includesAll(wide: RouteConfig, narrow: RouteConfig): boolean {
   if (wide.hours !== null && !isDeepStrictEqual(wide.hours, narrow.hours)) return false;
   const narrowFields = fieldsOf(narrow.match);

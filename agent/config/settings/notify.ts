@@ -1,4 +1,7 @@
-/** `notify`: rules that involve several keys, and the configuration for the server. The schema is in `proto/schema/notify/settings.ts`. */
+/**
+ * The `notify` block: validates the rules that involve several of its keys, and converts it to the configuration that
+ * the server uses. The schema is in `proto/schema/notify/settings.ts`.
+ */
 
 import {
   type NotifyConfig,
@@ -22,7 +25,7 @@ import { clusterSettings } from './cluster.ts';
 import { findNeverMatching, findUnusedKeys } from './notify-routes.ts';
 
 export const notifySettings = {
-  /** Notifications about problems; null without `notify`, and on agents that are no servers. */
+  /** The notification settings. Null if `notify` is not set, and on client agents. */
   notify: setting({
     key: 'notify',
     description:
@@ -32,7 +35,10 @@ export const notifySettings = {
     secret: (notify) => [...(notify?.receivers ?? []), notify?.heartbeat ?? {}].flatMap(secretsOf),
     reload: 'live',
   }),
-  /** Host name of `notify.page_url`, or ''. Also on client agents, since links may lead to their HTTP API. */
+  /**
+   * Host name of `notify.page_url`, or ''. Client agents need it too, because links in notifications may lead to their
+   * HTTP API.
+   */
   pageHost: combined({
     key: 'notify.page_url',
     from: {},
@@ -42,7 +48,7 @@ export const notifySettings = {
 };
 
 interface Context {
-  /** False if only some files are validated: receivers may be in others. */
+  /** False if only some files are validated. Receivers may then be defined in other files. */
   readonly complete: boolean;
 }
 
@@ -57,7 +63,7 @@ export function checkNotify(tree: SourceObject, { complete }: Context, problems:
   const isForServers = Object.keys(settings).some((key) => key !== 'page_url');
   if (complete && isForServers && read(tree, 'server') !== true) {
     const except = settings.page_url === undefined ? '' : ', except for page_url';
-    // Not an error, because one folder is often copied to all hosts.
+    // Only a warning, because operators often copy one configuration folder to all hosts.
     report('warning', [], `has no effect on this agent${except}: the servers send the notifications`);
   }
   const { receivers = [], routes = [] } = settings;
@@ -82,7 +88,8 @@ export function checkNotify(tree: SourceObject, { complete }: Context, problems:
     if (complete && receivers.length === 0 && settings[key] !== undefined)
       report('error', [key], 'has no effect without receivers');
   }
-  // A receiver that only the default of on_quorum_loss uses was probably forgotten in the routes.
+  // Warn about receivers that no route uses. Ignore the default value of `on_quorum_loss` for this: if a receiver is
+  // used only through that default, the operator probably forgot it in the routes.
   if (routes.length > 0)
     checkRoutes(
       notifyConfigOf({ on_quorum_loss: [], ...settings }),
@@ -116,13 +123,13 @@ function checkRoutes(
   }
 }
 
-/** The tree is valid. */
+/** Converts the `notify` block of a validated tree. Returns null if there is no such block. */
 function resolveNotify(tree: SourceObject): NotifyConfig | null {
   const settings = settingsOf(tree);
   return settings === null ? null : notifyConfigOf(settings);
 }
 
-/** Null if there are none, or if they are invalid: then the problems were reported before. */
+/** Returns the `notify` block, or null if it is missing or invalid. Its errors have already been reported. */
 function settingsOf(tree: SourceObject): NotifySettings | null {
   const found = valueAt(tree, ['notify']);
   return found === undefined ? null : (notifySchema.safeParse(toPlain(found)).data ?? null);

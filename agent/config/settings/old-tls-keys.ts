@@ -28,12 +28,12 @@ const newPaths: Readonly<Record<string, readonly [block: string, key: string]>> 
 
 export const oldTlsKeys: readonly string[] = Object.keys(newPaths);
 
-/** `tls.defaults.ca_file` for `ca_file`. */
+/** Returns the current name of an old key, such as `tls.defaults.ca_file` for `ca_file`. */
 export function newNameOf(oldKey: string): string {
   return formatPath(['tls', ...newPaths[oldKey]!]);
 }
 
-/** Moves the old keys into the `tls` block. Problems still name the old key. */
+/** Moves Consul's old top-level TLS keys into the `tls` block. Error messages still name the old key. */
 export function withoutOldTlsKeys(file: SourceObject): SourceObject {
   return oldTlsKeys.reduce((moved, key) => {
     const entry = moved.entries.get(key);

@@ -10,14 +10,17 @@ export interface StatusPageConfig {
   readonly timezone: string;
   readonly groups: ReadonlyArray<{
     readonly name: string;
-    /** `subject` is the name in the catalog, `name` the published one. */
+    /**
+     * The services and nodes of the group. `subject` is the name in the catalog, and `name` is the name shown on the
+     * page.
+     */
     readonly services: ReadonlyArray<{
       readonly kind: 'service' | 'node';
       readonly subject: string;
       readonly name: string;
     }>;
   }>;
-  /** Newest first. Times are RFC 3339; `end` is '' if it is not known. */
+  /** Notes about incidents, newest first. Times are RFC 3339. `end` is '' if it is not known. */
   readonly incidents: ReadonlyArray<Readonly<Record<'title' | 'text' | 'start' | 'end', string>>>;
 }
 
@@ -58,7 +61,7 @@ const incident = z
     error: 'must not be before start',
   });
 
-/** Every key is optional, so that the incidents can be in a file of their own. */
+/** Schema of `status_page`. Every key is optional, so that the incidents can be kept in a separate file. */
 const statusPageSchema = z
   .strictObject({
     title: name.describe('Title of the page; default: Status.'),
@@ -72,7 +75,7 @@ const statusPageSchema = z
   .partial();
 
 export const statusPageSettings = {
-  /** Null: this agent publishes no status page. */
+  /** The public status page, or null if this agent publishes none. */
   statusPage: setting({
     key: 'status_page',
     description: 'Public status page at /status of this agent. It needs no token.',

@@ -3,7 +3,10 @@ import { getCiphers } from 'node:tls';
 
 export type TlsVersion = 'TLSv1.2' | 'TLSv1.3';
 
-/** Versions older than 1.2 are accepted as a minimum but never used. */
+/**
+ * Maps Consul's names of minimum TLS versions to those of Node.js. Names of versions before 1.2 are accepted, but mean
+ * 1.2.
+ */
 export const tlsVersions: ReadonlyMap<string, TlsVersion> = new Map([
   ['TLSv1_0', 'TLSv1.2'],
   ['TLSv1_1', 'TLSv1.2'],
@@ -15,7 +18,10 @@ export const tlsVersions: ReadonlyMap<string, TlsVersion> = new Map([
   ['tls13', 'TLSv1.3'],
 ]);
 
-/** Always enabled, as in Go. Node.js only uses TLS 1.3 if they are in the list. */
+/**
+ * The TLS 1.3 cipher suites, which are always enabled, as in Go. Node.js turns TLS 1.3 off if a cipher list has none of
+ * them.
+ */
 const suitesOfTls13 = ['TLS_AES_256_GCM_SHA384', 'TLS_CHACHA20_POLY1305_SHA256', 'TLS_AES_128_GCM_SHA256'];
 
 export interface CipherList {
@@ -26,8 +32,8 @@ export interface CipherList {
 }
 
 /**
- * Converts IANA names, as Go uses them, to OpenSSL names: `TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256` is `ECDHE-
- * RSA-AES128-GCM-SHA256`.
+ * Converts a list of cipher suites from IANA names, as Go uses them, to OpenSSL names. For example:
+ *  `TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256` becomes `ECDHE-RSA-AES128-GCM-SHA256`.
  */
 export function cipherList(text: string): CipherList {
   const available = new Set(getCiphers());

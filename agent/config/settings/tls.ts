@@ -19,7 +19,7 @@ import { listenerSettings } from './listeners.ts';
 import { cipherList, tlsVersions } from './tls-names.ts';
 import { text } from './value-types.ts';
 
-/** Certificates for RPC. Paths are absolute; '' if not set. */
+/** TLS settings for RPC between agents and servers. File paths are absolute, or '' if not set. */
 export interface TlsConfig {
   readonly caFile: string;
   /** Folder of CA certificates; used if `caFile` is not set. */
@@ -30,7 +30,7 @@ export interface TlsConfig {
   readonly verifyOutgoing: boolean;
   readonly verifyServerHostname: boolean;
   readonly minVersion: 'TLSv1.2' | 'TLSv1.3';
-  /** In the format of `node:tls`; '' for its default. */
+  /** The cipher list in the format of `node:tls`, or '' for the default list. */
   readonly ciphers: string;
   /** Domain in server certificates made for Consul: `server.DATACENTER.DOMAIN`. */
   readonly domain: string;
@@ -66,7 +66,7 @@ const tls = z
   .partial();
 
 export const tlsSettings = {
-  /** Null: RPC uses plain TCP. */
+  /** TLS settings for server RPC. Null if RPC uses plain TCP. */
   tls: setting({
     key: 'tls',
     description:
@@ -81,7 +81,7 @@ export const tlsSettings = {
     convert: (_, { tree, folder }) => resolveTls(tree, folder),
     reload: 'live',
   }),
-  /** Null: there is no HTTPS listener. */
+  /** TLS settings for the HTTP API. Null if there is no HTTPS listener. */
   https: combined({
     key: 'tls.https',
     from: { ports: listenerSettings.ports },
@@ -89,7 +89,7 @@ export const tlsSettings = {
       ports.https === -1 ? null : certificates(tree, 'https', folder),
     reload: 'live',
   }),
-  /** The HTTP API over TLS requires a client certificate. */
+  /** Whether the HTTPS listener requires a client certificate. */
   httpsVerifyIncoming: combined({
     key: 'tls.https.verify_incoming',
     from: {},
@@ -101,7 +101,7 @@ export const tlsSettings = {
 type Key = keyof typeof tls.shape;
 type Block = 'internal_rpc' | 'https';
 
-/** Null if no certificates are configured. */
+/** Returns the TLS settings for server RPC, or null if no certificates are configured. */
 export function resolveTls(tree: SourceObject, folder: string): TlsConfig | null {
   const isOn = (key: Key) => value(tree, 'internal_rpc', key) === true;
   const domain = valueAt(tree, ['domain']);
@@ -132,7 +132,10 @@ function certificates(tree: SourceObject, block: Block, folder: string): HttpsCo
   };
 }
 
-/** An incomplete set of certificate files is an error. Call it for complete configurations only. */
+/**
+ * Reports an incomplete set of certificate files for server RPC. Do not call it when only some of the configuration
+ * files are validated.
+ */
 export function checkTls(tree: SourceObject, isServer: boolean, problems: Problems): void {
   const { has, needs, report } = rulesOf(tree, 'internal_rpc', problems);
   const hasCa = has('ca_file') || has('ca_path');
@@ -153,7 +156,10 @@ export function checkTls(tree: SourceObject, isServer: boolean, problems: Proble
   }
 }
 
-/** HTTPS needs a certificate, and certificates need `ports.https`. Call it for complete configurations only. */
+/**
+ * Reports an HTTPS port without a certificate, and `tls.https` without a port. Do not call it when only some of the
+ * configuration files are validated.
+ */
 export function checkHttps(tree: SourceObject, problems: Problems): void {
   const { has, needs } = rulesOf(tree, 'https', problems);
   const port = ['ports', 'https'];
@@ -168,7 +174,7 @@ export function checkHttps(tree: SourceObject, problems: Problems): void {
     const message = 'needs a certificate: set cert_file and key_file in tls.https or tls.defaults';
     problems.error(placeOfValue(tree, port), port, message);
   }
-  // `checkTls` has reported files in tls.defaults already.
+  // Check only the keys in `tls.https`, because `checkTls` has already checked those in `tls.defaults`.
   const isOwn = (key: Key) => valueAt(tree, ['tls', 'https', key]) !== undefined;
   if (isOwn('cert_file')) needs('cert_file', has('key_file'), 'needs key_file too');
   if (isOwn('key_file')) needs('key_file', has('cert_file'), 'needs cert_file too');

@@ -1,9 +1,12 @@
-/** Schemas and conversions that settings of several subjects use. */
+/** Schemas and conversions that several files in `settings/` share. */
 import { z } from 'zod';
 import { assert } from '../../../proto/assert.ts';
 import { parseDuration } from '../../../proto/text/duration.ts';
 
-/** A string rule. The function returns an error message, or ''. */
+/**
+ * Returns a schema for a string with its own validation. The function `wrong` returns an error message, or '' if the
+ * string is valid. `noText` is the message for a value that is not a string.
+ */
 export function text(wrong: (value: string) => string, noText?: string) {
   return z.string(noText).superRefine((value, context) => {
     const message = wrong(value);
@@ -11,7 +14,7 @@ export function text(wrong: (value: string) => string, noText?: string) {
   });
 }
 
-/** A duration in Go's syntax, at least `min`. */
+/** Schema for a duration in Go's syntax of at least `minMs`. `min` is that minimum as text, for the error message. */
 export function duration(minMs: number, min: string) {
   const form = 'must be a duration such as "30s", "5m" or "1h30m"';
   return text((value) => {
@@ -21,14 +24,14 @@ export function duration(minMs: number, min: string) {
   }, form);
 }
 
-/** Converts a valid duration. */
+/** Converts a validated duration text to milliseconds. */
 export function toMs(given: string): number {
   const parsed = parseDuration(given);
   assert(parsed.ok, `"${given}" is not a duration`);
   return parsed.ms;
 }
 
-/** Both limits are inclusive. */
+/** Schema for an integer from `min` to `max`, both inclusive. */
 export function integer(min: number, max?: number) {
   const schema = z.number().int().min(min);
   return max === undefined ? schema : schema.max(max);

@@ -16,7 +16,7 @@ export interface WatchConfig {
   readonly type: string;
   /** Path and query of the HTTP API. */
   readonly path: string;
-  /** ACL token; must not be shown. */
+  /** ACL token of the watch. It is a secret and must not appear in any output. */
   readonly token: string;
   readonly handler: WatchHandler;
 }

@@ -1,6 +1,6 @@
 /**
- * Resolves templates in addresses, as in Consul's files: `{{ GetInterfaceIP "eth0" }}`. Supports the forms that
- * its documentation shows, for IPv4.
+ * Resolves the go-sockaddr templates that Consul allows in addresses, such as `{{ GetInterfaceIP "eth0" }}`. Only the
+ * forms shown in Consul's documentation are supported, and only for IPv4.
  */
 import { BlockList, isIPv4 } from 'node:net';
 import { isExpected } from '../../../proto/errors.ts';
@@ -30,7 +30,7 @@ export function resolveAddressTemplates(
     });
     return map(entries, tree.at);
   }
-  /** Null: the value cannot be used. */
+  /** Resolves the templates in one value. Returns null if a template cannot be resolved. */
   function resolve(node: SourceNode, path: Path): SourceNode | null {
     if (node.kind === 'map' && path[0] === 'addresses') return visit(node, path);
     if (node.kind === 'list' && addressLists.has(String(path[0]))) {
@@ -50,7 +50,7 @@ export function resolveAddressTemplates(
     });
     return isUsable ? scalar(text, node.at) : null;
   }
-  /** A template with several addresses becomes several items. */
+  /** Resolves one list item. A template that yields several addresses becomes several items. */
   function resolveItem(item: SourceNode, path: Path): SourceNode[] {
     const resolved = resolve(item, path);
     if (resolved === null) return [];
@@ -63,7 +63,7 @@ export function resolveAddressTemplates(
   return visit(settings, []);
 }
 
-/** The addresses, or what is wrong. */
+/** Evaluates a template expression. Returns the addresses, or an error message. */
 function tryToEvaluate(expression: string, host: HostFacts): readonly string[] | string {
   try {
     return evaluate(expression, host);
@@ -97,7 +97,7 @@ function evaluate(expression: string, host: HostFacts): readonly string[] | stri
   if (isList) return found.map(({ address }) => address);
   const preferred = found.filter((one) => one.interface === host.defaultInterface);
   const [first, second] = name !== 'GetAllInterfaces' && preferred.length > 0 ? preferred : found;
-  // Consul's choice depends on more than is known here.
+  // Refuse to choose between several matches: Consul's choice depends on facts that are not known here.
   if (second) return `matches ${first!.address} and ${second.address}: write the address`;
   return [first!.address];
 }

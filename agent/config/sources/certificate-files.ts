@@ -7,7 +7,7 @@ import { serverNameOf, type TlsMaterial } from '../../../proto/rpc/tls.ts';
 import type { HttpsConfig, TlsConfig } from '../agent-config.ts';
 import { readText } from './files.ts';
 
-/** PEM texts; '' for files that are not configured. */
+/** Reads and validates the certificate files. Returns their PEM texts, with '' for a file that is not configured. */
 export async function readCertificates(
   tls: HttpsConfig,
   readPem = readText,
@@ -31,7 +31,10 @@ export async function readCertificates(
   return { ca, cert, key };
 }
 
-/** What RPC needs for TLS. Rejects with BAD_REQUEST, which names the file and the problem. */
+/**
+ * Reads the certificates and returns them with the TLS options for server RPC. Rejects with BAD_REQUEST, naming the
+ * file and the problem.
+ */
 export async function readTlsMaterial(
   tls: TlsConfig,
   datacenter: string,

@@ -17,7 +17,10 @@ import {
   withPath,
 } from './source-tree.ts';
 
-/** Keys of blocks. A list with one map under such a key is treated as that map; so are the keys below it. */
+/**
+ * Keys whose value is a block. In a Consul file such a block may be written as a list with one map, which is treated as
+ * that map. The same applies to the keys directly inside `tagged_addresses`.
+ */
 const blocks = new Set([
   'acl',
   'addresses',
@@ -48,13 +51,16 @@ const plurals: ReadonlyArray<readonly [singular: string, plural: string]> = [
   ['service', 'services'],
 ];
 
-/** `known` has the valid top-level keys. Unknown keys keep their spelling for the error message. */
+/**
+ * Normalizes one file. `known` is the set of valid top-level keys. Unknown keys keep their spelling, so that error
+ * messages quote them as written.
+ */
 export function normalized(file: SourceObject, known: ReadonlySet<string>, problems: Problems): SourceObject {
   const named = withoutOldTlsKeys(unwrapped(withoutNulls(lowered(file, known, problems))));
   return withoutScriptKeys(gathered(named), problems);
 }
 
-/** Consul ignores the case of top-level keys: `Service` is `service`. */
+/** Converts known top-level keys to lower case, because Consul treats `Service` like `service`. */
 function lowered(file: SourceObject, known: ReadonlySet<string>, problems: Problems): SourceObject {
   const entries = new Map<string, SourceEntry>();
   for (const [key, entry] of file.entries) {
@@ -104,7 +110,10 @@ function single(value: SourceNode): SourceNode {
   return only!.kind === 'map' ? only! : value;
 }
 
-/** Merges `check` into `checks` and `service` into `services`. Problems still name the key in the file. */
+/**
+ * Merges `check` into `checks` and `service` into `services`. Error messages still name the key as it is written in the
+ * file.
+ */
 function gathered(file: SourceObject): SourceObject {
   const entries = new Map(file.entries);
   for (const [singular, plural] of plurals) {

@@ -1,4 +1,4 @@
-/** Generated files for Consul often have "" for a setting that is not used. */
+/** Treats "" as "not set" for some keys, because generated Consul files often write unused settings that way. */
 import { type Path, type SourceObject, valueAt, without } from './source-tree.ts';
 
 const tlsFileKeys = ['ca_file', 'ca_path', 'cert_file', 'key_file'];
@@ -7,7 +7,10 @@ const optional: readonly Path[] = [
   ...['defaults', 'internal_rpc', 'https'].flatMap((block) => tlsFileKeys.map((key) => ['tls', block, key])),
 ];
 
-/** Call it before references are resolved: an empty variable or file must not turn encryption off. */
+/**
+ * Removes the optional settings whose value is "". Call it before `${env:…}` and `${file:…}` references are resolved.
+ * Otherwise an empty variable or file in `encrypt` would count as "not set" and turn encryption off.
+ */
 export function withoutEmptySettings(settings: SourceObject): SourceObject {
   const empty = optional.filter((path) => {
     const found = valueAt(settings, path);

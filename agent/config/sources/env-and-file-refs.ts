@@ -18,12 +18,12 @@ import {
 } from './source-tree.ts';
 
 const marks = /\$\{(env|file):([^}]*)\}/g;
-/** A larger file is not a secret. */
+/** Maximum size of a file in `${file:…}`. A larger file is unlikely to be a secret. */
 const fileBytesMax = 65_536;
 
 export interface ReferenceOptions {
   readonly env: Readonly<Record<string, string | undefined>>;
-  /** Default: from the disk. */
+  /** Reads the file of a `${file:…}` reference. By default the file is read from disk. */
   readonly read?: ReadText | undefined;
   /** False if only some files are validated, perhaps on another host; a missing value is then a warning. */
   readonly complete: boolean;
@@ -99,12 +99,18 @@ async function fromFile(path: string, read = readText): Promise<Found> {
   }
 }
 
-/** Whether a reference in the value could not be resolved. That was reported, and the value is unknown. */
+/**
+ * Whether the value still contains a reference that could not be resolved. The failure has already been reported, and
+ * the real value is unknown.
+ */
 export function hasUnresolvedRef(located: SourceNode | undefined): boolean {
   return located?.kind === 'scalar' && String(located.value).search(marks) !== -1;
 }
 
-/** Values of all resolved references. */
+/**
+ * Returns the values of all resolved `${env:…}` and `${file:…}` references in the tree, so that they can be hidden in
+ * output.
+ */
 export function collectSecrets(located: SourceNode): readonly string[] {
   if (located.kind === 'list') return located.items.flatMap(collectSecrets);
   if (located.kind === 'map')

@@ -5,7 +5,7 @@ import { Problems } from '../problems.ts';
 import type { Place } from './source-tree.ts';
 
 export const configExtensions = ['.yaml', '.yml', '.json', '.hcl'];
-/** Larger files are refused without reading them. */
+/** Maximum size of a configuration file. A larger file is refused without being read. */
 const fileBytesMax = 16 * 1024 * 1024;
 /** Maximum number of attempts to read a folder that changes while it is read. */
 const readsMax = 5;
@@ -13,11 +13,14 @@ const readsMax = 5;
 export interface ConfigFile {
   readonly path: string;
   readonly text: string;
-  /** Only its folder was named, which may also have files of other programs. */
+  /** True if the file was found in a folder instead of being named directly. It may then belong to another program. */
   readonly isInFolder: boolean;
 }
 
-/** Reads a file that a configuration refers to, such as a key. `rollcall validate` has its own, for the credentials of systemd. */
+/**
+ * Reads a file that the configuration refers to, such as a key. `rollcall validate` uses its own implementation, which
+ * handles systemd credentials.
+ */
 export type ReadText = (path: string) => Promise<string>;
 
 export const readText: ReadText = (path) => readFile(path, 'utf8');
@@ -27,20 +30,23 @@ export function isConfigName(name: string): boolean {
 }
 
 /**
- * Reads files and folders. In a folder, every `.yaml`, `.yml`, `.json` and `.hcl` file is read, ordered by name.
- * Subfolders are skipped, and so are names that start with a dot: editors keep temporary files under such
- * names, and Kubernetes the targets of ConfigMap links. Unreadable files are reported as problems.
+ * Reads configuration files and folders. In a folder, every `.yaml`, `.yml`, `.json` and `.hcl` file is read, ordered
+ * by name. Subfolders are skipped. Names that start with a dot are skipped too, because editors use them for temporary
+ * files and Kubernetes for the data behind ConfigMap symlinks. An unreadable file is reported as an error.
  */
 export async function readConfigFiles(paths: readonly string[], problems: Problems): Promise<ConfigFile[]> {
   const files: ConfigFile[] = [];
   for (const path of paths) {
-    // A single file may be a pipe, which can be read only once.
+    // Only folders are re-read after a change. A single file may be a pipe, which can be read only once.
     files.push(...(await ((await isFolder(path)) ? readFolder : readPath)(path, problems)));
   }
   return files;
 }
 
-/** Reads the folder again if it changed meanwhile, so that old and new files are not mixed. */
+/**
+ * Reads the configuration files of a folder. If the folder changes during the read, it is read again, so that old and
+ * new files are not mixed.
+ */
 async function readFolder(path: string, problems: Problems): Promise<ConfigFile[]> {
   let signature = await signatureOf([path]);
   for (let reads = 1; ; reads++) {
@@ -64,7 +70,9 @@ async function readPath(path: string, problems: Problems): Promise<ConfigFile[]>
   return files;
 }
 
-/** A text that changes when a file is added, removed or written. */
+/**
+ * Returns a fingerprint of the configuration files in `paths`, which changes when a file is added, removed or written.
+ */
 export async function signatureOf(paths: readonly string[]): Promise<string> {
   const parts: string[] = [];
   for (const path of paths) {
@@ -97,7 +105,7 @@ async function filesOf(path: string, problems: Problems): Promise<string[]> {
   }
 }
 
-/** False for a broken link; reading it reports the error. */
+/** Whether `path` is a folder. A broken link counts as a file, so that reading it reports the error. */
 export function isFolder(path: string): Promise<boolean> {
   return stat(path).then(
     (facts) => facts.isDirectory(),

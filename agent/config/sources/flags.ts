@@ -29,7 +29,7 @@ export interface AgentFlags {
   readonly logJson?: boolean;
 }
 
-/** Configuration key of each flag. `--dev` is a separate layer. */
+/** The configuration key that each flag sets. `--dev` is not listed, because it selects a whole set of defaults. */
 const keys: ReadonlyArray<readonly [keyof AgentFlags, string, string]> = [
   ['node', '--node', 'node_name'],
   ['datacenter', '--datacenter', 'datacenter'],
@@ -48,7 +48,10 @@ const keys: ReadonlyArray<readonly [keyof AgentFlags, string, string]> = [
   ['logJson', '--log-json', 'log_json'],
 ];
 
-/** The flags that say what a file says about the name, addresses, ports and data directory of a host. */
+/**
+ * Converts a file's settings for the node name, datacenter, addresses, ports and data directory back into the
+ * equivalent flags.
+ */
 export function flagsIn(file: SourceObject): AgentFlags {
   const ofHost = keys.filter(([, , key]) => /^(node_name|datacenter|data_dir|\w+_addr|ports\..*)$/.test(key));
   const entries = ofHost.flatMap(([flag, , key]) => {

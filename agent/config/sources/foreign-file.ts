@@ -1,24 +1,27 @@
-/** Recognizes files that are not configuration, so that one error says so instead of one per key. */
+/**
+ * Recognizes files that are not an agent's configuration, so that the loader reports one error for the whole file
+ * instead of one per key.
+ */
 import { fleetKinds } from '../../../proto/schema/constants.ts';
 import { suggest } from '../../../proto/text/suggest.ts';
 import type { SourceObject } from './source-tree.ts';
 
-/** Keys that a check has and a service has not. */
+/** Keys that occur in a check definition but not in a service definition. */
 const checkKeys =
   /^(args|script|http|tcp|udp|grpc|ttl|interval|alias_?(node|service)|docker_?container_?id)$/;
 
-/** Keys that a configuration and a service have. */
+/** Keys that occur both at the top of a configuration file and in a service definition. */
 const sharedKeys = /^(checks?|token)$/;
 
 interface ForeignFile {
   readonly message: string;
-  /** It has no key of a configuration, so it can be skipped. */
+  /** True if the file has no configuration key at all, so that it can be skipped. */
   readonly isUnrelated: boolean;
 }
 
 /**
- * What is wrong with a file whose top-level keys are not those of a configuration (`known`), or null. Null also
- * if most of the keys may be typing errors.
+ * Explains why a file is not an agent configuration, judging by its top-level keys. `known` is the set of valid keys.
+ * Returns null if the file looks like a configuration, even one whose keys are mostly typos.
  */
 export function describeForeignFile(file: SourceObject, known: ReadonlySet<string>): ForeignFile | null {
   const keys = [...file.entries.keys()].map((key) => key.toLowerCase());
@@ -42,8 +45,9 @@ export function describeForeignFile(file: SourceObject, known: ReadonlySet<strin
 }
 
 /**
- * Whether a text that cannot be parsed belongs to another program. Its structure is unknown, so one word of a configuration anywhere in it is
- * enough for false. Kubernetes has such words too (`ports`), so in a manifest only the words at the start of a line count.
+ * Guesses whether a file that cannot be parsed belongs to another program. The guess is cautious: if a rollcall
+ * configuration key appears anywhere in the text, the file counts as rollcall's. Kubernetes manifests contain such
+ * words too (`ports`), so in a manifest only words at the start of a line count.
  */
 export function isForeignText(text: string, known: ReadonlySet<string>): boolean {
   const lower = text.toLowerCase().replace(/^[ \t]*(#|\/\/).*/gm, '');

@@ -5,7 +5,7 @@ import type { ReadText } from './files.ts';
 
 export interface HostAddress {
   readonly interface: string;
-  /** Without link-local IPv6 addresses, which need a zone. */
+  /** The IP address. Link-local IPv6 addresses are never listed, because they need a zone. */
   readonly address: string;
   readonly family: 4 | 6;
   readonly loopback: boolean;
@@ -19,7 +19,7 @@ export interface HostFacts {
   /** Interface of the default IPv4 route, or ''. */
   readonly defaultInterface: string;
   readonly env: Readonly<Record<string, string | undefined>>;
-  /** Reads the file of a `${file:…}`. Default: from the disk. */
+  /** Reads the file of a `${file:…}` reference. By default the file is read from disk. */
   readonly read?: ReadText;
 }
 
@@ -43,7 +43,7 @@ export function thisHost(): HostFacts {
 function defaultInterface(): string {
   try {
     const routes = readFileSync('/proc/net/route', 'latin1').split('\n').slice(1);
-    // Interface, destination, gateway …; the default route has the destination 0.0.0.0.
+    // The columns are interface, destination, gateway and so on. The default route has the destination 0.0.0.0.
     return routes.map((line) => line.split('\t')).find(([, to]) => to === '00000000')?.[0] ?? '';
   } catch {
     return '';

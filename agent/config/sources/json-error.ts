@@ -22,7 +22,10 @@ const messages: Readonly<Record<string, string>> = {
   InvalidCharacter: 'control character in a string',
 };
 
-/** First syntax error in a text, or null for valid JSON. `JSON.parse` often reports no position. */
+/**
+ * Finds the first syntax error in a text, or returns null for valid JSON. It uses a second parser, because `JSON.parse`
+ * often reports no position.
+ */
 export function findJsonError(text: string, allowTrailingComma = false): JsonError | null {
   try {
     JSON.parse(text);

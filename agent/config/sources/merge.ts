@@ -4,7 +4,7 @@
  */
 import { list, map, type SourceNode, type SourceObject } from './source-tree.ts';
 
-/** Later layers have higher precedence. */
+/** Merges the settings of several sources, such as files, into one tree. Later sources override earlier ones. */
 export function mergeLayers(layers: readonly SourceObject[]): SourceObject {
   return layers.reduce(mergeMaps);
 }

@@ -1,6 +1,6 @@
 /**
- * Parses HCL 1, the syntax of Consul's configuration files. Parsers for HCL 2 read heredocs, repeated blocks
- * and `key = value` objects differently, and the parser that Consul uses gives no positions in JavaScript.
+ * Parses HCL 1, the syntax of Consul's configuration files. No library fits: HCL 2 parsers treat heredocs, repeated
+ * blocks and `key = value` objects differently, and the JavaScript build of Consul's parser reports no positions.
  * Grammar: https://github.com/hashicorp/hcl/tree/hcl1
  */
 import { LineCounter } from 'yaml';
@@ -16,12 +16,12 @@ import {
   scalar,
 } from './source-tree.ts';
 
-/** Limits the recursion. */
+/** Maximum nesting depth, which limits the parser's recursion. */
 const depthMax = 64;
-/** A block under one of these keys is an item of a list, also if there is only one. */
+/** Keys whose value is always a list. A block under such a key becomes a list item, even if it is the only block. */
 const listKeys: ReadonlySet<string> = new Set(['checks', 'services', 'watches']);
 
-/** Returns undefined after a syntax error; only the first one is reported. */
+/** Parses an HCL file. After a syntax error it reports only that first error and returns undefined. */
 export function parseHcl(file: string, source: string, problems: Problems): SourceObject | undefined {
   const text = source.replaceAll('\r\n', '\n');
   const lines = new LineCounter();
@@ -72,7 +72,7 @@ class HclParser {
     return map(this.#entries('', []), this.#placeAt(0));
   }
 
-  /** Entries up to `end`, which is `}`, or '' for the end of the file. */
+  /** Parses entries up to `end`, which is `}`, or '' for the end of the file. */
   #entries(end: '}' | '', path: Path): Map<string, SourceEntry> {
     const entries = new Map<string, SourceEntry>();
     while (this.#next() !== end) {
@@ -93,7 +93,10 @@ class HclParser {
     return name;
   }
 
-  /** `= value`, `{ … }`, or `"label" { … }`, which is a map with the label as its key. */
+  /**
+   * Parses what follows a key: `= value`, `{ … }`, or `"label" { … }`. The last form becomes a map with the label as
+   * its key.
+   */
   #entryValue(path: Path): SourceNode {
     const next = this.#next();
     if (next === '=') {
@@ -108,7 +111,7 @@ class HclParser {
     return map([[label, { keyAt, value: this.#entryValue([...path, label]) }]], keyAt);
   }
 
-  /** Repeated blocks and lists make one list. */
+  /** Adds an entry to a map. If a key is repeated, its blocks and lists are combined into one list. */
   #add(entries: Map<string, SourceEntry>, path: Path, entry: SourceEntry): void {
     const key = String(path.at(-1));
     const { keyAt, value } = entry;
@@ -158,7 +161,9 @@ class HclParser {
     return items;
   }
 
-  /** A quoted string. `${…}` stays as it is, with the quotes and newlines in it. */
+  /**
+   * Parses a quoted string. A `${…}` inside it is kept unchanged, including any quotes and newlines between the braces.
+   */
   #string(): string {
     const start = this.#position;
     let value = '';
@@ -201,8 +206,8 @@ class HclParser {
   }
 
   /**
-   * `<<NAME`, lines, `NAME`. With `<<-NAME`, the indentation of the last line is removed from each line if all
-   * of them have it.
+   * Parses a heredoc, from `<<NAME` to a line with only `NAME`. With `<<-NAME`, the indentation of that closing line is
+   * removed from every line, provided that all lines have it.
    */
   #heredoc(): string {
     const start = this.#position;
@@ -218,7 +223,7 @@ class HclParser {
         const indent = line.slice(0, line.indexOf(name));
         const indented = dash !== '' && lines.every((text) => text.startsWith(indent));
         const value = lines.map((text) => `${indented ? text.slice(indent.length) : text}\n`).join('');
-        // As in the original parser.
+        // Like HashiCorp's parser, a plain `<<NAME` keeps the indentation of the closing line in the value.
         return dash === '' ? value + indent : value;
       }
       lines.push(line);
@@ -263,7 +268,7 @@ const escapes: Readonly<Record<string, string>> = {
   '"': '"',
 };
 
-/** NaN if the text is not a number. */
+/** Parses a decimal, hexadecimal or octal number. Returns NaN if the text is not a number. */
 function numberOf(text: string): number {
   const [, sign, digits = ''] = /^(-?)(0x[\da-f]+|(?:\d+\.?\d*|\.\d+)(?:e[+-]?\d+)?)$/i.exec(text) ?? [];
   if (sign === undefined) return Number.NaN;

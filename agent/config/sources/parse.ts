@@ -35,10 +35,10 @@ import {
 const depthMax = 64;
 const nodesMax = 200_000;
 
-/** Returns undefined if the file has syntax errors. */
+/** Parses the text of one configuration file. Returns undefined if it has syntax errors. */
 export function parseConfigText(file: string, text: string, problems: Problems): SourceObject | undefined {
   const top: Place = { file, line: 1, column: 1 };
-  // HCL 1 also has the form of JSON, with optional final commas.
+  // An HCL 1 file may also be written as JSON, where trailing commas are allowed.
   const isJson = file.endsWith('.json') || (file.endsWith('.hcl') && text.trimStart().startsWith('{'));
   if (!isJson && (file.endsWith('.hcl') || looksLikeHcl(text))) {
     if (!/\.ya?ml$/.test(file)) return parseHcl(file, text, problems);
@@ -107,7 +107,7 @@ function checkJson(
   return false;
 }
 
-/** Converts the parser's nodes, expands aliases and reports duplicate keys. */
+/** Converts the nodes of the YAML parser to a tree with positions. It expands aliases and reports duplicate keys. */
 class Walk {
   readonly #document: Document;
   readonly #placeAt: (position: number) => Place;
@@ -149,7 +149,10 @@ class Walk {
     return scalar(this.#scalarValue(node, at, path), at);
   }
 
-  /** Cached, because the parser searches the whole document for each alias. */
+  /**
+   * Returns the node that an alias points to. Results are cached, because the parser searches the whole document for
+   * each alias.
+   */
   #resolve(alias: Alias): Node | undefined {
     let target = this.#targets.get(alias);
     if (target === undefined) {

@@ -1,28 +1,40 @@
-/** Names the files in a configuration folder that are not read, because somebody who writes `checks.conf` expects its checks to run. */
+/**
+ * Warns about files in a configuration folder that the agent does not read. Somebody who writes `checks.conf`, for
+ * example, expects its checks to run.
+ */
 import { readdir } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import type { Problems } from '../problems.ts';
 import { type ConfigFile, configExtensions, isConfigName, isFolder } from './files.ts';
 
-/** Tokens, keys, programs, documents, and files that were switched off on purpose. */
+/** File names that cause no warning: tokens, keys, programs, documents, and files that were switched off on purpose. */
 const notConfiguration =
   /\.(token|pem|crt|key|sh|py|pl|md|disabled|off|example|sample)$|^(README|LICENSE)(\.txt)?$|^lost\+found$/;
-/** What editors, package managers and Ansible add to the name of a file when they keep another version of it. */
+/**
+ * Suffixes that editors, package managers and Ansible add to a file name when they keep another version of the file.
+ */
 const backupSuffix =
   /(\.\d+\.[\d@:-]+)?~$|#$|\.(bak|old|orig|save|tmp|swp|rpm(new|save|orig)|(dpkg|ucf)-\w+)$/;
-/** Lock files of Emacs, attributes of macOS, and the versions of a Kubernetes ConfigMap. */
+/**
+ * Hidden names that programs create: Emacs lock files, macOS attribute files, and the version folders of a Kubernetes
+ * ConfigMap.
+ */
 const hiddenByProgram = /^\.[#_.]/;
 const warningsMax = 20;
 const subfolderDepthMax = 3;
 
-/** Adds a warning for each such file or subfolder. `paths` are the files and folders that were named, and `files` what was read from them. */
+/**
+ * Adds a warning for each file or subfolder that was probably skipped by mistake. `paths` are the configured files and
+ * folders, and `files` are the files that were read from them.
+ */
 export async function reportSkippedFiles(
   paths: readonly string[],
   files: readonly ConfigFile[],
   problems: Problems,
 ): Promise<void> {
   const named = paths.map((path) => resolve(path));
-  // Such as the file of `${file:…}`, a certificate, or the script of a check. A comment does not count.
+  // A file whose path appears in the configuration is in use, for example as a `${file:…}`, a certificate or a check's
+  // script. A mention in a comment does not count.
   const settings = files.map(({ text }) => text.replaceAll(/^\s*(#|\/\/).*/gm, '')).join('\n');
   const isUsed = (path: string) => named.includes(resolve(path)) || settings.includes(resolve(path));
 
@@ -38,7 +50,7 @@ export async function reportSkippedFiles(
     return false;
   }
 
-  /** Null if the entry is read, or if it is no mistake. */
+  /** Returns why a folder entry is skipped, or null if it is read or needs no warning. */
   async function reasonFor(
     folder: string,
     name: string,
@@ -84,7 +96,7 @@ export async function reportSkippedFiles(
   }
 }
 
-/** Empty for a file. */
+/** Returns the sorted names in a folder, or an empty list if `folder` is a file or cannot be read. */
 async function namesIn(folder: string): Promise<string[]> {
   return (await readdir(folder).catch(() => [])).sort();
 }

@@ -3,14 +3,17 @@
  * `config explain` work on it, so that all of them can name file, line and column.
  */
 
-/** `line` and `column` start at 1. 0 means that there is no line: flags and defaults. */
+/**
+ * A position in a configuration source. `line` and `column` start at 1. They are 0 for sources without lines, such as
+ * flags and defaults.
+ */
 export interface Place {
   readonly file: string;
   readonly line: number;
   readonly column: number;
   /**
-   * Path in the file, if it differs from the path in the tree: lists of several files are concatenated, and
-   * old keys are moved.
+   * The value's path in its own file, if that differs from its path in the merged tree. They differ when lists from
+   * several files are concatenated, or when an old key is moved.
    */
   readonly path?: Path;
 }
@@ -59,7 +62,7 @@ export function map(entries: Iterable<readonly [string, SourceEntry]>, at: Place
   return { kind: 'map', at, entries: new Map(entries) };
 }
 
-/** The value without positions. `__proto__` is an ordinary key. */
+/** Converts a tree to a plain value without positions. `__proto__` is treated as an ordinary key. */
 export function toPlain(located: SourceNode): unknown {
   switch (located.kind) {
     case 'scalar':
@@ -71,7 +74,7 @@ export function toPlain(located: SourceNode): unknown {
   }
 }
 
-/** Converts a plain value; all nodes get the same position. */
+/** Converts a plain value to a tree in which all nodes have the position `at`. */
 export function fromPlain(value: unknown, at: Place): SourceNode {
   if (Array.isArray(value)) {
     return list(
@@ -99,22 +102,28 @@ export function valueAt(root: SourceNode, path: Path): SourceNode | undefined {
   return here;
 }
 
-/** Position of the value, or of the last part of the path that exists. */
+/**
+ * Returns the file position of the value at `path`. If that value does not exist, returns the position of its nearest
+ * existing parent.
+ */
 export function placeOfValue(root: SourceNode, path: Path): Place {
   return deepest(root, path).at;
 }
 
-/** Path of the value in its file. */
+/**
+ * Returns the path that the value has in its own file, for error messages. `path`, its path in the merged tree, is the
+ * fallback.
+ */
 export function pathInFile(located: SourceNode | undefined, path: Path): Path {
   return located?.at.path ?? path;
 }
 
-/** The same value with another path in its file. */
+/** Returns a copy of the node that remembers `path` as its path in its file, for error messages. */
 export function withPath(located: SourceNode, path: Path): SourceNode {
   return { ...located, at: { ...located.at, path } };
 }
 
-/** Position of the last key of the path; same as `placeOfValue` if it is not a key. */
+/** Returns the position of the key at `path`. If the path does not end at a key, it falls back to `placeOfValue`. */
 export function placeOfKey(root: SourceNode, path: Path): Place {
   const parent = valueAt(root, path.slice(0, -1));
   if (parent?.kind === 'map') {
@@ -155,7 +164,7 @@ function deepest(root: SourceNode, path: Path): SourceNode {
   return root;
 }
 
-/** `services[0].check.interval` */
+/** Formats a path as text, such as `services[0].check.interval`. */
 export function formatPath(path: Path): string {
   let text = '';
   for (const step of path) {
@@ -165,7 +174,7 @@ export function formatPath(path: Path): string {
   return text;
 }
 
-/** `web.yaml:3:7`, or only the file where there are no lines. */
+/** Formats a position like `web.yaml:3:7`, or as only the source's name if it has no lines. */
 export function formatPlace(place: Place): string {
   return place.line === 0 ? place.file : `${place.file}:${place.line}:${place.column}`;
 }

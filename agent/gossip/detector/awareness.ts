@@ -1,11 +1,15 @@
 /**
- * Local health (LHA-Probe in the Lifeguard paper): how reliable this node's own judgement is. The score grows when probes fail
- * and the helpers do not reply either, when this node has to refute a suspicion, and when its process stalls. It shrinks with
- * every successful probe. Probe timeouts grow with the score.
+ * Tracks this node's local health (LHA-Probe in the Lifeguard paper), that is, how reliable its own judgement of other
+ * members is. The score rises when a probe fails and the members asked for indirect pings do not reply either, when
+ * this node has to refute a suspicion, and when its process stalls. It falls with every successful probe. A higher
+ * score makes probe timeouts longer.
  */
 import { scaleTimeout } from '../formulas.ts';
 
-/** A stall is mentioned in the evidence of a failure for this long. */
+/**
+ * How long a stall (a time in which this process did not run) is remembered. When this agent declares a member failed,
+ * the `node.failed` event mentions the longest remembered stall.
+ */
 const stallRememberedMs = 60_000;
 
 export class Awareness {
@@ -13,7 +17,7 @@ export class Awareness {
   #score = 0;
   #worstStall = { ms: 0, atMs: 0 };
   #lastPacketMs = 0;
-  /** Probes since then that were answered over TCP. */
+  /** Number of pings that were answered over TCP since the last UDP packet arrived. */
   #tcpAcks = 0;
   #lastTcpAckMs = 0;
 
@@ -22,7 +26,7 @@ export class Awareness {
     this.#scoreMax = maxMultiplier - 1;
   }
 
-  /** 0 is healthy. */
+  /** The current health score. 0 is healthy, and higher is worse. */
   get score(): number {
     return this.#score;
   }
@@ -35,7 +39,10 @@ export class Awareness {
     this.#change(-1);
   }
 
-  /** Each nack shows that this node can still receive, so only missing nacks count. Without helpers the failure counts as one. */
+  /**
+   * Raises the score after a failed probe, by one for each missing nack. A nack that arrives shows that this node can
+   * still receive, so it does not count. If no nacks were expected, the score rises by one.
+   */
   onProbeFailed(nacksExpected: number, nacksReceived: number): void {
     this.#change(nacksExpected === 0 ? 1 : Math.max(0, nacksExpected - nacksReceived));
   }
@@ -59,7 +66,7 @@ export class Awareness {
     this.#tcpAcks += 1;
   }
 
-  /** Members answer over TCP, and no packet arrives. */
+  /** Whether UDP seems to be blocked: members answer pings over TCP, but no UDP packet arrives. */
   get isUdpBlocked(): boolean {
     return this.#tcpAcks >= 2;
   }
@@ -69,7 +76,10 @@ export class Awareness {
     return nowMs - Math.max(this.#lastPacketMs, this.#lastTcpAckMs);
   }
 
-  /** The longest stall within the last minute, in milliseconds; 0 without one. */
+  /**
+   * Returns the longest stall (a time in which this process did not run) within the last minute, in milliseconds; 0 if
+   * there was none.
+   */
   loopLagMs(nowMs: number): number {
     return nowMs - this.#worstStall.atMs < stallRememberedMs ? this.#worstStall.ms : 0;
   }

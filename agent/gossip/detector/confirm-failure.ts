@@ -1,9 +1,9 @@
 /**
  * Probes a suspect once more before it is declared failed. There are two cases:
- *
- * - The suspicion has timed out. A suspect that answers now gets more time to refute.
- * - Two members got "connection refused" from the suspect's host, so its process is gone. It may be restarting, so it is probed
- *   again after `restartGraceMs`. Two members are required because one may have a firewall in between that refuses.
+ * - The suspicion has timed out. A suspect that answers this last probe is given more time to refute.
+ * - Two members got "connection refused" from the suspect's host, so its process is gone. The process may be
+ *   restarting, so the suspect is probed again after `restartGraceMs`. Two members are required because a single
+ *   refusal may come from a firewall on the way.
  */
 import type { Timer } from '../../../proto/host.ts';
 import type { DirectPings } from './direct-pings.ts';
@@ -11,11 +11,20 @@ import type { MemberUpdates } from './member-updates.ts';
 import { Probe, type ProbeOptions, type ProbeResult, refusalsRequired } from './probe.ts';
 import type { LocalFailure, Suspicion } from './suspicion.ts';
 
-/** Refused members that are waiting for their second probe. */
+/**
+ * Maximum number of members that wait for their second probe after refusing a connection. The same limit applies to the
+ * extra probes that start when a connection to a member is closed.
+ */
 const pendingMax = 64;
-/** After this many probe intervals without any packet, this node cannot judge others. Usually each interval brings an ack. */
+/**
+ * Number of probe intervals without any incoming packet after which this node assumes that it cannot receive, and stops
+ * declaring other members failed. Normally, every interval brings an ack.
+ */
 const deafAfterProbes = 3;
-/** A node that receives nothing still declares failures after this many maximum suspicion timeouts. */
+/**
+ * Longest time for which a node that receives no packets postpones declaring a suspect failed, as a multiple of the
+ * maximum suspicion timeout.
+ */
 const deafTimeouts = 2;
 
 export interface FailureConfirmationOptions extends Omit<ProbeOptions, 'target' | 'mode' | 'onDone'> {
@@ -41,12 +50,13 @@ export class FailureConfirmation {
       return;
     }
     if (this.#isDeaf(suspicion)) this.#pingOthers();
-    // The timeout comes only once, so its probe replaces one for a closed port, which may end without a decision.
+    // The suspect may already be probed because it refused connections, and that probe can end without a decision.
+    // Cancel it, or `#probe` would skip the probe below, and the suspicion does not time out a second time.
     this.#probes.get(suspicion.number)?.stop();
     this.#probes.delete(suspicion.number);
     this.#probe(suspicion, (result) => {
       if (result.answered) {
-        // The ping told it of the suspicion, so it is about to refute.
+        // The suspect answered. The ping has told it about the suspicion, so give it time to refute.
         counters.add('failures_withdrawn');
         suspicion.extend();
       } else if (this.#isDeaf(suspicion)) {
@@ -57,7 +67,9 @@ export class FailureConfirmation {
   }
 
   /**
-   * Probes a member out of turn. Only a closed port raises a suspicion, because a server that is cut off loses all its connections.
+   * Probes a member at once, outside the regular probe order, after a connection to it was closed. The member is only
+   * suspected if its port refuses connections. A mere timeout is not enough, because this server also loses all its
+   * connections when it is itself cut off from the network.
    */
   onConnectionClosed(number: number): void {
     const { config, localNode, members, memberUpdates } = this.#options;
@@ -71,13 +83,18 @@ export class FailureConfirmation {
         { type: 'suspect', incarnation, node: target.name, from: localNode.name },
         result.evidence,
       );
-      // The process ended one TCP ping delay before the refusal, and the helpers of the last probe wait for another one.
+      // Backdate the grace period for a restart by two TCP ping delays. One delay passed between the end of the
+      // member's process and the refused connection. The second passes in the final probe, before the members asked for
+      // indirect pings try TCP.
       this.onPortClosed(number, result.refusedMs - 2 * config.tcpPingDelayMs);
     };
     this.#earlyProbes.set(number, new Probe({ ...this.#options, target, mode: 'normal', onDone }));
   }
 
-  /** The suspect's process has been gone since `refusedMs`: enough members got "connection refused". */
+  /**
+   * Called when enough members got "connection refused" from a suspect, whose process has been gone since `refusedMs`.
+   * Probes the suspect again after `restartGraceMs`, and declares it failed if it still refuses connections.
+   */
   onPortClosed(number: number, refusedMs: number): void {
     const { config, counters, memberUpdates, timers } = this.#options;
     if (this.#graceTimers.has(number) || this.#graceTimers.size >= pendingMax) return;
@@ -89,7 +106,8 @@ export class FailureConfirmation {
       if (suspicion === undefined) return;
       this.#probe(suspicion, (result) => {
         if (isRefused(result)) this.#declareFailed(suspicion, result);
-        // The helpers may be down or cut off. The next probe picks others.
+        // The port is still closed, but too few of the members asked for indirect pings confirmed that. They may be
+        // down or cut off, so try again with other members.
         else if (!result.answered && result.refusedMs !== null) this.onPortClosed(number, result.refusedMs);
       });
     });
@@ -103,11 +121,15 @@ export class FailureConfirmation {
     this.#probes.clear();
   }
 
-  /** This node receives no packets from anyone, so a missing ack proves nothing. Limited in time: all others may be gone. */
+  /**
+   * Whether this node receives no packets from anyone, so that a missing ack says nothing about the suspect. After a
+   * time limit it returns false anyway, because all other members may really be gone.
+   */
   #isDeaf({ maxMs, number, startedMs }: Suspicion): boolean {
     const { awareness, config, localNode, members, timers } = this.#options;
     const nowMs = timers.nowMs();
-    // Without UDP only its own probes bring answers, and they become rarer with the health score.
+    // If UDP is blocked, this node only hears answers to its own probes, and those become rarer as its health score
+    // rises. Allow a longer silence.
     const intervalMs = awareness.isUdpBlocked
       ? awareness.scaleTimeout(config.probeIntervalMs)
       : config.probeIntervalMs;
@@ -118,7 +140,11 @@ export class FailureConfirmation {
     );
   }
 
-  /** The silence may only mean that UDP is blocked and the last probes went to members that are gone. An answer ends it. */
+  /**
+   * Pings a few live members to find out whether this node really cannot receive. Hearing nothing may only mean that
+   * UDP is blocked and that the last probes went to members that are gone. Any answer proves that this node can
+   * receive.
+   */
   #pingOthers(): void {
     const { awareness, config, directPings, localNode, members, timers } = this.#options;
     if (directPings.isFull || timers.nowMs() - this.#pingedOthersMs < config.probeIntervalMs) return;

@@ -1,14 +1,18 @@
 /**
- * Pings without helpers, which tell whether this node itself reaches a member. Servers verify failures with them. Every agent repeats
- * them for members that it reached only indirectly or not at all, to find a network that is broken between some hosts.
+ * Direct pings, which test whether this node itself can reach a member, without the help of other members. Servers use
+ * them to verify failures. Every agent also repeats them for members that it reached only indirectly or not at all, to
+ * detect a network that is broken between some hosts.
  */
 import type { Endpoint, Timer } from '../../../proto/host.ts';
 import type { PingResult } from '../../../proto/schema/member-report.ts';
 import type { GossipCore } from '../gossip-core.ts';
 
-/** Leaves some of the outgoing streams to gossip. */
+/**
+ * Maximum number of direct pings in progress. It is below the limit for outgoing TCP streams, so that some streams
+ * remain for gossip.
+ */
 export const openMax = 208;
-/** UDP packets of one ping, so that packet loss does not look like a failure. */
+/** Number of UDP packets sent for one ping, so that packet loss does not look like a failure. */
 const packets = 10;
 const timeoutMsMax = 6_000;
 const watchedMax = 4;
@@ -29,7 +33,9 @@ export class DirectPings {
     return this.#open >= openMax;
   }
 
-  /** Tries UDP and TCP for two probe timeouts. The member need not be in the member list. */
+  /**
+   * Pings a member over UDP and TCP for up to two probe timeouts. The member does not have to be in the member list.
+   */
   ping(name: string, to: Endpoint, onDone: (result: PingResult) => void): void {
     const { ackHandlers, config, localNode, sender, streamRequests, timers } = this.#core;
     const stepMs = Math.min(timeoutMsMax, 2 * config.probeTimeoutMs) / packets;
@@ -50,7 +56,7 @@ export class DirectPings {
     });
     const ping = localNode.ping(seqNo, name);
     const step = (sent: number) => {
-      // A firewall may refuse only TCP, so UDP gets a few attempts.
+      // Even after TCP was refused, send a few UDP packets, because a firewall may only block TCP.
       if (isRefused && sent >= 3) return finish('refused');
       if (sent === packets) return finish('timeout');
       timer = timers.after(stepMs, () => step(sent + 1));
@@ -65,7 +71,7 @@ export class DirectPings {
     step(0);
   }
 
-  /** A probe of this member got no direct answer. */
+  /** Keeps pinging a member at intervals until it answers. Called when a probe of the member got no direct answer. */
   watch(name: string): void {
     if (this.#watched.size < watchedMax) this.#watched.add(name);
     this.#watchTimer ??= this.#core.timers.after(watchIntervalMs, this.#pingWatched);

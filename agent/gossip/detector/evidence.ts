@@ -1,17 +1,20 @@
 /** What a probe found out. */
 import type { TcpPingResult } from './tcp-ping.ts';
 
-/** `refused`: the helper's TCP connection to the target was refused. */
+/**
+ * What a member that was asked for an indirect ping reported. `refused` means that the probed member refused its TCP
+ * connection.
+ */
 export type HelperResult = 'timeout' | 'nack' | 'refused';
 
-/** A probe without an ack. */
+/** The details of a probe that received no ack. */
 export interface ProbeEvidence {
-  /** Unix milliseconds of the direct ping. */
+  /** Time of the direct ping, in Unix milliseconds. */
   readonly atWallMs: number;
-  /** `host:port` of the target. */
+  /** `host:port` of the probed member. */
   readonly address: string;
   readonly timeoutMs: number;
-  /** Duration of the whole probe; grows with the health score. */
+  /** Time allowed for the whole probe. It is longer when this node's own health score (Lifeguard) is bad. */
   readonly intervalMs: number;
   readonly helpers: readonly { readonly name: string; readonly result: HelperResult }[];
   readonly tcp: TcpPingResult;

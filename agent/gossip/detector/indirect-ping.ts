@@ -1,6 +1,7 @@
 /**
- * Indirect pings: another member got no ack from its target and asks us to ping it. We forward the ack, or reply with a nack. A
- * rollcall agent is also told when the target's host refuses TCP connections.
+ * Handles requests for indirect pings: a member that received no ack from the member it probes asks this agent to ping
+ * that member too. This agent forwards the ack, or replies with a nack. If the requester is a rollcall agent, it is
+ * also told when the probed member's host refuses TCP connections.
  */
 import type { IndirectPing, Ping } from '../../../proto/gossip/messages.ts';
 import type { Endpoint, Timer } from '../../../proto/host.ts';
@@ -12,7 +13,7 @@ import { TcpPing } from './tcp-ping.ts';
 
 export interface IndirectPingsOptions extends GossipCore {
   readonly peers: RollcallPeers;
-  /** Port of targets without one, as very old members send them. */
+  /** Port to ping when a request names no port, as requests from very old memberlist versions do. */
   readonly defaultPort: number;
 }
 
@@ -23,7 +24,7 @@ export class IndirectPings {
     this.#options = options;
   }
 
-  /** `from` is the source address of the request. */
+  /** Pings the target on behalf of the requester. `from` is the source address of the request. */
   handle(request: IndirectPing, from: Endpoint): void {
     const { ackHandlers, counters, defaultPort } = this.#options;
     const host = ipToText(request.target);

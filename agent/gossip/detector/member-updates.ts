@@ -14,16 +14,18 @@ import type { LocalNodeUpdates } from './refute.ts';
 import { type LocalFailure, Suspicion } from './suspicion.ts';
 
 export interface MemberUpdateCallbacks {
-  /** A member is alive that was unknown, dead or left. */
+  /** Called when a member that was unknown, dead or left becomes alive. */
   onAlive(number: number): void;
-  /** An alive member has a new address, tags or versions. */
+  /** Called when an alive member has a new address, new tags or new protocol versions. */
   onUpdated(number: number): void;
-  /** The member list is full; old failed and left members should be removed. */
+  /** Called when the member list is full, so that old failed and left members can be removed. */
   onFull(): void;
-  /** A member became suspect or refuted a suspicion. */
+  /** Called when a member becomes suspect, or refutes a suspicion. */
   onSuspicion(number: number): void;
   onSuspicionTimeout(suspicion: Suspicion): void;
-  /** A member is dead or left. `failure` is null when another member declared it. */
+  /**
+   * Called when a member is dead or has left. `failure` is only set if this agent itself declared the member failed.
+   */
   onDead(number: number, failure: LocalFailure | null): void;
 }
 
@@ -32,7 +34,7 @@ export interface MemberUpdatesOptions extends GossipCore {
   readonly callbacks: MemberUpdateCallbacks;
 }
 
-/** Old messages about a member still arrive for a few seconds after it left or died. */
+/** How long outdated messages about a member may still arrive after it has left or died. */
 export const lateMessagesMs = 10_000;
 const notifiedMax = 256;
 const nameLengthMax = 255;
@@ -40,7 +42,7 @@ const nameLengthMax = 255;
 export class MemberUpdates {
   readonly #options: MemberUpdatesOptions;
   readonly #suspicions = new Map<number, Suspicion>();
-  /** When a member was last told that it is dead or left here. */
+  /** When this agent last told each member that it is listed as dead or left, keyed by member number. */
   readonly #notifiedMs = new Map<number, number>();
 
   constructor(options: MemberUpdatesOptions) {
@@ -87,7 +89,7 @@ export class MemberUpdates {
     else if (isChanged) callbacks.onUpdated(number);
   }
 
-  /** `evidence` is given when our own probe failed. */
+  /** Applies a suspect message. `evidence` is set if the suspicion comes from this agent's own failed probe. */
   suspectNode(message: Suspect, evidence: ProbeEvidence | null = null): void {
     const { callbacks, localNode, localUpdates, members, records, sender, timers } = this.#options;
     if (message.node === localNode.name) {
@@ -125,7 +127,10 @@ export class MemberUpdates {
     callbacks.onDead(number, failure);
   }
 
-  /** Node states of another member. As in memberlist, a member that is dead there is only suspected here. */
+  /**
+   * Merges the node states from a push/pull. As in memberlist, a node that the other side lists as dead only becomes
+   * suspect here.
+   */
   mergeState(nodes: readonly PushNodeState[]): void {
     for (const { name: node, state, incarnation, addr, port, meta, vsn } of nodes) {
       if (state === 'alive') this.aliveNode({ type: 'alive', incarnation, node, addr, port, meta, vsn });
@@ -136,7 +141,7 @@ export class MemberUpdates {
     }
   }
 
-  /** Does nothing when the suspicion has ended in the meantime. */
+  /** Declares a suspect dead, unless the suspicion has ended in the meantime. */
   declareFailed(failure: LocalFailure): void {
     const { number, incarnation } = failure.suspicion;
     if (!this.isPending(failure.suspicion)) return;
@@ -145,7 +150,7 @@ export class MemberUpdates {
     this.deadNode({ type: 'dead', incarnation, node, from: localNode.name }, failure);
   }
 
-  /** The member is still suspect and has not refuted. */
+  /** Whether the suspicion still stands: the member is still suspect and has not refuted it. */
   isPending({ number, incarnation }: Suspicion): boolean {
     const { members } = this.#options;
     return members.state(number) === 'suspect' && members.incarnation(number) === incarnation;
@@ -160,7 +165,11 @@ export class MemberUpdates {
     this.#suspicions.clear();
   }
 
-  /** A restarted member can have the incarnation with which it left, and others may still list it as left. It can refute a suspicion. */
+  /**
+   * Whether the member's state changed so recently that it may just have restarted. A restarted member can have the
+   * same incarnation with which it left, while other members still list it as left. If a push/pull then says that the
+   * member has left, this agent only suspects the member, so that it can refute.
+   */
   #mayHaveRestarted(name: string): boolean {
     const { members, records, timers } = this.#options;
     const number = records.numberOf(name);
@@ -175,8 +184,8 @@ export class MemberUpdates {
   }
 
   /**
-   * Another address may take over a name when the member is dead or left, or when it is the same agent (same data directory) at
-   * a higher incarnation, for example after a restart with a new address.
+   * Whether a member's name may move to another address. This is allowed if the member is dead or has left, or if the
+   * same agent (same data directory) announces a higher incarnation, for example after a restart with a new address.
    */
   #mayMove(existing: MemberRecord, other: MemberRecord, incarnation: number): boolean {
     const { members } = this.#options;
@@ -186,7 +195,7 @@ export class MemberUpdates {
 
   #newSuspicion(number: number, { incarnation, from }: Suspect, evidence: ProbeEvidence | null): Suspicion {
     const { awareness, callbacks, config, members, random, timers } = this.#options;
-    // Without UDP, no confirmation can arrive and shorten the timeout.
+    // If UDP is blocked, no confirmations can arrive to shorten the timeout, so start with half the maximum.
     const maxMultiplier = config.suspicionMaxTimeoutMultiplier / (awareness.isUdpBlocked ? 2 : 1);
     const minMs = suspicionMinMs(config.suspicionMultiplier, members.count, config.probeIntervalMs);
     return new Suspicion({
@@ -205,8 +214,9 @@ export class MemberUpdates {
   }
 
   /**
-   * A member that restarted with a low incarnation is ignored until it announces a higher one, so this agent sends it the dead message.
-   * Not right after its death, when old alive messages are still on their way.
+   * Tells a member that this agent lists it as dead or left, so that it refutes with a higher incarnation. Otherwise a
+   * member that restarted with a low incarnation would stay ignored. Nothing is sent right after the member's death,
+   * when old alive messages are still on their way.
    */
   #notifyDead(record: MemberRecord, state: 'dead' | 'left'): void {
     const { localNode, members, sender, timers } = this.#options;
@@ -226,7 +236,10 @@ export class MemberUpdates {
   }
 }
 
-/** An accepted message is also passed on, so it must fit into a packet. */
+/**
+ * Validates an alive message. Its size is limited because an accepted message is gossiped on, and must fit into a
+ * packet.
+ */
 function isValid({ incarnation, meta, node, vsn }: Alive): boolean {
   const fits = node.length > 0 && node.length <= nameLengthMax && meta.length <= metaBytesMax;
   return fits && incarnation > 0 && isCompatible(vsn);

@@ -13,9 +13,9 @@ export interface ProbeLoopOptions extends Omit<ProbeOptions, 'target' | 'mode' |
   readonly memberUpdates: MemberUpdates;
   readonly failureConfirmation: FailureConfirmation;
   readonly onDirectAck: (member: MemberRecord, rttMs: number, payload: Uint8Array | null) => void;
-  /** Neither over UDP nor over TCP. */
+  /** Called when a member answered the direct ping neither over UDP nor over TCP. */
   readonly onNoDirectAnswer: (member: MemberRecord) => void;
-  /** Dead and left members were removed from the member table. */
+  /** Called after dead and left members were removed from the member table. */
   readonly onReaped: (reaped: readonly ReapedNode[]) => void;
 }
 
@@ -32,7 +32,7 @@ export class ProbeLoop {
 
   start(): void {
     const { config, random, timers } = this.#options;
-    // A random delay, because many hosts may start at the same time.
+    // Delay the first probe randomly, because many hosts may start at the same time.
     this.#probeTimer = timers.after(random.unit() * config.probeIntervalMs, this.#onTick);
     this.#reapTimer = timers.after(config.reapIntervalMs, this.#reap);
   }
@@ -46,7 +46,7 @@ export class ProbeLoop {
   readonly #onTick = (): void => {
     const { config, timers } = this.#options;
     this.#probeTimer = timers.after(config.probeIntervalMs, this.#onTick);
-    // While a probe takes longer than the interval, ticks are skipped and not made up for.
+    // Skip this tick if the previous probe is still running. Skipped ticks are not made up later.
     if (this.#current !== null) return;
     const number = this.#nextTarget();
     if (number !== undefined) this.#probe(number);
@@ -78,7 +78,8 @@ export class ProbeLoop {
       this.#options;
     counters.add('probes_failed');
     const isPortClosed = result.refusedBy.length >= refusalsRequired;
-    // A host that refuses connections says nothing about our own health.
+    // Do not worsen this node's own health score if the probed member refuses connections, because that failure is not
+    // this node's fault.
     if (!isPortClosed) awareness.onProbeFailed(result.nacksExpected, result.nacksReceived);
     if (result.nacksExpected > 0 && result.nacksReceived === 0) this.#options.onEvent({ kind: 'no-replies' });
     if (!members.has(number)) return;
@@ -88,7 +89,7 @@ export class ProbeLoop {
     if (isPortClosed) failureConfirmation.onPortClosed(number, result.refusedMs ?? timers.nowMs());
   }
 
-  /** Undefined when no other member is alive or suspect. */
+  /** Returns the next member to probe, or undefined if no other member is alive or suspect. */
   #nextTarget(): number | undefined {
     const { localNode, members } = this.#options;
     for (let tried = 0; tried <= members.count; tried++) {
@@ -113,7 +114,7 @@ export class ProbeLoop {
       (number) => !members.isReachable(number) && members.sinceMs(number) <= reapMs,
     );
     if (reaped.length === 0) return;
-    // The round continues with the same member.
+    // Correct the index into the probe order for the removed members, so that the same member as before is probed next.
     this.#next = probed.filter((number) => members.has(number)).length;
     onReaped(reaped);
   };

@@ -21,12 +21,15 @@ import { TcpPing } from './tcp-ping.ts';
 
 export interface ProbeResult {
   readonly answered: boolean;
-  /** Only for an ack to the direct ping: round-trip time and payload. */
+  /** Round-trip time and payload of the ack to the direct ping; null if there was no such ack. */
   readonly direct: { readonly rttMs: number; readonly payload: Uint8Array | null } | null;
   readonly evidence: ProbeEvidence;
-  /** Members that got "connection refused" from the target's host. */
+  /** Names of the members that got "connection refused" from the probed member's host. */
   readonly refusedBy: readonly string[];
-  /** When the first connection was refused; the process was gone by then. */
+  /**
+   * Time of the first refused connection; null if no connection was refused. The probed member's process was gone by
+   * that time.
+   */
   readonly refusedMs: number | null;
   readonly nacksExpected: number;
   readonly nacksReceived: number;
@@ -38,12 +41,12 @@ interface Helper {
 }
 
 /**
- * `normal` as drawn above. `final` tries every path at once and waits only `probeTimeoutMs`, to confirm a failure;
- * `finalDirectOnly` does the same without indirect pings.
+ * How a probe proceeds. `normal` follows the diagram at the top of this file. `final` confirms a failure: it sends all
+ * pings at once and waits only `probeTimeoutMs`. `finalDirectOnly` is `final` without indirect pings.
  */
 export type ProbeMode = 'normal' | 'final' | 'finalDirectOnly';
 
-/** Members that must get "connection refused" before a process counts as gone. */
+/** Number of members that must get "connection refused" before the probed member's process counts as gone. */
 export const refusalsRequired = 2;
 
 export interface ProbeOptions extends GossipCore {
@@ -85,7 +88,9 @@ export class Probe implements AckHandler {
   }
 
   onNack(from: Endpoint): void {
-    // A nack has no name in it. Behind NAT its source address is unknown too, then it counts for any helper.
+    // A nack does not name its sender, so match its source address against the members that were asked for indirect
+    // pings. Behind NAT no address matches, and the nack is credited to the first of these members that has not
+    // replied.
     const waiting = this.#helpers.filter(({ record, result }) => result === 'timeout' && canNack(record));
     const helper =
       waiting.find(
@@ -115,7 +120,8 @@ export class Probe implements AckHandler {
       sender.send(target.endpoint, this.#ping);
       return;
     }
-    // The suspect gets the suspicion with the ping and can refute at once (the buddy system in the Lifeguard paper).
+    // Send the suspicion along with the ping, so that the suspect can refute it at once (the buddy system in the
+    // Lifeguard paper).
     const incarnation = members.incarnation(target.number);
     const suspect = { type: 'suspect' as const, incarnation, node: target.name, from: localNode.name };
     sender.sendToMember(target, this.#ping, suspect);
@@ -153,7 +159,10 @@ export class Probe implements AckHandler {
     this.#sendTcpPing();
   }
 
-  /** Random members, at least one of them a rollcall agent if there is any: only those report refused connections. */
+  /**
+   * Picks random members for the indirect pings. If possible, at least one is a rollcall agent, because only rollcall
+   * agents report refused connections.
+   */
   #pickHelpers(): MemberRecord[] {
     const { config, localNode, members, target } = this.#options;
     const canHelp = (other: number) =>
@@ -229,7 +238,7 @@ export class Probe implements AckHandler {
     });
   }
 
-  /** `afterStartMs` counts from the start of the probe. */
+  /** Calls `run` when `afterStartMs` have passed since the start of the probe. */
   #waitUntil(afterStartMs: number, run: () => void): void {
     const { timers } = this.#options;
     const waitMs = this.#startedMs + afterStartMs - timers.nowMs();

@@ -1,6 +1,6 @@
 /**
- * Messages about this node: it announces itself, refutes suspicions and broadcasts its leave. Only this node raises its own
- * incarnation, so a refutation needs just a higher one than the message that it refutes.
+ * Handles gossip messages about this node: announces the node, refutes suspicions and broadcasts its leave. Only this
+ * node can raise its own incarnation, so a refutation just needs a higher incarnation than the message that it refutes.
  */
 import {
   type Alive,
@@ -14,13 +14,16 @@ import { ageOf, localMergeRules } from '../members/merge-rules.ts';
 import type { NodeInfo } from '../members/node-records.ts';
 
 export interface LocalNodeUpdatesOptions extends GossipCore {
-  /** The entry of this node changed. */
+  /** Called when this node's entry in the member table has changed. */
   readonly onUpdated: () => void;
-  /** Another agent announces our name at another address. */
+  /** Called when another agent announces this node's name at a different address. */
   readonly onConflict: (other: NodeInfo) => void;
 }
 
-/** Members that get the leave message directly. In larger clusters gossip is sure to reach a live member. */
+/**
+ * Maximum number of members that the leave message is sent to directly, in addition to gossip. In larger clusters,
+ * gossip is sure to reach a live member anyway.
+ */
 const directLeavesMax = 32;
 
 export class LocalNodeUpdates {
@@ -30,7 +33,10 @@ export class LocalNodeUpdates {
     this.#options = options;
   }
 
-  /** At the start and when the tags change. `onSent` is called when the message was sent often enough. */
+  /**
+   * Broadcasts an alive message with a new incarnation, for example at startup and when the tags change. `onSent` is
+   * called when the message has been retransmitted often enough.
+   */
   announce(onSent: (() => void) | null = null): void {
     const { localNode, members, onUpdated, sender, timers } = this.#options;
     localNode.incarnation += 1;
@@ -45,7 +51,8 @@ export class LocalNodeUpdates {
     const isSameAddress = localNode.record.sameAddress(message);
     const other = isSameAddress ? localNode.record : records.intern(message);
     if (other === undefined) return;
-    // With the same data directory it is an old announcement of this agent. Otherwise another agent uses our name.
+    // The message announces this node's name at a different address. If it comes from the same data directory, it is
+    // just an old announcement of this agent. Otherwise another agent is using this node's name.
     if (!isSameAddress && !localNode.record.hasSameOwner(other)) {
       counters.add('name_conflicts');
       onConflict(message);
@@ -63,8 +70,8 @@ export class LocalNodeUpdates {
   }
 
   /**
-   * Broadcasts that this node leaves. Gossip might pick only members that have failed unnoticed, so the message also goes
-   * directly to members that seem alive, at the start and at the end.
+   * Broadcasts that this node leaves. Gossip might happen to pick only members that have failed unnoticed, so the
+   * message is also sent directly to members that seem alive, both before and after the broadcast.
    */
   leave(onSent: () => void): void {
     const { localNode, members, sender, timers } = this.#options;

@@ -1,7 +1,7 @@
 /**
- * The time in which a suspect can refute, before it is declared failed (LHA-Suspicion in the Lifeguard paper). The timeout
- * starts at its maximum and shrinks with every other member that confirms the suspicion: a single member may have a broken
- * network itself.
+ * A suspicion is the time in which a suspect can refute before it is declared failed (LHA-Suspicion in the Lifeguard
+ * paper). The timeout starts at its maximum, because a single accuser may itself have a broken network. It shrinks with
+ * every other member that confirms the suspicion.
  */
 import type { Random, Timer } from '../../../proto/host.ts';
 import type { GossipConfig } from '../config.ts';
@@ -9,27 +9,27 @@ import { suspicionTimeoutMs } from '../formulas.ts';
 import type { Timers } from '../timers.ts';
 import type { ProbeEvidence } from './evidence.ts';
 
-/** This agent declares a member failed. */
+/** The details of a failure that this agent itself declares. */
 export interface LocalFailure {
   readonly suspicion: Suspicion;
   readonly reason: 'timeout' | 'refused';
-  /** The probe that confirmed the failure; null when failures are not confirmed. */
+  /** The probe that confirmed the failure; null if `confirmFailures` is off. */
   readonly evidence: ProbeEvidence | null;
 }
 
 export interface Confirmation {
   readonly from: string;
-  /** Milliseconds after the suspicion began. */
+  /** When the confirmation arrived, in milliseconds after the suspicion began. */
   readonly afterMs: number;
 }
 
 export interface SuspicionOptions {
   readonly number: number;
-  /** A suspicion ends when the member refutes it with a higher incarnation. */
+  /** The suspect's incarnation. The suspicion ends when the member refutes it with a higher incarnation. */
   readonly incarnation: number;
-  /** The member that suspected first. */
+  /** Name of the member that raised the suspicion. */
   readonly suspectedBy: string;
-  /** From our own probe; null when another member told us of the suspicion. */
+  /** This agent's own failed probe; null if it learned of the suspicion from another member. */
   readonly evidence: ProbeEvidence | null;
   readonly minMs: number;
   readonly maxMs: number;
@@ -68,7 +68,7 @@ export class Suspicion {
     this.#timer = this.#schedule();
   }
 
-  /** From our own first failed probe; null while only other members suspect. */
+  /** This agent's first failed probe of the suspect; null as long as only other members suspect it. */
   get evidence(): ProbeEvidence | null {
     return this.#evidence;
   }
@@ -77,7 +77,10 @@ export class Suspicion {
     return this.#extended;
   }
 
-  /** False when this need not be passed on: confirmed often enough, or `from` has suspected the member before. */
+  /**
+   * Records that `from` also suspects the member, and returns whether the message should be gossiped on. Returns false
+   * if there are enough confirmations already, or if `from` was counted before.
+   */
   confirm(from: string, evidence: ProbeEvidence | null): boolean {
     this.#evidence ??= evidence;
     if (this.confirmations.length >= this.confirmationsRequired || from === this.suspectedBy) return false;
@@ -87,7 +90,10 @@ export class Suspicion {
     return true;
   }
 
-  /** Gives the suspect the minimum timeout once more, because it has answered or because this node cannot judge. */
+  /**
+   * Restarts the timer with the minimum timeout. Used when the suspect has answered a probe, or when this node receives
+   * no packets and cannot judge.
+   */
   extend(): void {
     this.#extended = true;
     this.#extendedByMs = this.#elapsedMs() + this.minMs - this.#timeoutMs();
@@ -104,8 +110,10 @@ export class Suspicion {
   }
 
   /**
-   * When failures are confirmed, a member that has evidence starts its last probe just before the timeout, so that the failure is
-   * not declared later for it. The others wait a little longer and let those members decide first.
+   * Starts the suspicion timer. With `confirmFailures`, a final probe follows the timeout. If this agent's own probe of
+   * the suspect has failed, the timer therefore fires one probe timeout early, so that the final probe does not delay
+   * the failure. If this agent only heard of the suspicion, the timer fires a little late, so that an agent with a
+   * failed probe of its own decides first.
    */
   #schedule(): Timer {
     const { config, onTimeout, random, timers } = this.#options;

@@ -1,10 +1,9 @@
 /**
- * A ping over TCP, for a member that has not answered one over UDP. It tells three cases apart:
- *
- * - an ack: the member is alive, and UDP to it is blocked;
- * - connection refused: the host is up and the process is gone. Only someone who sees our packets could forge that, since it
- *   has to quote 32 bits of ours;
- * - connected without a reply: the process is stopped or overloaded.
+ * A ping over TCP, for a member that has not answered over UDP. It distinguishes three cases:
+ * - An ack: the member is alive, but UDP to it is blocked.
+ * - Connection refused: the host is up, but the process is gone. Only an attacker who sees our packets could forge
+ *   this, because the reset must quote our 32-bit sequence number.
+ * - Connected, but no reply: the process is suspended or overloaded.
  */
 import type { Ping } from '../../../proto/gossip/messages.ts';
 import type { Endpoint } from '../../../proto/host.ts';

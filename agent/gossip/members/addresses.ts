@@ -4,7 +4,10 @@ import { assert } from '../../../proto/assert.ts';
 
 const mappedPrefix = [0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff];
 
-/** Text of 4 or 16 bytes; an IPv4-mapped address becomes IPv4. Undefined for any other length. */
+/**
+ * Formats a 4- or 16-byte IP address as text, or returns undefined for any other length. An IPv4-mapped address is
+ * written as IPv4.
+ */
 export function ipToText(addr: Uint8Array): string | undefined {
   if (addr.length === 4) return addr.join('.');
   if (addr.length !== 16) return undefined;
@@ -14,7 +17,10 @@ export function ipToText(addr: Uint8Array): string | undefined {
   return compress(groups);
 }
 
-/** 4 bytes for IPv4 and for IPv4-mapped addresses such as `::ffff:10.0.0.1`, 16 bytes for IPv6. */
+/**
+ * Converts an IP address to bytes: 16 bytes for IPv6, and 4 bytes for IPv4, including IPv4-mapped addresses such as
+ * `::ffff:10.0.0.1`.
+ */
 export function textToIp(host: string): Uint8Array {
   const plain = unmapIPv4(host);
   if (isIPv4(plain)) return Uint8Array.from(plain.split('.'), Number);
@@ -52,7 +58,10 @@ function groupsOf(text: string): number[] {
   });
 }
 
-/** RFC 5952: lower case, no leading zeros, `::` for the longest run of two zeros or more, the first of equals. */
+/**
+ * Formats an IPv6 address by RFC 5952: lower case, no leading zeros, and `::` for the longest run of two or more zero
+ * groups. If runs are equally long, the first is replaced.
+ */
 function compress(groups: readonly number[]): string {
   let start = -1;
   let length = 1;

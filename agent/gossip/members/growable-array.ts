@@ -1,8 +1,14 @@
-/** Typed arrays indexed by member number; they need much less memory than an object per member. */
+/**
+ * Helpers for the typed arrays that store one value per gossip member, indexed by a number assigned to each member.
+ * Such arrays need much less memory than an object per member.
+ */
 
 type NumberArray = Uint8Array | Uint32Array | Float32Array | Float64Array;
 
-/** Length of an array that has room for this number. One sixteenth is spare, a compromise between memory and copying. */
+/**
+ * Returns the array length to allocate so that index `number` fits. It adds one sixteenth of spare room, as a
+ * compromise between memory use and copying.
+ */
 export function growCapacity(number: number): number {
   return Math.max(16, number + 1 + (number >> 4));
 }

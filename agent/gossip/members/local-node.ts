@@ -8,8 +8,8 @@ import type { LocalNodeStatus } from './merge-rules.ts';
 import type { MemberRecord, MemberRecords } from './node-records.ts';
 
 /**
- * Minimum, maximum and current version of memberlist's protocol, then of Serf's. A narrower range would make other members
- * reject each other's push/pulls.
+ * The protocol versions that this agent announces: minimum, maximum and current version for memberlist, then the same
+ * for Serf. A narrower range would make other members reject each other's push/pulls.
  */
 export const localProtocolVersions = Uint8Array.of(1, 5, 2, 2, 5, 5);
 
@@ -25,7 +25,7 @@ export class LocalNode {
   readonly #addr: Uint8Array;
   readonly #port: number;
   #record: MemberRecord;
-  /** 0 before the first announcement. */
+  /** This node's incarnation; 0 before its first announcement. */
   incarnation = 0;
   status: LocalNodeStatus = 'present';
 
@@ -45,7 +45,7 @@ export class LocalNode {
     return this.#record;
   }
 
-  /** It leaves, or has announced that it exits because of an error. */
+  /** Whether this node is leaving, or has announced with the `rc_exit` tag that it exits because of an error. */
   get isStopping(): boolean {
     return this.status !== 'present' || this.#record.tags.has('rc_exit');
   }
@@ -67,7 +67,7 @@ export class LocalNode {
 
   #intern(meta: Uint8Array): MemberRecord {
     const info = { node: this.name, addr: this.#addr, port: this.#port, meta, vsn: localProtocolVersions };
-    // Only an invalid address has no record, and ours was parsed above.
+    // `intern` only fails for an invalid address, and the constructor has already parsed this node's address.
     return this.#records.intern(info)!;
   }
 }

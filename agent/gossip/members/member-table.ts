@@ -6,7 +6,7 @@ import type { NodeState } from './merge-rules.ts';
 import type { MemberRecord } from './node-records.ts';
 
 const states: readonly NodeState[] = ['unknown', 'alive', 'suspect', 'dead', 'left'];
-/** Index of each state, as the table stores it. */
+/** The number by which the table stores each state: its index in `states`. */
 const codeOf = { unknown: 0, alive: 1, suspect: 2, dead: 3, left: 4 } as const;
 
 /** A member that was removed from the table. */
@@ -15,7 +15,10 @@ export interface ReapedNode {
   readonly incarnation: number;
 }
 
-/** State of each member by member number (`node-records.ts`): 25 bytes per member besides the shared record. */
+/**
+ * The failure detector's state of each member, stored in arrays that are indexed by the number that `node-records.ts`
+ * assigns to each member. It takes 25 bytes per member, not counting the shared `MemberRecord`.
+ */
 export class Members {
   readonly #random: Random;
   #records: (MemberRecord | undefined)[] = [];
@@ -31,7 +34,7 @@ export class Members {
     this.#random = random;
   }
 
-  /** All members: this node, alive, suspect, and dead or left ones that are not reaped yet. */
+  /** Number of members in the table, including this node, and dead or left members that have not been reaped yet. */
   get count(): number {
     return this.#count;
   }
@@ -40,7 +43,7 @@ export class Members {
     return this.#alive;
   }
 
-  /** Numbers of all members in probe order. Do not keep it: it is a view of a table that changes. */
+  /** The numbers of all members in probe order. Do not store the result, because it is a live view of the table. */
   get order(): Uint32Array {
     return this.#order.subarray(0, this.#count);
   }
@@ -49,7 +52,7 @@ export class Members {
     return states[this.#states[number] ?? 0]!;
   }
 
-  /** Alive or suspect. */
+  /** Whether the member is alive or suspect. */
   isReachable(number: number): boolean {
     const state = this.#states[number];
     return state === codeOf.alive || state === codeOf.suspect;
@@ -59,12 +62,12 @@ export class Members {
     return this.#incarnations[number] ?? 0;
   }
 
-  /** When the state last changed, on the clock of `Timers.nowMs`. */
+  /** Returns when the member's state last changed, on the clock of `Timers.nowMs`. */
   sinceMs(number: number): number {
     return this.#sinceMs[number] ?? 0;
   }
 
-  /** The member must be in the table. */
+  /** Returns the name, address and tags of a member, which must be in the table. */
   record(number: number): MemberRecord {
     const record = this.#records[number];
     assert(record !== undefined, `member ${number} is not in the table`);
@@ -75,7 +78,7 @@ export class Members {
     return number !== undefined && (this.#states[number] ?? 0) !== codeOf.unknown;
   }
 
-  /** Adds or updates a member. A new one gets a random place in the probe order. */
+  /** Marks a member as alive, adding it if needed. A new member gets a random position in the probe order. */
   setAlive(record: MemberRecord, incarnation: number, nowMs: number): void {
     const { number } = record;
     if (!this.has(number)) this.#insert(number);
@@ -120,7 +123,7 @@ export class Members {
     }
   }
 
-  /** Random members that pass the filter: `count` of them, or all when there are fewer. */
+  /** Returns `count` random members that pass the filter, or all of them if there are fewer. */
   pickRandom(count: number, filter: (number: number) => boolean): number[] {
     const picked: number[] = [];
     const left = this.order.slice();
@@ -134,7 +137,7 @@ export class Members {
     return picked;
   }
 
-  /** Reserves space for `count` member numbers. */
+  /** Enlarges the arrays so that they can hold the members numbered 0 to `count` - 1. */
   reserve(count: number): void {
     if (count > this.#states.length) this.#grow(count - 1);
   }

@@ -8,14 +8,20 @@
  */
 
 export type NodeState = 'unknown' | 'alive' | 'suspect' | 'dead' | 'left';
-/** `left` is a dead message that comes from the member itself. */
+/** The type of a message about a member. `left` is a dead message that the member sent about itself. */
 export type UpdateType = 'alive' | 'suspect' | 'dead' | 'left';
 /** The incarnation in the message, compared to the one in the table. */
 export type Age = 'older' | 'same' | 'newer';
 
-/** `confirm`: the member is already suspect, and another member suspects it too. */
+/**
+ * What to do with a message about another member. `confirm` means that the member is already suspect, and that the
+ * sender suspects it too.
+ */
 export type MergeAction = 'ignore' | 'apply' | 'confirm';
-/** `compare`: refute unless the message says the same as our own announcement. */
+/**
+ * What to do with a message about this node. `compare` means: refute the message unless it matches this node's own
+ * announcement.
+ */
 export type LocalMergeAction = 'ignore' | 'apply' | 'compare' | 'refute';
 
 type MergeTable<S extends string, A> = {
@@ -28,7 +34,10 @@ const apply = { older: 'ignore', same: 'apply', newer: 'apply' } as const;
 const confirm = { older: 'ignore', same: 'confirm', newer: 'confirm' } as const;
 const refute = { older: 'ignore', same: 'refute', newer: 'refute' } as const;
 
-/** For messages about other members. */
+/**
+ * Table of what to do with a message about another member. It is indexed by the member's current state, the message
+ * type, and whether the message's incarnation is older than, the same as or newer than the known incarnation.
+ */
 export const mergeRules: MergeTable<NodeState, MergeAction> = {
   unknown: { alive: applyNewer, suspect: ignore, dead: ignore, left: ignore },
   alive: { alive: applyNewer, suspect: apply, dead: apply, left: apply },
@@ -39,7 +48,11 @@ export const mergeRules: MergeTable<NodeState, MergeAction> = {
 
 export type LocalNodeStatus = 'present' | 'leaving' | 'left';
 
-/** For messages about this node. While it leaves, its own dead message must not be refuted. */
+/**
+ * Table of what to do with a message about this node. It is indexed by this node's status, the message type, and
+ * whether the message's incarnation is older than, the same as or newer than this node's. A leaving node must not
+ * refute its own dead message.
+ */
 export const localMergeRules: MergeTable<LocalNodeStatus, LocalMergeAction> = {
   present: {
     alive: { older: 'ignore', same: 'compare', newer: 'refute' },

@@ -1,6 +1,7 @@
 /**
- * Name, address, tags and versions of each member, and a member number for each name. The number is the index in all typed arrays
- * of a core. In simulations many cores share one `MemberRecords`, so that thousands of them fit into one process.
+ * Stores the name, address, tags and protocol versions of each member, and assigns each name a member number. That
+ * number is the member's index in all typed arrays of the gossip code. In simulations, all simulated agents share one
+ * `MemberRecords`, so that thousands of them fit into one process.
  */
 import type { Alive } from '../../../proto/gossip/messages.ts';
 import { decodeTags } from '../../../proto/gossip/serf/tags.ts';
@@ -11,7 +12,10 @@ import { ipToText, sameBytes } from './addresses.ts';
 /** An alive message without its incarnation. */
 export type NodeInfo = Pick<Alive, 'node' | 'addr' | 'port' | 'meta' | 'vsn'>;
 
-/** Immutable. The bytes are kept as the member sent them, because they are passed on unchanged. */
+/**
+ * An immutable description of a member. The byte fields are kept exactly as the member sent them, because they are
+ * gossiped on unchanged.
+ */
 export class MemberRecord {
   readonly number: number;
   readonly name: string;
@@ -21,7 +25,7 @@ export class MemberRecord {
   readonly vsn: Uint8Array;
   readonly endpoint: Endpoint;
   readonly nameHash: number;
-  /** Over all fields. */
+  /** Hash of the name, address, tags and versions. */
   readonly hash: number;
   #tags: ReadonlyMap<string, string> | null = null;
   #plainTags: Readonly<Record<string, string>> | null = null;
@@ -61,7 +65,7 @@ export class MemberRecord {
     return this.port === other.port && sameBytes(this.addr, other.addr);
   }
 
-  /** Both come from the same agent, because they have the same data directory. */
+  /** Whether both records describe the same agent, which is the case if they have the same data directory id. */
   hasSameOwner(other: MemberRecord): boolean {
     return this.id !== '' && this.id === other.id;
   }
@@ -78,13 +82,16 @@ export class MemberRecords {
   readonly #newest: (MemberRecord | null)[] = [];
   readonly #free: number[] = [];
 
-  /** `defaultPort` replaces the port 0 of very old members. `shared` records are never released. */
+  /**
+   * `defaultPort` replaces the port 0 that very old memberlist versions send. Set `shared` if several simulated agents
+   * use this instance; no member is then ever removed from it.
+   */
   constructor(options: { defaultPort: number; shared?: boolean }) {
     this.#defaultPort = options.defaultPort;
     this.#shared = options.shared ?? false;
   }
 
-  /** Highest member number + 1. */
+  /** Length that an array indexed by member number needs: the highest member number + 1. */
   get size(): number {
     return this.#newest.length;
   }
@@ -93,7 +100,10 @@ export class MemberRecords {
     return this.#numbers.get(name);
   }
 
-  /** The existing record when nothing has changed, otherwise a new one. Undefined when the address is invalid. */
+  /**
+   * Returns the record for this member information: the existing record if nothing has changed, otherwise a new record.
+   * Returns undefined if the address is invalid.
+   */
   intern(info: NodeInfo): MemberRecord | undefined {
     const known = this.#numbers.get(info.node);
     const newest = known === undefined ? null : this.#newest[known]!;
@@ -107,7 +117,7 @@ export class MemberRecords {
     return record;
   }
 
-  /** The member was removed everywhere: its number becomes free. */
+  /** Frees a member's number for reuse. Call it after the member has been removed from all tables. */
   release(record: MemberRecord): void {
     if (this.#shared || !this.#numbers.delete(record.name)) return;
     this.#newest[record.number] = null;

@@ -41,7 +41,10 @@ export class DigestSync {
     this.#options = options;
   }
 
-  /** `onUnsupported` is called when the member does not understand the request, for example after a downgrade. */
+  /**
+   * Syncs with a member by comparing digests. Calls `onUnsupported` if the member does not understand the request, for
+   * example after a downgrade.
+   */
   compare(member: MemberRecord, onUnsupported: () => void): void {
     const { counters, serf } = this.#options;
     counters.add('digests');
@@ -63,7 +66,7 @@ export class DigestSync {
     });
   }
 
-  /** Handles a request that came over TCP. Null when the message has no response. */
+  /** Handles a digest-sync request that came over TCP. Returns the response, or null if the message needs none. */
   serve(message: RollcallMessage): StreamMessage | null {
     if (message.type === 'rollcall.digest') return user(this.#serveDigest(message));
     if (message.type !== 'rollcall.nodeStates') return null;
@@ -104,7 +107,10 @@ export class DigestSync {
     return { ltime: members.next, eventLtime: events.next, queryLtime: queries.next };
   }
 
-  /** `onResponse` gets undefined for a response that is no rollcall message. It is not called when the member is unreachable. */
+  /**
+   * Sends a request over TCP. `onResponse` receives undefined if the response is not a rollcall message, and is not
+   * called if the member is unreachable.
+   */
   #request(
     { endpoint }: MemberRecord,
     request: RollcallMessage,
@@ -112,7 +118,8 @@ export class DigestSync {
   ): void {
     const { config, streamRequests } = this.#options;
     streamRequests.request(endpoint, user(request), config.streamTimeoutMs, ({ message, failure }) => {
-      // A member that does not know the message closes the connection without a response.
+      // Treat the failure `closed` as a response that is not a rollcall message, because a member that does not know
+      // the request just closes the connection.
       if (failure !== undefined && failure !== 'closed') return;
       onResponse(message?.type === 'user' ? decodeRollcallMessage(message.payload).message : undefined);
     });
@@ -123,7 +130,7 @@ function user(message: RollcallMessage): StreamMessage {
   return { type: 'user', payload: encodeRollcallMessage(message) };
 }
 
-/** The embedded push/pull message has no label and is not encrypted again. */
+/** Decodes the push/pull message inside a `rollcall.nodeStates` message. It has no label or encryption of its own. */
 function decodePushPull(bytes: Uint8Array): PushPull | undefined {
   const decoder = new StreamDecoder('server', { label: noLabel, keys: [] });
   const progress = decoder.push(bytes);

@@ -9,13 +9,13 @@ import type { SerfMembers } from '../serf/member-list.ts';
 import type { UserEvents } from '../serf/user-events.ts';
 
 export const bucketCount = 256;
-/** The last hash is that of the recent user events. */
+/** Number of hashes: one per bucket, plus one for the recent user events. */
 const hashCount = bucketCount + 1;
 export const digestBytes = 8;
 
 export type BucketHashes = Uint32Array;
 
-/** Covers everything that a push/pull would send. */
+/** Computes the hash of each bucket. The hashes cover everything that a push/pull would send. */
 export function hashBuckets(members: Members, serfMembers: SerfMembers, events: UserEvents): BucketHashes {
   const hashes = new Uint32Array(hashCount);
   for (const number of serfMembers.numbers()) {
@@ -31,7 +31,7 @@ export function bucketOf(record: MemberRecord): number {
   return record.nameHash % bucketCount;
 }
 
-/** 64 bits over all bucket hashes. */
+/** Combines all bucket hashes into one 64-bit digest. */
 export function digestOf(hashes: BucketHashes): Uint8Array {
   let first = 0x811c9dc5;
   let second = 0x9e3779b9;
@@ -53,14 +53,17 @@ export function encodeBucketHashes(hashes: BucketHashes): Uint8Array {
   return new Uint8Array(view.buffer);
 }
 
-/** Undefined when the length is wrong. */
+/** Decodes the bucket hashes of another agent. Returns undefined if the length is wrong. */
 export function decodeBucketHashes(bytes: Uint8Array): BucketHashes | undefined {
   if (bytes.length !== hashCount * 4) return undefined;
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   return Uint32Array.from({ length: hashCount }, (_, index) => view.getUint32(index * 4));
 }
 
-/** `buckets` has one bit for each bucket; set when its hashes differ. */
+/**
+ * Compares two sets of hashes. In the result, `buckets` is a bitmap of the buckets that differ, and `events` tells
+ * whether the recent user events differ.
+ */
 export function diffBuckets(
   own: BucketHashes,
   other: BucketHashes,

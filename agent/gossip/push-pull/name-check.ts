@@ -1,7 +1,8 @@
 /**
- * Checks that no other agent uses this node's name, before the node states of a joined member are merged. If a live agent with
- * another data directory has the name, this agent must stop. If that agent does not answer any more, the cluster has not noticed
- * its death yet, and the push/pull is repeated until it has.
+ * Checks that no other agent uses this node's name before the response to a push/pull is merged. If the response lists
+ * the name for an agent with a different data directory, that agent is probed. If it answers, this agent must stop. If
+ * it does not answer, it has died and the cluster has not noticed yet, so the push/pull is repeated until the cluster
+ * has.
  */
 import type { PushNodeState } from '../../../proto/gossip/messages.ts';
 import type { Endpoint } from '../../../proto/host.ts';
@@ -27,7 +28,10 @@ export class NameConflictCheck {
     this.#options = options;
   }
 
-  /** `onDone` gets the nodes to merge, or the reason why nothing may be merged. */
+  /**
+   * Checks the node states from a push/pull for a name conflict. `onDone` receives the nodes to merge, or the reason
+   * why nothing may be merged.
+   */
   check(
     from: Endpoint,
     nodes: readonly PushNodeState[],
@@ -62,7 +66,8 @@ export class NameConflictCheck {
     );
     if (entry === undefined || localNode.record.sameAddress(entry)) return undefined;
     const other = records.intern({ ...entry, node: entry.name });
-    // With the same data directory it is this agent before its address changed; it will refute that entry.
+    // An entry with the same data directory is this agent under its previous address. That is no conflict, and this
+    // agent will refute the entry.
     return other === undefined || other.hasSameOwner(localNode.record) ? undefined : other;
   }
 
@@ -70,7 +75,7 @@ export class NameConflictCheck {
     const { counters, localNode, onEvent, sender } = this.#options;
     const address = formatAddress(other.endpoint);
     counters.add('names_taken');
-    // Tells only the other agent, so that its log shows that a second host has the same name.
+    // Announce this node only to the other agent, so that its log also shows that a second host has the same name.
     sender.sendToMember(other, localNode.aliveMessage());
     onEvent({ kind: 'name-taken', other: { name: other.name, address, id: other.id } });
     return `the node name "${other.name}" is used by a live member at ${address}`;

@@ -18,7 +18,7 @@ export class NodeStates {
     this.#options = options;
   }
 
-  /** `join` marks the message of a member that has just started. */
+  /** Builds a push/pull message from the local member table. `join` marks the message as part of a join. */
   local(join: boolean, scope: StateScope = everything): PushPull {
     const { members, serf } = this.#options;
     const nodes: PushNodeState[] = [];
@@ -32,7 +32,7 @@ export class NodeStates {
     return { type: 'pushPull', join, nodes, userState: serf.encodeState(scope) };
   }
 
-  /** A message with this node alone. */
+  /** Builds a push/pull message that contains only this node. */
   own(): PushPull {
     return this.local(false, {
       includes: ({ name }) => name === this.#options.localNode.name,
@@ -41,8 +41,8 @@ export class NodeStates {
   }
 
   /**
-   * Merges `nodes`, which are all nodes of the message or a part of them. Incompatible members are skipped. Returns null, or the
-   * reason why nothing was merged: every alive member of the message is incompatible.
+   * Merges `nodes`, which are all or some of the message's nodes, and skips incompatible members. Returns null on
+   * success. If every alive member in the message is incompatible, it merges nothing and returns an error text.
    */
   mergeRemote(message: PushPull, nodes: readonly PushNodeState[], skipOldEvents: boolean): string | null {
     const { counters, memberUpdates, serf } = this.#options;

@@ -1,6 +1,7 @@
 /**
- * Push/pull: two members exchange their full node states over TCP. A joining member learns of all others this way, and messages
- * that gossip has missed are made up for. Rollcall agents compare digests first (`digest-sync.ts`).
+ * Push/pull: two members exchange their full node states over TCP. This is how a joining member learns of all other
+ * members, and how members catch up on gossip that they have missed. Rollcall agents compare digests first
+ * (`digest-sync.ts`).
  */
 import type { PushPull, StreamMessage } from '../../../proto/gossip/messages.ts';
 import type { Endpoint, Timer } from '../../../proto/host.ts';
@@ -18,9 +19,12 @@ export interface PushPullsOptions extends GossipCore {
   readonly digestSync: DigestSync;
 }
 
-/** Members of each kind, servers and client agents, that get a leave over TCP. */
+/** Number of servers, and separately of client agents, that a leaving node notifies over TCP. */
 const leaveTargets = 5;
-/** After a join, one more push/pull follows after one to two times this share of the interval: 3 to 6 s in a small cluster. */
+/**
+ * Delay of the extra push/pull after a join, as a fraction of the push/pull interval. The delay is multiplied by a
+ * random factor from 1 to 2, which gives 3 to 6 s in a small cluster.
+ */
 const afterJoinShare = 0.1;
 
 export class PushPulls {
@@ -43,7 +47,10 @@ export class PushPulls {
     this.#afterJoinTimer?.cancel();
   }
 
-  /** `join` when this node has just started. `onDone` gets null, or the reason of the failure. */
+  /**
+   * Does a push/pull with one address. `join` marks it as part of a join. `onDone` receives null on success, or the
+   * reason for the failure.
+   */
   exchange(to: Endpoint, join: boolean, onDone: (failure: string | null) => void): void {
     const { config, counters, nodeStates, streamRequests } = this.#options;
     counters.add('push_pulls');
@@ -56,7 +63,10 @@ export class PushPulls {
     });
   }
 
-  /** Sends only the state of this node, which has left. Where UDP is blocked, its stop would otherwise look like a failure. */
+  /**
+   * Tells some rollcall agents over TCP that this node has left. Where UDP is blocked, its shutdown would otherwise
+   * look like a failure.
+   */
   pushLeave(): void {
     const { config, members, nodeStates, streamRequests } = this.#options;
     const agents = [...members.order]
@@ -64,7 +74,7 @@ export class PushPulls {
       .map((number) => members.record(number))
       .filter(({ tags }) => tags.has(config.rollcallTag));
     const message = nodeStates.own();
-    // Client agents too, because all servers may be down.
+    // Notify client agents as well as servers, because all servers may be down.
     for (const isServer of [true, false]) {
       const targets = agents.filter(({ tags }) => tags.has(config.serverTag) === isServer);
       for (const { endpoint } of targets.slice(0, leaveTargets))
@@ -72,7 +82,10 @@ export class PushPulls {
     }
   }
 
-  /** The reply is made before the request is merged, so it has only what this node knew itself. */
+  /**
+   * Answers a push/pull request. The reply is built before the request is merged, so it only contains what this node
+   * knew before.
+   */
   serve(request: PushPull): StreamMessage {
     const { counters, nodeStates } = this.#options;
     counters.add('push_pulls_served');
@@ -89,7 +102,7 @@ export class PushPulls {
     onDone: (failure: string | null) => void,
   ): void {
     const { localNode, nameCheck, nodeStates } = this.#options;
-    // Every member lists itself, so a response with only this node in it comes from this node.
+    // Every member lists itself, so a response that contains only this node must have come from this node.
     const isSelf = response.nodes.every(
       (node) => node.name === localNode.name && localNode.record.sameAddress(node),
     );
@@ -104,7 +117,10 @@ export class PushPulls {
     });
   }
 
-  /** Members that join at the same time often miss each other: each broadcast goes only to the members that its sender knows so far. */
+  /**
+   * Schedules one more push/pull soon after a join. Members that join at the same time often miss each other, because
+   * each broadcast only goes to the members that its sender knows so far.
+   */
   #repeatAfterJoin(): void {
     const { config, random, timers } = this.#options;
     if (config.pushPullIntervalMs === 0) return;

@@ -1,4 +1,7 @@
-/** Other rollcall agents, which are recognised by a tag, and the messages that only they understand. */
+/**
+ * Recognises other rollcall agents by their tag, and sends and decodes the extra gossip messages that only rollcall
+ * agents understand.
+ */
 import {
   decodeRollcallMessage,
   encodeRollcallMessage,
@@ -9,13 +12,13 @@ import type { Endpoint } from '../../../proto/host.ts';
 import type { GossipCore } from '../gossip-core.ts';
 import { textToIp } from '../members/addresses.ts';
 
-/** Minimum time between two messages to a member about its observed address. */
+/** Minimum time between two messages that tell the same member that its packets come from an unexpected address. */
 const observedIntervalMs = 600_000;
 const observedMax = 256;
 
 export class RollcallPeers {
   readonly #core: GossipCore;
-  /** When each member was last told its observed address. */
+  /** When this agent last told each member that its packets come from an unexpected address, keyed by member name. */
   readonly #observedMs = new Map<string, number>();
 
   constructor(core: GossipCore) {
@@ -28,7 +31,7 @@ export class RollcallPeers {
     return members.has(number) && members.record(number).tags.has(config.rollcallTag);
   }
 
-  /** Replies to an indirect ping: the target's host refuses TCP connections. */
+  /** Tells the requester of an indirect ping that the probed member's host refuses TCP connections. */
   sendPortClosed(to: Endpoint, seqNo: number): void {
     this.#send(to, { type: 'rollcall.portClosed', seqNo, from: this.#core.localNode.name });
   }
@@ -49,7 +52,10 @@ export class RollcallPeers {
     this.#send(endpoint, { type: 'rollcall.observedAddress', from: localNode.name, addr, port: from.port });
   }
 
-  /** Undefined when the payload of a user message is not a rollcall message, null when it is an invalid or unknown one. */
+  /**
+   * Decodes the payload of a user message. Returns undefined if it is not a rollcall message, and null if it is an
+   * invalid or unknown rollcall message.
+   */
   decode(payload: Uint8Array): RollcallMessage | null | undefined {
     if (payload[0] !== rollcallMark) return undefined;
     const { message } = decodeRollcallMessage(payload);

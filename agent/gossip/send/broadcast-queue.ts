@@ -1,8 +1,8 @@
 /**
- * Queues of broadcasts. A broadcast is put into the packets that leave next, and is dropped after it was sent often enough to reach
- * every member with high probability (`transmitLimit`).
- *
- * Broadcasts that were sent least often come first; among those the longest that fits, to fill the packet; then the newest.
+ * Queues of broadcasts. A broadcast is added to outgoing packets until it has been sent often enough to reach every
+ * member with high probability (`transmitLimit`).
+ * The broadcasts that were sent least often go first. Among those, the longest that still fits goes first, to fill the
+ * packet, and then the newest.
  */
 import { partOverhead, partsMax } from '../../../proto/gossip/packet.ts';
 import { transmitLimit } from '../formulas.ts';
@@ -10,9 +10,9 @@ import { transmitLimit } from '../formulas.ts';
 interface Broadcast {
   readonly bytes: Uint8Array;
   readonly order: number;
-  /** Replaces a queued broadcast of the same name; null never does. */
+  /** A broadcast replaces any queued broadcast with the same name. With null, it replaces nothing. */
   readonly name: string | null;
-  /** Called when it was sent often enough, replaced or dropped. */
+  /** Called when the broadcast has been sent often enough, or was replaced or dropped. */
   readonly onDone: (() => void) | null;
   transmits: number;
 }
@@ -21,14 +21,17 @@ export interface BroadcastQueueOptions {
   readonly multiplier: number;
   /** Current number of members, for the transmit limit. */
   readonly members: () => number;
-  /** When the queue is longer, the broadcasts that were sent most often are dropped. */
+  /** Maximum length of the queue. Beyond it, the broadcasts that were sent most often are dropped. */
   readonly entriesMax: number;
   readonly onQueued: () => void;
 }
 
 export class BroadcastQueue {
   readonly #options: BroadcastQueueOptions;
-  /** Index is the number of transmits so far; each tier is sorted, longest first. */
+  /**
+   * The queued broadcasts, grouped by how often they were sent: `#tiers[2]` holds those sent twice. Each tier is sorted
+   * longest first.
+   */
   readonly #tiers: Broadcast[][] = [];
   readonly #named = new Map<string, Broadcast>();
   #order = 0;
@@ -42,7 +45,7 @@ export class BroadcastQueue {
     return this.#size;
   }
 
-  /** `bytes` is a complete message with its type byte. */
+  /** Queues a broadcast. `bytes` is a complete message, including its type byte. */
   queue(bytes: Uint8Array, name: string | null = null, onDone: (() => void) | null = null): void {
     const old = name === null ? undefined : this.#named.get(name);
     if (old !== undefined) {
@@ -57,7 +60,11 @@ export class BroadcastQueue {
     this.#options.onQueued();
   }
 
-  /** Appends broadcasts for one packet to `into`: at most `bytesMax` bytes and `partsLeft` parts. Returns the bytes used. */
+  /**
+   * Moves broadcasts for one packet from the queue to the array `into`: at most `partsLeft` messages, with at most
+   * `bytesMax` bytes in total. Returns the number of bytes used. Each broadcast is queued again until it has been sent
+   * often enough.
+   */
   take(bytesMax: number, partsLeft: number, into: Uint8Array[]): number {
     let used = 0;
     const taken: Broadcast[] = [];
@@ -116,16 +123,19 @@ export class BroadcastQueue {
 }
 
 /**
- * All queues of a core. Packets alternate between memberlist's queue first and Serf's queues first, so that the failure of many
- * members does not delay events.
+ * All broadcast queues of the gossip core. Packets alternate between taking memberlist's queue first and Serf's queues
+ * first, so that a failure of many members does not delay user events.
  */
 export class Broadcasts {
-  /** Alive, suspect and dead messages. */
+  /** Queue for alive, suspect and dead messages. */
   readonly memberlist: BroadcastQueue;
   readonly intents: BroadcastQueue;
   readonly queries: BroadcastQueue;
   readonly events: BroadcastQueue;
-  /** Serf messages that do not fit into a packet. `take` leaves them out: they are sent over TCP. */
+  /**
+   * Queue for Serf messages that do not fit into a packet. `take` skips this queue, because these messages are sent
+   * over TCP.
+   */
   readonly oversized: BroadcastQueue;
   readonly #orders: readonly (readonly BroadcastQueue[])[];
   #packets = 0;
@@ -150,7 +160,10 @@ export class Broadcasts {
     );
   }
 
-  /** Broadcasts for a packet that already has `parts` parts and can get `bytesMax` more bytes. */
+  /**
+   * Returns the broadcasts to add to a packet that already contains `parts` messages and has room for `bytesMax` more
+   * bytes.
+   */
   take(bytesMax: number, parts: number): Uint8Array[] {
     const messages: Uint8Array[] = [];
     let left = bytesMax;
@@ -162,12 +175,18 @@ export class Broadcasts {
   }
 }
 
-/** Index of the longest broadcast of a tier that fits; the length of the tier when none does. */
+/**
+ * Returns the index of the longest broadcast that has at most `bytesMax` bytes, or `tier.length` if there is none.
+ * `tier` must be sorted longest first.
+ */
 function firstThatFits(tier: readonly Broadcast[], bytesMax: number): number {
   return countWhile(tier, ({ bytes }) => bytes.length > bytesMax);
 }
 
-/** Index at which a broadcast is, or has to be inserted: longest first, then newest. */
+/**
+ * Returns the index at which a broadcast is, or must be inserted, in a list that is sorted longest first and then
+ * newest first.
+ */
 function positionOf(tier: readonly Broadcast[], { bytes, order }: Broadcast): number {
   return countWhile(
     tier,

@@ -1,7 +1,7 @@
 /**
- * Sends UDP packets: messages with broadcasts in the remaining space, encrypted and labelled. No packet is larger than
- * `packetBytesMax`. Serf and Consul send larger ones, so an event, query or response that this agent has to pass on may not fit. Such
- * a message is sent over TCP, where memberlist accepts it too.
+ * Sends UDP packets. It fills the space left after the messages with broadcasts, and encrypts and labels the packet. No
+ * packet is larger than `packetBytesMax`. Serf and Consul send larger packets, so an event, query or response that this
+ * agent must pass on may not fit. Such a message is sent over TCP, where memberlist also accepts it.
  */
 import { nonceBytes, type Seal } from '../../../proto/gossip/encryption.ts';
 import { encodeMessage, messageType } from '../../../proto/gossip/memberlist-codec.ts';
@@ -18,9 +18,11 @@ const crcSince = 5;
 const nackSince = 4;
 const streamPingSince = 3;
 
-/** Every member with memberlist protocol 2 or later understands encryption version 1. */
+/**
+ * The encryption version that this agent sends. Every member with memberlist protocol 2 or later understands version 1.
+ */
 const sealVersion = 1;
-/** Shorter than any broadcast. */
+/** With fewer free bytes than this in a packet, no broadcast can fit. */
 const roomMin = 8;
 
 export interface PacketSenderOptions {
@@ -44,31 +46,34 @@ export class PacketSender {
     this.broadcasts = options.broadcasts;
   }
 
-  /** Fills the rest of the packet with broadcasts. */
+  /** Sends messages, and fills the rest of the packet with queued broadcasts. */
   send(to: Endpoint, ...messages: PacketMessage[]): void {
     const parts = messages.map(encodeMessage);
     this.#sendParts(to, [...parts, ...this.#takeBroadcasts(parts)], false);
   }
 
-  /** Without broadcasts, for Serf messages that the receiver relays. */
+  /** Sends messages without adding broadcasts, for example Serf messages that the receiver relays. */
   sendExactly(to: Endpoint, ...messages: PacketMessage[]): void {
     this.#sendParts(to, messages.map(encodeMessage), false);
   }
 
-  /** Without broadcasts, and with a checksum if the member supports it. */
+  /**
+   * Sends messages to a known member without adding broadcasts. The packet gets a checksum if the member supports it.
+   */
   sendToMember(member: MemberRecord, ...messages: PacketMessage[]): void {
     this.#sendParts(member.endpoint, messages.map(encodeMessage), checksCrc(member));
   }
 
   /**
-   * Queues a message about a member for all members. It replaces older ones about the same member. `onSent` is called when it was
-   * sent often enough or was replaced.
+   * Queues a broadcast about a member, replacing any older broadcast about the same member. `onSent` is called when the
+   * broadcast has been sent often enough or was replaced.
    */
   broadcast(message: PacketMessage & { readonly node: string }, onSent: (() => void) | null = null): void {
     const bytes = encodeMessage(message);
     if (this.#roomAfter([bytes]) >= 0) this.broadcasts.memberlist.queue(bytes, message.node, onSent);
     else {
-      // Only a sender with a name of hundreds of bytes causes this. The next push/pull carries the state of the member.
+      // The message does not fit into a packet, which only happens if its sender's name is hundreds of bytes long. Drop
+      // it; the next push/pull carries the member's state.
       this.#options.counters.add('messages_too_large');
       onSent?.();
     }
@@ -89,21 +94,24 @@ export class PacketSender {
     for (const message of oversized) this.#sendOversized(to.endpoint, message);
   }
 
-  /** How to encrypt the next packet or stream; null without encryption. */
+  /** Returns the key and a fresh nonce for encrypting the next packet or stream; null if gossip is not encrypted. */
   nextSeal(): Seal | null {
     const { keyring, random } = this.#options;
     const key = keyring.primary;
     return key === null ? null : { key, nonce: random.bytes(nonceBytes), version: sealVersion };
   }
 
-  /** Broadcasts that fit into a packet behind these parts. */
+  /** Returns the queued broadcasts that still fit into a packet that contains the encoded messages `parts`. */
   #takeBroadcasts(parts: readonly Uint8Array[]): Uint8Array[] {
     if (this.broadcasts.size === 0) return [];
     const room = this.#roomAfter(parts);
     return room < roomMin ? [] : this.broadcasts.take(room, parts.length);
   }
 
-  /** Bytes that are left in a packet with these parts; negative if they do not fit. */
+  /**
+   * Returns how many bytes are left in a packet that contains the encoded messages `parts`; negative if they do not
+   * fit.
+   */
   #roomAfter(parts: readonly Uint8Array[]): number {
     const { keyring, label, packetBytesMax } = this.#options;
     return packetRoom({
@@ -114,7 +122,7 @@ export class PacketSender {
     });
   }
 
-  /** In one packet if they fit, and otherwise one by one. */
+  /** Sends the encoded messages `parts` in one packet if they fit, and otherwise one by one. */
   #sendParts(to: Endpoint, parts: readonly Uint8Array[], crc: boolean): void {
     if (this.#roomAfter(parts) >= 0) this.#sendPacket(to, parts, crc);
     else if (parts.length === 1) this.#sendOversized(to, parts[0]!);

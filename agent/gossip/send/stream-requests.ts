@@ -16,7 +16,7 @@ import type { PacketSender } from './packet-sender.ts';
 
 export type StreamResult =
   | { readonly message: StreamMessage; readonly failure?: undefined }
-  /** `detail` is shown to the operator after "could not reach …: ". */
+  /** A failed request. `detail` is shown to the operator after "could not reach …: ". */
   | {
       readonly message?: undefined;
       readonly failure: StreamFailure | 'garbled' | 'rejected';
@@ -37,7 +37,10 @@ export class StreamRequests {
     this.#options = options;
   }
 
-  /** Calls `onConnected` when the connection is established, and `onDone` once with the response or the failure. */
+  /**
+   * Sends a request over TCP. Calls `onConnected` when the connection is established, and `onDone` once with the
+   * response or the failure.
+   */
   request(
     to: Endpoint,
     message: StreamMessage,
@@ -107,7 +110,10 @@ const failureTexts: { readonly [failure in StreamFailure]: string } = {
   error: 'connection error',
 };
 
-/** Usually the two agents have different settings for `encrypt`. */
+/**
+ * Explains to the operator why a response could not be decoded. Usually the two agents have different `encrypt`
+ * settings.
+ */
 function explainDecodeError(reason: DecodeErrorReason): string {
   switch (reason) {
     case 'no-keys':

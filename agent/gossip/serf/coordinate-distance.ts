@@ -1,4 +1,7 @@
-/** The distance of two network coordinates. Apart from `coordinates.ts`, so that the HTTP API does not load the gossip core. */
+/**
+ * Computes the distance between two network coordinates. This is separate from `coordinates.ts`, so that the HTTP API
+ * can use it without loading the gossip core.
+ */
 import type { Coordinate } from '../../../proto/gossip/serf/coordinate.ts';
 
 export function distanceWithoutAdjustment(a: Coordinate, b: Coordinate): number {

@@ -15,16 +15,21 @@ import { distanceWithoutAdjustment, estimate } from './coordinate-distance.ts';
 
 const valuesPerCoordinate = coordinateDimensions + 3;
 const errorMax = 1.5;
-/** Weight of one sample. */
+/** How strongly one measurement changes the error estimate (`errorShare`) and the position (`moveShare`). */
 const errorShare = 0.25;
 const moveShare = 0.25;
 const heightMin = 1e-5;
 const adjustmentSamplesMax = 20;
-/** A pull towards the origin keeps all coordinates from drifting away; at this distance it is one second. */
+/**
+ * Strength of Vivaldi's gravity, which pulls every coordinate toward the origin so that the coordinates do not drift
+ * away together. At this distance from the origin, in seconds, each update pulls a coordinate back by one second.
+ */
 const gravityDistance = 150;
 const tiny = 1e-6;
 const rttMaxSeconds = 10;
-/** The median of the last samples is used, so that a single slow ack does not count. */
+/**
+ * Number of round-trip times that are kept per member. Their median is used, so that a single slow ack has no effect.
+ */
 const samplesPerMember = 3;
 
 const origin: Coordinate = {
@@ -38,13 +43,19 @@ export class Coordinates {
   readonly #random: Random;
   #own: Coordinate = origin;
   #payload: Uint8Array | null = null;
-  /** The last round-trip times to each member, in seconds, newest at `#filled % 3`. */
+  /**
+   * The last three round-trip times to each member, in seconds. `#filled[number] % 3` tells which of a member's three
+   * slots is overwritten next.
+   */
   #samples = new Float32Array(0);
   #filled = new Uint8Array(0);
   readonly #adjustments = new Float64Array(adjustmentSamplesMax);
   #adjustmentIndex = 0;
 
-  /** The latest coordinate of each member, by number: the vector, then error, adjustment and height. Typed, since there may be many. */
+  /**
+   * The latest coordinate of each member, indexed by member number: the vector, then error, adjustment and height. A
+   * typed array saves memory in large clusters.
+   */
   #others = new Float64Array(0);
 
   constructor(random: Random) {
@@ -55,7 +66,7 @@ export class Coordinates {
     return this.#own;
   }
 
-  /** Undefined if the member has not sent an ack yet. */
+  /** Returns a member's coordinate, or undefined if the member has not sent one in an ack yet. */
   of(number: number): Coordinate | undefined {
     if (!this.#filled[number]) return undefined;
     const start = number * valuesPerCoordinate;
@@ -68,13 +79,16 @@ export class Coordinates {
     return { vec: [...values.subarray(0, coordinateDimensions)], error, adjustment, height };
   }
 
-  /** Payload of our acks. */
+  /** Returns this node's coordinate, encoded as the payload for its acks. */
   payload(): Uint8Array {
     this.#payload ??= encodePingPayload(this.#own);
     return this.#payload;
   }
 
-  /** `payload` is that of the ack; without a valid coordinate in it nothing changes. */
+  /**
+   * Updates this node's coordinate with a measured round-trip time. `payload` comes from the member's ack. If it holds
+   * no valid coordinate, nothing changes.
+   */
   update(number: number, rttMs: number, payload: Uint8Array | null): void {
     const other = decodePingPayload(payload);
     const rtt = rttMs / 1_000;
@@ -87,7 +101,7 @@ export class Coordinates {
     this.#payload = null;
   }
 
-  /** The member was removed; its number may be used again. */
+  /** Forgets the coordinate of a removed member, because a new member may get the same array index (`number`). */
   remove(number: number): void {
     if (number < this.#filled.length) this.#filled[number] = 0;
   }
@@ -113,7 +127,7 @@ export class Coordinates {
     return this.#adjustments.reduce((sum, each) => sum + each, 0) / (2 * adjustmentSamplesMax);
   }
 
-  /** Moves a point by a force, away from the other one, or towards it when the force is negative. */
+  /** Moves `point` away from `other` by `force`, or towards `other` if the force is negative. */
   #push(point: Coordinate, force: number, other: Coordinate): Coordinate {
     const difference = point.vec.map((value, index) => value - other.vec[index]!);
     const length = Math.hypot(...difference);
@@ -135,7 +149,8 @@ export class Coordinates {
     const filled = this.#filled[number]!;
     const start = number * samplesPerMember;
     this.#samples[start + (filled % samplesPerMember)] = rtt;
-    // Counts in a circle when all places are taken.
+    // `#filled` counts a member's samples. After the first three, it cycles through 3, 4 and 5, so that it never
+    // overflows.
     this.#filled[number] = filled + 1 < 2 * samplesPerMember ? filled + 1 : samplesPerMember;
     const known = Math.min(filled + 1, samplesPerMember);
     const sorted = [...this.#samples.subarray(start, start + known)].sort((a, b) => a - b);

@@ -1,6 +1,7 @@
 /**
- * Join and leave intents: what members say before they join or leave. The failure detector only sees that a member is gone; the
- * intent tells whether it left or failed. The intent with the highest Lamport time counts.
+ * Serf's join and leave intents, which members broadcast when they join or before they leave. The failure detector only
+ * sees that a member is gone; the intent tells whether it left or failed. The intent with the highest Lamport time
+ * wins.
  */
 import type { SerfJoin, SerfLeave } from '../../../proto/gossip/messages.ts';
 import { lateMessagesMs } from '../detector/member-updates.ts';
@@ -16,15 +17,15 @@ interface EarlyIntent {
 }
 
 export interface IntentCallbacks {
-  /** An alive member is about to leave. */
+  /** Called when an alive member is about to leave. */
   onLeaving(number: number): void;
-  /** A leaving member announced that it stays. */
+  /** Called when a leaving member announces that it stays. */
   onLeaveCancelled(number: number): void;
-  /** A failed member was changed to left by an operator. */
+  /** Called when an operator has changed a failed member to left. */
   onLeft(number: number): void;
-  /** The member is to be removed. */
+  /** Called when a member must be removed from the member list, after a force-leave with `prune`. */
   onPruned(number: number): void;
-  /** A leave intent for this node, which is not leaving. */
+  /** Called when a leave intent names this node although it is not leaving. */
   onFalseLeave(): void;
 }
 
@@ -42,7 +43,7 @@ export class Intents {
     this.#options = options;
   }
 
-  /** True when it was new and has to be passed on. */
+  /** Applies an intent. Returns true if the intent is new and must be gossiped on. */
   receive(intent: Intent): boolean {
     const { callbacks, clock, localNode, serfMembers } = this.#options;
     clock.witness(intent.ltime);
@@ -63,31 +64,37 @@ export class Intents {
     return true;
   }
 
-  /** From a push/pull: the member has left according to another member, whose last intent about it has the time `ltime`. */
+  /**
+   * Handles a member that the other side of a push/pull lists as left. `ltime` is the Lamport time of the last join or
+   * leave intent that the other side knows for that member.
+   */
   receiveLeft(node: string, ltime: number): void {
     const { localNode, members, serfMembers } = this.#options;
     const number = serfMembers.numberOf(node);
     if (number === undefined) {
-      // If the member appears, it has restarted. After a leave intent, its next failure would count as a leave.
+      // The member is unknown here, so store a join intent instead of a leave intent. If the member appears later, it
+      // has restarted, and a stored leave intent would make its next failure look like a leave.
       this.receive({ type: 'serf.join', ltime: timeAfter(ltime), node });
       return;
     }
     if (number !== localNode.number) {
-      // It has rejoined, and the other member does not know yet.
+      // The member has rejoined, and the other side of the push/pull does not know that yet.
       if (members.state(number) === 'alive') return;
       if (serfMembers.hasLeft(number)) {
-        // The time of the other member is used unchanged. With a later one, the two members would never agree.
+        // Both sides of the push/pull list the member as left. Adopt the other side's Lamport time without incrementing
+        // it. Otherwise the two sides would keep raising the time and never agree.
         serfMembers.setLtime(number, Math.max(ltime, serfMembers.ltime(number)));
         return;
       }
     }
-    // As in Serf: the time of the leave intent is unknown, but it was after the last join.
+    // As in Serf, assume that the member left one Lamport tick after its last known intent, because the push/pull does
+    // not contain the real time of the leave.
     this.receive({ type: 'serf.leave', ltime: timeAfter(ltime), node, prune: false });
   }
 
   /**
-   * A new member was added. A leave intent that arrived just before is about this member; an older one was about an earlier run
-   * of it.
+   * Sets the status of a newly discovered member from any intent that arrived before it. A leave intent only counts if
+   * it arrived moments ago; an older one is from before the member restarted.
    */
   onDiscovered(number: number): void {
     const { serfMembers, timers } = this.#options;
@@ -120,7 +127,7 @@ export class Intents {
     if (intent.prune) this.#prune(number);
   }
 
-  /** A leaving member is removed only after it has left. */
+  /** Removes a member from the list. A member that is still leaving is first given time to finish its leave. */
   #prune(number: number): void {
     const { callbacks, config, serfMembers, timers } = this.#options;
     const { name } = serfMembers.record(number);

@@ -30,7 +30,10 @@ export class InternalQueries {
     if (operation !== undefined) this.#respondKeys(operation, query, respond);
   }
 
-  /** The members with the conflicting name do not vote. */
+  /**
+   * Answers a name conflict query with the address that this agent knows for the name. Members that have the contested
+   * name themselves do not vote.
+   */
   #respondConflict(query: SerfQuery, respond: RespondToQuery): void {
     const { localNode, serfMembers } = this.#core;
     const name = decodeText(query.payload ?? new Uint8Array(0));
@@ -73,7 +76,7 @@ export class InternalQueries {
     respond(operation === 'list' && error === '' ? this.#encodeKeys(response) : encodeSerf(response));
   }
 
-  /** Returns the error message, or ''. */
+  /** Runs a key operation on the local keyring. Returns an error message, or '' on success. */
   #execute(operation: KeyringOperation, key: Uint8Array, { ltime, sourceNode }: SerfQuery): string {
     const { config, keyring, onEvent } = this.#core;
     if (keyring.primary === null) return 'this agent does not encrypt gossip';
@@ -89,7 +92,7 @@ export class InternalQueries {
     return '';
   }
 
-  /** With as many keys as fit into one response. */
+  /** Encodes the response to `list`, with as many keys as fit into one response. */
   #encodeKeys(response: SerfKeyResponse): Uint8Array {
     const { config, keyring, localNode } = this.#core;
     const all = keyring.keys.map(keyToBase64);

@@ -6,7 +6,10 @@ import type { Members } from '../members/member-table.ts';
 import { keyQueryName } from './internal-queries.ts';
 import type { Serf } from './serf.ts';
 
-/** `key` is empty for `list`. Throws what `Serf.query` throws. */
+/**
+ * Sends the key query and passes the combined responses to `onDone`. `key` is empty for `list`. Throws the same errors
+ * as `Serf.query`.
+ */
 export function queryAllKeys(
   { members, serf }: { readonly members: Members; readonly serf: Serf },
   operation: KeyringOperation,
@@ -30,7 +33,8 @@ export function queryAllKeys(
       const installed = message.keys ?? [];
       for (const each of installed) keys[each] = (keys[each] ?? 0) + 1;
       if (primaryKey !== '') primaryKeys[primaryKey] = (primaryKeys[primaryKey] ?? 0) + 1;
-      // Before Serf 0.9.4 the response did not name the primary key; it is the first one.
+      // List the primary key first. Before Serf 0.9.4, the response did not name the primary key, but already listed it
+      // first.
       rings[from] =
         primaryKey === '' ? installed : [primaryKey, ...installed.filter((each) => each !== primaryKey)];
     }

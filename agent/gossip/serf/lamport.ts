@@ -1,7 +1,10 @@
 /** Serf's Lamport clock: a message has a higher time than every message that its sender knew before. */
 import { wideIntegerMax } from '../../../proto/gossip/go-struct.ts';
 
-/** `time + 1`, but at most the largest time that can be sent; only a hostile member gets that far. */
+/**
+ * Returns `time + 1`, capped at the largest time that can be encoded. Only a hostile member can push the clock that
+ * far.
+ */
 export function timeAfter(time: number): number {
   return Math.min(time, wideIntegerMax - 1) + 1;
 }
@@ -21,7 +24,7 @@ export class LamportClock {
     return time;
   }
 
-  /** A message with this time was received. */
+  /** Advances the clock past the time of a received message. */
   witness(time: number): void {
     if (time >= this.#next) this.#next = timeAfter(time);
   }

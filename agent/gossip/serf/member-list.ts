@@ -15,7 +15,7 @@ import type { Timers } from '../timers.ts';
 export type Status = 'none' | 'alive' | 'leaving' | 'left' | 'failed';
 
 const statuses: readonly Status[] = ['none', 'alive', 'leaving', 'left', 'failed'];
-/** As in Serf's messages. */
+/** The numeric code of each status, as used in Serf's messages. */
 export const statusCode = { none: 0, alive: 1, leaving: 2, left: 3, failed: 4 } as const;
 
 export class SerfMembers {
@@ -23,11 +23,14 @@ export class SerfMembers {
   readonly #records: MemberRecords;
   readonly #timers: Timers;
   #statuses = new Uint8Array(0);
-  /** Lamport time of the last intent about the member. */
+  /** Lamport time of the last intent about each member. */
   #ltimes = new Float64Array(0);
-  /** When the status last changed, on the clock of `Timers.nowMs`. */
+  /** When the status of each member last changed, on the clock of `Timers.nowMs`. */
   #sinceMs = new Float64Array(0);
-  /** Members that the failure detector has removed. */
+  /**
+   * The last known name, address, tags and incarnation of members that the failure detector has removed, but that are
+   * still in this list.
+   */
   readonly #reaped = new Map<number, ReapedNode>();
   readonly failed = new Set<number>();
   readonly leaving = new Set<number>();
@@ -42,12 +45,12 @@ export class SerfMembers {
     this.#timers = options.timers;
   }
 
-  /** With failed and left members. */
+  /** Number of members, including failed and left members. */
   get count(): number {
     return this.#count;
   }
 
-  /** Left, and not about to rejoin. */
+  /** Whether the member has left and has not announced that it is rejoining. */
   hasLeft(number: number): boolean {
     return this.left.has(number) && !this.#returning.has(number);
   }
@@ -58,7 +61,7 @@ export class SerfMembers {
     }
   }
 
-  /** Members that failed or left first, oldest first. */
+  /** Returns the `count` members that failed or left longest ago, oldest first. */
   oldestGone(count: number): number[] {
     const gone = [...this.failed, ...this.left];
     return gone.sort((a, b) => this.sinceMs(a) - this.sinceMs(b)).slice(0, count);
@@ -89,7 +92,9 @@ export class SerfMembers {
     this.#ltimes[number] = ltime;
   }
 
-  /** The member sent a join intent. If it had left, it counts as alive only after its alive message. */
+  /**
+   * Records a join intent. A member that had already left only counts as alive again once its alive message arrives.
+   */
   markRejoining(number: number, ltime: number): void {
     this.setLtime(number, ltime);
     if (this.status(number) === 'leaving') this.setStatus(number, 'alive');
@@ -116,18 +121,25 @@ export class SerfMembers {
     this.#statuses[number] = statusCode.none;
     this.#ltimes[number] = 0;
     this.#reaped.delete(number);
-    // The failure detector may keep it for another half minute, and releases the name then.
+    // Free the member's `MemberRecord`, unless the failure detector still lists the member, which can last another 30
+    // s. In that case `onReaped` frees it later.
     if (!this.#members.has(number)) this.#records.release(record);
   }
 
-  /** The failure detector has removed a member; this list keeps its record. */
+  /**
+   * Called when the failure detector has removed a member. Keeps the member's name, address and tags for as long as the
+   * member stays in Serf's list.
+   */
   onReaped(node: ReapedNode): void {
     const { record } = node;
     if (this.status(record.number) === 'none') this.#records.release(record);
     else this.#reaped.set(record.number, node);
   }
 
-  /** The failure detector has the member again. */
+  /**
+   * Called when the failure detector lists a member again. Drops the copy of the member's data that `onReaped` has
+   * kept.
+   */
   onSeen(number: number): void {
     this.#reaped.delete(number);
   }
@@ -148,7 +160,7 @@ export class SerfMembers {
     };
   }
 
-  /** Reserves space for `count` member numbers. */
+  /** Enlarges the arrays so that they can hold the members numbered 0 to `count` - 1. */
   reserve(count: number): void {
     if (count <= this.#statuses.length) return;
     const length = growCapacity(count - 1);

@@ -1,6 +1,7 @@
 /**
- * Another agent announces the name of this node: the cluster votes on it by a query, as in Serf. This agent stops only if it lost
- * the vote and has just started. An older one keeps the name and reports the conflict.
+ * Resolves a conflict in which another agent announces this node's name. As in Serf, the cluster votes on it with a
+ * query. This agent only stops if it loses the vote and has just started. An agent that has been running longer keeps
+ * the name and reports the conflict.
  */
 import { encodeText } from '../../../proto/gossip/lossless-text.ts';
 import { decodeSerf } from '../../../proto/gossip/serf/serf-codec.ts';
@@ -13,7 +14,7 @@ import type { QueryResult } from '../membership.ts';
 import { conflictQueryName } from './internal-queries.ts';
 import type { Serf } from './serf.ts';
 
-/** An agent gives up its name only within this time after its start. */
+/** How long after its start an agent still gives up its name, and stops, if it loses the vote on a name conflict. */
 const newNodeMs = 60_000;
 const voteIntervalMs = 60_000;
 
@@ -31,7 +32,7 @@ export class ConflictVote {
     this.#startedMs = options.timers.nowMs();
   }
 
-  /** At most once a minute. */
+  /** Starts a vote on who owns the name. At most one vote is started per minute. */
   start(info: NodeInfo): void {
     const { localNode, records, serf, timers } = this.#options;
     const nowMs = timers.nowMs();

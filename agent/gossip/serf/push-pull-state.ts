@@ -22,7 +22,7 @@ export interface StateParts {
   readonly responder: QueryResponder;
 }
 
-/** The part of the state to send. */
+/** Selects which members, and whether the recent events, are included in a push/pull. */
 export interface StateScope {
   readonly includes: (record: MemberRecord) => boolean;
   readonly events: boolean;
@@ -50,13 +50,17 @@ export function encodeState({ clocks, serfMembers, events }: StateParts, scope: 
   });
 }
 
-/** False for an invalid message. `skipOldEvents`: this node has just joined and delivers no older events and queries. */
+/**
+ * Merges Serf's part of a push/pull, and returns false if the message is invalid. Set `skipOldEvents` on a join, so
+ * that events and queries from before the join are not delivered.
+ */
 export function mergeState(parts: StateParts, encoded: Uint8Array, skipOldEvents: boolean): boolean {
   const { message } = decodeSerf(encoded);
   if (message?.type !== 'serf.pushPull') return false;
   const { clocks, events, intents, responder } = parts;
   witness(clocks, message);
-  // As in Serf, the statuses are applied like intents, but they are not passed on.
+  // As in Serf, the member statuses in the push/pull are applied like join and leave intents, but they are not gossiped
+  // on.
   const { leftMembers, statusLtimes } = message;
   const left = new Set(leftMembers);
   for (const node of left) intents.receiveLeft(node, statusLtimes.get(node) ?? 0);
@@ -71,7 +75,10 @@ export function mergeState(parts: StateParts, encoded: Uint8Array, skipOldEvents
   return true;
 }
 
-/** The message has the next times of its sender; the last used ones are one lower. */
+/**
+ * Advances the Lamport clocks to the times in a push/pull. The message contains the times that its sender will use
+ * next, so the last used times are one lower.
+ */
 export function witness(
   { members, events, queries }: SerfClocks,
   state: Pick<SerfPushPull, 'ltime' | 'eventLtime' | 'queryLtime'>,

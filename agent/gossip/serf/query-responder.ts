@@ -21,19 +21,19 @@ interface Slot {
   readonly ids: number[];
 }
 
-/** Queries with the same Lamport time. */
+/** Maximum number of queries that are accepted with the same Lamport time. */
 const idsPerSlotMax = 256;
 const nanosecondsPerMs = 1_000_000;
 
 export interface QueryResponderOptions extends GossipCore {
   readonly clock: LamportClock;
-  /** A query whose filters match this node. */
+  /** Called for each new query whose filters match this node. */
   readonly onQuery: (query: SerfQuery, respond: RespondToQuery) => void;
 }
 
 export class QueryResponder {
   readonly #options: QueryResponderOptions;
-  /** Queries that were received lately, by Lamport time modulo the length. */
+  /** Recently received queries, for detecting duplicates. The index is the Lamport time modulo `recentMessagesMax`. */
   readonly #recent: (Slot | undefined)[] = [];
   #minTime = 0;
 
@@ -41,12 +41,12 @@ export class QueryResponder {
     this.#options = options;
   }
 
-  /** Older queries are ignored from now on. */
+  /** From now on, ignores queries with a Lamport time below `ltime`. */
   ignoreBefore(ltime: number): void {
     this.#minTime = Math.max(this.#minTime, ltime);
   }
 
-  /** True when it was not received before. */
+  /** Handles a query. Returns true if the query is new and should be gossiped on. */
   receive(query: SerfQuery): boolean {
     const { clock, config, onQuery, timers } = this.#options;
     clock.witness(query.ltime);
@@ -127,7 +127,7 @@ export class QueryResponder {
   }
 }
 
-/** An invalid expression matches nothing. */
+/** Tests a text against a regular expression. An invalid expression matches nothing. */
 function matchesRegex(expression: string, text: string): boolean {
   try {
     return compileRegex(expression).test(text);

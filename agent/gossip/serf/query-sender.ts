@@ -1,6 +1,6 @@
 /**
- * Sends queries and collects the responses. A query is broadcast like an event and the responses come back directly. It ends at its
- * timeout, because the number of responses is unknown.
+ * Sends queries and collects the responses. A query is broadcast like a user event, and the responses come back
+ * directly. The query stays open until its timeout, because the number of responses is not known in advance.
  */
 import { ExpectedError } from '../../../proto/errors.ts';
 import {
@@ -17,11 +17,11 @@ import type { GossipCore } from '../gossip-core.ts';
 import type { QueryRequest, QueryResult } from '../membership.ts';
 import type { LamportClock } from './lamport.ts';
 
-/** Without the optional fields the query goes to all members, without acks and with the default timeout. */
+/** A query to send. By default it goes to all members, requests no acks and uses the default timeout. */
 export type QueryOptions = Pick<QueryRequest, 'name' | 'payload'> & Partial<QueryRequest>;
 
 export interface QueryCallbacks {
-  /** Called for each response; true ends the query early. */
+  /** Called for each response. Return true to end the query early. */
   readonly onResponse?: (from: string, payload: Uint8Array) => boolean;
   readonly onDone: (result: QueryResult) => void;
 }
@@ -34,7 +34,7 @@ interface PendingQuery {
   readonly timer: Timer;
 }
 
-/** Own queries that are running at the same time. */
+/** Maximum number of this agent's queries that can be open at the same time. */
 const pendingMax = 256;
 const nanosecondsPerMs = 1_000_000;
 const idMax = 0x8000_0000;
@@ -45,14 +45,17 @@ export interface QuerySenderOptions extends GossipCore {
 
 export class QuerySender {
   readonly #options: QuerySenderOptions;
-  /** By Lamport time, which is different for each query. */
+  /** The open queries, keyed by Lamport time, which is unique among this agent's queries. */
   readonly #pending = new Map<number, PendingQuery>();
 
   constructor(options: QuerySenderOptions) {
     this.#options = options;
   }
 
-  /** Returns the query, which the caller broadcasts. Throws BAD_REQUEST when it is too large, BUSY when too many are running. */
+  /**
+   * Opens a query and returns it for the caller to broadcast. Throws BAD_REQUEST if it is too large, and BUSY if too
+   * many queries are open.
+   */
   start(request: QueryOptions, callbacks: QueryCallbacks): { query: SerfQuery; encoded: Uint8Array } {
     const { clock, config, localNode, random, timers } = this.#options;
     if (this.#pending.size >= pendingMax) {
@@ -97,7 +100,7 @@ export class QuerySender {
       return;
     }
     const { acks, callbacks, responses } = pending;
-    // More names than members can only be forged.
+    // Each member sends at most one ack and one response. Anything beyond that is forged, and is dropped.
     if (acks.size + responses.size > 2 * this.#options.serfMembers.count) return;
     if ((response.flags & responseFlagAck) !== 0) {
       acks.add(response.from);

@@ -5,7 +5,10 @@ import type { GossipCore } from '../gossip-core.ts';
 import type { MemberRecord } from '../members/node-records.ts';
 import type { Intents } from './intents.ts';
 
-/** Leaving takes a few seconds. A member that is still alive after this time does not leave: the intent was wrong or withdrawn. */
+/**
+ * How long a member may stay in the status `leaving`. Leaving takes only a few seconds, so after this time the leave
+ * intent must have been wrong or withdrawn, and the member is set back to alive.
+ */
 const leavingMaxMs = 30_000;
 
 export interface ReapAndReconnectOptions extends GossipCore {

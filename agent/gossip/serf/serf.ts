@@ -1,4 +1,7 @@
-/** Serf's layer above memberlist: intents, user events and queries, and the member list with the status that they give. */
+/**
+ * Serf's layer on top of memberlist: join and leave intents, user events, queries, and the member list with Serf's
+ * statuses.
+ */
 import { queryFlagNoBroadcast, type SerfMessage } from '../../../proto/gossip/messages.ts';
 import { decodeSerf, encodeSerf } from '../../../proto/gossip/serf/serf-codec.ts';
 import type { GossipCore } from '../gossip-core.ts';
@@ -27,7 +30,10 @@ export interface SerfOptions extends GossipCore {
   readonly reconnect: (record: MemberRecord) => void;
 }
 
-/** Members that are removed at once when the list is full, because each time the whole list is sorted. */
+/**
+ * Number of members that are removed at once when the member list is full. They are removed in bulk because finding the
+ * oldest means sorting the list.
+ */
 const reapedAtOnce = 64;
 
 export class Serf {
@@ -98,7 +104,7 @@ export class Serf {
     this.#querySender.stop();
   }
 
-  /** After a restart: events and queries up to these times were delivered before. */
+  /** Restores the Lamport clocks after a restart. Events and queries up to these times are not delivered again. */
   restoreClocks(times: ClockTimes): void {
     this.clocks.members.witness(times.member);
     this.clocks.events.witness(times.event);
@@ -125,7 +131,10 @@ export class Serf {
     this.#report('updated', number);
   }
 
-  /** A member that sent its own dead message has left, even if its leave intent was lost. */
+  /**
+   * Marks a dead member as left or failed. A member that sent its own dead message counts as left, even if its leave
+   * intent was lost.
+   */
   onDead(number: number, evidence: Evidence | null): void {
     const { members, serfMembers } = this.#options;
     const hasLeft = serfMembers.status(number) === 'leaving' || members.state(number) === 'left';
@@ -134,7 +143,7 @@ export class Serf {
     this.#report(status, number, evidence);
   }
 
-  /** The member list is full: removes the members that failed or left first. */
+  /** Makes room in a full member list by removing the members that failed or left longest ago. */
   reapOldest(): void {
     for (const number of this.#options.serfMembers.oldestGone(reapedAtOnce)) this.#reap(number);
   }
@@ -148,7 +157,7 @@ export class Serf {
       return;
     }
     const queue = this.#process(message);
-    // The bytes are passed on unchanged.
+    // Gossip the original bytes on, without encoding the message again.
     if (queue !== null) sender.broadcastSerf(sender.broadcasts[queue], encoded);
   }
 
@@ -161,7 +170,7 @@ export class Serf {
     this.#options.counters.add('serf_states_rejected');
   }
 
-  /** After a join, and when another member says that this node leaves. */
+  /** Broadcasts a join intent for this node: after a join, and to refute a false claim that this node is leaving. */
   broadcastJoin(): void {
     const { localNode, sender, serfMembers } = this.#options;
     const ltime = this.clocks.members.increment();
@@ -170,7 +179,7 @@ export class Serf {
     sender.broadcastSerf(sender.broadcasts.intents, message);
   }
 
-  /** `onSent` is called when the intent was sent often enough. */
+  /** Broadcasts this node's leave intent. `onSent` is called when it has been retransmitted often enough. */
   broadcastLeave(onSent: () => void): void {
     const { localNode, sender } = this.#options;
     sender.broadcastSerf(sender.broadcasts.intents, this.#leaveIntent(localNode.name, false), onSent);
@@ -189,13 +198,16 @@ export class Serf {
       sender.broadcastSerf(sender.broadcasts.intents, encoded);
   }
 
-  /** Throws BAD_REQUEST when the event is too large. */
+  /** Broadcasts a user event. Throws BAD_REQUEST if the event is too large. */
   fireEvent(name: string, payload: Uint8Array, coalesce: boolean): void {
     const { sender } = this.#options;
     sender.broadcastSerf(sender.broadcasts.events, this.events.fire(name, payload, coalesce));
   }
 
-  /** Throws BAD_REQUEST or BUSY. */
+  /**
+   * Broadcasts a query, and also delivers it to this node. Throws BAD_REQUEST if it is too large, and BUSY if too many
+   * queries are open.
+   */
   query(request: QueryOptions, callbacks: QueryCallbacks): void {
     const { query, encoded } = this.#querySender.start(request, callbacks);
     const { sender } = this.#options;
@@ -203,14 +215,14 @@ export class Serf {
     this.#queryResponder.receive(query);
   }
 
-  /** Applies the intent to our own list and returns it encoded. */
+  /** Creates a leave intent, applies it to the local member list, and returns it encoded. */
   #leaveIntent(node: string, prune: boolean): Uint8Array {
     const message = { type: 'serf.leave' as const, ltime: this.clocks.members.increment(), node, prune };
     this.#intents.receive(message);
     return encodeSerf(message);
   }
 
-  /** Returns the queue in which the message has to be passed on; null when it must not be. */
+  /** Applies a message. Returns the broadcast queue through which it must be gossiped on, or null if it must not be. */
   #process(message: SerfMessage): 'intents' | 'events' | 'queries' | null {
     switch (message.type) {
       case 'serf.join':

@@ -6,7 +6,7 @@ import { isExpected } from '../../../proto/errors.ts';
 import type { Endpoint } from '../../../proto/host.ts';
 import { formatAddress, parseAddress } from '../../../proto/text/address.ts';
 
-/** Last used Lamport times; 0 when there was none. */
+/** The last used time of each Lamport clock; 0 if the clock was never used. */
 export interface ClockTimes {
   readonly member: number;
   readonly event: number;
@@ -22,7 +22,7 @@ export interface SnapshotContent {
 export function readSnapshot(text: string): SnapshotContent {
   const alive = new Map<string, Endpoint>();
   let clocks = { member: 0, event: 0, query: 0 };
-  // Without a line feed the last line is incomplete.
+  // Drop whatever follows the last line feed, because that line is incomplete.
   const lines = text.split('\n').slice(0, -1);
   for (const line of lines) {
     const space = line.indexOf(' ');
@@ -59,7 +59,9 @@ export function writeSnapshot({ alive, clocks: { member, event, query } }: Snaps
 
 export const leaveLine = 'leave\n';
 
-/** The name may have spaces; the address comes after the last one. */
+/**
+ * Parses `NAME ADDRESS` from an `alive:` line. The name may contain spaces, so the address starts after the last space.
+ */
 function readAlive(text: string, into: Map<string, Endpoint>): void {
   const space = text.lastIndexOf(' ');
   if (space <= 0) return;

@@ -16,9 +16,12 @@ interface Slot {
   readonly events: { readonly name: string; readonly payload: Uint8Array }[];
 }
 
-/** Serf's hard limit for an event. */
+/** Serf's hard limit for the size of a user event, in bytes. */
 const eventBytesHardMax = 9_216;
-/** Limit for all remembered events. The oldest are dropped, and are ignored if they arrive again. */
+/**
+ * Maximum total size of the remembered events. Beyond it, the oldest events are dropped, and are ignored if they arrive
+ * again.
+ */
 const recentBytesMax = 4 * 1_024 * 1_024;
 
 export interface UserEventsOptions {
@@ -30,7 +33,7 @@ export interface UserEventsOptions {
 
 export class UserEvents {
   readonly #options: UserEventsOptions;
-  /** Events that were received lately, by Lamport time modulo the length. */
+  /** Recently received events, for detecting duplicates. The index is the Lamport time modulo `recentMessagesMax`. */
   #recent: (Slot | undefined)[] = [];
   #recentBytes = 0;
   #hash = 0;
@@ -40,12 +43,15 @@ export class UserEvents {
     this.#options = options;
   }
 
-  /** Older events are ignored from now on. */
+  /** From now on, ignores events with a Lamport time below `ltime`. */
   ignoreBefore(ltime: number): void {
     this.#minTime = Math.max(this.#minTime, ltime);
   }
 
-  /** Delivers the event to this node and returns it encoded. Throws BAD_REQUEST when it is too large. */
+  /**
+   * Creates a user event, delivers it to this node, and returns it encoded for broadcasting. Throws BAD_REQUEST if it
+   * is too large.
+   */
   fire(name: string, payload: Uint8Array, coalesce: boolean): Uint8Array {
     const { clock, config } = this.#options;
     const { userEventBytesMax } = config;
@@ -63,7 +69,7 @@ export class UserEvents {
     return encoded;
   }
 
-  /** True when it was new and was delivered. */
+  /** Delivers a received event unless it is a duplicate, too old or too large. Returns true if it was delivered. */
   receive(event: SerfUserEvent): boolean {
     const { clock, config, counters, onEvent } = this.#options;
     clock.witness(event.ltime);
@@ -84,7 +90,7 @@ export class UserEvents {
     return this.#hash >>> 0;
   }
 
-  /** For a push/pull: other members may have missed them. */
+  /** Returns the remembered events. They are included in a push/pull, because the other member may have missed them. */
   recent(): RecentEvents[] {
     return this.#recent.filter((slot) => slot !== undefined);
   }

@@ -5,14 +5,20 @@ import type { HttpContext } from '../context.ts';
 import { ApiRequest, type RequestParts } from '../request.ts';
 import type { RouteAccess, RouteContext } from '../route.ts';
 
-/** In Consul's order. `Authorization: Basic` is not a token: Prometheus always sends one. */
+/**
+ * Returns the ACL token of a request, looking in Consul's order: `?token`, `X-Consul-Token`, then `Authorization:
+ * Bearer`. `Authorization: Basic` is not treated as a token, because Prometheus always sends that header.
+ */
 export function secretOf({ query, headers }: Pick<ApiRequest, 'query' | 'headers'>): string {
   const header = headers['x-consul-token'];
   const [, bearer = ''] = /^Bearer +(\S+)$/i.exec(headers.authorization ?? '') ?? [];
   return query.get('token') || (typeof header === 'string' ? header.trim() : '') || bearer;
 }
 
-/** Rejects with TOKEN_UNKNOWN for an unknown token, also if the route needs none of its rights. */
+/**
+ * Looks up the rights of the request's ACL token. Rejects with TOKEN_UNKNOWN for an unknown token, even if the route
+ * needs no rights.
+ */
 export async function authenticate(
   { acl }: Pick<HttpContext, 'acl'>,
   parts: RequestParts,
@@ -23,7 +29,10 @@ export async function authenticate(
   return new ApiRequest({ ...parts, token, access: await findAccess(), findAccess });
 }
 
-/** Throws PERMISSION_DENIED. */
+/**
+ * Throws PERMISSION_DENIED if the request lacks the permission that its route declares. Does nothing for routes that
+ * filter their results by permission or that check permissions in their handler.
+ */
 export function authorize(
   needed: RouteAccess,
   request: ApiRequest,
@@ -41,8 +50,9 @@ export function authorize(
 }
 
 /**
- * Whether the connection of a request may leave the budget for callers without credentials: the request has a valid token, or
- * everybody has a right that its route needs, as without access control.
+ * Whether the request's connection is exempt from the limits for unauthenticated connections. It is exempt if the
+ * request has a valid token, or if anonymous clients have a permission that the route needs (as they do when ACLs are
+ * off).
  */
 export function isTrusted(needed: RouteAccess, request: ApiRequest): boolean {
   return (
@@ -55,7 +65,10 @@ export function hasToken({ access }: ApiRequest): boolean {
   return !access.isUnrestricted && access.accessorId !== anonymousId;
 }
 
-/** For a route whose handler finds the name to check in the body. Throws PERMISSION_DENIED if no name would be allowed. */
+/**
+ * Checks permissions before the body is read, for routes whose handler finds the resource name (such as a service name)
+ * in the body. Throws PERMISSION_DENIED if the token lacks the permission for every possible name.
+ */
 export function authorizeForAnyName(needed: RouteAccess, { access }: ApiRequest): void {
   if (typeof needed === 'string' || !('inHandler' in needed)) return;
   const [first] = needed.inHandler;
@@ -63,14 +76,17 @@ export function authorizeForAnyName(needed: RouteAccess, { access }: ApiRequest)
     throw access.denied(first, '');
 }
 
-/** The permissions of which a route needs at least one. */
+/** Lists the permissions that a route declares. A request needs at least one of them. */
 export function permissionsOf(needed: RouteAccess): readonly Permission[] {
   if (needed === 'anyone') return [];
   if (typeof needed === 'string') return [needed];
   return 'filtered' in needed ? needed.filtered : needed.inHandler;
 }
 
-/** The servers check the rights of the client too: an agent cannot give it more than it has. */
+/**
+ * Returns a context whose RPC calls carry the API client's token. The servers then check the client's rights too, so an
+ * agent cannot give a client more rights than its token has.
+ */
 export function forClient(context: RouteContext, { token }: ApiRequest): RouteContext {
   return { ...context, rpc: withToken(context.rpc, token) };
 }

@@ -14,7 +14,10 @@ export type AccessRules = Pick<
 
 export const readMethods = new Set(['GET', 'HEAD', 'OPTIONS']);
 
-/** Returns why the client may not send this request, or null if it may. `path` is decoded. `writes`: whatever its method is. */
+/**
+ * Returns why the client may not send this request, or null if it may. `path` must be URL-decoded. If `writes` is true,
+ * the request counts as a write even with a method such as GET.
+ */
 export function deniedReason(
   request: IncomingMessage,
   path: string,
@@ -28,7 +31,7 @@ export function deniedReason(
   return isWithin(rules.writeNetworks, request.socket.remoteAddress) ? null : 'Access is restricted';
 }
 
-/** `address` is undefined when the client has disconnected. */
+/** Whether `address` is in one of the CIDR `networks`. `address` is undefined when the client has disconnected. */
 function isWithin(networks: readonly string[], address: string | undefined): boolean {
   if (address === undefined) return false;
   const list = new BlockList();
@@ -42,7 +45,10 @@ function isWithin(networks: readonly string[], address: string | undefined): boo
 const tooManyConnections =
   'HTTP/1.1 429 Too Many Requests\r\nContent-Type: text/plain\r\nConnection: close\r\n\r\nYour IP is issuing too many concurrent connections, please rate limit your calls\n';
 
-/** Closes new connections from an address that has reached the limit. */
+/**
+ * Answers a new connection with status 429 and closes it if the client's IP address already has
+ * `limits.http_max_conns_per_client` open connections.
+ */
 export function limitConnections(
   server: Server,
   rules: () => AccessRules,

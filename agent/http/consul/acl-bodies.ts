@@ -1,4 +1,7 @@
-/** Request bodies of `/v1/acl/…`. Loaded with the first request, since the schemas need zod. */
+/**
+ * Request bodies of `/v1/acl/…`. This module is imported only when the first such request arrives, so that the agent
+ * does not load zod earlier than needed.
+ */
 
 import { z } from 'zod';
 import { anonymousId, anonymousSecret } from '../../../proto/acl/access.ts';
@@ -20,7 +23,7 @@ export const text = z.string().optional();
 export const anything = z.unknown().optional();
 const links = z.array(z.strictObject({ id: text, name: text })).optional();
 
-/** Clients send these keys back as they have read them. They have no effect. */
+/** Keys that are accepted but ignored, because clients send back whole objects that they have read. */
 export const ignoredKeys = {
   create_time: anything,
   hash: anything,
@@ -30,7 +33,7 @@ export const ignoredKeys = {
   partition: anything,
 };
 
-/** What tokens and roles can have. */
+/** The policies and identities that both tokens and roles can have. */
 const rightsBody = z.strictObject({
   policies: links,
   service_identities: z
@@ -77,7 +80,7 @@ export const bootstrapBody = z.strictObject({ bootstrap_secret: text });
 
 export const agentTokenBody = z.strictObject({ token: z.string().max(1_024) });
 
-/** In the place of secrets that the servers do not know, because they have only the hash. */
+/** Placeholder that responses show instead of a token's secret. The servers store only a hash of the secret. */
 export const hiddenSecret = '<hidden>';
 
 export const expiryMsMin = 60_000;
@@ -96,13 +99,16 @@ export function parse<Schema extends z.ZodType>(
   }
 }
 
-/** `secret` is '' when the token exists already. */
+/** A token from a request body. `secret` is '' if the request updates an existing token and names no secret. */
 export interface ParsedToken {
   readonly token: TokenInput;
   readonly secret: string;
 }
 
-/** `accessorId` '' creates a token, unless the body names one. */
+/**
+ * Parses a request to create or update a token. `accessorId` comes from the path, and is '' for a new token. A new
+ * token takes its accessor id from the body, or gets a random one.
+ */
 export function parseToken(
   request: ApiRequest,
   accessorId: string,
@@ -128,7 +134,7 @@ export function parseToken(
       ...rightsOf(body),
       roles: linksOf(body.roles),
       local: body.local ?? false,
-      // Neither can be changed later, as in Consul.
+      // As in Consul, the expiry can only be set when the token is created.
       expiresInMs: accessorId === '' ? expiryOf(body.expiration_ttl, body.expiration_time, nowWallMs) : null,
     },
   };
@@ -165,7 +171,10 @@ function expiryOf(ttlMs: number | null | undefined, time: string | null | undefi
   return ms;
 }
 
-/** The id from the path, or a new one if that is ''. */
+/**
+ * Returns the id from the path, or a new random id if the path has none. Throws BAD_REQUEST if the body names a
+ * different id.
+ */
 export function idOf(what: string, inPath: string, inBody: string | undefined, random: Random): string {
   if (!inBody || inBody === inPath) return inPath || makeUuid(random);
   const reason =
@@ -181,7 +190,7 @@ export function validName(what: string, name: string | undefined, lengthMax = 12
   throw error500(`Invalid ${what}: invalid Name. Only alphanumeric characters, '-' and '_' are allowed`);
 }
 
-/** `id` '' creates a policy. */
+/** Converts the request into a command that updates the policy `id`, or creates a policy if `id` is ''. */
 export function parsePolicy(request: ApiRequest, id: string, random: Random): WireBody<'acl.policy.put'> {
   const body = parse(request, 'Policy', policyBody);
   const policy = {
@@ -195,7 +204,7 @@ export function parsePolicy(request: ApiRequest, id: string, random: Random): Wi
   return { kind: 'acl.policy.put', v: 1, create: id === '', policy };
 }
 
-/** `id` '' creates a role. */
+/** Converts the request into a command that updates the role `id`, or creates a role if `id` is ''. */
 export function parseRole(request: ApiRequest, id: string, random: Random): WireBody<'acl.role.put'> {
   const body = parse(request, 'Role', roleBody);
   const role = {
@@ -211,7 +220,7 @@ export function parseAgentToken(request: ApiRequest): string {
   return parse(request, 'Token', agentTokenBody).token;
 }
 
-/** The secret that the client wants for the first token; '' for a random one. */
+/** Returns the secret that the client wants for the bootstrap token, or '' if the client wants a random secret. */
 export function parseBootstrap(request: ApiRequest): string {
   const { bootstrap_secret: secret } = parse(request, 'Bootstrap', bootstrapBody);
   if (secret && !isUuid(secret)) throw error500('Invalid Token: BootstrapSecret is not a valid UUID');

@@ -1,4 +1,7 @@
-/** Request bodies of the routes in `acl-login.ts`. Loaded with the first request, since the schemas need zod. */
+/**
+ * Request bodies of the routes in `acl-login.ts`. This module is imported only when the first such request arrives, so
+ * that the agent does not load zod earlier than needed.
+ */
 
 import { z } from 'zod';
 import { ExpectedError } from '../../../proto/errors.ts';
@@ -19,7 +22,8 @@ export const authMethodBody = z.strictObject({
   description: text,
   max_token_ttl: duration.optional(),
   token_locality: authMethodInput.shape.tokenLocality.optional(),
-  // Checked after the type, so that the error for another type says so.
+  // `config` is validated later, after `type`, so that an unsupported type is reported as such and not as a wrong
+  // `config`.
   config: z.record(z.string(), z.unknown()).optional().describe('With the keys of `Config` in the response.'),
   ...ignoredKeys,
 });
@@ -78,7 +82,10 @@ function parseConfig(given: Record<string, unknown>) {
   throw error500(`Invalid Auth Method: ${reason}`);
 }
 
-/** Creates a rule if the path has no id. `authMethod` is '' if the body has none. */
+/**
+ * Converts the request into a command that updates a binding rule, or creates one if the path has no id. `authMethod`
+ * is '' if the body names no auth method.
+ */
 export function parseBindingRule(request: ApiRequest, random: Random): WireBody<'acl.bindingRule.put'> {
   const body = parse(request, 'BindingRule', bindingRuleBody);
   const bindType = bindTypes.find((type) => type === body.bind_type);

@@ -15,7 +15,8 @@ import { shapeToken } from './acl-shapes.ts';
 const bodies = lazyImport(() => import('./acl-login-bodies.ts'));
 
 export const aclLoginRoutes = defineRoutes(() => import('./acl-login-schemas.ts'), {
-  // The JWT is the proof. A token of the request is ignored: Nomad sends that of its agent.
+  // The JWT in the body authenticates the login. An ACL token in the request is ignored, because Nomad sends its own
+  // agent's token.
   'POST /v1/acl/login': aclRoute('anyone', login),
   'POST /v1/acl/logout': aclRoute({ inHandler: [] }, logout),
   'GET /v1/acl/auth-methods': aclRoute('acl:read', async (_, context) => {
@@ -43,7 +44,7 @@ async function login(request: ApiRequest, { rpc }: RouteContext): Promise<ApiRes
 }
 
 async function logout(request: ApiRequest, { rpc, acl }: RouteContext): Promise<ApiResponse<boolean>> {
-  // A request without a token must not delete `acl.tokens.default`.
+  // Do not fall back to `acl.tokens.default` here, or a logout without a token would delete the default token.
   const secret = secretOf(request);
   if (secret === '') throw new ExpectedError('TOKEN_UNKNOWN');
   await rpc.call('acl.logout', { secret });
@@ -96,7 +97,7 @@ async function showRule(context: RouteContext, id: string): Promise<ApiResponse<
 async function putRule(request: ApiRequest, context: RouteContext): Promise<ApiResponse<BindingRule>> {
   const command = (await bodies()).parseBindingRule(request, context.random);
   const { rule } = command;
-  // A change need not repeat the auth method.
+  // An update may omit the auth method. The rule then keeps its current one.
   rule.authMethod ||= (await read(context)).rules.find(({ id }) => id === rule.id)?.authMethod ?? '';
   await write(context, command);
   return showRule(context, rule.id);

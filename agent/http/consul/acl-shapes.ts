@@ -8,12 +8,12 @@ type AclList = RpcCalls['acl.list']['answer'];
 export type TokenRow = AclList['tokens'][number];
 export type PolicyRow = AclList['policies'][number];
 
-/** Consul omits empty lists. */
+/** Returns `{ [key]: list }`, or an empty object if the list is empty, because Consul omits empty lists. */
 function shownIfFilled(key: string, list: readonly unknown[]): Record<string, unknown> {
   return list.length === 0 ? {} : { [key]: list };
 }
 
-/** The rows to which tokens and roles link. */
+/** The policies and roles that tokens and roles refer to by id. */
 type Linked = Pick<AclList, 'policies' | 'roles'>;
 
 function shapeLinks(ids: readonly string[], rows: Linked[keyof Linked]) {
@@ -49,7 +49,7 @@ export function shapeRole(row: AclRole, linked: Linked): Role {
   };
 }
 
-/** `secret` null: without the key, as in lists. */
+/** Converts a token to Consul's JSON. If `secret` is null, `SecretID` is omitted, as in token lists. */
 export function shapeToken(row: TokenRow, linked: Linked, secret: string | null): Token {
   const content = {
     ...shapeRights(row, linked),

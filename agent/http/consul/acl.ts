@@ -21,7 +21,7 @@ const bodies = lazyImport(() => import('./acl-bodies.ts'));
 
 const managementPolicyId = '00000000-0000-0000-0000-000000000001';
 
-/** Without access control, Consul answers all of them with status 401. */
+/** Defines an ACL route. If ACLs are disabled, the route responds with status 401, as in Consul. */
 export function aclRoute<Body>(access: RouteAccess, handler: Handler<Body>): Route<Body> {
   return {
     access,
@@ -35,7 +35,7 @@ export function aclRoute<Body>(access: RouteAccess, handler: Handler<Body>): Rou
 const schemas = () => import('./acl-schemas.ts');
 
 export const aclRoutes = defineRoutes(schemas, {
-  // Allowed once, before there is any token.
+  // Bootstrap needs no token, because none exists yet. It works only once.
   'PUT /v1/acl/bootstrap': aclRoute('anyone', bootstrap),
   'GET /v1/acl/tokens': aclRoute('acl:read', listTokens),
   'PUT /v1/acl/token': aclRoute('acl:write', (request, context) => putToken(request, context, '')),
@@ -64,7 +64,10 @@ export const aclRoutes = defineRoutes(schemas, {
   ),
 });
 
-/** Body `{"BootstrapSecret": UUID}` or none. With the secret of an existing management token, nothing changes. */
+/**
+ * Creates the first management token. The optional body `{"BootstrapSecret": UUID}` chooses the token's secret. If a
+ * management token with that secret already exists, nothing changes.
+ */
 async function bootstrap(request: ApiRequest, context: RouteContext): Promise<ApiResponse<BootstrapToken>> {
   const { random, rpc } = context;
   const secret = (await bodies()).parseBootstrap(request) || makeSecret(random);
@@ -84,7 +87,7 @@ async function bootstrap(request: ApiRequest, context: RouteContext): Promise<Ap
   return json({ ID: secret, ...shapeToken(row, linked, secret) });
 }
 
-/** Body `{"Token": SECRET}`. */
+/** Sets one of the tokens that the agent itself uses. The body is `{"Token": SECRET}`. */
 async function setAgentToken(request: ApiRequest, { agentTokens }: RouteContext): Promise<ApiResponse> {
   const secret = (await bodies()).parseAgentToken(request);
   if (await agentTokens!.set(request.param, secret)) return empty();
@@ -100,7 +103,10 @@ export async function deleteRow(context: RouteContext, command: AclCommand): Pro
   return json(true);
 }
 
-/** By default without tokens: logins can make them many. */
+/**
+ * Reads the policies and roles from the servers. Tokens are left out by default, because logins can create very many.
+ * Pass `{}` for all tokens, or an `accessorId` for one token.
+ */
 async function read({ rpc }: RouteContext, tokens: { accessorId?: string } = { accessorId: '' }) {
   const { index, ...lists } = await rpc.call('acl.list', tokens);
   return { ...lists, headers: { 'X-Consul-Index': String(index) } };
@@ -111,7 +117,10 @@ function found<Row>(row: Row | undefined): Row {
   return row;
 }
 
-/** Consul has status 403 for unknown tokens and policies, but 404 for other rows. */
+/**
+ * Returns `row`, or throws NOT_FOUND if it is undefined. Consul responds with 403 for unknown tokens and policies, but
+ * with 404 for other ACL objects.
+ */
 export function foundOr404<Row>(what: string, row: Row | undefined): Row {
   if (row === undefined) throw new ExpectedError('NOT_FOUND', `Requested ${what} does not exist`);
   return row;
@@ -140,7 +149,7 @@ async function showToken(request: ApiRequest, context: RouteContext): Promise<Ap
   return json(shapeToken(found(tokens[0]), linked, (await bodies()).hiddenSecret), headers);
 }
 
-/** Every token may read itself. */
+/** Returns the token that the request was sent with. Every token may read itself. */
 async function ownToken(request: ApiRequest, context: RouteContext): Promise<ApiResponse<Token>> {
   const secret = context.acl!.secretFor(secretOf(request));
   if (secret === '') throw new ExpectedError('TOKEN_UNKNOWN');
@@ -148,7 +157,7 @@ async function ownToken(request: ApiRequest, context: RouteContext): Promise<Api
   return json(shapeToken(token, linked, secret), { 'X-Consul-Index': String(index) });
 }
 
-/** `PUT /v1/acl/token/ACCESSOR`, and `/clone` after it. */
+/** Handles `PUT /v1/acl/token/ACCESSOR` and `PUT /v1/acl/token/ACCESSOR/clone`. */
 async function changeToken(request: ApiRequest, context: RouteContext): Promise<ApiResponse<Token>> {
   const [accessorId = '', action = ''] = request.param.split('/');
   if (action === 'clone') return cloneToken(request, context, accessorId.toLowerCase());
@@ -173,7 +182,7 @@ async function writeToken(
   return json(shapeToken(found(tokens[0]), linked, secret));
 }
 
-/** A new token with the same rights; the body may have another description. */
+/** Creates a new token with the same rights as the token `id`. The body may give it another description. */
 async function cloneToken(
   request: ApiRequest,
   context: RouteContext,
@@ -181,7 +190,7 @@ async function cloneToken(
 ): Promise<ApiResponse<Token>> {
   const { random, clock } = context;
   const row = found((await read(context, { accessorId: id })).tokens[0]);
-  // The copy would remain after the auth method is deleted.
+  // Deleting an auth method must delete all tokens from its logins, but a clone of such a token would survive.
   if (row.login !== undefined) throw error500('Cannot clone a token created from an auth method');
   const { token, secret } = (await bodies()).parseToken(request, '', { random, nowWallMs: clock.wallMs() });
   const copy: TokenInput = {
@@ -215,7 +224,7 @@ async function listPolicies(
   return json(policies.map(shapeListedPolicy), headers);
 }
 
-/** By id, or by name after `/v1/acl/policy/name/`. */
+/** Returns one policy by id, or by name if the path begins with `/v1/acl/policy/name/`. */
 async function showPolicy(request: ApiRequest, context: RouteContext): Promise<ApiResponse<Policy>> {
   const { policies, headers } = await read(context);
   const key = request.path.startsWith('/v1/acl/policy/name/') ? 'name' : 'id';
@@ -243,7 +252,7 @@ async function listRoles(request: ApiRequest, context: RouteContext): Promise<Ap
   );
 }
 
-/** By id, or by name after `/v1/acl/role/name/`. */
+/** Returns one role by id, or by name if the path begins with `/v1/acl/role/name/`. */
 async function showRole(request: ApiRequest, context: RouteContext): Promise<ApiResponse<Role>> {
   const linked = await read(context);
   const key = request.path.startsWith('/v1/acl/role/name/') ? 'name' : 'id';

@@ -59,7 +59,10 @@ export const agentCheckRoutes = defineRoutes(schemas, {
   },
 });
 
-/** Responds after the change is on disk: a crash must not undo what the client believes to be done. */
+/**
+ * Wraps a handler so that it responds only after its change is on disk. Otherwise a crash could undo a change that the
+ * client believes is done.
+ */
 export function persisted<Body>(handler: Handler<Body>): Handler<Body> {
   return async (request, context) => {
     const response = await handler(request, context);
@@ -99,7 +102,10 @@ async function register(request: ApiRequest, context: RouteContext): Promise<Api
   return empty();
 }
 
-/** Every API client could run programs on this host, so the operator has to allow it. */
+/**
+ * Throws if a definition runs a program and `enable_script_checks` is off. Script checks let every API client run
+ * programs on this host, so the operator must allow them explicitly.
+ */
 export function rejectScripts(definitions: readonly CheckDefinition[], context: RouteContext): void {
   if (context.config().enableScriptChecks || !definitions.some(({ spec }) => runsPrograms(spec.type))) return;
   throw error500(
@@ -107,7 +113,7 @@ export function rejectScripts(definitions: readonly CheckDefinition[], context: 
   );
 }
 
-/** Succeeds for an unknown check: clients that clean up may deregister twice. */
+/** Deregisters a check. Also succeeds for an unknown check, because clients that clean up may deregister twice. */
 function deregister(request: ApiRequest, context: RouteContext): ApiResponse {
   const id = request.required('CheckID missing', 500);
   requireCheckWrite(request, context, id);

@@ -10,7 +10,9 @@ import { defineRoutes, type RouteContext } from '../route.ts';
 import { shapeLocalCheck, shapeLocalService } from './json-shapes.ts';
 import type { LocalHealth } from './row-schemas.ts';
 
-/** HTTP status by aggregated status. The first one that any check has is that of the service. */
+/**
+ * The HTTP status for each aggregated status, from worst to best. A service has the worst status of any of its checks.
+ */
 const httpStatuses = { maintenance: 503, critical: 503, warning: 429, passing: 200 } as const;
 type AggregatedStatus = keyof typeof httpStatuses;
 
@@ -51,7 +53,7 @@ function respond<Body>(request: ApiRequest, status: number, reason: string, body
   return text(status, status === 404 ? JSON.stringify(reason) : reason, headers);
 }
 
-/** From the checks of the service and those of the node. */
+/** Computes the health of a service from its own checks and the node's checks. */
 function healthOf(service: OwnService, context: RouteContext) {
   const { facts, local } = context;
   const pending = context.config().pendingStatus;

@@ -10,7 +10,10 @@ import type { AgentInfo, AgentSelf } from './agent-schemas.ts';
 import { shapeCoordinate } from './coordinate.ts';
 import { shapeMember } from './json-shapes.ts';
 
-/** Clients read `Config.Datacenter`, `Config.NodeName` and `Member`. The values of `Stats` are strings. */
+/**
+ * Builds the response of `/v1/agent/self`. Clients read `Config.Datacenter`, `Config.NodeName` and `Member`. The values
+ * of `Stats` are strings.
+ */
 export async function agentSelf(context: HttpContext): Promise<AgentSelf> {
   const { facts, membership } = context;
   const coordinate = (await membership.coordinates()).get(facts.node);
@@ -31,7 +34,10 @@ export async function agentSelf(context: HttpContext): Promise<AgentSelf> {
   };
 }
 
-/** `consul debug` requires `EnableDebug`, and Nomad 1.11 reads the others. There are no profiles of Go, no gRPC port and no service mesh. */
+/**
+ * Fields of Consul's `DebugConfig` that other tools need: `consul debug` requires `EnableDebug`, and Nomad 1.11 reads
+ * the rest. The constant values say that rollcall has no Go profiling, no gRPC port and no service mesh.
+ */
 function consulDebugFields({ ports, dnsHosts }: AgentConfig) {
   const addresses = ports.dns === -1 ? [] : dnsHosts.map((host) => formatAddress({ host, port: ports.dns }));
   return {
@@ -43,7 +49,7 @@ function consulDebugFields({ ports, dnsHosts }: AgentConfig) {
   };
 }
 
-/** A setting that contains secrets is hidden as a whole. */
+/** Returns the configuration with "(hidden)" in place of the whole value of each setting that contains secrets. */
 function withoutSecrets(config: AgentConfig): Readonly<Record<string, unknown>> {
   const shown = config.settingTable.map(({ field, secret }) => [
     field,
@@ -150,7 +156,10 @@ export async function agentInfo(context: HttpContext): Promise<AgentInfo> {
     Members: Object.fromEntries(
       states.map((state) => [state, members.filter((member) => member.state === state).length]),
     ),
-    /** Check events by gossip: those of this agent, and those that it received from all agents. */
+    /**
+     * Counts of the events about check status changes that this agent has sent by gossip, and has received by gossip
+     * from all agents.
+     */
     LocalEvents: {
       Sent: sent.sent,
       Omitted: sent.omitted,

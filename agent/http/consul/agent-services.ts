@@ -53,7 +53,8 @@ async function list(
 async function register(request: ApiRequest, context: RouteContext): Promise<ApiResponse> {
   const definition = parseDefinition(request, (await schemas()).parseServiceDefinition);
   request.access.require('service:write', definition.name);
-  // The id may belong to another service, which this one replaces.
+  // Registering with the id of an existing service replaces that service, so the token also needs write access to the
+  // replaced service.
   const replaced = context.local.services().find(({ id }) => id === definition.id);
   if (replaced !== undefined) request.access.require('service:write', replaced.name);
   requireReplacedChecks(request.access, context, definition.checks);
@@ -68,7 +69,7 @@ async function register(request: ApiRequest, context: RouteContext): Promise<Api
   return empty();
 }
 
-/** As Consul does, adds the service's IPv4 address under the tags of its address family. */
+/** Adds a service's IPv4 address as the tagged addresses `lan_ipv4` and `wan_ipv4`, as Consul does. */
 function withTaggedAddresses(definition: ServiceDefinition): ServiceDefinition {
   const { address, port, taggedAddresses } = definition;
   if (!isIPv4(address)) return definition;
@@ -76,7 +77,7 @@ function withTaggedAddresses(definition: ServiceDefinition): ServiceDefinition {
   return { ...definition, taggedAddresses: { lan_ipv4: own, wan_ipv4: own, ...taggedAddresses } };
 }
 
-/** Succeeds for an unknown service: clients that clean up may deregister twice. */
+/** Deregisters a service. Also succeeds for an unknown service, because clients that clean up may deregister twice. */
 function deregister(request: ApiRequest, context: RouteContext): ApiResponse {
   const id = request.required('ServiceID missing', 500);
   requireServiceWrite(request, context, id);
@@ -96,7 +97,10 @@ function maintenance(request: ApiRequest, context: RouteContext): ApiResponse {
   return empty();
 }
 
-/** With `?hash=`, blocks until the service has another hash. */
+/**
+ * Returns one local service. With `?hash=`, the request blocks until the service's `ContentHash` differs from that
+ * value.
+ */
 async function show(
   request: ApiRequest,
   { clock, facts, local }: RouteContext,
@@ -119,7 +123,7 @@ async function show(
   }
 }
 
-/** 16 hexadecimal digits, as in Consul. */
+/** Computes the `ContentHash` of a service: 16 hexadecimal digits, as in Consul. */
 function contentHash(service: OwnService): string {
   return createHash('sha256').update(JSON.stringify(service)).digest('hex').slice(0, 16);
 }

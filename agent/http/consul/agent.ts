@@ -63,7 +63,10 @@ async function members(
   return json(await applyFilter(request, clock, request.has('wan') ? wanMembers(lan) : lan, memberFields));
 }
 
-/** There is no WAN pool. With one datacenter, that of Consul has the servers, under the names `NODE.DATACENTER`. */
+/**
+ * Emulates Consul's WAN member list, because rollcall has no WAN pool. With one datacenter, that list consists of the
+ * servers, named `NODE.DATACENTER`.
+ */
 function wanMembers(lan: readonly ApiMember[]) {
   return lan
     .filter(({ Tags }) => Tags.role === 'consul')
@@ -91,20 +94,24 @@ async function forceLeave(
   const name = request.param;
   const state = membership.members().find((member) => member.name === name)?.state;
   const hasLeft = state === 'left';
-  // The catalog learns of a failure some seconds after gossip. A node that is removed in that time must not keep its certificate.
+  // Force-leave also revokes the certificate of an enrolled node, but normally not while the catalog shows the node as
+  // alive. The catalog learns of a failure a few seconds after gossip does, so revoke anyway if gossip already knows
+  // that the node is gone.
   const evenIfAlive =
     request.has('revoke') || (Boolean(config().enrollment) && ['left', 'failed', undefined].includes(state));
   const isMember = await membership.forceLeave(name, { prune: request.has('prune') });
   const params = { node: name, ...(evenIfAlive && { evenIfAlive }) };
   const retire = () =>
     rpc.call('node.retire', params, { timeoutMs: 3_000 }).catch((error) => {
-      // The next leader learns from gossip that a failed member was removed. With access control it does not believe that.
+      // Without ACLs a failed RPC call is harmless: the next leader learns from gossip that the member was removed.
+      // With ACLs the leader does not trust gossip about removals, so the API client must see the error.
       if (isExpected(error) && isMember && !hasLeft && request.token === undefined)
         return { isRetired: false, isRevoked: false };
       throw error;
     });
   let result = await retire();
-  // With access control nothing else retires the node, so this waits for the catalog to learn of the failure.
+  // With ACLs, only this request can retire the node, that is, tell the servers to stop expecting it back. The catalog
+  // may not have learned of the node's failure yet, so retry for a few seconds.
   const awaitsFailure = state === 'failed' && request.token !== undefined;
   for (let retries = 0; awaitsFailure && !result.isRetired && !result.isRevoked && retries < 4; retries++) {
     await sleep(clock, 1_000, request.signal);
@@ -120,7 +127,7 @@ function maintenance(request: ApiRequest, { local }: RouteContext): ApiResponse 
   return empty();
 }
 
-/** `enable=` of the maintenance endpoints. */
+/** Parses the required `?enable=` parameter of the maintenance endpoints. */
 export function parseEnable(request: ApiRequest): boolean {
   const enable = request.boolean('enable', (value) => `Invalid value for enable: ${JSON.stringify(value)}`);
   if (enable === undefined) throw new ExpectedError('BAD_REQUEST', 'Missing value for enable');

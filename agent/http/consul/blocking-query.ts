@@ -1,6 +1,7 @@
 /**
- * Reads the catalog, keys and sessions with Consul's consistency modes and blocking queries (`?stale`, `?consistent`, `?index=`, `?wait=`). Every response also
- * has the offset of the last event that its rows include: a client that follows the event log from there misses nothing.
+ * Reads the catalog, keys and sessions with Consul's consistency modes and blocking queries (`?stale`, `?consistent`,
+ * `?index=`, `?wait=`). Every response also carries the offset of the last event that its rows reflect, so a client
+ * that follows the event log from that offset misses nothing.
  */
 
 import { anonymousId } from '../../../proto/acl/access.ts';
@@ -28,7 +29,10 @@ import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, type Headers, json } from '../response.ts';
 import { ResponseCache } from './response-cache.ts';
 
-/** Few bodies with this many rows are made at a time: more would need more memory and all finish later. */
+/**
+ * A response with at least this many rows counts as large. Only `largeBodiesMax` large responses are encoded at a time,
+ * because encoding more at once would use more memory and delay every one of them.
+ */
 const manyRows = 2_000;
 const largeBodiesMax = 4;
 const largeBodiesWaitingMax = 1_024;
@@ -38,7 +42,11 @@ export class CatalogReader {
   readonly #table: TableReader<'catalog'>;
   readonly #responses: ResponseCache;
   readonly #largeBodies: Admission;
-  /** A view keeps its rows while only its index rises. */
+  /**
+   * The Raft index at which each rows object was first seen. The response cache uses this index as the version of a
+   * body. When the index of a query rises but its rows do not change, the rows object stays the same, and so the cached
+   * body stays valid.
+   */
   readonly #firstIndexes = new WeakMap<CatalogRows, number>();
 
   constructor(context: HttpContext) {
@@ -52,14 +60,15 @@ export class CatalogReader {
     return this.#context.clock;
   }
 
-  /** See `readTable`. */
+  /** Reads catalog rows, as a blocking query if the request asks for that. See `readTable`. */
   read(request: ApiRequest, query: CatalogQuery, digestOf?: Blocking<CatalogAnswer>['digestOf']) {
     return readTable(this.#table, request, this.#context, query, digestOf);
   }
 
   /**
-   * Like `read`, with `toJson(rows)` as the body. Equal requests with equal rights share the encoded body, so `toJson` may use only the rows,
-   * the parameters of the request, and `pending_status`. The order of `near` may be some seconds old.
+   * Reads catalog rows and responds with `toJson(rows)` as the body. Equal requests with equal rights share one cached
+   * body, so `toJson` may depend only on the rows, the request's parameters and `pending_status`. With `?near`, the
+   * cached order may be a few seconds old.
    */
   async respond<Body>(
     request: ApiRequest,
@@ -68,7 +77,8 @@ export class CatalogReader {
   ): Promise<ApiResponse<Body>> {
     const isCached = isCacheable(request);
     const answer = await this.read(request, query, (found) => {
-      // An empty list of checks gets a new index when its node or service is removed.
+      // The blocking query returns only when this digest changes. An empty list of checks gets a new index when its
+      // node or service is removed, so give empty results a constant digest to keep the query blocking.
       if (!isCached || !showsPart(request, query, found))
         return catalogRows.count(found.rows) === 0 ? '' : undefined;
       return this.#responses
@@ -84,12 +94,12 @@ export class CatalogReader {
     return json<Body>(body, isHit ? { ...headers, 'X-Cache': 'HIT', Age: '0' } : headers);
   }
 
-  /** Additional rows for the same response. Never blocks. */
+  /** Reads additional rows for the same response. Never blocks. */
   readMore(request: ApiRequest, query: CatalogQuery): Promise<CatalogAnswer> {
     return this.#table.query(request, query, readOptions(request));
   }
 
-  /** `?dc=` */
+  /** Throws if `?dc=` names another datacenter. */
   checkDatacenter(request: ApiRequest): void {
     this.rejectOtherDatacenter(request.get('dc'));
   }
@@ -98,7 +108,10 @@ export class CatalogReader {
     checkDatacenter(name, this.#context);
   }
 
-  /** Makes a body in slices. With many rows it may wait, or reject with TOO_MANY_READS. */
+  /**
+   * Encodes a response body in time slices. A large response may have to wait for its turn, or is rejected with
+   * TOO_MANY_READS.
+   */
   encode(request: ApiRequest, rows: CatalogRows, toJson: (rows: CatalogRows) => unknown): Promise<JsonBody> {
     const { clock } = this.#context;
     const encode = async () =>
@@ -112,7 +125,10 @@ export class CatalogReader {
   }
 }
 
-/** Blocks while the index is not higher than `?index=`, and while `digestOf` returns the same as at that index. */
+/**
+ * Runs a read with the request's consistency mode, and adds Consul's response headers. With `?index=`, the read blocks
+ * until the result has a higher index and, if `digestOf` is given, also a different digest than at that index.
+ */
 export async function readTable<Table extends ReadTable>(
   table: TableReader<Table>,
   request: ApiRequest,
@@ -136,12 +152,12 @@ export async function readTable<Table extends ReadTable>(
   return { ...answer, headers: { ...headers, 'X-Consul-Results-Filtered-By-ACLs': 'true' } };
 }
 
-/** Throws unless the name is '' or that of this datacenter. */
+/** Throws if `name` is neither empty nor the name of the agent's datacenter. */
 export function checkDatacenter(name: string, { facts }: Pick<HttpContext, 'facts'>): void {
   if (name !== '' && name !== facts.datacenter) throw error500('No path to datacenter', 'NOT_FOUND');
 }
 
-/** Parameters that do not change the body for the same index. */
+/** Query parameters that only control how the rows are read. They do not change the response body for a given index. */
 const readParams: ReadonlySet<string> = new Set([
   ...['index', 'wait', 'token', 'stale', 'consistent', 'leader', 'cached', 'max_stale', 'dc'],
 ]);
@@ -150,21 +166,31 @@ const readParams: ReadonlySet<string> = new Set([
 const selectionParams = ['passing', 'tag', 'filter', 'node-meta'];
 const cachedParams: ReadonlySet<string> = new Set([...readParams, ...selectionParams, 'near']);
 
-/** Whether the response can stay the same although the rows of its query change. */
+/**
+ * Whether the response shows only part of the query's rows, because of filter parameters or ACLs. Such a response can
+ * stay the same although the rows change.
+ */
 function showsPart(request: ApiRequest, query: CatalogQuery, { rights }: CatalogAnswer): boolean {
   if (selectionParams.some((name) => request.has(name))) return true;
-  // Some clients take a new index of `catalog/services` as the sign that any instance has changed.
+  // A blocking query on `/v1/catalog/services` must return at every change, even if its body stays the same: some
+  // clients take a new index there as the sign that a service instance has changed.
   return query.of !== 'serviceNames' && rights !== allRows && rights !== wholeService;
 }
 
-/** With other parameters, the response may depend on more than the rows of its query. */
+/**
+ * Whether the response may be cached. A request with a parameter outside `cachedParams` is not cached, because its
+ * response may depend on more than the catalog rows that it reads.
+ */
 function isCacheable({ query }: ApiRequest): boolean {
   return [...query.keys()].every((name) => cachedParams.has(name));
 }
 
-/** With the rights that the server has applied: those that this agent knows of the token may be older. */
+/**
+ * Builds the key for the response cache. The key contains the ACL rights with which the server filtered the rows, and
+ * not this agent's cached copy of the token's rights, which may be outdated.
+ */
 function cacheKey({ path, query }: ApiRequest, { rights }: CatalogAnswer): string {
-  // The decoded path can contain `?`.
+  // Encode the path, because a decoded path can contain `?` and could then collide with another key.
   let key = `${rights} ${encodeURIComponent(path)}`;
   for (const [name, value] of query) {
     if (readParams.has(name)) continue;
@@ -188,12 +214,12 @@ export function readOptions(request: ApiRequest): ReadOptions {
   return { mode, maxStaleMs: parsed?.ok ? parsed.ms : null };
 }
 
-/** `?index=`, an unsigned 64-bit number. 0: the query does not block. */
+/** Parses `?index=`, an unsigned 64-bit number. Returns 0 if the query does not block. */
 export function blockingIndex(request: ApiRequest): bigint {
   const value = request.get('index');
   if (value === '') return 0n;
   if (!/^\d{1,20}$/.test(value)) throw new ExpectedError('BAD_REQUEST', 'Invalid index');
-  // Throws if `wait` is wrong.
+  // Called only to validate `?wait=`.
   request.waitMs();
   return BigInt(value);
 }
@@ -204,7 +230,10 @@ const effectiveConsistency: Readonly<Record<ReadMode, string>> = {
   stale: 'stale',
 };
 
-/** As in Consul, up to a sixteenth of the wait is added, so that many queries do not end at once. */
+/**
+ * Returns how long a blocking query waits. As in Consul, it adds a random jitter of up to 1/16, so that many queries do
+ * not end at once.
+ */
 export function blockingWaitMs(request: ApiRequest, random: Random): number {
   return request.waitMs() * (1 + random.unit() / 16);
 }

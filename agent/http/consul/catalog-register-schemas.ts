@@ -22,7 +22,7 @@ const texts = z.record(z.string(), z.string()).optional();
 const anything = z.unknown().optional();
 const number = z.int().optional();
 
-/** Clients send these keys back as they have read them. They have no effect. */
+/** Keys that are accepted but ignored, because clients send back whole objects that they have read. */
 const ignoredKeys = {
   create_index: anything,
   modify_index: anything,
@@ -171,7 +171,10 @@ function serviceOf(input: z.output<typeof serviceInput>): NonNullable<Register['
   };
 }
 
-/** As in Consul, `Passing: 0` means the default weights: current clients always send both keys. */
+/**
+ * Returns the weights of a service. As in Consul, `Passing: 0` selects the default weights, because current clients
+ * send both keys even when they are not set.
+ */
 function weightsOf({ passing = 0, warning = 0 }: z.output<typeof serviceInput>['weights'] = {}) {
   return passing === 0 ? { passing: 1, warning: 1 } : { passing, warning };
 }
@@ -194,16 +197,21 @@ function checkOf(input: z.output<typeof checkInput>, node: string): Register['ch
   };
 }
 
-/** Durations are shown as strings, also if they arrive as nanoseconds. */
+/**
+ * The keys of a check definition that hold durations. They are stored as strings, even if they arrive as nanoseconds.
+ */
 const durationKeys = ['Interval', 'Timeout', 'TTL', 'DeregisterCriticalServiceAfter'];
 
-/** The spelling of the keys in a check definition, by their lower-case spelling. */
+/** Maps each lower-case key of a check definition to its canonical spelling. */
 const spelling = new Map([
   ...Object.keys(catalogDefinition.shape).map((key) => [key.toLowerCase(), key] as const),
   ...durationKeys.map((key) => [`${key}Duration`.toLowerCase(), key] as const),
 ]);
 
-/** Unknown keys are ignored, as in Consul. Throws BAD_REQUEST, which names the field, for a value of the wrong type or size. */
+/**
+ * Validates the `Definition` of a check. Unknown keys are ignored, as in Consul. Throws BAD_REQUEST with the field's
+ * name if a value has the wrong type or size.
+ */
 function definitionOf(given: Readonly<Record<string, unknown>>): CatalogDefinition {
   const entries = Object.entries(given).flatMap(([givenKey, givenValue]) => {
     const key = spelling.get(givenKey.replaceAll('_', '').toLowerCase());

@@ -12,7 +12,10 @@ import { defineRoutes, type RouteContext } from '../route.ts';
 
 const idempotencyKeyLengthMax = 256;
 
-/** Loaded with the first request, since the schemas need zod. */
+/**
+ * The request schemas. They are imported only when the first request arrives, so that the agent does not load zod
+ * earlier than needed.
+ */
 const schemas = lazyImport(() => import('./catalog-register-schemas.ts'));
 
 export const registerRoutes = defineRoutes(schemas, {

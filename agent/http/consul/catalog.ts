@@ -50,7 +50,10 @@ async function nodes(request: ApiRequest, context: RouteContext): Promise<ApiRes
   });
 }
 
-/** The names of all services, each with the tags of its instances. `filter` may use the fields of `/v1/catalog/service`. */
+/**
+ * Lists the names of all services, each with the tags of its instances. `?filter` may use the same fields as on
+ * `/v1/catalog/service`.
+ */
 async function services(
   request: ApiRequest,
   context: RouteContext,
@@ -76,7 +79,7 @@ async function service(
   });
 }
 
-/** An empty list: there is no service mesh, so no service has a proxy. */
+/** Always responds with an empty list, because rollcall has no service mesh and so no service has a proxy. */
 export async function noProxies(
   request: ApiRequest,
   { catalog }: RouteContext,
@@ -109,7 +112,10 @@ async function nodeServices(
   });
 }
 
-/** The `select` of a query from the parameters that its route supports; nothing if the request has none of them. */
+/**
+ * Builds the `select` part of a catalog query, which tells the servers how to filter the rows. Only the request
+ * parameters that are listed in `supported` are used. Returns `{}` if the request has none of these parameters.
+ */
 export function selectionOf(
   request: ApiRequest,
   context: RouteContext,

@@ -34,14 +34,17 @@ function shapeNodeCoordinate([Node, coordinate]: readonly [string, Coordinate]) 
   return { Node, Segment: '', Coord: shapeCoordinate(coordinate) };
 }
 
-/** consul-esm sends the coordinates of nodes that run no agent. They are checked and not stored: `near` uses those from gossip. */
+/**
+ * Validates a coordinate update but does not store it, because `?near` uses only coordinates from gossip. The route
+ * exists for consul-esm, which sends the coordinates of nodes without an agent.
+ */
 async function update(request: ApiRequest): Promise<ApiResponse> {
   const { coord } = await parseBody(request, (await schemas()).coordinateUpdate);
   if (coord.vec.length !== coordinateDimensions) throw error500('incompatible coordinate');
   return empty();
 }
 
-/** The servers of this datacenter: there are no others. */
+/** Returns the coordinates of the servers. The list has one entry, because rollcall knows only its own datacenter. */
 async function datacenters(
   _request: ApiRequest,
   { facts, membership }: RouteContext,
@@ -75,8 +78,8 @@ async function node(request: ApiRequest, context: RouteContext): Promise<ApiResp
 }
 
 /**
- * `near=NODE`: sorts rows by the estimated round-trip time from that node; `_agent` is this one. Nodes without a coordinate come last. For
- * an unknown node the order does not change.
+ * Implements `?near=NODE`: sorts rows by the estimated round-trip time from that node. `_agent` means this agent's
+ * node. Nodes without a coordinate come last. If NODE is unknown, the order does not change.
  */
 export async function sortByDistance<Row>(
   request: ApiRequest,

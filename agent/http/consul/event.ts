@@ -52,7 +52,10 @@ async function fire(request: ApiRequest, context: RouteContext): Promise<ApiResp
   });
 }
 
-/** Blocks while the newest event is the one that the client has already (`?index=`). */
+/**
+ * Lists the recent user events. With `?index=`, the request blocks while the newest event is the one that the client
+ * already knows.
+ */
 async function list(request: ApiRequest, context: RouteContext): Promise<ApiResponse<ApiUserEvent[]>> {
   const { clock, userEvents } = context;
   context.catalog.checkDatacenter(request);
@@ -72,7 +75,7 @@ async function list(request: ApiRequest, context: RouteContext): Promise<ApiResp
   }
 }
 
-/** With `?coalesce`, Serf's event handlers may combine several events with this name. */
+/** Sends a plain Serf user event. With `?coalesce`, Serf's event handlers may combine several events with this name. */
 async function fireSerfEvent(request: ApiRequest, context: RouteContext): Promise<ApiResponse<SerfEvent>> {
   const name = request.required('Missing name');
   const reserved = [ownEventPrefix, consulPrefix].find((prefix) => name.startsWith(prefix));
@@ -91,7 +94,7 @@ async function send(
   coalesce: boolean,
 ): Promise<void> {
   try {
-    // Copied, because a view would take the whole buffer of the request to the gossip thread.
+    // Copy the payload: posting a view to the gossip thread would clone the whole underlying buffer.
     await membership.fireEvent({ name, payload: new Uint8Array(payload), coalesce });
   } catch (error) {
     if (!isExpected(error, 'BAD_REQUEST')) throw error;

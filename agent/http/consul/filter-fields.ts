@@ -1,4 +1,7 @@
-/** `filter=` for what only the agent knows. The servers filter the catalog. */
+/**
+ * Applies `?filter=` to data that only the agent has, such as its members. Catalog rows are filtered by the servers
+ * instead.
+ */
 import { compileFilter, type Fields } from '../../../proto/filter/filter.ts';
 import { TimeSlices } from '../../../proto/filter/time-slices.ts';
 import type { Clock } from '../../../proto/host.ts';
@@ -18,7 +21,7 @@ export const memberFields: Fields = {
   DelegateCur: 'number',
 };
 
-/** CPU time for the filter of one request. */
+/** Maximum CPU time that the filter of one request may use. */
 const filterMsMax = 10_000;
 
 /** Returns the rows that match the request's filter. Rejects with BAD_REQUEST if the filter is wrong or takes too much CPU time. */

@@ -44,7 +44,11 @@ export const healthRoutes = defineRoutes(schemas, {
   },
 });
 
-/** Checks that are stale or pending have one of Consul's statuses for its clients (`consulStatus`), so they are selected too. */
+/**
+ * Lists the checks with a given status. rollcall has two statuses that Consul lacks: `pending` (no result yet) and
+ * `stale` (result too old). The API shows each of them as one of Consul's statuses (`consulStatus`), so the query must
+ * also select the pending and stale checks that appear under the wanted status.
+ */
 function state(request: ApiRequest, context: RouteContext): Promise<ApiResponse<readonly ApiCheck[]>> {
   const wanted = request.required('Missing check state');
   if (wanted === 'any') return checks(request, context, { of: 'checks' });

@@ -1,4 +1,7 @@
-/** `/v1/agent/host`: this host, with Consul's keys. `consul debug` saves it. */
+/**
+ * Builds the response of `/v1/agent/host`: memory, CPUs and disk of this host, with Consul's keys. `consul debug` saves
+ * it.
+ */
 import { statfs } from 'node:fs/promises';
 import os from 'node:os';
 
@@ -27,7 +30,7 @@ export async function hostInfo() {
       inodesTotal: files,
       inodesFree: ffree,
     },
-    /** Nanoseconds. */
+    /** Time that collecting this data took, in nanoseconds. */
     CollectionTime: Math.round((performance.now() - startMs) * 1e6),
     Errors: null,
   };

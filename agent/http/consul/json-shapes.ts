@@ -1,4 +1,7 @@
-/** The agent's own checks and services, and members, in the JSON form of Consul. `proto/schema/consul-shapes.ts` has the rows of the catalog. */
+/**
+ * Converts gossip members, and the agent's own checks and services, to Consul's JSON. Catalog rows are converted in
+ * `proto/schema/consul-shapes.ts`.
+ */
 
 import type { OwnService } from '../../../proto/schema/catalog.ts';
 import { rollcallStatus, shapeWeights, withTaggedAddresses } from '../../../proto/schema/consul-shapes.ts';
@@ -11,7 +14,10 @@ import type { CheckRun, LocalCheck } from '../../local/types.ts';
 import type { ApiCheckRun } from './agent-checks-schemas.ts';
 import type { ApiLocalCheck, ApiLocalService, ApiMember } from './row-schemas.ts';
 
-/** The agent's own checks have an interval and a timeout, but no indexes. */
+/**
+ * Converts one of the agent's own checks to JSON. Unlike a catalog check, it has an interval and a timeout, and its
+ * indexes are 0.
+ */
 export function shapeLocalCheck(check: LocalCheck, node: string, pending: PendingStatus): ApiLocalCheck {
   return {
     Node: node,
@@ -37,7 +43,10 @@ export function shapeLocalCheck(check: LocalCheck, node: string, pending: Pendin
   };
 }
 
-/** One run of a check, and the status of the check before and after it. Consul has no such response. */
+/**
+ * Converts one run of a check to JSON: its result, and the check's status before and after the run. Consul has no such
+ * response.
+ */
 export function shapeRun(
   id: string,
   { result, durationMs, from, to }: CheckRun,
@@ -60,7 +69,10 @@ export function shapeRun(
   };
 }
 
-/** For `/v1/agent/…`: `Meta` is never null, and there are no indexes. */
+/**
+ * Converts one of the agent's own services to JSON. Unlike in the catalog, `Meta` is never null, and there are no
+ * indexes.
+ */
 export function shapeLocalService(service: OwnService, datacenter: string): ApiLocalService {
   return withKeys(service.kind === '' ? {} : { Kind: service.kind }, {
     ID: service.id,
@@ -76,7 +88,7 @@ export function shapeLocalService(service: OwnService, datacenter: string): ApiL
   });
 }
 
-/** Serf's numbers. Serf has no state for suspects: they count as alive. */
+/** Serf's status number for each member state. Serf has no status for suspect members, so they count as alive. */
 const memberStatus = { alive: 1, suspect: 1, leaving: 2, left: 3, failed: 4 } as const;
 
 export function shapeMember(member: Member): ApiMember {
@@ -104,8 +116,8 @@ export function shapeMember(member: Member): ApiMember {
 }
 
 /**
- * The tags of a server as Consul's servers have them, in addition to its own. Gossip does not have them: a Consul leader would treat the
- * server as one of its own.
+ * Returns a member's tags for the API. For a server, it adds the tags that Consul servers have. These tags are not
+ * gossiped, because a real Consul leader would then treat the server as a Consul server.
  */
 function consulTags({ tags }: Member): Readonly<Record<string, string>> {
   const { rc_port: port, rc_expect: expect = '0' } = tags;

@@ -1,6 +1,6 @@
 /**
- * `/v1/operator/keyring`: one operation on the gossip keys of all members, as in Consul. `/v1/agent/key-rotation`: this agent replaces the key
- * with all necessary operations.
+ * `/v1/operator/keyring` runs one operation on the gossip keys of all members, as in Consul. With
+ * `/v1/agent/key-rotation`, this agent runs all the operations needed to replace the gossip key.
  */
 import { ExpectedError, isExpected } from '../../../proto/errors.ts';
 import type { KeyReport, KeyringOperation } from '../../../proto/gossip/keyring-operations.ts';
@@ -40,13 +40,16 @@ export const keyringRoutes = defineRoutes(schemas, {
   },
 });
 
-/** With `?rings`, also the keys of each member, its primary key first. */
+/**
+ * Lists the gossip keys in the cluster. With `?rings`, the response also has the keys of each member, primary key
+ * first.
+ */
 async function list(request: ApiRequest, context: RouteContext): Promise<ApiResponse<Keyrings[]>> {
   parseRelayFactor(request);
   request.boolean('local-only', (value) => `Bad request: Error parsing local-only: ${JSON.stringify(value)}`);
   const report = await context.keys('list', '', request.token);
   rejectFailures(report, context);
-  // Members without a response are named, and the keys of the others are returned.
+  // Members that did not respond do not fail the request. They are listed in `Messages`.
   const messages = Object.fromEntries(report.silent.map((name) => [name, 'no answer']));
   return json([
     {
@@ -79,7 +82,10 @@ async function changeKeys(
   throw lanError(`${succeeded}/${members} nodes reported success`, context, reasons);
 }
 
-/** Body `{"Key": base64}`, or `{}` for a new random key. `?resume` continues an interrupted rotation. */
+/**
+ * Starts a key rotation. The body is `{"Key": base64}`, or `{}` for a new random key. `?resume` continues an
+ * interrupted rotation.
+ */
 async function startRotation(
   request: ApiRequest,
   { keyRotation }: RouteContext,

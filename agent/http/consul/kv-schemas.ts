@@ -30,7 +30,7 @@ const operationInput = z.strictObject({
     ),
   key: text.optional(),
   value: text.optional().describe('Base64.'),
-  // A string after `quoteFlags`.
+  // `quoteFlags` turns this number into a string before parsing, so that all 64 bits survive.
   flags: z.union([z.number(), text]).optional(),
   index: z.number().nonnegative().optional(),
   session: text.optional(),
@@ -90,7 +90,7 @@ export const operations = {
   },
 } satisfies Operations;
 
-/** Throws BAD_REQUEST, or TOO_LARGE for too many operations. */
+/** Parses the body of `/v1/txn`. Throws BAD_REQUEST, or TOO_LARGE for too many operations. */
 export function parseOperations(body: Buffer): KeyOperation[] {
   const value = tryParseJson(quoteFlags(body.toString()));
   if (!Array.isArray(value)) throw unreadable('expected a JSON list of operations');
@@ -109,7 +109,8 @@ export function parseOperations(body: Buffer): KeyOperation[] {
     const { verb = '', key = '', index = 0, session = '' } = kv;
     const flags = parseUint64(String(kv.flags ?? 0));
     if (flags === null) throw unreadable(`operation ${at}: Flags must be an unsigned 64-bit number`);
-    // Decoding skips what is not base64, so the value would silently be another one.
+    // Node.js silently skips invalid base64 characters, which would store a different value. Encode the value again to
+    // detect that.
     const written = (kv.value ?? '').replace(/[\r\n]/g, '');
     const value = Buffer.from(written, 'base64').toString('base64');
     if (value !== written) throw unreadable(`operation ${at}: Value: illegal base64 data`);

@@ -15,7 +15,10 @@ import { type ApiResponse, type Headers, json, stream } from '../response.ts';
 import { defineRoutes, type RouteContext } from '../route.ts';
 import { checkDatacenter, readOptions, readTable } from './blocking-query.ts';
 
-/** Loaded with the first transaction, since the schemas need zod. */
+/**
+ * The request schemas. They are imported only when the first transaction arrives, so that the agent does not load zod
+ * earlier than needed.
+ */
 const schemas = lazyImport(() => import('./kv-schemas.ts'));
 
 export const kvRoutes = defineRoutes(schemas, {
@@ -36,7 +39,9 @@ export const kvRoutes = defineRoutes(schemas, {
   },
 });
 
-/** Browsers must not run a value as a page of this address. */
+/**
+ * Headers for `?raw` responses. They keep a browser from running a stored value as a web page with the agent's origin.
+ */
 const rawHeaders = {
   'Content-Type': 'text/plain',
   'X-Content-Type-Options': 'nosniff',
@@ -46,10 +51,11 @@ const rawHeaders = {
 async function read(request: ApiRequest, context: RouteContext): Promise<ApiResponse> {
   const of = request.has('keys') ? 'names' : request.has('recurse') ? 'tree' : 'key';
   const key = of === 'key' ? request.required('Missing key name') : request.param;
-  // Consul accepts this spelling of its first releases too.
+  // Consul also accepts the misspelling `seperator` from its first releases.
   const separator = of === 'names' ? request.get('separator') || request.get('seperator') : '';
   const query: KeyQuery = { of, key, separator };
-  // The index of a result can also rise for keys that the token may not read, and when old deletions are forgotten.
+  // The digest keeps the query blocking until the visible keys really change. The index is not enough for that: it also
+  // rises when a key changes that the token may not read, and when the servers drop the tombstones of deleted keys.
   const { rows, headers } = await readTable(context.readers.kv, request, context, query, ({ rows }) =>
     of === 'key' ? `${rows.entries[0]?.modifyIndex}` : rows.digest,
   );
@@ -101,7 +107,8 @@ async function write(
   checkDatacenter(request.get('dc'), context);
   const [error] = (await sendWrite(context, [operation])).errors;
   if (error?.kind === 'denied') throw new ExpectedError('PERMISSION_DENIED', error.what);
-  // Without Consul's `rpc error making call`: Patroni looks at the beginning of the text.
+  // Leave out Consul's prefix `rpc error making call`, because Patroni (a Consul client for PostgreSQL failover)
+  // matches the beginning of the message.
   if (error?.kind === 'invalid') throw error500(error.what);
   return json<boolean>(error === undefined ? yes : no);
 }
@@ -141,7 +148,7 @@ async function transact(request: ApiRequest, context: RouteContext): Promise<Api
   return { ...(await jsonWithFlags(request, clock, body, headers ?? {})), status: isDone ? 200 : 409 };
 }
 
-/** `Flags` becomes a number in `jsonWithFlags`. */
+/** Converts a key to Consul's JSON. `Flags` is still a string here; `jsonWithFlags` writes it as a number. */
 function pairOf({ lockIndex, key, flags, value, session, createIndex, modifyIndex }: KeyRow) {
   return {
     LockIndex: lockIndex,
@@ -163,7 +170,7 @@ async function jsonWithFlags(
   return json<never>(await encodeJson(clock, body, request.has('pretty'), unquoteFlags), headers);
 }
 
-/** '0' if the parameter is missing. */
+/** Parses a query parameter as an unsigned 64-bit number and returns its digits, or '0' if the parameter is missing. */
 function uint64(request: ApiRequest, name: string): string {
   const text = request.get(name);
   const digits = request.has(name) ? parseUint64(text) : '0';

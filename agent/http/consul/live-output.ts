@@ -9,21 +9,30 @@ import { shapeCheck } from '../../../proto/schema/consul-shapes.ts';
 import type { HttpContext } from '../context.ts';
 import type { ApiRequest } from '../request.ts';
 
-/** Agents that are asked for one response; further checks keep the output from the catalog. */
+/**
+ * Maximum number of agents that are asked for their newest check outputs for one response. The checks of any further
+ * agents keep the output from the catalog.
+ */
 const agentsMax = 256;
 const concurrentCallsMax = 32;
-/** For all agents together. */
+/** Total time to wait for the outputs of all agents. */
 const timeoutMs = 3_000;
 
 type Outputs = RpcCalls['agent.output']['answer']['outputs'];
 type CheckJson = ReturnType<typeof shapeCheck> & { OutputLive?: boolean; OutputTime?: string };
 
-/** Whether `filter` may refer to the newest outputs. The servers do not have them, so this agent has to apply it. */
+/**
+ * Whether the request combines `?output=live` with a `?filter` that may refer to the output. The servers do not know
+ * the newest outputs, so this agent must then apply the filter itself.
+ */
 export function filtersLiveOutput(request: ApiRequest): boolean {
   return request.get('output') === 'live' && request.get('filter').includes('Output');
 }
 
-/** Returns the function that converts the checks of a response to JSON. Rejects with BAD_REQUEST for another value of `output`. */
+/**
+ * Returns a function that converts the checks of a response to JSON, with live outputs if the request asks for them.
+ * Rejects with BAD_REQUEST if `?output` has a value other than `live`.
+ */
 export async function checkSerializer(
   request: ApiRequest,
   rows: readonly CheckRow[],
@@ -45,7 +54,7 @@ export async function checkSerializer(
   };
 }
 
-/** By node. */
+/** Asks the agents for the newest outputs of these checks. Returns the outputs by node name. */
 async function fetchOutputs(
   rows: readonly CheckRow[],
   context: HttpContext,

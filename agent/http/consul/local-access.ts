@@ -1,4 +1,7 @@
-/** Rights for the services and checks of this host, as in Consul: a check of a service belongs to the service, all others to the node. */
+/**
+ * Permission checks for the services and checks of this host. As in Consul, a service's check needs the rights for that
+ * service, and every other check needs the rights for the node.
+ */
 import { type Access, anonymousId, anonymousSecret } from '../../../proto/acl/access.ts';
 import type { CheckDefinition } from '../../../proto/schema/definitions.ts';
 import type { ApiRequest } from '../request.ts';
@@ -6,7 +9,7 @@ import type { RouteContext } from '../route.ts';
 
 type Context = Pick<RouteContext, 'facts' | 'local'>;
 
-/** Throws PERMISSION_DENIED. */
+/** Throws PERMISSION_DENIED unless the request may change the local service with this id. */
 export function requireServiceWrite({ access }: ApiRequest, { local }: Context, id: string): void {
   if (access.isUnrestricted) return;
   const service = local.services().find((own) => own.id === id);
@@ -14,7 +17,7 @@ export function requireServiceWrite({ access }: ApiRequest, { local }: Context, 
   else access.require('service:write', service.name);
 }
 
-/** Throws PERMISSION_DENIED. */
+/** Throws PERMISSION_DENIED unless the request may change the local check with this id. */
 export function requireCheckWrite({ access }: ApiRequest, context: Context, id: string): void {
   if (access.isUnrestricted) return;
   const check = context.local.checks().find((own) => own.id === id);
@@ -22,14 +25,18 @@ export function requireCheckWrite({ access }: ApiRequest, context: Context, id: 
   else requireOwnerWrite(access, context, check.serviceId);
 }
 
-/** The right to report a result or to run the check, for which a `check` rule is enough. Throws PERMISSION_DENIED. */
+/**
+ * Throws PERMISSION_DENIED unless the request may run the check or report its result. Either `check:write` for this
+ * check id or the right to change the check is enough.
+ */
 export function requireCheckUpdate(request: ApiRequest, context: Context, id: string): void {
   if (!request.access.allows('check:write', id)) requireCheckWrite(request, context, id);
 }
 
 /**
- * New checks replace those with the same ids, which may have other owners. A fleet check belongs to the node, also if it checks a
- * service. Throws PERMISSION_DENIED.
+ * Throws PERMISSION_DENIED unless the token may change the existing checks that `added` would replace. A new check
+ * replaces the check with the same id, which may belong to another service. Replacing a fleet check (a check that
+ * `rollcall apply` has stored for many hosts) needs `node:write`, even if the check belongs to a service.
  */
 export function requireReplacedChecks(
   access: Access,
@@ -45,7 +52,10 @@ export function requireReplacedChecks(
     requireOwnerWrite(access, context, owner);
 }
 
-/** The right to add a check to this service, or to the node if `serviceId` is ''. */
+/**
+ * Throws PERMISSION_DENIED unless the token may change the checks of this service, or the checks of the node if
+ * `serviceId` is ''.
+ */
 export function requireOwnerWrite(access: Access, { facts, local }: Context, serviceId: string): void {
   if (access.isUnrestricted) return;
   const service = local.services().find(({ id }) => id === serviceId);
@@ -53,12 +63,19 @@ export function requireOwnerWrite(access: Access, { facts, local }: Context, ser
   else access.require('service:write', service.name);
 }
 
-/** A client with a token may remove something twice; the second time, its name is not known any more. */
+/**
+ * Checks the permission for a service or check id that the agent does not know. Only the anonymous token is checked,
+ * and every real token passes. A client may deregister something twice, and the second time the agent cannot look up
+ * the service name that the permission depends on.
+ */
 function refuseAnonymous(access: Access, id: string): void {
   if (access.accessorId === anonymousId) access.require('service:write', id);
 }
 
-/** An alias check reads other checks, so it keeps the token that registers it. No other check needs one. */
+/**
+ * Stores the request's token in an alias check, which needs it to read other checks. Other check types are returned
+ * unchanged.
+ */
 export function withAliasToken({ token }: ApiRequest, check: CheckDefinition): CheckDefinition {
   if (token === undefined || check.spec.type !== 'alias') return check;
   return { ...check, token: token || anonymousSecret };

@@ -20,17 +20,19 @@ export const metricRoutes = defineRoutes(schemas, {
   'GET /v1/agent/metrics': { access: 'agent:read', handler: metrics },
 });
 
-/** Most agents never get such a request. */
+/** Loaded on demand, because most agents are never asked for metrics. */
 const agentPart = lazyImport(() => import('../metrics/agent-metrics.ts'));
 const clusterPart = lazyImport(() => import('../metrics/cluster-metrics.ts'));
 
 async function readableMetrics({ access }: ApiRequest, context: RouteContext): Promise<Metric[]> {
   const [{ agentMetrics }, { clusterMetrics }] = await Promise.all([agentPart(), clusterPart()]);
-  // Only a leader has these, in its own process. Counts of the rows that the token may read would hide failures from alert rules.
+  // Only the leader has cluster metrics. They are read with the agent's own token and not with the API client's,
+  // because totals over only the rows that the client may read would hide failures from alert rules.
   const cluster = await clusterMetrics({ rpc: context.agentRpc, raftStatus: context.raftStatus });
   const all = [...(await agentMetrics(context)), ...cluster];
   if (access.readsAll) return all;
-  // `agent:read` covers this node. The leader also has values of all other nodes.
+  // `agent:read` covers only this node. The leader's metrics about other nodes and about services need their own read
+  // permissions.
   const isReadable = ({ labels: { node, service } }: MetricValue) =>
     (!node || node === context.facts.node || access.allows('node:read', node)) &&
     (!service || access.allows('service:read', service));
@@ -51,7 +53,7 @@ async function metrics(request: ApiRequest, context: RouteContext): Promise<ApiR
       return values.map(({ labels, value }) => ({ Name, Value: value, Labels: labels }));
     }),
   );
-  // In the format of Go.
+  // Format the timestamp as Go does.
   const [date, time] = new Date(context.clock.wallMs()).toISOString().split(/[T.]/);
   const Timestamp = `${date} ${time} +0000 UTC`;
   return json({ Timestamp, Gauges, Points: [], Counters: [], Samples: [] });

@@ -17,7 +17,7 @@ export const monitorRoutes = defineRoutes(schemas, {
   'GET /v1/agent/monitor': { access: 'agent:read', handler: monitor },
 });
 
-/** How often the token of an open stream is checked again. */
+/** Interval at which an open log stream checks again that its ACL token is valid and has the permission. */
 const recheckMs = 5_000;
 
 const levels = new Map<string, LogLevel>([
@@ -29,7 +29,7 @@ const levels = new Map<string, LogLevel>([
   ['error', 'error'],
 ]);
 
-/** With `?logjson`, each line is a JSON object. */
+/** Streams the agent's log. With `?logjson`, each line is a JSON object. */
 function monitor(request: ApiRequest, { followLog, clock, facts }: RouteContext): ApiResponse {
   const name = request.get('loglevel') || 'info';
   const level = levels.get(name.toLowerCase());
@@ -53,7 +53,10 @@ function monitor(request: ApiRequest, { followLog, clock, facts }: RouteContext)
   });
 }
 
-/** Omits messages while the client reads too slowly, so that the agent does not have to keep them. */
+/**
+ * Returns a function that writes log records to the response. It drops records while the client reads too slowly, so
+ * that the agent does not have to buffer them.
+ */
 function lineWriter(response: ServerResponse, format: (record: LogRecord) => string) {
   let omitted = 0;
   return (record: LogRecord) => {
@@ -70,7 +73,10 @@ function lineWriter(response: ServerResponse, format: (record: LogRecord) => str
   };
 }
 
-/** `2026-11-22T00:36:13.380Z [INFO]  agent: joined: member=web-2`, with control characters replaced. */
+/**
+ * Formats a record like `2026-11-22T00:36:13.380Z [INFO]  agent: joined: member=web-2`. Control characters become
+ * spaces.
+ */
 function textLine({ level, time, msg, node: _node, ...fields }: LogRecord): string {
   const values = Object.entries(fields).map(([key, value]) => ` ${key}=${JSON.stringify(value)}`);
   const details = values.length === 0 ? '' : `:${values.join('')}`;

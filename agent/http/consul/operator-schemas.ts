@@ -5,7 +5,10 @@ import { count, text } from '../openapi/fields.ts';
 import type { JsonOf, Operations } from '../openapi/operation.ts';
 import { blocking } from '../openapi/parameters.ts';
 
-/** With the defaults of `server/leader/autopilot.ts`. Keys of its enterprise version have no effect. */
+/**
+ * Request body with the autopilot configuration. The defaults are those of `server/leader/autopilot.ts`. Keys of Consul
+ * Enterprise are accepted but ignored.
+ */
 export const autopilotConfig = z.strictObject({
   cleanup_dead_servers: z.boolean().default(true),
   last_contact_threshold: duration.default(500),

@@ -1,4 +1,7 @@
-/** `/v1/operator/…`: the servers and their Raft configuration. Consul has no endpoint that promotes a learner. */
+/**
+ * `/v1/operator/…`: the servers and their Raft configuration. `raft/voter`, which promotes a learner, does not exist in
+ * Consul.
+ */
 import { ExpectedError, isExpected, messageOf } from '../../../proto/errors.ts';
 import { lazyImport } from '../../../proto/lazy-import.ts';
 import { consulServiceName } from '../../../proto/schema/constants.ts';
@@ -53,7 +56,7 @@ export const operatorRoutes = defineRoutes(schemas, {
   },
 });
 
-/** Rejects requests for another datacenter. */
+/** Wraps a handler so that it rejects requests whose `?dc=` names another datacenter. */
 export function withDatacenterCheck<Body>(handler: Handler<Body>): Handler<Body> {
   return (request, context) => {
     context.catalog.checkDatacenter(request);
@@ -99,7 +102,7 @@ async function transferLeader(
   return json({ Success: true });
 }
 
-/** Status 429 if a server is unhealthy, as in Consul. */
+/** Reports the health of the servers. Responds with status 429 if a server is unhealthy, as Consul does. */
 async function health(_request: ApiRequest, context: RouteContext): Promise<ApiResponse<AutopilotHealth>> {
   const body = await serverHealth(context);
   return json(body, {}, body.Healthy ? 200 : 429);
@@ -107,7 +110,8 @@ async function health(_request: ApiRequest, context: RouteContext): Promise<ApiR
 
 async function serverHealth({ rpc, membership }: RouteContext) {
   const { servers, failureTolerance, term } = await rpc.call('server.health', {});
-  // A renamed server is a member under both names. The reachable one comes last, so the map contains it.
+  // A renamed server appears in the gossip member list under both names, with the same node id. Sort reachable members
+  // last, so that their entries overwrite the outdated ones in the map.
   const members = membership.members().toSorted((a, b) => Number(isReachable(a)) - Number(isReachable(b)));
   const versions = new Map(members.map((member) => [member.tags.id, member.tags.build]));
   return {
@@ -130,7 +134,7 @@ async function serverHealth({ rpc, membership }: RouteContext) {
   };
 }
 
-/** The same data as `health`, in the form of Consul 1.9 and newer. */
+/** Returns the same data as `/v1/operator/autopilot/health`, in the format of Consul 1.9 and newer. */
 async function autopilotState(
   _request: ApiRequest,
   context: RouteContext,
@@ -150,7 +154,7 @@ async function autopilotState(
   });
 }
 
-/** Numbers of nodes, services and instances. */
+/** Returns the numbers of nodes, services and service instances. */
 async function usage(request: ApiRequest, { catalog, facts }: RouteContext): Promise<ApiResponse<Usage>> {
   const { rows, headers } = await catalog.read(request, { of: 'services' });
   const { rows: more } = await catalog.readMore(request, { of: 'nodes' });
@@ -158,7 +162,7 @@ async function usage(request: ApiRequest, { catalog, facts }: RouteContext): Pro
     Nodes: more.nodes.length,
     Services: new Set(rows.services.map(({ name }) => name)).size,
     ServiceInstances: rows.services.length,
-    // Without those of the servers themselves.
+    // The `consul` service of the servers is not counted.
     BillableServiceInstances: rows.services.filter(({ id }) => id !== consulServiceName).length,
     ConnectServiceInstances: {},
   };
@@ -184,7 +188,10 @@ async function autopilotConfiguration(
   });
 }
 
-/** With `?cas=INDEX`, responds `false` and changes nothing if the configuration has another `ModifyIndex`. */
+/**
+ * Changes the autopilot configuration. With `?cas=INDEX`, it responds `false` and changes nothing if the current
+ * `ModifyIndex` differs.
+ */
 async function configureAutopilot(request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse<boolean>> {
   const cas = request.get('cas');
   if (!/^\d{0,15}$/.test(cas)) {

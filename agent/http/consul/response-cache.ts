@@ -1,4 +1,4 @@
-/** Responses in JSON, encoded once for equal requests while the result of their query has the same index. */
+/** Cache of encoded JSON responses. Equal requests share one encoded body until the result of their query changes. */
 
 import { LRUCache } from 'lru-cache';
 import type { Clock } from '../../../proto/host.ts';
@@ -6,15 +6,21 @@ import { encodeJson } from '../json/encode-json.ts';
 import { JsonBody } from '../json/json-body.ts';
 
 const bytesMax = 16 * 1024 * 1024;
-/** Estimated memory of an entry beside its key and body: there can be many small ones. */
+/** Estimated memory of a cache entry in addition to its key and body. It matters when there are many small entries. */
 const entryBytes = 1_024;
-/** After a recovery from a lost quorum, the servers can use an index again for another change. */
+/**
+ * Maximum age of a cache entry. An unchanged Raft index does not prove that an entry is still valid: after a recovery
+ * from a lost quorum, the servers can use the same index for another change.
+ */
 const ageMsMax = 10_000;
 
 interface Entry {
   readonly version: string;
   readonly endMs: number;
-  /** A body that is too large for the cache is shared for as long as it is in memory anyway. */
+  /**
+   * The encoded body. A body too large for the cache is held weakly, so requests share it only until it is garbage
+   * collected.
+   */
   body: Promise<JsonBody> | WeakRef<JsonBody>;
 }
 
@@ -26,12 +32,15 @@ export class ResponseCache {
     this.#clock = clock;
   }
 
-  /** Whether the next `get` returns a response that was encoded before. */
+  /** Whether the cache has a valid body for this key and version. */
   has(key: string, version: string): boolean {
     return this.#find(key, version) !== undefined;
   }
 
-  /** `version` identifies the rows from which `makeValue` makes the response, as a value or a `JsonBody`. */
+  /**
+   * Returns the cached body for `key`, or encodes the result of `makeValue` (a JSON value or a `JsonBody`) and caches
+   * it. `version` identifies the rows behind the response; an entry with another version is replaced.
+   */
   get(key: string, version: string, makeValue: () => unknown): Promise<JsonBody> {
     const known = this.#find(key, version);
     if (known !== undefined) return Promise.resolve(known);
@@ -41,7 +50,8 @@ export class ResponseCache {
     this.#entries.set(key, entry, { size });
     const remove = () => this.#entries.peek(key) === entry && this.#entries.delete(key);
     encoding.then((body) => {
-      // The size of the body is known only now. A compressed copy is never larger.
+      // Store the entry again with its real size. The body counts twice, to leave room for a compressed copy, which is
+      // never larger.
       const fullSize = size + 2 * body.size;
       if (fullSize > bytesMax) entry.body = new WeakRef(body);
       else if (remove()) this.#entries.set(key, entry, { size: fullSize });

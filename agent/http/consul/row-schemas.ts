@@ -139,5 +139,5 @@ export const coordinate = z
 export const nodeCoordinate = z.object({ Node: text, Segment: text, Coord: coordinate });
 export type NodeCoordinate = JsonOf<typeof nodeCoordinate>;
 
-/** For the routes of Consul's service mesh. */
+/** Description shared by the routes of Consul's service mesh, which always return an empty list. */
 export const noMesh = { query: blocking, answer: z.array(z.never()) };

@@ -21,8 +21,8 @@ export const queryRoutes = defineRoutes(schemas, {
 });
 
 /**
- * `node=NAME` and `tag=KEY=REGEX` select members and are repeatable. Further parameters: `ack`, `relay-factor=`, `timeout=`. The body is
- * the payload.
+ * Sends the query with the request body as its payload. `node=NAME` and `tag=KEY=REGEX` select members and can be
+ * repeated. The other parameters are `ack`, `relay-factor=` and `timeout=`.
  */
 async function query(
   request: ApiRequest,
@@ -69,7 +69,10 @@ export function parseRelayFactor(request: ApiRequest): number {
   throw new ExpectedError('BAD_REQUEST', message);
 }
 
-/** 0: Serf's default for the size of the cluster. */
+/**
+ * Parses `?timeout=` into milliseconds. Returns 0 if it is missing, which selects Serf's default for the cluster's
+ * size.
+ */
 function parseTimeout(request: ApiRequest): number {
   const text = request.get('timeout');
   if (text === '') return 0;

@@ -15,7 +15,7 @@ import type { ApiRequest } from '../request.ts';
 const ttlMsMin = 10_000;
 const ttlMsMax = 24 * 3_600_000;
 
-/** Go clients read it into 63 bits. */
+/** Largest accepted `LockDelay`. Go clients read the value into a signed 64-bit integer. */
 const lockDelayNsMax = 9e18;
 
 const name = text.max(512);
@@ -85,7 +85,7 @@ export const operations = {
   'GET /v1/session/list': { summary: 'All sessions.', query: blocking, answer },
 } satisfies Operations;
 
-/** Throws BAD_REQUEST with Consul's status and text. */
+/** Parses the body of `/v1/session/create`. Throws BAD_REQUEST with Consul's status and message. */
 export function parseSession({ body }: ApiRequest, ownNode: string): SessionDraft {
   const given = body.length === 0 ? {} : decodeJsonBody(body);
   const input = decodeBody(sessionInput, given, { unknownKeys: 'ignored' });
@@ -93,7 +93,8 @@ export function parseSession({ body }: ApiRequest, ownNode: string): SessionDraf
   const behavior = input.behavior || 'release';
   if (behavior !== 'release' && behavior !== 'delete')
     throw error500(`Invalid Behavior setting '${behavior}'`);
-  // Patroni sends an empty list, so that only the TTL frees its lock. Null means the same.
+  // An empty or null list of checks turns off the default `serfHealth` check. Patroni sends an empty list, so that only
+  // the TTL frees its lock.
   const hasNoChecks = Object.entries(given).some(
     ([key, list]) => /^(?:node_?)?checks$/i.test(key) && (list === null || (list as string[]).length === 0),
   );

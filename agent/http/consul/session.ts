@@ -1,4 +1,7 @@
-/** `/v1/session/…`. When a session ends is in `server/fsm/kv/sessions.ts`. */
+/**
+ * `/v1/session/…`: creates, renews, destroys and lists sessions. The rules for when a session ends are in
+ * `server/fsm/kv/sessions.ts`.
+ */
 import { ExpectedError } from '../../../proto/errors.ts';
 import { lazyImport } from '../../../proto/lazy-import.ts';
 import type { SessionQuery, SessionRow } from '../../../proto/rpc.ts';
@@ -12,7 +15,10 @@ import { defineRoutes, type RouteContext } from '../route.ts';
 import { checkDatacenter, readTable } from './blocking-query.ts';
 import type { SessionJson } from './session-schemas.ts';
 
-/** Loaded with the first new session, since the schemas need zod. */
+/**
+ * The request schemas. They are imported only when the first session is created, so that the agent does not load zod
+ * earlier than needed.
+ */
 const schemas = lazyImport(() => import('./session-schemas.ts'));
 
 const writes = { inHandler: ['session:write'] } as const;
@@ -61,7 +67,8 @@ export const sessionRoutes = defineRoutes(schemas, {
 });
 
 async function list(request: ApiRequest, context: RouteContext, query: SessionQuery) {
-  // All lists share one index. A new one raises the newest index of a result, and an ended one lowers the count.
+  // All session lists share one index, so a digest decides whether this list has changed. A new session raises the
+  // highest `createIndex`, and an ended session lowers the count.
   const { rows, headers } = await readTable(
     context.readers.session,
     request,

@@ -11,7 +11,9 @@ import { defineRoutes, type RouteContext } from '../route.ts';
 import { readHeaders } from './blocking-query.ts';
 import { withDatacenterCheck } from './operator.ts';
 
-/** Errors during an election, a server restart or a burst of writes. */
+/**
+ * Errors after which a restore step is retried. They occur during an election, a server restart or a burst of writes.
+ */
 const temporaryErrors: readonly ErrorCode[] = [
   'NO_LEADER',
   'NOT_LEADER',
@@ -48,7 +50,8 @@ async function save(request: ApiRequest, { rpc }: RouteContext): Promise<ApiResp
   );
   return stream({ ...headers, 'Content-Type': 'application/x-gzip' }, async (response) => {
     const archive = writeArchive({ meta, size, sha256, bytes: bytesOf(items) });
-    // After an error the response has no end, so the client notices that the archive is incomplete.
+    // After an error, destroy the response instead of ending it, so that the client notices that the archive is
+    // incomplete.
     await pipeline(archive, response).catch(() => response.destroy());
   });
 }
@@ -62,8 +65,9 @@ async function* bytesOf(
 }
 
 /**
- * Writes the archive to the Raft log in pieces as it arrives. The last step replaces the catalog, if the archive is intact. With an
- * `Idempotency-Key` header, a client may repeat the request without a second effect.
+ * Restores a snapshot. The archive is written to the Raft log in chunks while it is uploaded. If the archive turns out
+ * to be intact, a last Raft entry replaces the catalog. With an `Idempotency-Key` header, a client may repeat the
+ * request without restoring twice.
  */
 async function restore(request: ApiRequest, context: RouteContext): Promise<ApiResponse> {
   const { readArchive } = await archives();
@@ -85,7 +89,10 @@ async function restore(request: ApiRequest, context: RouteContext): Promise<ApiR
   return empty();
 }
 
-/** Repeats a step after a temporary error. A step that arrives twice has one effect. */
+/**
+ * Sends one restore step to the servers, and retries after temporary errors. Retrying is safe because the steps are
+ * idempotent.
+ */
 async function runStep(
   { rpc, clock }: RouteContext,
   params: RpcCalls['snapshot.restore']['params'],

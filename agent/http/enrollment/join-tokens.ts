@@ -1,4 +1,6 @@
-/** `/v1/join-tokens`: the tokens with which hosts enroll. */
+/**
+ * `/v1/join-tokens`: the secrets with which new hosts enroll, that is, obtain their certificate, keys and ACL tokens.
+ */
 import { hashSecret } from '../../../proto/acl/secret.ts';
 import { formatJoinToken, makeJoinSecret } from '../../../proto/enrollment/join-token.ts';
 import { lazyImport } from '../../../proto/lazy-import.ts';

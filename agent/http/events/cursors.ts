@@ -1,4 +1,7 @@
-/** `/v1/events/cursors`: the acknowledged offsets of named subscribers. */
+/**
+ * `/v1/events/cursors`: a cursor is a named position in the event log. The servers store it, so that a subscriber can
+ * continue after the last event that it has acknowledged.
+ */
 import { ExpectedError } from '../../../proto/errors.ts';
 import { lazyImport } from '../../../proto/lazy-import.ts';
 import type { CursorStatus } from '../../../proto/rpc.ts';
@@ -36,7 +39,10 @@ async function show(request: ApiRequest, context: RouteContext): Promise<ApiResp
   return json(cursorJson(cursor));
 }
 
-/** Body `{"Offset": N}`: the subscriber has handled all events up to N and does not get them again. */
+/**
+ * Moves a cursor forward. The body `{"Offset": N}` says that the subscriber has handled all events up to N, so they are
+ * not delivered again.
+ */
 async function acknowledge(request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse<CursorOffset>> {
   const name = parseCursorName(request.param);
   const acknowledged = await parseBody(request, (await schemas()).acknowledgement);

@@ -1,4 +1,7 @@
-/** Event records as text. A record goes to many subscribers, so its JSON is cached for as long as the record exists. */
+/**
+ * Encodes the records of an event stream (events, gaps, positions and errors) as text. The same record goes to many
+ * subscribers, so its JSON is cached until the record is garbage collected.
+ */
 import type { StreamRecord } from '../../../proto/schema/event.ts';
 import type { LocalRecord } from '../../../proto/schema/local-event.ts';
 import type { ApiRequest } from '../request.ts';
@@ -17,7 +20,10 @@ export function jsonOf(record: StreamRecord | LocalRecord): string {
 
 export type TextForm = 'lines' | 'server-sent';
 
-/** The form of a stream that the client accepts, with its headers. Default: server-sent events. */
+/**
+ * Chooses the stream format from the `Accept` header, and returns it with the response headers. The default is
+ * server-sent events.
+ */
 export function textForm(request: ApiRequest): { readonly form: TextForm; readonly headers: Headers } {
   const isLines = request.header('accept').includes('application/x-ndjson');
   const type = isLines ? 'application/x-ndjson' : 'text/event-stream';
@@ -31,7 +37,10 @@ export function textOf(record: StreamRecord | LocalRecord, form: TextForm): stri
   return form === 'lines' ? `${jsonOf(record)}\n` : serverSentEvent(record);
 }
 
-/** Browsers send the last `id:` when they reconnect. Events have no `event:` line, so they arrive at `onmessage`. */
+/**
+ * Formats a record as a server-sent event. The `id:` line is the offset, which browsers send back when they reconnect.
+ * Ordinary events have no `event:` line, so that they arrive at `onmessage`.
+ */
 function serverSentEvent(record: StreamRecord | LocalRecord): string {
   const data = `data: ${jsonOf(record)}\n\n`;
   if ('Offset' in record) return `id: ${record.Offset}\n${data}`;
@@ -40,7 +49,10 @@ function serverSentEvent(record: StreamRecord | LocalRecord): string {
   return 'Error' in record ? `event: error\n${data}` : data;
 }
 
-/** Records that are sent together. They are encoded once for all subscribers that want all of them. */
+/**
+ * A batch of event stream records that are sent together. The batch is encoded once and shared by all subscribers that
+ * want every record in it.
+ */
 export class EventBatch {
   readonly records: readonly StreamRecord[];
   readonly #bytes = new Map<TextForm, Buffer>();

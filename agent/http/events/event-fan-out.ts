@@ -1,7 +1,7 @@
 /**
- * Sends one feed of events to many subscribers. A subscriber that has caught up with the feed attaches to it; each event then costs it
- * one write. A subscriber whose socket is full detaches and reads the event log itself until it has caught up again, so no events
- * are kept here for slow subscribers.
+ * Sends one shared feed of events to many subscribers. A subscriber that has caught up with the feed attaches to it,
+ * and each event then costs only one write per subscriber. A subscriber whose socket is full detaches and reads the
+ * event log on its own until it has caught up again. So this class never buffers events for slow subscribers.
  */
 
 import { LRUCache } from 'lru-cache';
@@ -15,29 +15,38 @@ import { withToken } from '../../acl/with-token.ts';
 import { followEvents } from '../../server-client/event-feed.ts';
 import { EventBatch } from './event-encoding.ts';
 
-/** During a burst, records that arrive within this time are written together. */
+/**
+ * Minimum time between two writes to the subscribers. Events that arrive in between are collected and written together.
+ */
 const flushEveryMs = 5;
 const batchRecordsMax = 1_000;
-/** The feed stays open for this long after the last subscriber has detached: subscribers often reconnect. */
+/** How long the feed stays open after the last subscriber has detached, because subscribers often reconnect. */
 const lingerMs = 2_000;
 const tickMs = 1_000;
-/** The feed of a token that is dropped beyond this number continues for the subscribers that it has. */
+/**
+ * Maximum number of ACL tokens whose shared event feeds are cached. A feed that is evicted from the cache keeps running
+ * for its current subscribers.
+ */
 const tokensMax = 1_000;
 
 export interface FanOutTarget {
-  /** Offset up to which everything was sent or filtered out. */
+  /** Offset up to which every event was either sent to the subscriber or filtered out. */
   readonly position: number;
-  /** Returns false if the target has to detach because its socket is full. */
+  /** Delivers a batch to the subscriber. Returns false if its socket is full, which detaches it. */
   receive(batch: EventBatch): boolean;
-  /** The target is detached and has to read the log itself. `feedFailed`: its own feed will show the reason. */
+  /**
+   * Called when the subscriber was detached from the shared feed and must read the event log on its own. `feedFailed`
+   * is true if the shared feed ended with an error; the subscriber's own read will then report the reason.
+   */
   onDetached(feedFailed: boolean): void;
   /** Called every second. */
   onTick(nowMs: number): void;
 }
 
 /**
- * One feed for each token, which the servers filter. Tokens with equal rights do not share one: if one of them lost a right, the
- * subscribers of the others would miss events.
+ * Returns a function that gives each ACL token its own shared feed, which the servers filter by that token's rights.
+ * Even tokens with equal rights do not share a feed: if one token lost a right, subscribers with the other tokens would
+ * miss events.
  */
 export function fanOutsByToken(rpc: Rpc, clock: Clock): (token: string | undefined) => EventFanOut {
   const withoutAcl = new EventFanOut(rpc, clock);
@@ -52,11 +61,14 @@ export class EventFanOut {
   readonly #rpc: Rpc;
   readonly #clock: Clock;
   readonly #attached = new Set<FanOutTarget>();
-  /** Attached or not. */
+  /** All subscribers, including those that are not attached to the feed. */
   readonly #targets = new Set<FanOutTarget>();
   #feed: AbortController | undefined;
   #logId = '';
-  /** Offset of the newest record that was sent. Kept when the feed closes, so that the next one does not start before it. */
+  /**
+   * Event log offset of the newest record that was sent to the subscribers. The offset is kept when the shared feed
+   * closes, so that the next feed does not start at an older offset.
+   */
   #position = 0;
   #pending: StreamRecord[] = [];
   #flushedMs = Number.NEGATIVE_INFINITY;
@@ -77,12 +89,15 @@ export class EventFanOut {
     this.#detach(target);
   }
 
-  /** True if the target can attach without missing a record. */
+  /** Whether the subscriber has read far enough to attach to the shared feed without missing an event. */
   hasCaughtUp(target: FanOutTarget, logId: string): boolean {
     return logId !== this.#logId || target.position >= this.#position;
   }
 
-  /** Returns true if the target receives everything after its position from now on; false if it is behind the feed. */
+  /**
+   * Attaches a subscriber to the shared feed, so that it receives every event after its position. Returns false,
+   * without attaching, if the subscriber is still behind the feed.
+   */
   attach(target: FanOutTarget, logId: string): boolean {
     if (!this.hasCaughtUp(target, logId)) return false;
     if (this.#feed === undefined) this.#open(target.position, logId);

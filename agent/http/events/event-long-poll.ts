@@ -18,9 +18,12 @@ import {
 } from './event-request.ts';
 
 export const pageEventsMax = 1_000;
-/** Events that follow the first one within this time are in the same page. */
+/**
+ * How long a long poll waits after its first event, so that events that follow closely are returned in the same
+ * response.
+ */
 const gatherMs = 10;
-/** Reading the events that exist already may take this much longer than `wait`. */
+/** Extra time beyond `?wait` that a request may spend reading events that already existed when it arrived. */
 const catchUpMs = 10_000;
 
 type GapNotice = Extract<StreamNotice, { Gap: unknown }>;
@@ -33,7 +36,10 @@ interface PageRequest {
   readonly limit: number;
   readonly waitMs: number;
   readonly filter: EventFilter;
-  /** Gaps are records of the page; otherwise the page ends before a gap. */
+  /**
+   * How to report gaps, that is, offsets that are missing from the event log. If true, the page contains a record for
+   * each gap. If false, the page ends before the first gap.
+   */
   readonly withGaps: boolean;
 }
 
@@ -41,7 +47,7 @@ export async function pollEvents(
   request: ApiRequest,
   context: RouteContext,
 ): Promise<ApiResponse<readonly HealthEvent[]>> {
-  // The servers check this too, but a request that does not wait may end before they answer.
+  // The servers check this permission too, but a request without `?wait` may end before their answer arrives.
   requireEventRead(request.access);
   const status = await eventLogStatus(context.rpc);
   const { logId, lastOffset } = status;
@@ -58,12 +64,13 @@ export async function pollEvents(
       logId,
       lastOffset,
       limit: Math.min(pageEventsMax, request.count('limit', 1) ?? pageEventsMax),
-      // This server may be behind: only the leader knows whether an offset does not exist yet.
+      // Wait longer if the requested offset is beyond the end of the log. The server that this agent uses may only be
+      // lagging, and only the leader knows whether the offset exists.
       waitMs: start > lastOffset ? Math.max(futureOffsetTimeoutMs, waitMs) : waitMs,
       filter,
       withGaps: isLines,
     });
-    // Rejects if the token was deleted during the wait.
+    // Look up the ACL token again, so that the request fails if the token was deleted during the wait.
     if (waitMs > 0) await request.renewAccess();
     const headers = positionHeaders(logId, position);
     if (!isLines)
@@ -74,7 +81,8 @@ export async function pollEvents(
     const lines = [...records, { Position: position }].map((record) => textOf(record, 'lines'));
     return text(200, lines.join(''), { 'Content-Type': 'application/x-ndjson', ...headers });
   } catch (error) {
-    // A client that was refused must not get an offset after the events that it has missed.
+    // Send no offset with a 403 or 5xx error: the client would continue from that offset and skip events that it never
+    // received.
     if (!isExpected(error) || error.status >= 500 || error.status === 403) throw error;
     const { first = lastOffset + 1 } = (error.data ?? {}) as { first?: number };
     return text(error.status, error.message, positionHeaders(logId, first - 1));
@@ -83,11 +91,14 @@ export async function pollEvents(
 
 interface Page {
   readonly records: ReadonlyArray<HealthEvent | GapNotice>;
-  /** Offset of the last event that was read, whether it matched or not. */
+  /** Offset of the last event that was read, even if that event did not match the filter. */
   readonly position: number;
 }
 
-/** The servers filter the events, and report the position after those that they skip. */
+/**
+ * Reads one page of events. The servers apply the filter, and report how far they have read so that the position also
+ * moves past skipped events.
+ */
 async function readPage(context: HttpContext, signal: AbortSignal, request: PageRequest): Promise<Page> {
   const { rpc, clock } = context;
   const { after, logId, lastOffset, waitMs, filter } = request;

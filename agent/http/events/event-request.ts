@@ -7,17 +7,22 @@ import type { StreamRecord } from '../../../proto/schema/event.ts';
 import type { EventStreamRequest } from '../../server-client/event-feed.ts';
 import type { ApiRequest } from '../request.ts';
 
-/** The servers have this long to reject an offset that this agent's server does not have yet. */
+/**
+ * How long the agent waits for the servers to reject a requested offset as being in the future. The wait applies when
+ * the offset is beyond the end of the event log on the server that the agent uses, because that server may only be
+ * lagging.
+ */
 export const futureOffsetTimeoutMs = 1_000;
 
 export interface EventRequest extends EventStreamRequest {
-  /** Start this number of events before the end of the log; null: at `after`. */
+  /** Number of most recent events to start with (`?last`), or null to start at `after`. */
   readonly last: number | null;
 }
 
 /**
- * Reads `after=N` or `last=N`, `log=ID`, `cursor=NAME`, one `filter`, and any number of `kind`, `node`, `service`, `check`, `status`,
- * `tag` and `label`. `Last-Event-ID` wins over `after`: a browser that reconnects sends the old URL with the new position. Throws BAD_REQUEST.
+ * Parses `after=N` or `last=N`, `log=ID`, `cursor=NAME`, one `filter`, and any number of `kind`, `node`, `service`,
+ * `check`, `status`, `tag` and `label`. The `Last-Event-ID` header overrides `after`, because a browser reconnects with
+ * the old URL and puts its new position in that header. Throws BAD_REQUEST.
  */
 export function parseEventRequest(request: ApiRequest): EventRequest {
   const lastId = request.header('last-event-id');
@@ -42,7 +47,7 @@ export function parseEventFilter(request: ApiRequest): EventFilter {
     labels: request.all('label'),
     expression: request.get('filter'),
   };
-  // Only to validate the filter: after a stream has started, its status cannot be changed.
+  // Compile the filter only to validate it. Once a stream has started, it is too late to respond with an error status.
   compileEventFilter(filter, () => undefined);
   return filter;
 }
@@ -73,8 +78,8 @@ export function parseOffset(text: string, name: string): number {
 }
 
 /**
- * Replaces `last` by the offset after which the newest `last` events follow. Throws OFFSET_TRIMMED if the client knows another log:
- * its offsets mean nothing in this one.
+ * Converts `last=N` into the `after` offset that yields the newest N events. Throws OFFSET_TRIMMED if the client names
+ * a different log id, because its offsets mean nothing in this log.
  */
 export function resolveStart(request: EventRequest, status: ServerStatus): EventRequest {
   const { logId, firstOffset } = status;
@@ -85,7 +90,7 @@ export function resolveStart(request: EventRequest, status: ServerStatus): Event
   return request.last === null ? request : { ...request, after: offsetBefore(status, request.last) };
 }
 
-/** The offset after which the newest `count` events follow; 0 if the log has fewer. */
+/** Returns the offset after which the newest `count` events follow, or 0 if the log has fewer events. */
 function offsetBefore({ lastOffset, gaps = [] }: ServerStatus, count: number): number {
   let end = lastOffset;
   let left = count;
@@ -101,7 +106,10 @@ export function positionHeaders(logId: string, offset: number) {
   return { 'X-Rollcall-Offset': String(offset), 'X-Rollcall-Log': logId };
 }
 
-/** `after=0` means "from the oldest available event", so the trimmed events before that one are not reported as a gap. */
+/**
+ * Whether `record` reports the gap of trimmed events at the start of the log to a client that asked for `after=0`. Such
+ * a client wants to start at the oldest available event, so the gap is not sent to it.
+ */
 export function isTrimmedStart(after: number | null, record: StreamRecord): boolean {
   return after === 0 && 'Gap' in record && record.Gap.From === 1;
 }

@@ -44,7 +44,10 @@ async function search(request: ApiRequest, { rpc }: RouteContext): Promise<ApiRe
   });
 }
 
-/** The catalog at one offset. A client that has missed events reads it and then follows the events after that offset. */
+/**
+ * Returns the whole catalog as of one event offset. A client that has missed events reads this snapshot, and then
+ * follows the events after that offset.
+ */
 async function snapshot(
   request: ApiRequest,
   { rpc, config, catalog, clock }: RouteContext,

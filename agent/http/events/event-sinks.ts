@@ -1,4 +1,4 @@
-/** Where a subscriber's records are written: a streamed response, or a WebSocket. */
+/** The destination to which a subscriber's events are written: a streamed HTTP response or a WebSocket. */
 import type { ServerResponse } from 'node:http';
 import type { WebSocket } from 'ws';
 import type { StreamRecord } from '../../../proto/schema/event.ts';
@@ -7,15 +7,15 @@ import { type EventBatch, jsonOf, type TextForm, textOf } from './event-encoding
 
 export interface EventSink {
   readonly hasRoom: boolean;
-  /** Both return `hasRoom`. */
+  /** `write` and `writeBatch` return the value of `hasRoom` after the write. */
   write(record: StreamRecord): boolean;
   writeBatch(batch: EventBatch): boolean;
-  /** Resolves when there is room, or when the client has disconnected. */
+  /** Resolves when the socket's buffer has room for more data, or when the client has disconnected. */
   drained(): Promise<void>;
   end(): void;
 }
 
-/** Bytes that are buffered for one subscriber. */
+/** Number of unsent bytes at which a subscriber's socket counts as full. */
 const bufferedBytesMax = 64 * 1024;
 
 export class TextSink implements EventSink {
@@ -32,7 +32,9 @@ export class TextSink implements EventSink {
     return this.#response.writableLength < bufferedBytesMax;
   }
 
-  /** Records that are written in the same turn of the event loop are sent together. */
+  /**
+   * Writes one record to the response. Records that are written in the same turn of the event loop are sent together.
+   */
   write(record: StreamRecord | LocalRecord): boolean {
     if (!this.#isCorked) {
       this.#isCorked = true;
@@ -75,7 +77,7 @@ export class TextSink implements EventSink {
   }
 }
 
-/** One record per message. */
+/** Writes records to a WebSocket, one record per message. */
 export class MessageSink implements EventSink {
   readonly #socket: WebSocket;
   #wake: () => void = () => {};
@@ -91,7 +93,7 @@ export class MessageSink implements EventSink {
 
   write(record: StreamRecord): boolean {
     if (this.#socket.readyState !== this.#socket.OPEN) return false;
-    // An error only means that the client has disconnected.
+    // The callback ignores errors, which only mean that the client has disconnected.
     this.#socket.send(jsonOf(record), () => this.#wake());
     return this.hasRoom;
   }

@@ -1,6 +1,6 @@
 /**
- * `/v1/events/stream`: events as they happen, as server-sent events or as JSON lines. A wrong request gets an error status. After
- * the stream has started, an error is its last record.
+ * `/v1/events/stream`: sends events as they happen, as server-sent events or as JSON lines. An invalid request gets an
+ * HTTP error status. An error after the stream has started is sent as the stream's last record.
  */
 
 import { requireEventRead } from '../../../proto/acl/event-access.ts';
@@ -14,7 +14,7 @@ import { futureOffsetTimeoutMs, parseEventRequest, positionHeaders, resolveStart
 import { TextSink } from './event-sinks.ts';
 import { EventSubscriber, type SubscriberStart } from './event-subscriber.ts';
 
-/** Browsers wait this long before they reconnect. */
+/** Delay before a browser reconnects to the stream. It is sent in the `retry:` field of server-sent events. */
 const reconnectMs = 1_000;
 
 export async function streamEvents(request: ApiRequest, context: RouteContext): Promise<ApiResponse> {
@@ -22,7 +22,7 @@ export async function streamEvents(request: ApiRequest, context: RouteContext): 
   const start = await startSubscription(request, context, signal);
   const { form, headers } = textForm(request);
   return stream({ ...headers, ...positionHeaders(start.logId, start.position) }, async (response) => {
-    // The client learns at once that the request was accepted, even if no event happens.
+    // Send the headers at once, so that the client knows that its request was accepted even if no event happens.
     if (form === 'lines') response.flushHeaders();
     else response.write(`retry: ${reconnectMs}\n\n`);
     const { rpc, clock } = context;
@@ -31,7 +31,10 @@ export async function streamEvents(request: ApiRequest, context: RouteContext): 
   });
 }
 
-/** Rejects if the request is wrong (BAD_REQUEST, PERMISSION_DENIED, OFFSET_TRIMMED, OFFSET_FUTURE) or if there are no servers. */
+/**
+ * Validates a stream request and finds the offset at which the stream starts. Rejects if the request is invalid
+ * (BAD_REQUEST, PERMISSION_DENIED, OFFSET_TRIMMED, OFFSET_FUTURE) or if there are no servers.
+ */
 export async function startSubscription(
   request: ApiRequest,
   { rpc, clock }: HttpContext,
@@ -39,7 +42,7 @@ export async function startSubscription(
 ): Promise<SubscriberStart> {
   const { access } = request;
   const parsed = parseEventRequest(request);
-  // The servers check both again, but then the response has status 200 already.
+  // The servers check both permissions again, but by then the response already has status 200.
   requireEventRead(access);
   if (parsed.cursor !== undefined) access.require('event:write', parsed.cursor);
   const status = await eventLogStatus(rpc);
@@ -56,18 +59,21 @@ export async function startSubscription(
   return start;
 }
 
-/** Rejects an offset that does not exist yet. This agent's server may be behind, so it gets some time to ask the others. */
+/**
+ * Rejects if the start offset does not exist yet. The server that this agent uses may only be lagging, so the agent
+ * waits up to `futureOffsetTimeoutMs` while that server asks the other servers.
+ */
 async function rejectIfFuture(
   { request, position, logId }: SubscriberStart,
   { rpc, clock }: Pick<HttpContext, 'rpc' | 'clock'>,
   signal: AbortSignal,
 ): Promise<void> {
-  // Not `AbortSignal.any`: in older versions of Node.js the signals that it combines are never freed.
+  // Avoid `AbortSignal.any`: older versions of Node.js never free the signals that it combines.
   const abort = new AbortController();
   const stop = () => abort.abort();
   signal.addEventListener('abort', stop, { once: true });
   const timer = clock.after(futureOffsetTimeoutMs, stop);
-  // Without the cursor, which another subscriber may be using.
+  // Leave out the cursor in this test read, because another subscriber may be using it.
   const feedRequest = { ...request, cursor: undefined, after: position, logId };
   const feed = followEvents(rpc, feedRequest, { clock, signal: abort.signal });
   try {

@@ -9,14 +9,20 @@ import type { EventFanOut, FanOutTarget } from './event-fan-out.ts';
 import { isTrimmedStart } from './event-request.ts';
 import type { EventSink } from './event-sinks.ts';
 
-/** When nothing was sent for this long, the position is sent: the client sees that the connection works. */
+/**
+ * Keepalive interval of an event stream. When nothing was sent for this long, the agent sends the subscriber its
+ * current offset, to show that the connection still works.
+ */
 export const keepaliveMs = 15_000;
-/** After this number of events that the filter skipped, the position is sent. */
+/**
+ * After the filter has skipped this many events in a row, the agent tells the subscriber which offset the stream has
+ * reached.
+ */
 const skippedMax = 1_000;
 
 export interface SubscriberStart {
   readonly request: EventStreamRequest;
-  /** Offset before the first record. */
+  /** Offset after which the stream starts. */
   readonly position: number;
   /** Last offset of the log when the request arrived. */
   readonly lastOffset: number;
@@ -31,14 +37,24 @@ export class EventSubscriber implements FanOutTarget {
   readonly #start: SubscriberStart;
   readonly #signal: AbortSignal;
   readonly #wantsAll: boolean;
-  /** Null if the servers have to filter (by tags or labels) or deliver (a cursor): it never attaches. */
+  /**
+   * The subscriber's filter, which this agent applies to the event feed that many subscribers share. Null if the
+   * subscriber can never use the shared feed: either it reads with a cursor, or it filters by tags or labels, which
+   * only the servers know.
+   */
   readonly #matches: ((event: HealthEvent) => boolean) | null;
-  /** Where its own feed starts. Null: at the cursor, which the servers know. */
+  /**
+   * Offset after which the subscriber starts when it reads the event log directly from the servers. Null means that it
+   * starts at the offset of its cursor, which the servers know.
+   */
   #after: number | null;
   #position: number;
   #skipped = 0;
   #sentMs: number;
-  /** After a failure of the shared feed, its own feed has to deliver something before it attaches again. */
+  /**
+   * True after the event feed that many subscribers share has failed. This subscriber then reads the event log
+   * directly, and attaches to the shared feed again only after that read has delivered a record.
+   */
   #feedFailed = false;
   #onDetached: () => void = () => {};
 
@@ -60,13 +76,16 @@ export class EventSubscriber implements FanOutTarget {
     return this.#position;
   }
 
-  /** Resolves when the client disconnects, the agent stops, or the log rejects the request. */
+  /**
+   * Sends events to the client. Resolves when the client disconnects, the agent stops, or the servers reject the
+   * request.
+   */
   async run(): Promise<void> {
     const { request, logId } = this.#start;
     const { fanOut } = this.#context;
     fanOut.add(this);
     try {
-      // A client without an offset learns its start position, so that it can resume there.
+      // Tell a client that named no offset where its stream starts, so that it can resume there after a disconnect.
       if (request.after === null && request.cursor === undefined) this.#send({ Position: this.#position });
       let isOver = false;
       while (!isOver && !this.#signal.aborted) {
@@ -120,7 +139,10 @@ export class EventSubscriber implements FanOutTarget {
     });
   }
 
-  /** Reads the log until this subscriber can attach. Returns true if its feed has ended with an error. */
+  /**
+   * Reads the event log directly from the servers until this subscriber can attach to the shared feed. Returns true if
+   * the servers have ended the read, which also ends the subscriber's stream.
+   */
   async #catchUp(): Promise<boolean> {
     const { rpc, clock, fanOut } = this.#context;
     const { request, logId } = this.#start;
@@ -137,10 +159,11 @@ export class EventSubscriber implements FanOutTarget {
     return true;
   }
 
-  /** A record of the shared feed. It may be older than this subscriber's position. */
+  /** Handles one record of the shared feed. Records at or before this subscriber's position are ignored. */
   #receive(record: StreamRecord): boolean {
     if (positionOf(record, 0) <= this.#position) return true;
-    // The servers have skipped events that the token may not read. `onTick` sends the position.
+    // A `Position` record in the shared feed means that the servers have skipped events that the token may not read.
+    // Only remember the new offset here: `onTick` sends it to the client later.
     if ('Position' in record) return this.#skip(record);
     return 'Offset' in record && !this.#matches!(record) ? this.#skip(record) : this.#send(record);
   }

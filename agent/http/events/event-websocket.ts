@@ -16,12 +16,12 @@ import { startSubscription } from './event-stream.ts';
 import { EventSubscriber } from './event-subscriber.ts';
 
 const path = '/v1/events/stream';
-/** Subscribers do not send messages; this is enough for control frames. */
+/** Maximum size of an incoming message. Subscribers send no messages, so it only has to fit control frames. */
 const messageBytesMax = 1_024;
-/** About the memory of a subscriber. */
+/** Estimated memory of one WebSocket subscriber. */
 const webSocketBytes = 64 * 1024;
 
-/** Loaded with the first WebSocket: most agents never get one. */
+/** Loaded on demand, because most agents never get a WebSocket request. */
 const webSocketServer = lazyImport(async () => {
   const { WebSocketServer } = await import('ws');
   return new WebSocketServer({ noServer: true, maxPayload: messageBytesMax });

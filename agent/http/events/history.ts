@@ -27,13 +27,18 @@ export const historyRoutes = defineRoutes(schemas, {
 });
 
 const sinceDefaultMs = 24 * 3_600_000;
-/** After its start, a server needs some seconds to index a million events. */
+/**
+ * Timeout of RPC calls that look up events in the index that a server builds over its event log. It is long because a
+ * server that has just started needs several seconds to index a million events.
+ */
 export const indexTimeoutMs = 60_000;
 
 /**
- * `node=NAME[&check=ID][&since=24h|RFC3339]`; without `check`, the history of the node itself. `Uptime` is the share of the known time in
- * which the status was good, from 0 to 1, or null if nothing is known. `Leaderless` lists the times without a leader: a failure of a node
- * is missing there if the agent that saw it no longer runs.
+ * Returns the status history of a check, or of the node itself if `check` is missing. The parameters are
+ * `node=NAME[&check=ID][&since=24h|RFC3339]`.
+ * `Uptime` is the share of the known time in which the status was good, from 0 to 1, or null if nothing is known.
+ * `Leaderless` lists the periods without a leader. A node failure in such a period is missing from the history if the
+ * agent that saw it no longer runs.
  */
 async function history(request: ApiRequest, { rpc, clock }: RouteContext): Promise<ApiResponse<ApiHistory>> {
   const node = request.get('node');
@@ -62,7 +67,7 @@ async function availability(
   );
 }
 
-/** A period until now, in Unix milliseconds, and its days. */
+/** A period that ends now, with the start time and date of each of its days. Times are Unix milliseconds. */
 export interface Days {
   readonly sinceWallMs: number;
   readonly dayStartsWallMs: readonly number[];

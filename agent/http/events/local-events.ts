@@ -1,7 +1,7 @@
 /**
- * `/v1/events/local`: events that this agent received by gossip, without the servers. `/v1/events/local/stream`, or an `Accept` header for
- * a stream, sends new events as they arrive. The filters are those of the event log, except `tag` and `label`, which
- * need the catalog.
+ * `/v1/events/local` lists the events that this agent has received by gossip, so it works without the servers.
+ * `/v1/events/local/stream` sends new events as they arrive, and so does the first path if the `Accept` header asks for
+ * a stream. The filters are the same as for the event log, except for `tag` and `label`, which need the catalog.
  */
 import { canReadEvent, requireEventRead } from '../../../proto/acl/event-access.ts';
 import { ExpectedError, isExpected } from '../../../proto/errors.ts';
@@ -41,7 +41,7 @@ function streamLocalEvents(request: ApiRequest, { clock, localEvents }: RouteCon
   return stream(headers, async (response) => {
     response.flushHeaders();
     const sink = new TextSink(response, form);
-    // Local events have no offsets: position 0 only shows that the connection works.
+    // Events received by gossip have no event log offsets, so the keepalive message always has position 0.
     const startKeepalive = () => clock.after(keepaliveMs, () => send({ Position: 0 }));
     let keepalive = startKeepalive();
     const send = (record: LocalRecord): boolean => {
@@ -59,7 +59,7 @@ function streamLocalEvents(request: ApiRequest, { clock, localEvents }: RouteCon
   });
 }
 
-/** Reads the rights again: a stream lasts longer than many tokens. */
+/** Checks again that the token may read events, because it can expire or be deleted while the stream is open. */
 async function isTokenValid(request: ApiRequest): Promise<boolean> {
   try {
     await request.renewAccess();

@@ -1,4 +1,7 @@
-/** The periods in requests for histories and reports. All functions throw BAD_REQUEST. Times are Unix milliseconds. */
+/**
+ * Parses the time periods in requests for histories and reports. Invalid values throw BAD_REQUEST. Times are Unix
+ * milliseconds.
+ */
 import { ExpectedError } from '../../../proto/errors.ts';
 import { availabilityDays } from '../../../proto/schema/constants.ts';
 import { Calendar } from '../../../proto/text/period.ts';
@@ -16,7 +19,7 @@ export function calendarOf(request: ApiRequest): Calendar {
   }
 }
 
-/** Null if the parameter is missing or empty. */
+/** Parses the query parameter `name` as a point in time. Returns null if it is missing or empty. */
 export function timeOf(
   request: ApiRequest,
   name: string,
@@ -32,7 +35,10 @@ export function timeOf(
   );
 }
 
-/** Without the days that are too old to be recorded. The last day is that of `untilWallMs`, or the one before if it is midnight. */
+/**
+ * Returns the start time of each day in the period, except for days that are older than the servers keep uptime data.
+ * The last day is the one that contains `untilWallMs`, or the previous day if `untilWallMs` is midnight.
+ */
 export function recordedDays(
   calendar: Calendar,
   sinceWallMs: number,

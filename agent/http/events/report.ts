@@ -17,7 +17,9 @@ export const reportRoutes = defineRoutes(schemas, {
 });
 
 const sinceDefaultMs = 30 * 86_400_000;
-/** A year of 10,000 nodes that fail every day takes some seconds. */
+/**
+ * Timeout of the report's RPC call. A report over a year, for 10,000 nodes that fail every day, takes several seconds.
+ */
 const timeoutMs = 25_000;
 
 async function report(request: ApiRequest, { rpc, clock }: RouteContext): Promise<ApiResponse<Report>> {
@@ -71,7 +73,7 @@ function periodOf(
   return period;
 }
 
-/** Present without a value, or with a true one. */
+/** Parses a boolean query parameter. It is true if it is present without a value (`?daily`) or with a true value. */
 function flagOf(request: ApiRequest, name: string): boolean {
   return request.boolean(name, () => `Invalid ${name}: it must be true or false`) ?? request.has(name);
 }

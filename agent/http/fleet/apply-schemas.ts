@@ -16,7 +16,7 @@ const definitions = z
   );
 export type ApiDefinitions = JsonOf<typeof definitions>;
 
-/** Throws BAD_REQUEST. */
+/** Validates the outer shape of the body of `PUT /v1/apply`. Throws BAD_REQUEST. */
 export function parseDefinitions(body: unknown): ApiDefinitions {
   const { data, error } = parseUntrusted(definitions, body);
   if (data !== undefined) return data;

@@ -1,4 +1,7 @@
-/** `/v1/apply`: stores and reads fleet checks, targets and cron jobs. */
+/**
+ * `/v1/apply`: stores and reads the definitions of `rollcall apply`. These are fleet checks (checks for many hosts),
+ * targets (nodes without an agent, which other agents check) and cron jobs.
+ */
 import type { IncomingMessage } from 'node:http';
 import { ExpectedError } from '../../../proto/errors.ts';
 import { lazyImport } from '../../../proto/lazy-import.ts';
@@ -12,9 +15,14 @@ import type { ApiApplyResult, ApiDefinitions } from './apply-schemas.ts';
 
 const schemas = lazyImport(() => import('./apply-schemas.ts'));
 
-/** The servers store up to 6 MiB of definitions without spaces. */
+/**
+ * Maximum size of the request body. The servers store at most 6 MiB of definitions, but they do not count the
+ * whitespace of the JSON, so the body may be larger.
+ */
 const bodyBytesMax = 16 * 1024 * 1024;
-/** The leader validates thousands of definitions in slices. */
+/**
+ * Timeout of the RPC call. It is long because the leader may have to validate thousands of definitions in time slices.
+ */
 const timeoutMs = 25_000;
 
 export const applyRoutes = defineRoutes(schemas, {
@@ -38,7 +46,10 @@ async function apply(request: ApiRequest, { rpc }: RouteContext): Promise<ApiRes
   return json({ Changes: changes.map(changeJson), Unchanged: unchanged, Warnings: warnings, Offset: offset });
 }
 
-/** Unlike Consul's flags, `prune=false` is false: it would remove definitions. */
+/**
+ * Parses a boolean query parameter. Consul treats a flag as true whatever its value, but here `prune=false` must be
+ * false, or it would remove definitions.
+ */
 function flag(request: ApiRequest, name: string): boolean {
   return request.boolean(name, () => `Invalid ${name}: it must be true or false`) ?? request.has(name);
 }

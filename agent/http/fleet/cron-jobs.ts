@@ -1,4 +1,7 @@
-/** `/v1/cron-jobs`, and the secret URLs to which the jobs report, with the paths and answers of Healthchecks. */
+/**
+ * `/v1/cron-jobs`, and the secret ping URLs to which cron jobs report. The ping URLs use the paths and responses of
+ * Healthchecks.io.
+ */
 
 import type { Readable } from 'node:stream';
 import { finished } from 'node:stream/promises';
@@ -13,7 +16,11 @@ import { type ApiResponse, json, text } from '../response.ts';
 import { defineRoutes, type Route, type RouteContext } from '../route.ts';
 import type { ApiCronJob } from './cron-jobs-schemas.ts';
 
-/** More than is reported, so that a secret is still recognized if the reported part begins in it. */
+/**
+ * Number of bytes that are kept from the end of the body that a cron job sends. Only the last `reportedLengthMax` bytes
+ * are reported. The extra bytes let the agent recognize and hide a secret that begins before the reported part and ends
+ * inside it.
+ */
 const readBytesMax = reportedLengthMax + 8_192;
 
 const pingRoute: Route<never> = {
@@ -27,7 +34,7 @@ const pingRoute: Route<never> = {
 
 export const cronJobRoutes = defineRoutes(() => import('./cron-jobs-schemas.ts'), {
   'GET /v1/cron-jobs': { access: { filtered: ['node:read'] }, handler: list },
-  // A route of its own, which the read-only listener does not serve.
+  // The secret URLs have a separate route, so that the read-only listener can serve the job list without them.
   'GET /v1/cron-jobs/paths': { access: 'operator:write', handler: paths },
   'GET /v1/ping/{secret}': pingRoute,
   'HEAD /v1/ping/{secret}': pingRoute,
@@ -60,7 +67,7 @@ async function ping(request: ApiRequest, { rpc, secrets }: RouteContext): Promis
   const [, secret, last = ''] = /^([\w-]{1,64})(?:\/([^/]*))?$/.exec(request.param) ?? [];
   if (secret === undefined) throw new ExpectedError('NOT_FOUND', 'no cron job has this URL');
   const signal = signalOf(last);
-  // The log of a script with `set -x` has the URL of the job, and maybe other secrets.
+  // Hide secrets in the body: the log of a script run with `set -x` contains the job's URL, and maybe other secrets.
   const body = await endOf(request.stream!, redactor([secret, ...secrets()]));
   await rpc.call('cron.ping', { secret, signal, body });
   return text(200, 'OK');
@@ -74,11 +81,14 @@ function signalOf(last: string): ParamsOf<'cron.ping'>['signal'] {
   throw new ExpectedError('BAD_REQUEST', message);
 }
 
-/** A job may send its whole log, and its error is at the end. A report is never refused for its size. */
+/**
+ * Reads the body of a cron job's ping and returns the last part, with secrets hidden. A job may send its whole log, and
+ * the error is usually at the end. A ping is never refused for its size.
+ */
 async function endOf(body: Readable, redact: Redact): Promise<string> {
   let kept = Buffer.alloc(0);
   try {
-    // Anybody may send this body, so no chunk stays in memory.
+    // Anybody can send this body without a token, so free each chunk at once.
     await finished(
       body.on('data', (chunk: Buffer) => {
         kept = Buffer.concat([kept, chunk.subarray(-readBytesMax)]).subarray(-readBytesMax);

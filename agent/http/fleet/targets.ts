@@ -1,4 +1,7 @@
-/** `/v1/targets`: what each agent sees of the targets that it checks. */
+/**
+ * `/v1/targets`: lists the targets (nodes without an agent, which other agents check), with the result that each
+ * checking agent reports.
+ */
 import { ExpectedError } from '../../../proto/errors.ts';
 import type { TargetStatus } from '../../../proto/schema/rpc/fleet.ts';
 import type { ApiRequest } from '../request.ts';

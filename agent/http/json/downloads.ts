@@ -1,8 +1,14 @@
-/** Limits the memory of the large bodies that clients are still reading. A body counts once for all its clients. */
+/**
+ * Limits the memory of large response bodies that clients are still reading. A body that several clients read is
+ * counted once.
+ */
 import { getHeapStatistics } from 'node:v8';
 import { ExpectedError } from '../../../proto/errors.ts';
 
-/** A client that has read nothing for this time is disconnected when its memory is needed. */
+/**
+ * How long a client may stop reading its response. After this time, the agent may disconnect the client to free memory
+ * for another response.
+ */
 export const blockedMsMax = 5_000;
 
 interface Body {
@@ -12,7 +18,7 @@ interface Body {
 export interface Download {
   readonly body: Body;
   readonly disconnect: () => void;
-  /** Since when a write waits for the client; null while none does. */
+  /** The time since which a write has been waiting for the client to read, or null if no write is waiting. */
   blockedSinceMs: number | null;
 }
 
@@ -25,7 +31,9 @@ export class Downloads {
     this.#bytesMax = bytesMax;
   }
 
-  /** Throws TOO_MANY_READS if there is no room. */
+  /**
+   * Registers that a client starts to read `body`. Throws TOO_MANY_READS if the body does not fit in the memory limit.
+   */
   add(body: Body, nowMs: number, disconnect: () => void): Download {
     if (!this.#byBody.has(body)) {
       if (!this.#fits(body)) this.#disconnectBlocked(nowMs);
@@ -45,7 +53,10 @@ export class Downloads {
     this.#bytes -= download.body.size;
   }
 
-  /** A body leaves room for smaller ones. Alone, it may have any size. */
+  /**
+   * Whether `body` fits in the memory limit. The free memory must exceed the body's size by 25%, so that room remains
+   * for smaller bodies. If no other body is being read, any size fits.
+   */
   #fits({ size }: Body): boolean {
     return this.#bytes === 0 || this.#bytes + 1.25 * size <= this.#bytesMax;
   }

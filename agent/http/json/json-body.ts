@@ -1,21 +1,24 @@
-/** JSON for several responses, which is encoded and compressed once. */
+/** A JSON response body that is encoded and compressed once, and can then be sent to several clients. */
 import { createHash } from 'node:crypto';
 import type { ServerResponse } from 'node:http';
 import { promisify } from 'node:util';
 import { gzip } from 'node:zlib';
 
-/** Smaller bodies cost more to compress than to send. */
+/** Minimum size of a body that is compressed. For smaller bodies, compressing costs more than it saves. */
 export const gzipBytesMin = 1_024;
 export const compress = promisify(gzip);
 
 export type EditJson = (text: string) => string;
 
 export abstract class JsonBody {
-  /** In bytes; an estimate for large bodies. */
+  /** Size of the body in bytes. For large bodies it is an estimate. */
   abstract readonly size: number;
-  /** Equal for equal bodies. */
+  /** Returns a hash of the body, for detecting whether a response has changed. */
   abstract digest(): string | Promise<string>;
-  /** Adds to `headers`. Can reject with TOO_MANY_READS before it has sent anything. */
+  /**
+   * Sends the body as the response, and may add entries to `headers`. Can reject with TOO_MANY_READS before it has sent
+   * anything.
+   */
   abstract send(
     response: ServerResponse,
     status: number,

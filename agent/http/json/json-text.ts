@@ -1,6 +1,6 @@
 import type { Piece } from '../../../proto/slices/pieces.ts';
 
-/** The text of `JSON.stringify`, one piece at a time. See `encodeJson` for `pretty`. */
+/** Yields the same text as `JSON.stringify`, one piece at a time. See `encodeJson` for `pretty`. */
 export function* jsonTexts(pieces: readonly Piece[], pretty: boolean): Generator<string, void, void> {
   const open: Array<{ readonly isArray: boolean; comma: string }> = [];
   const newline = (depth: number) => (pretty ? `\n${'    '.repeat(depth)}` : '');
@@ -16,7 +16,7 @@ export function* jsonTexts(pieces: readonly Piece[], pretty: boolean): Generator
             .slice(1, -2)
             .replaceAll('\n', newline(open.length - 1))
         : JSON.stringify(piece.entries).slice(1, -1);
-      // All its values are undefined.
+      // The text is empty if all values in this part of an object are undefined, because `JSON.stringify` omits them.
       if (text === '') continue;
       yield current!.comma + text;
     } else {

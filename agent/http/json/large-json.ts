@@ -1,4 +1,7 @@
-/** Large JSON bodies: encoded, hashed and written in slices, at the speed of each client. */
+/**
+ * Encodes, hashes and writes large JSON bodies in short time slices, so that they do not block the event loop. Each
+ * client is sent the body only as fast as it reads.
+ */
 import { createHash } from 'node:crypto';
 import type { ServerResponse } from 'node:http';
 import { Readable } from 'node:stream';
@@ -10,10 +13,16 @@ import { Downloads } from './downloads.ts';
 import { type EditJson, JsonBody } from './json-body.ts';
 import { jsonTexts } from './json-text.ts';
 
-/** The text of a larger body is never in memory as a whole. It is encoded for each client while that reads it. */
+/**
+ * Maximum size of a body whose text is kept in memory. A larger body is encoded again for each client, while that
+ * client reads it.
+ */
 export const keptBytesMax = 32 * 1024 * 1024;
 
-/** For all listeners, since they share the memory. */
+/**
+ * Limits the memory of the bodies that clients are still reading. All HTTP listeners use this one limit, because they
+ * share the memory of the process.
+ */
 const downloads = new Downloads();
 
 export async function encodeLargeJson(
@@ -58,7 +67,7 @@ class LargeJson extends JsonBody {
       response.destroy();
       wake();
     };
-    // A response behind another one on its connection gets no `close` event of its own.
+    // Watch the socket too: a pipelined response that waits behind another response gets no `close` event of its own.
     const { socket } = response.req;
     const isGone = () => response.destroyed || socket.destroyed;
     if (isGone()) return;
@@ -73,7 +82,7 @@ class LargeJson extends JsonBody {
           download.blockedSinceMs = clock.nowMs();
           return new Promise<void>((resolve) => {
             wake = resolve;
-            // With `uncork`, the system call happens now and counts as part of the slice.
+            // `uncork` makes the system call happen now, so that its time counts toward this time slice.
             response.cork();
             response.write(chunk, () => resolve());
             response.uncork();
@@ -93,7 +102,10 @@ class LargeJson extends JsonBody {
     return this.size > keptBytesMax ? iterateSliced(this.#clock, this.#chunks) : this.#chunks;
   }
 
-  /** One chunk at a time: Raft's disk writes use the same thread pool. */
+  /**
+   * Returns the body compressed with gzip. Only one chunk is compressed at a time, so that compression does not fill
+   * the libuv thread pool, which Raft needs for its disk writes.
+   */
   #compressed(): AsyncIterable<Buffer> | Promise<Buffer[]> {
     const start = (): Readable =>
       Readable.from(this.#plain(), { objectMode: false }).compose(

@@ -45,7 +45,7 @@ export async function agentMetrics(context: Context): Promise<Metric[]> {
   ];
 }
 
-/** With the names that Prometheus' client libraries use. */
+/** Returns the metrics of the process, under the names that Prometheus' client libraries use. */
 function processMetrics(startedAtWallMs: number): Metric[] {
   const { user, system } = process.cpuUsage();
   return [
@@ -112,7 +112,7 @@ function gossipMetrics({ membership }: Context, stats: Readonly<Record<string, n
   ];
 }
 
-/** Only on servers. */
+/** Returns the Raft metrics. The list is empty on a client agent. */
 function raftMetrics({ raftStatus }: Context): Metric[] {
   const raft = raftStatus();
   if (raft === null) return [];

@@ -1,4 +1,4 @@
-/** Metrics of the whole cluster. Only the leader has them, so that a sum over all agents is correct. */
+/** Metrics of the whole cluster. Only the leader reports them, so that a sum over all agents counts nothing twice. */
 import { isExpected } from '../../../proto/errors.ts';
 import { isExpectedProblem } from '../../../proto/problem-summary.ts';
 import type { ReceiverStatus, Rpc } from '../../../proto/rpc.ts';
@@ -8,9 +8,15 @@ import type { HttpContext } from '../context.ts';
 import { countByState, counter, gauge, type Metric, sumByState } from './metric.ts';
 
 const nodeStates: readonly NodeState[] = ['alive', 'failed', 'left'];
-/** More problems than this are only counted. */
+/**
+ * Maximum number of open problems (such as failing checks and nodes) that get their own Prometheus series. Further
+ * problems appear only in the totals.
+ */
 const problemsMax = 1_000;
-/** By the names of the nodes, which the server in this process returns as the same object until one changes its state. */
+/**
+ * Cache of the `rollcall_node_up` metric. The key is the `nodes` object that the RPC call `catalog.metrics` returns.
+ * That call returns the same object until a node changes its state.
+ */
 const nodeUpMetrics = new WeakMap<object, Metric>();
 
 export async function clusterMetrics({
@@ -22,7 +28,10 @@ export async function clusterMetrics({
   return (await Promise.all(parts.map((part) => part(rpc).catch(none)))).flat();
 }
 
-/** For `catch`: the leadership was lost in the meantime. Under overload the scrape fails: missing series would resolve alerts. */
+/**
+ * A `catch` handler that omits the metrics if this server has just lost its leadership. Overload (TOO_MANY_READS) fails
+ * the whole scrape instead, because Prometheus would end firing alerts if their series disappeared.
+ */
 function none(error: unknown): Metric[] {
   if (isExpected(error) && error.code !== 'TOO_MANY_READS') return [];
   throw error;

@@ -1,6 +1,6 @@
-/** A metric with its values, before it is written in one of the formats. */
+/** A metric with its values, before it is formatted as Prometheus text or as Consul's JSON. */
 export interface Metric {
-  /** As Prometheus recommends: base units, and `_total` at the end of a counter. */
+  /** Name of the metric. As Prometheus recommends, it uses base units, and a counter ends in `_total`. */
   readonly name: string;
   readonly help: string;
   readonly type: 'gauge' | 'counter';
@@ -29,7 +29,10 @@ function metric(
   return { type, name, help, values: typeof values === 'number' ? [{ labels: {}, value: values }] : values };
 }
 
-/** One value for each of the `keys`: 1 for the current one, otherwise 0, so that no series ends when the state changes. */
+/**
+ * Returns one value per state in `keys`: 1 for the `current` state and 0 for the rest. That way no series disappears
+ * when the state changes.
+ */
 export function stateSet(
   labels: Readonly<Record<string, string>>,
   label: string,
@@ -39,7 +42,7 @@ export function stateSet(
   return keys.map((key) => ({ labels: { ...labels, [label]: key }, value: key === current ? 1 : 0 }));
 }
 
-/** How many of the `found` are in each state. A state that is not in `keys` counts as `other`. */
+/** Counts how often each state occurs in `found`. A state that is not in `keys` counts as `other`. */
 export function countByState(label: string, keys: readonly string[], found: Iterable<string>): MetricValue[] {
   return sumByState(
     label,
@@ -48,7 +51,7 @@ export function countByState(label: string, keys: readonly string[], found: Iter
   );
 }
 
-/** As `countByState`, for states that are already counted. */
+/** Adds up `[state, count]` pairs into one value per state. A state that is not in `keys` counts as `other`. */
 export function sumByState(
   label: string,
   keys: readonly string[],

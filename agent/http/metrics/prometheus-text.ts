@@ -1,14 +1,23 @@
-/** Prometheus' text format, version 0.0.4. prom-client cannot write it in slices, and the leader has a series for each node. */
+/**
+ * Writes metrics in Prometheus' text format, version 0.0.4. The leader has a series for each node, so the text must be
+ * written in time slices, which the prom-client library cannot do.
+ */
 import { forEachSliced } from '../../../proto/slices/lists.ts';
 import type { Work } from '../../../proto/slices/scheduler.ts';
 import type { Metric, MetricValue } from './metric.ts';
 
 export const prometheusType = 'text/plain; version=0.0.4; charset=utf-8';
 
-/** The largest metric is the same object in most scrapes. */
+/**
+ * Cache of each metric's text. It pays off because the largest metric, `rollcall_node_up`, remains the same object
+ * until a node changes its state.
+ */
 const texts = new WeakMap<Metric, string>();
 
-/** Leaves out metrics without values. Of values with equal labels, which Prometheus rejects, it takes the last. */
+/**
+ * Formats metrics as text, leaving out metrics without values. If several values have equal labels, only the last is
+ * written, because Prometheus rejects duplicates.
+ */
 export function* prometheusText(metrics: readonly Metric[]): Work<string> {
   let text = '';
   for (const metric of metrics) {

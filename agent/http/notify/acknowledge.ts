@@ -1,8 +1,7 @@
 /**
- * `/v1/notify/ack`: an acknowledged failure is not repeated or escalated.
- *
- * Messages have a signed link to it, which needs no token. Chat programs and mail scanners open every link of a message, so `GET` only
- * shows a page with a button, and `POST` acknowledges.
+ * `/v1/notify/ack`: acknowledges a failure, which stops its reminders and escalation.
+ * Notifications contain a signed link to this route, which needs no token. Chat programs and mail scanners open every
+ * link in a message, so `GET` only shows a page with a button, and only `POST` acknowledges.
  */
 import { ExpectedError, isExpected } from '../../../proto/errors.ts';
 import { lazyImport } from '../../../proto/lazy-import.ts';
@@ -16,12 +15,16 @@ const schemas = lazyImport(() => import('./acknowledge-schemas.ts'));
 
 export const ackRoutes = defineRoutes(schemas, {
   'GET /v1/notify/ack': { access: 'anyone', handler: showPage },
-  // The signature of the link takes the place of a token. The form sends `Origin: null`, because of its `Referrer-Policy`.
+  // The cryptographic signature in the link authorizes the request, so it needs no ACL token. The `Origin` header
+  // cannot be checked: because of the page's `Referrer-Policy`, browsers send `Origin: null` with its form.
   'POST /v1/notify/ack': { access: { inHandler: [] }, signed: true, handler: acknowledgeByLink },
   'PUT /v1/notify/ack': { access: 'operator:write', handler: acknowledge },
 });
 
-/** Body `{"Incident": ID, "By": NAME}`, or `Node` and `Check` in the place of `Incident`. */
+/**
+ * Acknowledges a failure with an ACL token. The body is `{"Incident": ID, "By": NAME}`, or has `Node` and `Check`
+ * instead of `Incident`.
+ */
 async function acknowledge(
   request: ApiRequest,
   { rpc }: RouteContext,
@@ -36,7 +39,10 @@ async function acknowledge(
   return json({ Incident: incident, Node: node, Check: check, By: by });
 }
 
-/** The page sends the name as a form. Buttons in notifications (ntfy) send no body. */
+/**
+ * Acknowledges a failure through the signed link of a notification. The confirmation page sends the person's name as
+ * form data. A button inside a notification, as the push service ntfy shows it, sends no body.
+ */
 async function acknowledgeByLink(request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse> {
   const form = new URLSearchParams(request.body.toString('utf8'));
   const by = (form.get('by') ?? request.get('by')).trim().slice(0, 256) || 'a recipient of the link';
@@ -67,7 +73,10 @@ function incidentOf(request: ApiRequest): string {
   throw new ExpectedError('BAD_REQUEST', 'This link is not complete: it has no incident.');
 }
 
-/** The web app of ntfy posts from its own origin, and must be able to read the response. That depends only on the link. */
+/**
+ * CORS header that lets the web app of the push service ntfy, which posts from its own origin, read the response. That
+ * is safe because the response depends only on the signed link.
+ */
 const anyOrigin = { 'Access-Control-Allow-Origin': '*' };
 
 const pageHeaders = {
@@ -77,7 +86,7 @@ const pageHeaders = {
   'Content-Security-Policy':
     "default-src 'none'; style-src 'unsafe-inline'; form-action 'self'; base-uri 'none'; frame-ancestors 'none'",
   'X-Content-Type-Options': 'nosniff',
-  // The address contains the signature.
+  // The page's URL contains the signature, which must not leak in a `Referer` header.
   'Referrer-Policy': 'no-referrer',
 };
 

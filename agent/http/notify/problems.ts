@@ -1,4 +1,6 @@
-/** `/v1/problems`: the servers' list of what is wrong. */
+/**
+ * `/v1/problems`: lists the checks, nodes, services and servers that are currently failing, as the servers track them.
+ */
 import { isExpectedProblem, notificationsJson } from '../../../proto/problem-summary.ts';
 import type { ListedProblem } from '../../../proto/schema/rpc/problems.ts';
 import { isoTime } from '../../../proto/text/iso-time.ts';
@@ -32,7 +34,7 @@ export const problemRoutes = defineRoutes(schemas, {
   },
 });
 
-/** `causes` are ids. */
+/** Converts a problem to JSON. `causes` are the ids of the problems that cause it. */
 export function problemJson(problem: ListedProblem, causes: readonly string[]): ApiProblem {
   return {
     ID: problem.id,

@@ -1,4 +1,7 @@
-/** `/v1/silences`: matching failures are not notified for some time. */
+/**
+ * `/v1/silences`: lists, adds and removes silences. A silence suppresses the notifications of matching failures for
+ * some time.
+ */
 import { ExpectedError } from '../../../proto/errors.ts';
 import { lazyImport } from '../../../proto/lazy-import.ts';
 import type { SilenceDraft, SilenceStatus } from '../../../proto/schema/rpc/silences.ts';
@@ -24,7 +27,7 @@ async function list(_request: ApiRequest, { rpc }: RouteContext): Promise<ApiRes
   return json(silences.map(silenceJson));
 }
 
-/** `Nodes` and `Checks` say to how many the silence applies now. */
+/** Adds a silence. `Nodes` and `Checks` in the response count the nodes and checks that it currently matches. */
 async function add(request: ApiRequest, context: RouteContext): Promise<ApiResponse<AddedSilence>> {
   const silence = await parseSilence(request, context);
   const { silence: stored, nodes, checks } = await context.rpc.call('silence.put', { silence });

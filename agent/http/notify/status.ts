@@ -1,4 +1,4 @@
-/** `/v1/notify`: the state of the receivers, and the newest notifications. */
+/** `/v1/notify`: the delivery state of each notification receiver, and the newest notifications. */
 
 import { ExpectedError } from '../../../proto/errors.ts';
 import type { NotificationResult, ReceiverStatus } from '../../../proto/rpc.ts';
@@ -50,7 +50,7 @@ async function explain(request: ApiRequest, { rpc }: RouteContext): Promise<ApiR
     Receivers: found.receivers.map((each) => ({
       Severity: each.severity,
       Receiver: each.receiver,
-      // As in the messages of `rollcall validate`.
+      // Number the notification routes (`notify.routes`) from 0, as the messages of `rollcall validate` do.
       Route: each.route - 1,
       AfterMs: each.afterMs,
       Escalation: each.escalation,

@@ -1,4 +1,7 @@
-/** The OpenAPI 3.1 document of the HTTP API. It is made with the first request: zod and the schemas take 12 MiB. */
+/**
+ * Builds the OpenAPI 3.1 document of the HTTP API. This file is loaded only when the document is first requested,
+ * because zod and the schemas need 12 MiB of memory.
+ */
 import { z } from 'zod';
 import { programVersion } from '../../../proto/version.ts';
 import { permissionsOf } from '../access/authorize.ts';
@@ -9,7 +12,8 @@ import type { Operation } from './operation.ts';
 type Json = Readonly<Record<string, unknown>>;
 
 /**
- * `strict`: responses may have no other keys than those of their schemas. For tests; clients have to accept keys of later versions.
+ * Builds the document. With `strict`, the schemas forbid additional keys in responses. That is only for tests, because
+ * clients must accept keys that later versions add.
  */
 export async function openApiDocument({ strict = false } = {}): Promise<Json> {
   const components: Record<string, unknown> = {};
@@ -63,7 +67,7 @@ export async function openApiDocument({ strict = false } = {}): Promise<Json> {
   };
 }
 
-/** Shared schemas belong to `components`, to which references have to point. */
+/** Rewrites references from `#/$defs/` to `#/components/schemas/`, where OpenAPI keeps shared schemas. */
 function hoisted(schema: object): Json & { readonly $defs?: Json } {
   return JSON.parse(JSON.stringify(schema).replaceAll('"#/$defs/', '"#/components/schemas/'));
 }

@@ -14,7 +14,7 @@ export const checkValueRoutes = defineRoutes(schemas, {
   'GET /v1/health/values/{node}': { access: { inHandler: ['node:read', 'service:read'] }, handler: values },
 });
 
-/** Rejects with NOT_FOUND if the agent of the node is not connected to a server. */
+/** Returns the measured values of a check. Rejects with NOT_FOUND if the node's agent is not connected to a server. */
 async function values(
   request: ApiRequest,
   { facts, local, rpc }: RouteContext,
@@ -23,7 +23,7 @@ async function values(
   const check = request.get('check');
   if (check === '')
     throw new ExpectedError('BAD_REQUEST', 'Missing check: it is the id of a check of the node');
-  // The servers decide about the checks of other nodes.
+  // Only this node's checks need a permission check here. For other nodes, the servers check the permission.
   if (node === facts.node) {
     const own = local.checks().find(({ id }) => id === check);
     requireCheckRead(request.access, node, own);

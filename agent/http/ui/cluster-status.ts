@@ -1,6 +1,6 @@
 /**
- * `/v1/status/cluster`: whether the servers can write, as this agent sees it. It always responds, also without servers, and with less
- * than 2 KB, so that a page can ask every few seconds.
+ * `/v1/status/cluster`: whether the servers can accept writes, as this agent sees it. The route responds even if no
+ * server is reachable. Its response is under 2 KB, so that the web page can poll it every few seconds.
  */
 import { isExpected, messageOf } from '../../../proto/errors.ts';
 import type { ServerStatus } from '../../../proto/rpc.ts';
@@ -11,7 +11,7 @@ import { json } from '../response.ts';
 import { defineRoutes, type RouteContext } from '../route.ts';
 import type { ClusterStatus, ServerState } from './cluster-status-schemas.ts';
 
-/** The page must learn soon that no server responds. */
+/** Timeout of the call to the servers. It is short so that the web page quickly learns when no server responds. */
 const timeoutMs = 3_000;
 
 const schemas = () => import('./cluster-status-schemas.ts');

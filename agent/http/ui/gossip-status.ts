@@ -1,6 +1,6 @@
 /**
- * `/v1/status/gossip`: the members as this agent sees them, with suspects and estimated round-trip times. First those that are not alive,
- * then the slowest, at most 200.
+ * `/v1/status/gossip`: the gossip members as this agent sees them, including suspects and estimated round-trip times.
+ * The response lists at most 200 members: suspect and failed members first, then the slowest.
  */
 
 import type { Access } from '../../../proto/acl/access.ts';
@@ -48,13 +48,16 @@ function gossipStatus(
   return {
     Agent: access.allows('node:read', facts.node) ? facts.node : '',
     Counts: counts,
-    /** memberlist's health score of this agent: 0 is healthy. With a higher one, it waits longer before it suspects others. */
+    /**
+     * memberlist's health score of this agent. 0 is healthy. With a higher score, the agent waits longer before it
+     * suspects other members.
+     */
     HealthScore: healthScore,
     Members: sorted.slice(0, membersMax).map(({ name, state, sinceWallMs, rttMs }) => ({
       Name: name,
       State: state,
       Since: new Date(sinceWallMs).toISOString(),
-      /** Estimated from network coordinates; null for members that this agent has not probed yet. */
+      /** Round-trip time, estimated from network coordinates. Null for members that this agent has not probed yet. */
       RttMs: rttMs === null ? null : Number(rttMs.toFixed(2)),
     })),
   };

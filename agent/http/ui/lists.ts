@@ -1,4 +1,7 @@
-/** `/v1/lists/…`: one page of a list with the counts of all of it, for the web page and the commands. The servers select the rows. */
+/**
+ * `/v1/lists/…`: paged lists for the web page and the commands. Each response has one page of rows, and counts for the
+ * whole list. The servers select the rows.
+ */
 import type { ListQuery, NameQuery, PageQuery } from '../../../proto/rpc.ts';
 import { problemJson } from '../notify/problems.ts';
 import type { ApiRequest } from '../request.ts';
@@ -56,7 +59,7 @@ export const listRoutes = defineRoutes(schemas, {
     access,
     handler: async (request, { rpc }) => {
       const { names, matching, total } = await rpc.call('lists.names', {
-        // The servers reject other fields.
+        // The cast is safe because the servers reject unknown field names.
         fields: request.all('field') as NameQuery['fields'],
         prefix: request.get('prefix'),
         near: request.get('near'),

@@ -1,4 +1,7 @@
-/** `/v1/health/run/NODE` and `/v1/health/maintenance/NODE`: as the endpoints in `/v1/agent/…`, for any node with an agent. */
+/**
+ * `/v1/health/run/NODE` and `/v1/health/maintenance/NODE`: run a check or set maintenance mode on any node that has an
+ * agent. The endpoints in `/v1/agent/…` do the same for the local node only.
+ */
 import { ExpectedError } from '../../../proto/errors.ts';
 import { runCheck, setMaintenance } from '../../local/remote-work.ts';
 import { parseEnable } from '../consul/agent.ts';
@@ -14,10 +17,10 @@ export const remoteWorkRoutes = defineRoutes(schemas, {
   'PUT /v1/health/maintenance/{node}': { access: 'operator:write', handler: maintenance },
 });
 
-/** A check may run for a minute. */
+/** Timeout of the call to the other agent. It must allow for a check that runs for a minute. */
 const timeoutMs = 65_000;
 
-/** `?check=ID` */
+/** Runs the check `?check=ID` on the node, and returns its result. */
 async function run(request: ApiRequest, context: RouteContext): Promise<ApiResponse<RemoteRun>> {
   const node = request.required('Missing node name');
   request.access.require('node:write', node);
@@ -39,7 +42,10 @@ async function run(request: ApiRequest, context: RouteContext): Promise<ApiRespo
   });
 }
 
-/** `?enable=true|false[&service=ID][&reason=TEXT]` */
+/**
+ * Turns maintenance mode on or off for the node or one of its services. The parameters are
+ * `?enable=true|false[&service=ID][&reason=TEXT]`.
+ */
 async function maintenance(request: ApiRequest, { facts, local, rpc }: RouteContext): Promise<ApiResponse> {
   const node = request.required('Missing node name');
   request.access.require('node:write', node);

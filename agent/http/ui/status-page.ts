@@ -1,4 +1,7 @@
-/** The public status page (`status_page`). It needs no token: the configuration selects what is published, and the request selects nothing. */
+/**
+ * The public status page (`status_page`). It needs no token, because only the configuration decides what is published.
+ * A request cannot ask for anything else.
+ */
 import { ExpectedError, isExpected } from '../../../proto/errors.ts';
 import type { Availability, StatusPage } from '../../../proto/schema/status-page.ts';
 import { isoTime } from '../../../proto/text/iso-time.ts';
@@ -33,14 +36,17 @@ export const statusPageRoutes = defineRoutes(schemas, {
   },
 });
 
-/** All routes of `ports.status_page`. */
+/** All routes that the `ports.status_page` listener serves. */
 export const statusListenerRoutes: Routes = {
   ...statusPageRoutes,
   'GET /': html,
   'GET /ui/assets/{file}': rootRoutes['GET /ui/assets/{file}'],
 };
 
-/** All visitors share one response, so their number does not change the load of the servers. A reload starts a new cache. */
+/**
+ * Cache of the page's data. All visitors share one response, so more visitors do not add load on the servers. A reload
+ * starts a new cache.
+ */
 const caches = new WeakMap<StatusPageConfig, ResponseCache>();
 
 async function respond(context: RouteContext): Promise<ApiResponse<StatusPage>> {
@@ -66,7 +72,7 @@ async function readPage(config: StatusPageConfig, context: RouteContext): Promis
   const calendar = new Calendar(config.timezone);
   const days = daysSince(calendar, calendar.dayStart(nowWallMs, 1 - daysShown), nowWallMs);
   const found = await readAll(config, days, context).catch((error: unknown) => {
-    // The message is not published: it may have names and addresses of servers.
+    // Do not publish the error message, which may contain names and addresses of servers.
     if (isExpected(error)) return null;
     throw error;
   });
@@ -99,11 +105,14 @@ async function readPage(config: StatusPageConfig, context: RouteContext): Promis
   };
 }
 
-/** By the entry of the configuration. Null without a leader: nothing is known about the present then. */
+/**
+ * Reads the uptime data of every service and node on the status page, keyed by their entries in the configuration.
+ * Returns null if there is no leader, because the current status is then unknown.
+ */
 async function readAll({ groups }: StatusPageConfig, days: Days, { rpc }: RouteContext) {
   if ((await rpc.call('status', {}, { timeoutMs })).leaderName === '') return null;
   const found = new Map<object, Availability>();
-  // One after the other, so that the server does other work in between.
+  // Read one entry at a time, so that the server can do other work in between.
   for (const entry of groups.flatMap(({ services }) => services))
     found.set(entry, await readAvailability(rpc, entry.kind, entry.subject, days));
   return found;

@@ -2,10 +2,10 @@
 import { signal } from '@preact/signals';
 import { root } from './root.ts';
 
-/** One proxy may serve several clusters. */
+/** Storage key of the token. It includes the path prefix, because one proxy may serve several clusters. */
 const tokenKey = `rollcall-token${root}`;
 
-/** Token of the access rules; '' without one. Kept until the tab is closed. */
+/** The ACL token that the user entered, or '' if there is none. It is kept until the tab is closed. */
 export const token = signal(sessionStorage.getItem(tokenKey) ?? '');
 
 export function setToken(value: string): void {
@@ -17,14 +17,14 @@ export function tokenHeaders(): Record<string, string> {
   return token.peek() === '' ? {} : { 'X-Consul-Token': token.peek() };
 }
 
-/** The agent has refused a request because of the token, or because there is none. */
+/** True after the agent has refused a request because the ACL token is missing or insufficient. */
 export const needsToken = signal(false);
-/** Access control hides what the token may not read. */
+/** Whether the agent's default ACL policy is `deny`, so that responses omit what the token may not read. */
 export const deniesByDefault = signal(false);
-/** This address of the agent accepts no changes (`ports.read_only`). */
+/** True if the page was loaded from the agent's read-only port (`ports.read_only`), which accepts no changes. */
 export const isReadOnly = signal(false);
 
-/** An error status. `message` is what the agent says. */
+/** A response with an error status. `message` is the agent's error text. */
 export class ApiError extends Error {
   readonly status: number;
 
@@ -36,7 +36,10 @@ export class ApiError extends Error {
 
 const timeoutMsDefault = 20_000;
 
-/** Rejects with `ApiError` for an error status, and with another error if the agent does not respond. */
+/**
+ * Sends a request to the agent and returns the parsed JSON. Rejects with `ApiError` for an error status, and with
+ * another error if the agent does not respond.
+ */
 export async function request<T>(
   path: string,
   {
@@ -60,12 +63,18 @@ export async function request<T>(
   return (text === '' ? undefined : JSON.parse(text)) as T;
 }
 
-/** Browsers open six connections to an agent. One waits for events, and one must be free for the state of the cluster. */
+/**
+ * Maximum number of concurrent reads. Browsers open at most six connections to an agent. One of them waits for events,
+ * and another must stay free for polling the cluster's status.
+ */
 const readsMax = 4;
 let reads = 0;
 const waiting: Array<() => void> = [];
 
-/** As `request`, for reads that can wait. Many of them take long while there is no leader. */
+/**
+ * Sends a GET request as soon as fewer than `readsMax` reads are running. Use it for reads that can wait. While there
+ * is no leader, many reads hang for a long time, and they would otherwise occupy all of the browser's connections.
+ */
 export async function requestInTurn<T>(path: string, signal: AbortSignal): Promise<T> {
   if (reads < readsMax) reads += 1;
   else await new Promise<void>((resolve) => waiting.push(resolve));
@@ -80,7 +89,7 @@ export async function requestInTurn<T>(path: string, signal: AbortSignal): Promi
 
 export type Params = Readonly<Record<string, string | number | boolean | readonly string[] | undefined>>;
 
-/** Leaves out empty values. */
+/** Appends query parameters to a path, leaving out empty values. */
 export function withParams(path: string, params: Params): string {
   const pairs = Object.entries(params).flatMap(([name, values]) =>
     [values ?? ''].flat().flatMap((value) => (value === '' ? [] : [[name, String(value)]])),

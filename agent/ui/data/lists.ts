@@ -1,4 +1,4 @@
-/** Pages of the lists that the servers select and count. */
+/** Loads pages of the lists of checks, instances, nodes and services. The servers filter and count the rows. */
 import { signal } from '@preact/signals';
 import type {
   ListedCheck,
@@ -26,7 +26,7 @@ export function useList<Name extends keyof Rows>(
   return useLive(withParams(`/v1/lists/${name}`, params));
 }
 
-/** Problems also change with time. */
+/** Interval at which problems are polled. Problems also change as time passes, without any event. */
 const problemsEveryMs = 4_000;
 
 export function problemsPath(params: Params): string {
@@ -37,10 +37,13 @@ export function useProblems(params: Params): ApiProblemPage | undefined {
   return useLive(problemsPath(params), { everyMs: problemsEveryMs });
 }
 
-/** Of the whole cluster; null before the first response. */
+/** The problem counts of the whole cluster, or null before the first response. */
 export const problemCounts = signal<ProblemCounts | null>(null);
 
-/** As `useProblems`, and keeps `problemCounts` current, also in a hidden tab. Each page uses it once. */
+/**
+ * Loads one page of the problem list and keeps `problemCounts` current, even while the browser tab is hidden. Each view
+ * of the web page calls it once.
+ */
 export function useAllProblems(params: Params): ApiProblemPage | undefined {
   const path = problemsPath(params);
   const read = async (stop: AbortSignal) => {
@@ -51,7 +54,10 @@ export function useAllProblems(params: Params): ApiProblemPage | undefined {
   return useLive(path, { everyMs: problemsEveryMs, always: true, read });
 }
 
-/** The agent runs the check, so it can be run now and has a duration. */
+/**
+ * Whether an agent actively runs this check, unlike a TTL check for example. Only such a check can be run on demand and
+ * has a duration.
+ */
 export function hasRuns({ Type }: ListedCheck): boolean {
   return !['ttl', 'alias', 'maintenance', 'cron_job', 'refused', ''].includes(Type);
 }

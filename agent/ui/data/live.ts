@@ -1,6 +1,7 @@
 /**
- * Keeps the parts of a page current. Each part asks the servers for what it shows, again after events, and regularly. So the cost of an open
- * page depends neither on the size of the cluster nor on the number of its changes.
+ * Keeps the data of the web page current. Each component fetches only the data that it shows, and fetches it again
+ * after events and at a regular interval. So the cost of an open page depends neither on the size of the cluster nor on
+ * the number of changes.
  */
 import { computed, signal } from '@preact/signals';
 import { useEffect, useState } from 'preact/hooks';
@@ -9,59 +10,71 @@ import type { ApiFoundEvents } from '../../http/events/event-routes-schemas.ts';
 import { deniesByDefault, needsToken, request, requestInTurn } from './api.ts';
 import { trouble } from './status.ts';
 
-/** After an event, further ones are ignored for this time. */
+/** After noticing an event, the page waits this long before it looks for more events. */
 const eventRestMs = 2_000;
-/** An answer is read again only after this multiple of the time that it took. */
+/**
+ * After an event, a component waits this multiple of its last request's duration before it reads again. For example, a
+ * request that took 200 ms is repeated after 2 s at the earliest. That limits the load from slow queries.
+ */
 const restFactor = 10;
-/** Some changes write no event. */
+/** Default polling interval. Polling is needed because some changes write no event. */
 const everyMsDefault = 10_000;
 const everyMsHidden = 15_000;
 const retryMs = 3_000;
 const tickMs = 100;
 
-/** Rise with events, and with changes that this page has made. */
+/**
+ * Counters that trigger new reads. `eventRounds` rises when events arrive, and `ownChanges` when this page has changed
+ * something.
+ */
 let eventRounds = 0;
 let ownChanges = 0;
 
-/** By the key of each part that cannot be loaded. */
+/** The error message of each component whose data cannot be loaded. */
 const errors = signal<ReadonlyMap<unknown, string>>(new Map());
-/** Null before the first response. */
+/** Number of nodes that the token can see, or null before the first response. */
 const nodeCount = signal<number | null>(null);
 
-/** Unix milliseconds; NaN while it is unknown. */
+/** Time of the newest event in Unix milliseconds, or NaN while it is unknown. */
 export const lastEventWallMs = signal(Number.NaN);
-/** Why a part of the page cannot be loaded; '' if all can. */
+/** The reason why some data on the page cannot be loaded, or '' if everything loads. */
 export const loadError = computed(() =>
   hasData.value ? ([...errors.value.values()][0] ?? '') : (errors.value.get(nodeCount) ?? ''),
 );
-/** The page may not show the current state. */
+/** Whether the page may be showing outdated data. */
 export const isStale = computed(() => trouble.value !== null || loadError.value !== '');
-/** A cluster has at least one node, so an empty catalog means that the token may read nothing. */
+/**
+ * Whether the page can read the catalog. A cluster has at least one node, so an empty catalog means that the token may
+ * read nothing.
+ */
 export const hasData = computed(() => (nodeCount.value ?? 0) > 0);
 export const isUnreadable = computed(
   () => !hasData.value && (needsToken.value || (deniesByDefault.value && nodeCount.value !== null)),
 );
 
-/** Reads all parts now. */
+/** Makes all components fetch their data again now. */
 export function reload(): void {
   ownChanges += 1;
 }
 
 export interface LiveOptions<T> {
-  /** Default: 10 s. */
+  /** Polling interval. Default: 10 s. */
   readonly everyMs?: number;
-  /** Also reads while the tab is hidden. */
+  /** If true, keep reading while the browser tab is hidden. */
   readonly always?: boolean;
-  /** Default: reads the path. `previous` is its last result for this path. */
+  /** Loads the value. By default it requests the path. `previous` is the last result for this path. */
   read?(signal: AbortSignal, previous: T | undefined): Promise<T>;
 }
 
-/** Undefined before the first response. After an error the value stays, and the page says that it is stale. */
+/**
+ * Returns the data at an API path and keeps it current. The result is undefined before the first response. After an
+ * error the last value is kept, and the page is marked as stale.
+ */
 export function useLive<T>(path: string, options: LiveOptions<T> = {}): T | undefined {
   const [value, setValue] = useState<T>();
   useEffect(() => {
     const stop = new AbortController();
-    // A search changes the path with each key press.
+    // Wait briefly before reading a changed path, because a search changes the path with each key press.
     const timer = setTimeout(() => void follow(path, options, stop.signal, setValue), value ? 2 * tickMs : 0);
     return () => {
       clearTimeout(timer);
@@ -126,7 +139,10 @@ async function waitForNodes(): Promise<void> {
   }
 }
 
-/** Only learns that there are events. If that fails, the parts still read regularly, and report their own errors. */
+/**
+ * Long-polls the event log, only to learn when the components should fetch their data again. Errors are ignored,
+ * because the components also poll and report their own errors.
+ */
 async function noticeEvents(): Promise<void> {
   for (;;) {
     try {
@@ -135,7 +151,7 @@ async function noticeEvents(): Promise<void> {
       eventRounds += 1;
       await pause(eventRestMs);
       const next = `/v1/events?after=${Offset}&limit=1&wait=10s`;
-      // A hidden tab keeps no connection: browsers allow six of them to one agent.
+      // A hidden tab does not long-poll, because browsers allow only six connections to one agent.
       while (document.hidden || (await request<unknown[]>(next)).length === 0) await pause(tickMs);
     } catch {
       await pause(retryMs);

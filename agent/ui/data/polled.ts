@@ -2,8 +2,8 @@ import { useEffect, useState } from 'preact/hooks';
 import { requestInTurn } from './api.ts';
 
 /**
- * Reads the path now, when `version` changes, and every `everyMs` while the tab is visible. Returns the value or the text of the error, and a
- * function that reads again.
+ * Hook that polls an API path. It reads the path now, whenever `version` changes, and every `everyMs` while the browser
+ * tab is visible. It returns the value or the error message, and a function that reads again.
  */
 export function usePolled<T extends object>(
   path: string,
@@ -16,7 +16,7 @@ export function usePolled<T extends object>(
     const stop = new AbortController();
     let isReading = false;
     const read = async () => {
-      // Requests wait while there is no leader.
+      // Skip this poll if the previous request is still running, as it can be while there is no leader.
       if (isReading) return;
       isReading = true;
       const found = await requestInTurn<T>(path, stop.signal).catch((error: Error) => error.message);

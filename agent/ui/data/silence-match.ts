@@ -5,7 +5,10 @@ import { matchesGlob } from '../../../proto/text/glob.ts';
 import { ownValue } from '../../../proto/type-guards.ts';
 import type { ApiSilence } from '../../http/notify/silences-schemas.ts';
 
-/** `target.check` is undefined for the node itself. As on the servers, a pattern matches only names that exist. */
+/**
+ * Returns the active silence that matches a check, or the node itself if `check` is undefined. As on the servers, a
+ * pattern never matches an empty name.
+ */
 export function findSilence(
   all: readonly ApiSilence[],
   { node, check }: { readonly node: string; readonly check: ListedCheck | undefined },

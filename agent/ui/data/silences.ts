@@ -8,12 +8,12 @@ const everyMs = 30_000;
 
 export const silences = signal<readonly ApiSilence[]>([]);
 
-/** Without the permission to read them, the list stays empty. */
+/** Loads the silences. If the request fails, for example without permission, the list keeps its previous value. */
 async function loadSilences(): Promise<void> {
   silences.value = await request<ApiSilence[]>('/v1/silences').catch(() => silences.peek());
 }
 
-/** Call it after a change of the silences. */
+/** Reloads the silences and all parts of the page. Call it after adding or removing a silence. */
 export function reloadSilences(): Promise<void> {
   reload();
   return loadSilences();

@@ -1,4 +1,7 @@
-/** The state of the agent and of the servers, asked every few seconds: the page must never show old data as if it were new. */
+/**
+ * Polls the state of the agent and the servers every few seconds, so that the page never shows old data as if it were
+ * current.
+ */
 import { computed, signal } from '@preact/signals';
 import type { ClusterStatus, ServerState } from '../../http/ui/cluster-status-schemas.ts';
 import { request } from './api.ts';
@@ -11,15 +14,21 @@ const everyMsLost = 1_500;
 const serversKey = `rollcall-pages${root}`;
 
 export const status = signal<ClusterStatus | null>(null);
-/** When the agent last responded, in Unix milliseconds of this device. */
+/** When the agent last responded, in Unix milliseconds by the browser's clock. */
 export const heardWallMs = signal(Date.now());
-/** When the servers last had a leader, as far as the page knows; 0 if it never saw one. Unix milliseconds of this device. */
+/**
+ * When the page last saw that the servers had a leader, in Unix milliseconds by the browser's clock. It is 0 if the
+ * page never saw a leader.
+ */
 export const leaderSeenWallMs = signal(0);
-/** The last request to the agent failed. */
+/** True if the last status request to the agent failed. */
 export const isLost = signal(false);
-/** Of this device, in Unix milliseconds. Changes every second. */
+/** The browser's current time in Unix milliseconds, updated every second. */
 export const nowWallMs = signal(Date.now());
-/** The clock of this device may be wrong; ages are computed with the clock of the agent. */
+/**
+ * How far the agent's clock is ahead of the browser's. Ages are computed with the agent's clock, because the browser's
+ * may be wrong.
+ */
 const clockSkewMs = signal(0);
 export const agentNowWallMs = computed(() => nowWallMs.value + clockSkewMs.value);
 
@@ -37,7 +46,10 @@ export interface OtherPage {
   readonly url: string;
 }
 
-/** Pages of the servers, remembered for the time when this agent is gone. */
+/**
+ * URLs of the web page on the other servers. They are stored in the browser, so that the page can offer them if this
+ * agent goes down.
+ */
 export const otherPages = signal<readonly OtherPage[]>(JSON.parse(localStorage.getItem(serversKey) ?? '[]'));
 
 async function ask(): Promise<void> {

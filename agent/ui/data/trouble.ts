@@ -1,4 +1,4 @@
-/** Why the page may not show the truth, in one sentence, or null. */
+/** Explains why the page may be out of date: the agent does not respond, or the servers have no leader. */
 import type { ClusterStatus } from '../../http/ui/cluster-status-schemas.ts';
 
 export interface Trouble {
@@ -7,9 +7,11 @@ export interface Trouble {
   readonly text: string;
 }
 
-/** A single lost request is no reason for an alarm. */
+/**
+ * How long the agent may be silent before the page reports it as gone. A single lost request should not raise an alarm.
+ */
 const silentMsMax = 6_000;
-/** An election takes a few seconds. */
+/** How long a missing leader is treated as an ongoing election. An election normally takes a few seconds. */
 const electionMsMax = 20_000;
 
 export function describeTrouble({

@@ -24,7 +24,7 @@ type Range = keyof typeof ranges;
 const allDays = `${daysShown * 24}h`;
 const everyMs = 60_000;
 
-/** Of a check. Loads the history again when `version` changes. */
+/** Polls the history of a check, and loads it again when `version` changes. */
 export function useHistory(node: string, check: string, version: unknown, since = allDays) {
   return usePolled<ApiHistory>(
     `/v1/events/history?${new URLSearchParams({ node, check, since })}`,
@@ -43,7 +43,7 @@ export function CheckHistory({ node, check, version }: { node: string; check: st
   );
 }
 
-/** The recorded availability, as in the report. */
+/** Shows the history of a service or node, based on the same uptime data as the uptime report. */
 export function AvailabilityHistory({
   kind,
   name,
@@ -55,7 +55,7 @@ export function AvailabilityHistory({
 }) {
   const timezone = localTimezone();
   const calendar = new Calendar(timezone);
-  // One more day, so that the bar has 30 whole ones.
+  // Load one extra day, so that the bar covers 30 whole days.
   const since = calendar.date(calendar.dayStart(Date.now(), -daysShown));
   const path = withParams(`/v1/events/history/${kind}/${encodeURIComponent(name)}`, { since, timezone });
   return <History history={usePolled<Availability>(path, everyMs, version)[0]} good="Available" />;
@@ -72,7 +72,7 @@ function History({
   if (history === undefined) return <p class="quiet">Loading the history …</p>;
   if (typeof history === 'string') return <p class="quiet">The history cannot be loaded: {history}</p>;
   const untilWallMs = Date.parse(history.Until);
-  // A new check has little to show in a day.
+  // Default to the shortest period for a new check, which would fill little of a 24-hour bar.
   const isNew = untilWallMs - Date.parse(history.Spans[0]?.From ?? history.Until) < ranges['3 hours'];
   const range = chosen ?? (isNew ? '3 hours' : '24 hours');
   const period = { fromWallMs: untilWallMs - ranges[range], toWallMs: untilWallMs };

@@ -15,7 +15,7 @@ export function useEvents(params: Params, limit: number): ApiFoundEvents | undef
     const found = await requestInTurn<ApiFoundEvents>(pathOf(known?.Offset), signal);
     if (known === undefined || found.Before !== 0) return found;
     if (found.Log !== known.Log) return requestInTurn<ApiFoundEvents>(pathOf(), signal);
-    // The agent may have connected to a server that is behind.
+    // Keep the known events if the response is not newer. The agent may have connected to a server that is behind.
     if (found.Offset <= known.Offset) return known;
     const all = [...found.Events, ...known.Events];
     const Before = all.length > limit ? all[limit - 1]!.Event.Offset : known.Before;
@@ -26,7 +26,7 @@ export function useEvents(params: Params, limit: number): ApiFoundEvents | undef
 
 export function EventPages({ params }: { params: Params }) {
   const selection = JSON.stringify(params);
-  /** `starts` has the `before` of each older page that was opened. */
+  /** The paging state. `starts` holds the `before` offset of each older page that the user has opened. */
   const [opened, open] = useState({ selection, starts: [] as readonly number[] });
   const starts = opened.selection === selection ? opened.starts : [];
   const found = useEvents({ ...params, before: starts.at(-1) }, pageEvents);

@@ -2,7 +2,7 @@ import { toneOf } from '../parts/status.tsx';
 import { type Period, periodOf, type Timeline } from '../text/history.ts';
 import { formatAge, formatFull, formatTime } from '../text/time.ts';
 
-/** One coloured line from left (old) to right (now). */
+/** Draws a history as one colored bar, from the oldest status on the left to the current status on the right. */
 export function StatusBar({
   history,
   period,
@@ -16,7 +16,7 @@ export function StatusBar({
   const spans = history.Spans.map((span) => ({ span, ...periodOf(span, history) })).filter(
     ({ toWallMs }) => toWallMs > period.fromWallMs,
   );
-  // Failures are drawn last, so that the next span does not cover a short one.
+  // Draw failures last, so that the rectangle of the following status cannot cover a short failure.
   spans.sort((a, b) => Number(toneOf(a.span.Status) === 'bad') - Number(toneOf(b.span.Status) === 'bad'));
   const bad = spans.filter(({ span }) => toneOf(span.Status) === 'bad').length;
   const label = bad === 0 ? 'no failure' : `${bad} ${bad === 1 ? 'failure' : 'failures'}`;
@@ -31,7 +31,7 @@ export function StatusBar({
         {spans.map(({ span, fromWallMs, toWallMs }) => {
           const x = (Math.max(0, fromWallMs - period.fromWallMs) / lengthMs) * 1000;
           const end = ((toWallMs - period.fromWallMs) / lengthMs) * 1000;
-          // A short failure must be visible too.
+          // Use a minimum width, so that even a very short failure is visible.
           const width = Math.max(3, end - x);
           return (
             <rect

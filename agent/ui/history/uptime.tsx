@@ -2,7 +2,7 @@
 import { type Day, uptimeOf } from '../text/history.ts';
 import { formatAge, formatDate, formatShare } from '../text/time.ts';
 
-/** The oldest day first; the last one is today. */
+/** Shows the uptime of `days`, which must be ordered oldest first and end with today. */
 export function Uptime({ days }: { days: readonly Day[] }) {
   return (
     <>

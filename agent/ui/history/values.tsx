@@ -11,7 +11,7 @@ import { formatTime } from '../text/time.ts';
 
 const everyMs = 30_000;
 
-/** Shows the values of one check at a time: each check is a request to its agent. */
+/** Shows the measured values of one selectable check at a time, because each check costs a request to its agent. */
 export function Values({ checks }: { checks: readonly ListedCheck[] }) {
   const [chosen, setChosen] = useState('');
   const measuring = checks.filter(hasRuns);

@@ -16,7 +16,10 @@ import { TargetAgents } from '../parts/target-agents.tsx';
 import { nodeHref, serviceHref } from '../route.ts';
 
 const outputEveryMs = 10_000;
-/** More than a check keeps. */
+/**
+ * Maximum number of characters of the check's output that the page requests. It is high, so that the page gets the
+ * whole output.
+ */
 const outputMax = 1_000_000;
 
 export function CheckPage({ node, id }: { node: string; id: string }) {
@@ -77,11 +80,14 @@ export function CheckPage({ node, id }: { node: string; id: string }) {
   );
 }
 
-/** The catalog has the output of the last change; the newest one comes from the agent that runs the check. */
+/**
+ * Shows a check's newest output, polled from the agent that runs the check. The catalog has only the output of the last
+ * status change.
+ */
 function NewestOutput({ check }: { check: ListedCheck }) {
   const [newest, setNewest] = useState<ApiCheck>();
   const { Node: node, ID: id, Since: since } = check;
-  // After a change there is a new output
+  // The effect also depends on `since`, so that it loads the new output after a status change.
   useEffect(() => {
     let isCurrent = true;
     const read = async () => {

@@ -10,7 +10,7 @@ import { type Columns, Table } from '../parts/table.tsx';
 import { nodeHref } from '../route.ts';
 
 const pageRows = 100;
-/** Acquiring and releasing a lock are no events. */
+/** Polling interval. It is short because acquiring or releasing a lock writes no event that would refresh the page. */
 const everyMs = 2_000;
 
 const columns: Columns<ListedLock> = {

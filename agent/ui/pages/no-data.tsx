@@ -1,4 +1,4 @@
-/** Shown in place of a page while there is no catalog. An empty list would look as if nothing had failed. */
+/** Shown in place of a page while the catalog cannot be read. An empty list would look as if nothing had failed. */
 import { isStale, isUnreadable } from '../data/live.ts';
 
 export function NoData() {

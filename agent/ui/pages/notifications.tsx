@@ -1,4 +1,4 @@
-/** The receivers, what was sent and what failed, and the silences. */
+/** The notifications page: the receivers, the notifications that were sent or have failed, and the silences. */
 
 import type { ApiSilence } from '../../http/notify/silences-schemas.ts';
 import type { NotifyStatus } from '../../http/notify/status-schemas.ts';
@@ -26,7 +26,7 @@ export function Notifications() {
   );
 }
 
-/** On the overview: receivers that cannot be reached. */
+/** Shows a banner on the overview for each notification receiver that cannot be reached. */
 export function BrokenReceivers() {
   const [status] = usePolled<NotifyStatus>('/v1/notify/status', overviewEveryMs);
   if (typeof status !== 'object') return null;

@@ -1,4 +1,4 @@
-/** What is wrong now, the worst first; then the services and the newest events. */
+/** The overview page: the current problems, worst first, followed by the services and the newest events. */
 
 import { useState } from 'preact/hooks';
 import { eventKinds } from '../../../proto/schema/constants.ts';
@@ -15,7 +15,7 @@ import { toneOf } from '../parts/status.tsx';
 import { href } from '../route.ts';
 import { BrokenReceivers } from './notifications.tsx';
 
-/** Of no interest during an outage. */
+/** Event kinds that the overview hides, such as registrations, because they are of no interest during an outage. */
 const registrations = /^(check\.(added|removed)|service\.(?!changed)|node\.evidence)/;
 const shownKinds = eventKinds.filter((kind) => !registrations.test(kind));
 

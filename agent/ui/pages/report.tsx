@@ -12,7 +12,7 @@ import { nodeHref, query, serviceHref, setQuery } from '../route.ts';
 
 const everyMs = 60_000;
 const rowsPerPage = 100;
-/** The record has 400 days. */
+/** Number of months in the month selector. It covers the 400 days for which the servers keep uptime data. */
 const monthsOffered = 14;
 
 const columns: Columns<ApiReport['Rows'][number]> = {
@@ -71,7 +71,7 @@ export function Report() {
   );
 }
 
-/** Newest first. */
+/** Returns the selectable months as `YYYY-MM`, newest first. */
 function months(): string[] {
   const [year = 0, month = 0] = new Calendar(localTimezone()).date(Date.now()).split('-').map(Number);
   return Array.from({ length: monthsOffered }, (_, back) =>
@@ -79,7 +79,7 @@ function months(): string[] {
   );
 }
 
-/** Not a link, because the request needs the token. */
+/** Button that downloads the report as CSV. A plain link would not work, because the request needs the token header. */
 function Download({ params }: { params: Params }) {
   const [problem, setProblem] = useState('');
   const download = async () => {

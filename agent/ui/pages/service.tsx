@@ -12,7 +12,7 @@ import { Status } from '../parts/status.tsx';
 import { nodeHref } from '../route.ts';
 import { listText } from '../text/names.ts';
 
-/** Each instance requests the history of its checks. */
+/** Number of instances per page. It is small because each instance requests the history of its checks. */
 const instancesPerPage = 10;
 
 export function ServicePage({ name }: { name: string }) {

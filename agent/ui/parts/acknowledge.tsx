@@ -10,12 +10,15 @@ import { reload } from '../data/live.ts';
 import { NameField, rememberName } from './actions.tsx';
 
 export function Acknowledge({ problem }: { problem: ApiProblem }) {
-  // Warnings about the servers are neither repeated nor escalated.
+  // Warnings about the servers need no acknowledgement, because they are neither repeated nor escalated.
   const count = problem.Kind !== 'server' && problem.AcknowledgedBy === '' ? 1 : 0;
   return <Form texts={[notifiedText(problem)]} count={count} waiting={async () => [problem]} />;
 }
 
-/** `members` has the parameters that list the problems of the group. */
+/**
+ * Shows who was notified of a group of problems (the same failure on many nodes), with a button that acknowledges them
+ * all. `members` holds the query parameters that list the problems in the group.
+ */
 export function AcknowledgeGroup({
   newest,
   group,
@@ -37,7 +40,7 @@ export function AcknowledgeGroup({
       problems.push(...page.Rows.map(({ Problem }) => Problem));
       count = page.Matching;
     }
-    // Failures that the page has not shown must still be notified.
+    // Acknowledge only the problems that the page has shown. Newer failures must still be notified.
     const shown = problems.filter(({ Since }) => Since >= group.Since && Since <= newest.Since);
     return shown.filter(({ AcknowledgedBy }) => AcknowledgedBy === '');
   };
@@ -46,7 +49,7 @@ export function AcknowledgeGroup({
 
 interface FormProps {
   readonly texts: readonly string[];
-  /** Of the problems that are not acknowledged, which `waiting` reads. */
+  /** Number of unacknowledged problems. The function `waiting` fetches those problems. */
   readonly count: number;
   waiting(): Promise<readonly ApiProblem[]>;
 }
@@ -85,7 +88,10 @@ function Form({ texts, count, waiting }: FormProps) {
   );
 }
 
-/** Returns the last error, or ''. One problem that has just ended must not leave the others to escalate. */
+/**
+ * Acknowledges each problem, and returns the last error message or ''. A request fails if its problem has just ended.
+ * The loop continues after such an error, because the remaining problems would otherwise keep escalating.
+ */
 async function acknowledgeAll(problems: readonly ApiProblem[], By: string): Promise<string> {
   let outcome = '';
   for (const { ID, Kind, Node, CheckID } of problems) {

@@ -18,9 +18,9 @@ interface Target {
 }
 
 interface ActionsProps extends Target {
-  /** The check has runs of its own. */
+  /** Whether to offer the button that runs the check now. */
   readonly canRun?: boolean;
-  /** Undefined if there is nothing to put into maintenance. Otherwise whether it is in maintenance now. */
+  /** Whether the node or service instance is in maintenance. If undefined, no maintenance button is shown. */
   readonly isMaintained?: boolean;
   /** Service id, for the maintenance of one instance. */
   readonly serviceId?: string;
@@ -93,7 +93,7 @@ export function Actions({ canRun = false, isMaintained, serviceId = '', ...targe
   );
 }
 
-/** A button that shows why its change was refused. */
+/** A button that sends a change to the agent, and shows the error if the request fails. */
 export function ChangeButton({
   change,
   children,
@@ -126,7 +126,7 @@ export function NameField() {
   );
 }
 
-/** Returns the value of `NameField`, and keeps it for the next form. */
+/** Returns the name entered in `NameField`, and stores it as the default for the next form. */
 export function rememberName(form: FormData): string {
   const name = String(form.get('by') ?? '').trim();
   localStorage.setItem(userKey, name);

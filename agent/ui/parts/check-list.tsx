@@ -1,4 +1,4 @@
-/** Checks of one node with the bar of their last day. */
+/** Lists checks of one node, each with a status bar of its last 24 hours. */
 import type { ListedCheck } from '../../../proto/schema/lists.ts';
 import { useHistory } from '../history/history.tsx';
 import { StatusBar } from '../history/status-bar.tsx';
@@ -9,7 +9,7 @@ import { Status, toneOf } from './status.tsx';
 
 const dayMs = 86_400_000;
 
-/** Each bar is a request, so the list must be short, and not empty. */
+/** Shows the checks. `checks` must not be empty, and should be short because each status bar costs a request. */
 export function CheckList({ checks }: { checks: readonly ListedCheck[] }) {
   const { Node, NodeState } = checks[0]!;
   const isFailed = NodeState === 'failed';

@@ -44,7 +44,7 @@ export function TroubleBanner() {
 }
 
 function DataAge() {
-  // A page that was opened without a leader knows only the time of the last event.
+  // If the page has never seen a leader, the time of the last event is its best estimate of the data's age.
   const ms = leaderSeenWallMs.value || lastEventWallMs.value;
   if (Number.isNaN(ms)) return null;
   return (
@@ -54,10 +54,10 @@ function DataAge() {
   );
 }
 
-/** At the end of each page. */
+/** The footer line that says how old the data is, and which agent and server it came from. */
 export function Freshness() {
   const { Agent = '', ConnectedTo = '', Leader = '' } = status.value ?? {};
-  // The banner has the age of stale data.
+  // Show nothing for stale data, because the banner already gives its age.
   if (status.value === null || isStale.value) return null;
   return (
     <p class={isLost.value ? 'freshness bad' : 'freshness'}>

@@ -1,4 +1,6 @@
-/** The members as the agent of this page sees them by gossip, also while the servers are gone. */
+/**
+ * Shows the gossip members as the agent that serves this page sees them. That also works while the servers are down.
+ */
 
 import type { GossipStatus } from '../../http/ui/gossip-status-schemas.ts';
 import { usePolled } from '../data/polled.ts';

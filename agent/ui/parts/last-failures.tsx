@@ -1,4 +1,7 @@
-/** The list of problems needs a leader. Without it, the catalog of any server still has the last recorded failures. */
+/**
+ * Shows the last recorded failures while the list of problems is unavailable. That list needs a leader, whereas any
+ * server can return its catalog.
+ */
 import { useList } from '../data/lists.ts';
 import { checkHref, nodeHref } from '../route.ts';
 import { Output } from './output.tsx';

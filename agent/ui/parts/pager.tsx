@@ -3,20 +3,25 @@ import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 
 export interface Pager {
-  /** Parameters of the request. */
+  /** The query parameters that request the current page. */
   readonly page: { readonly offset: number; readonly limit: number };
-  /** Says which of `count` rows are shown, unless that is all of them. Null while `count` is unknown. */
+  /**
+   * Renders the Previous and Next buttons for a list of `count` rows. Returns null if all rows fit on one page, or
+   * while `count` is unknown.
+   */
   buttons(count: number | undefined): ComponentChildren;
 }
 
-/** Returns to the first page when `selection` changes. */
+/**
+ * Keeps the paging state of a list with `limit` rows per page. It returns to the first page when `selection` changes.
+ */
 export function usePager(limit: number, selection = ''): Pager {
   const [chosen, choose] = useState({ selection, offset: 0 });
   const offset = chosen.selection === selection ? chosen.offset : 0;
   const goTo = (next: number) => choose({ selection, offset: Math.max(0, next) });
   const buttons = (count: number | undefined) => {
     if (count === undefined || (offset === 0 && count <= limit)) return null;
-    // The list has become shorter, and an empty page would look as if nothing were in it.
+    // If the list has shrunk, go to its last page. An empty page would look as if the whole list were empty.
     if (offset >= count) goTo((Math.ceil(count / limit) - 1) * limit);
     return (
       <p class="more">

@@ -18,7 +18,7 @@ import { Status, toneOf } from './status.tsx';
 export const problemsPerPage = 25;
 const nodesPerPage = 100;
 
-/** `selection` has parameters of `/v1/lists/problems`. */
+/** Shows a paged list of problems. `selection` holds the query parameters for `/v1/lists/problems`. */
 export function ProblemList({ selection }: { selection: Params }) {
   const pager = usePager(problemsPerPage);
   const page = useProblems({ ...selection, grouped: true, ...pager.page });
@@ -83,7 +83,7 @@ function ProblemItem({ problem }: { problem: ApiProblem }) {
   );
 }
 
-/** The same failure on many nodes. */
+/** Shows the same failure on many nodes as one entry. */
 function GroupItem({ newest, group, members }: { newest: ApiProblem; group: ProblemGroup; members: Params }) {
   const [isOpen, setOpen] = useState(false);
   return (

@@ -1,4 +1,4 @@
-/** The search and the filters of a list. They are in the address of the page, so that they can be shared. */
+/** The search field and filters of a list. Their values are kept in the page's URL, so that a link can share them. */
 
 import type { ComponentChildren } from 'preact';
 import { query, setQuery } from '../route.ts';
@@ -28,19 +28,19 @@ export function SearchBar({
 }
 
 interface ChoiceProps {
-  /** Of the parameter in the address. */
+  /** Name of the URL parameter that holds the selected value. */
   readonly name: string;
   readonly label: string;
   readonly none: string;
   /** Text before each option. */
   readonly prefix?: string;
   readonly options: readonly string[];
-  /** Of all values, if `options` has only the first ones. */
+  /** Total number of values, if `options` has only the first few. */
   readonly count?: number | undefined;
 }
 
 export function Choice({ name, label, none, prefix = '', options, count = 0 }: ChoiceProps) {
-  // The value of a shared address is offered even if no row has it any more.
+  // Always offer the value from the URL, even if no row has it any more, as can happen with a shared link.
   const offered = [...new Set([...options, query(name)])].filter(Boolean);
   if (offered.length === 0) return null;
   return (
@@ -63,7 +63,7 @@ export function Choice({ name, label, none, prefix = '', options, count = 0 }: C
   );
 }
 
-/** What the search bar selects, as parameters of a request. */
+/** Returns the search bar's current values as query parameters for an API request. */
 export function searchParams(): { readonly q: string; readonly status: string } {
   return { q: query('q'), status: query('status') };
 }

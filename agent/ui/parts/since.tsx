@@ -2,7 +2,7 @@
 import { agentNowWallMs } from '../data/status.ts';
 import { formatAge, formatFull, formatTime } from '../text/time.ts';
 
-/** `for 12 min`, with the exact time as a tooltip. */
+/** Shows the time since `ms`, such as `for 12 min`, with the exact time as a tooltip. */
 export function Since({ ms, word = 'for' }: { ms: number; word?: string }) {
   if (!(ms > 0)) return null;
   return (
@@ -12,7 +12,7 @@ export function Since({ ms, word = 'for' }: { ms: number; word?: string }) {
   );
 }
 
-/** `20:41:07`, or with the day. */
+/** Shows a time such as `20:41:07`, with the date if it is not today. */
 export function At({ ms }: { ms: number }) {
   return (
     <time dateTime={new Date(ms).toISOString()} title={formatFull(ms)}>

@@ -27,7 +27,7 @@ const tones: Readonly<Record<string, string>> = {
   alive: 'good',
 };
 
-/** Class of the colour: `bad`, `warn`, `good` or `quiet`. */
+/** Returns the CSS class for a status's color: `bad`, `warn`, `good` or `quiet`. */
 export function toneOf(status: string): string {
   return tones[status] ?? 'quiet';
 }

@@ -1,4 +1,4 @@
-/** A table. On a phone, each row is a few lines, so that no column is out of view. */
+/** A table. On a phone, each row is laid out on several lines, so that no column is out of view. */
 import type { ComponentChildren } from 'preact';
 import { useMore } from './more.tsx';
 

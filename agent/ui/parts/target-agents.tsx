@@ -1,4 +1,7 @@
-/** What each agent sees of a target. An agent that differs from the majority causes no event, so this is where it shows. */
+/**
+ * Shows the result that each checking agent gets for a target (a node without an agent, which other agents check). An
+ * agent that disagrees with the majority causes no event, so the disagreement is visible only here.
+ */
 import type { ApiTarget } from '../../http/fleet/targets-schemas.ts';
 import { usePolled } from '../data/polled.ts';
 import { nodeHref } from '../route.ts';
@@ -7,7 +10,10 @@ import { Table } from './table.tsx';
 
 const everyMs = 5_000;
 
-/** Without `check`, all checks of the target. */
+/**
+ * Shows the result of each agent that checks the node `target`. It shows one check, or all checks of that node if
+ * `check` is not given.
+ */
 export function TargetAgents({ target, check }: { target: string; check?: string }) {
   const [found] = usePolled<ApiTarget>(`/v1/targets/${encodeURIComponent(target)}`, everyMs);
   if (found === undefined) return null;

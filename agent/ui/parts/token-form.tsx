@@ -1,4 +1,4 @@
-/** The token of the access rules (`acl:`), which all requests of this tab have. */
+/** Form for entering the ACL token that all requests of this browser tab send. */
 import { needsToken, setToken, token } from '../data/api.ts';
 import { isUnreadable } from '../data/live.ts';
 
@@ -6,7 +6,7 @@ export function TokenForm() {
   const submit = (event: SubmitEvent) => {
     event.preventDefault();
     setToken(String(new FormData(event.currentTarget as HTMLFormElement).get('token') ?? '').trim());
-    // Everything is loaded again with the rights of the new token.
+    // Reload the page, so that all data is fetched again with the rights of the new token.
     location.reload();
   };
   return (

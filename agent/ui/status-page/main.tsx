@@ -19,7 +19,7 @@ const labels: Readonly<Record<string, string>> = {
 
 function Page() {
   const [found] = usePolled<StatusPage>('/v1/status/page', everyMs);
-  // The notes stay on the page while the agent does not respond.
+  // Keep the last response, so that the incident notes stay visible while the agent does not respond.
   const last = useRef<StatusPage | null>(null);
   if (typeof found === 'object') last.current = found;
   if (last.current === null)

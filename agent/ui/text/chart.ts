@@ -7,15 +7,15 @@ export const width = 1000;
 export const height = 160;
 
 export interface Chart {
-  /** Paths for SVG. The line breaks where values are missing. */
+  /** SVG path of the mean values. The line is interrupted where values are missing. */
   readonly line: string;
-  /** Between the lowest and the highest value of each step. */
+  /** SVG path of the band between the lowest and the highest value in each time interval. */
   readonly area: string;
   readonly top: number;
   readonly bottom: number;
   readonly fromWallMs: number;
   readonly toWallMs: number;
-  /** Heights of the thresholds that are inside the chart. */
+  /** The warning and critical thresholds that lie within the chart, with their y coordinates. */
   readonly limits: ReadonlyArray<{
     readonly tone: 'warn' | 'bad';
     readonly y: number;
@@ -23,7 +23,7 @@ export interface Chart {
   }>;
 }
 
-/** Null without points. */
+/** Computes the geometry of a chart. Returns null if there are no points. */
 export function drawChart(
   { Warning, Critical }: ApiValue,
   points: readonly Point[],
@@ -38,7 +38,7 @@ export function drawChart(
   ];
   const highest = Math.max(...points.map(([, , , high]) => high));
   const lowest = Math.min(0, ...points.map(([, low]) => low));
-  // A threshold far away would press the line to the ground.
+  // Leave out thresholds far above the values, which would flatten the line at the bottom of the chart.
   const near = thresholds.filter(({ value }) => value >= lowest && value <= highest * 3);
   const top = niceTop(Math.max(highest, ...near.map(({ value }) => value)));
   const endAt = last[0] + stepSeconds;
@@ -66,7 +66,8 @@ function splitAtGaps(points: readonly Point[], stepSeconds: number): Point[][] {
   const parts: Point[][] = [];
   let before = Number.NEGATIVE_INFINITY;
   for (const point of points) {
-    // One missing step is normal for a check that runs every minute.
+    // Break the line only where more than one data point in a row is missing. A single missing point is normal for a
+    // check that runs every minute.
     if (point[0] - before > 2 * stepSeconds) parts.push([]);
     parts.at(-1)!.push(point);
     before = point[0];
@@ -74,13 +75,13 @@ function splitAtGaps(points: readonly Point[], stepSeconds: number): Point[][] {
   return parts;
 }
 
-/** A single point becomes a short line, so that it can be seen. */
+/** Builds an SVG path through the points. A single point becomes a short line, so that it is visible. */
 function path(points: ReadonlyArray<readonly [number, number]>): string {
   const shown = points.length === 1 ? [points[0]!, [points[0]![0] + 2, points[0]![1]] as const] : points;
   return `M${shown.map(([x, y]) => `${x},${y}`).join('L')}`;
 }
 
-/** The next of 1, 1.5, 2, 3, 5, 7 times a power of ten. */
+/** Rounds the top of the y axis up to 1, 1.5, 2, 3, 5 or 7 times a power of ten. */
 function niceTop(value: number): number {
   if (value <= 0) return 1;
   const power = 10 ** Math.floor(Math.log10(value));
@@ -93,7 +94,7 @@ function round(value: number): number {
 
 const byteUnits = /^(B|KB|MB|GB|TB)$/i;
 
-/** `12 ms`, `41 GB`, `73 %`. */
+/** Formats a measured value with its unit, such as `12 ms`, `41 GB` or `73 %`. */
 export function formatValue(value: number, unit: string): string {
   if (unit === 's' && Math.abs(value) < 1) return `${significant(value * 1_000)} ms`;
   if (byteUnits.test(unit)) {

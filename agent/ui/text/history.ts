@@ -1,4 +1,4 @@
-/** Histories and days of checks, nodes and services. */
+/** Types and calculations for the status histories and daily uptime of checks, nodes and services. */
 import type { Availability } from '../../../proto/schema/status-page.ts';
 import { Calendar, localTimezone } from '../../../proto/text/period.ts';
 
@@ -16,10 +16,13 @@ export interface Period {
   readonly toWallMs: number;
 }
 
-/** The servers add up the days of services and nodes. Only a check has warnings, which are neither up nor down. */
+/**
+ * The uptime figures of one day. For services and nodes, the servers compute them. Only checks have `WarningSeconds`,
+ * which count as neither up nor down.
+ */
 export type Day = Availability['Days'][number] & { readonly WarningSeconds?: number };
 
-/** From 0 to 1; null if nothing is known about these days. */
+/** Returns the uptime over these days as a share from 0 to 1, or null if nothing is known about them. */
 export function uptimeOf(days: readonly Day[]): number | null {
   const sum = (part: 'UpSeconds' | 'DownSeconds' | 'WarningSeconds') =>
     days.reduce((total, day) => total + (day[part] ?? 0), 0);
@@ -31,7 +34,10 @@ export function periodOf({ From, To }: Span, { Until }: Timeline): Period {
   return { fromWallMs: Date.parse(From), toWallMs: Date.parse(To === '' ? Until : To) };
 }
 
-/** Days of the local time zone, oldest first; the last one is today. */
+/**
+ * Computes a check's daily uptime from its history, by days of the local time zone. The oldest day is first, and today
+ * is last.
+ */
 export function daysOfCheck(history: Timeline, days: number): Day[] {
   const calendar = new Calendar(localTimezone());
   const untilWallMs = Date.parse(history.Until);

@@ -4,7 +4,7 @@ const minuteMs = 60_000;
 const hourMs = 60 * minuteMs;
 const dayMs = 24 * hourMs;
 
-/** `12 s`, `12 min`, `3 h 20 min`, `2 days`. */
+/** Formats a duration, such as `12 s`, `12 min`, `3 h 20 min` or `2 days`. */
 export function formatAge(ms: number): string {
   if (ms < 1_000) return '0 s';
   if (ms < minuteMs) return `${Math.floor(ms / 1_000)} s`;
@@ -27,7 +27,7 @@ const day = new Intl.DateTimeFormat(undefined, { weekday: 'short', day: 'numeric
 const dateTime = new Intl.DateTimeFormat(undefined, { dateStyle: 'medium', timeStyle: 'short' });
 const full = new Intl.DateTimeFormat(undefined, { dateStyle: 'full', timeStyle: 'long' });
 
-/** `20:41:07`, or with the day if that is not today. */
+/** Formats a time such as `20:41:07`, with the date if it is not today. */
 export function formatTime(wallMs: number, nowWallMs: number): string {
   const time = clock.format(wallMs);
   return day.format(wallMs) === day.format(nowWallMs) && nowWallMs - wallMs < dayMs
@@ -39,7 +39,7 @@ export function formatClock(wallMs: number): string {
   return clock.format(wallMs);
 }
 
-/** `date` is a day such as `2026-11-22`, in whatever time zone. */
+/** Formats a calendar day such as `2026-11-22`, without converting it between time zones. */
 export function formatDate(date: string): string {
   return day.format(new Date(`${date}T12:00`));
 }
@@ -52,7 +52,9 @@ export function formatFull(wallMs: number): string {
   return full.format(wallMs);
 }
 
-/** `99.98 %`: never rounded up to 100, as that would hide an outage. */
+/**
+ * Formats a share as a percentage such as `99.98 %`. It rounds down, because showing 100 % would hide a short outage.
+ */
 export function formatShare(share: number): string {
   const percent = Math.floor(share * 10_000) / 100;
   return `${percent === 100 || percent === 0 ? percent : percent.toFixed(2)} %`;

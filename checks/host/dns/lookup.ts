@@ -32,8 +32,9 @@ import {
 export type { Address } from './resolver-files.ts';
 
 /**
- * Returns at least one address, in the order in which they should be tried. `host` may also be an IP address. Rejects with a
- * LookupError, or with the reason of the signal. `port` is the one to connect to: applied checks may not use every address and port.
+ * Resolves a host name or IP address to at least one address, in the order in which to try them. Rejects with a
+ * LookupError, or with the reason of the AbortSignal. `port` is the port that the check will connect to. The lookup
+ * needs it because checks distributed with `rollcall apply` may be forbidden to connect to some addresses and ports.
  */
 export type Lookup = (host: string, signal: LightAbortSignal, port?: number) => Promise<readonly Address[]>;
 
@@ -51,12 +52,12 @@ const hostFiles: LookupFiles = {
 
 const clock = hostClock();
 
-/** Result of one source. */
+/** Result of a lookup in one source of nsswitch.conf, such as `files` or `dns`. */
 type SourceResult =
   | { readonly status: 'SUCCESS'; readonly addresses: readonly Address[] }
   | { readonly status: Exclude<SourceStatus, 'SUCCESS'>; readonly error: LookupError };
 
-/** `nameServerPort` is for tests. */
+/** Creates the lookup function for this host. Only tests change `nameServerPort`. */
 export function hostLookup(files: LookupFiles = hostFiles, nameServerPort = 53): Lookup {
   const hosts = cachedFile(files.hosts, parseHosts);
   const resolvConf = cachedFile(files.resolvConf, (text) =>
@@ -87,12 +88,14 @@ export function hostLookup(files: LookupFiles = hostFiles, nameServerPort = 53):
       const isLast = index === used.length - 1;
       const result = await (isLast ? pending : orNullAfter(clock, timeoutMs, pending));
       if (result === null) {
-        // Its result is used if the other sources do not have the name.
+        // This source of nsswitch.conf is slow, so go on with the next source. The slow result is still used if no
+        // other source knows the name.
         late.push(pending);
         continue;
       }
       if (result.status === 'SUCCESS') return ipv6First(result.addresses);
-      // The error of a failed source is more useful than "no such host".
+      // Keep the most useful error: if a source of nsswitch.conf has failed, a "no such host" from a later source must
+      // not hide that failure.
       if (result.status !== 'NOTFOUND' || (failure?.code ?? 'ENOTFOUND') === 'ENOTFOUND') {
         failure = result.error;
       }
@@ -107,14 +110,14 @@ export function hostLookup(files: LookupFiles = hostFiles, nameServerPort = 53):
   };
 }
 
-/** Resolves after that time, and does not keep the process alive. */
+/** Resolves after `delayMs`. The timer does not keep the process alive. */
 const after = (delayMs: number) => setTimeout(delayMs, undefined, { ref: false });
 
 function normalize(name: string): string {
   return name.toLowerCase().replace(/\.$/, '');
 }
 
-/** `server` is the name server that gave this answer. */
+/** Creates the "no such host" error. `server` is the name server that gave this answer, if any. */
 function notFound(name: string, server?: Endpoint): LookupError {
   const where = server === undefined ? '' : ` on ${formatAddress(server)}`;
   return new LookupError('ENOTFOUND', `lookup ${name}${where}: no such host`);
@@ -135,7 +138,9 @@ function isLocalhost(name: string): boolean {
   return name === 'localhost' || name.endsWith('.localhost');
 }
 
-/** Some sources resolve only certain names. */
+/**
+ * Whether a source of nsswitch.conf can resolve this name. For example, mDNS only resolves names that end in `.local`.
+ */
 function supports(source: string, name: string): boolean {
   // RFC 6761, section 6.3: clients must not query name servers for localhost.
   if (source === 'dns') return !isLocalhost(name);
@@ -146,7 +151,10 @@ function supports(source: string, name: string): boolean {
   return true;
 }
 
-/** The order of `getaddrinfo` (RFC 6724). On hosts without IPv6, these attempts fail immediately. */
+/**
+ * Sorts IPv6 addresses first, as `getaddrinfo` does (RFC 6724). This costs no time on hosts without IPv6, where
+ * connecting to them fails immediately.
+ */
 function ipv6First(addresses: readonly Address[]): readonly Address[] {
   return addresses.toSorted((one, other) => other.family - one.family);
 }
@@ -163,7 +171,7 @@ async function queryDns(name: string, conf: ResolvConf, signal: LightAbortSignal
       lastServer = server;
     } catch (error) {
       if (!(error instanceof LookupError) || signal.aborted) throw error;
-      // A server may reject one domain of the search list and accept the next.
+      // Go on with the search list, because a name server may reject one domain and accept the next.
       failure ??= error;
     }
   }
@@ -172,7 +180,10 @@ async function queryDns(name: string, conf: ResolvConf, signal: LightAbortSignal
     : { status: 'TRYAGAIN', error: failure };
 }
 
-/** The names to query, in order. */
+/**
+ * Returns the names to query, in order: `name` itself and `name` with each search domain. `name` comes first if it has
+ * at least `ndots` dots.
+ */
 export function candidates(name: string, search: readonly string[], ndots: number): string[] {
   if (name.endsWith('.')) return [name.slice(0, -1)];
   const searched = search.map((domain) => `${name}.${domain}`);
@@ -180,10 +191,13 @@ export function candidates(name: string, search: readonly string[], ndots: numbe
   return dots >= ndots ? [name, ...searched] : [...searched, name];
 }
 
-/** When one address family has results, the other one has this much more time. */
+/** How long to keep waiting for IPv6 addresses after the IPv4 addresses have arrived, or the other way around. */
 const otherFamilyMs = 500;
 
-/** One family is sufficient: some name servers never respond to AAAA queries, or only with an error. */
+/**
+ * Queries the IPv4 and IPv6 addresses of a name. One successful query is enough, because some name servers never answer
+ * AAAA queries, or answer them with an error.
+ */
 async function addressesOf(resolver: dns.promises.Resolver, name: string): Promise<readonly Address[]> {
   const found: Address[] = [];
   const query = async (family: 4 | 6) => {
@@ -196,11 +210,11 @@ async function addressesOf(resolver: dns.promises.Resolver, name: string): Promi
   await Promise.race([settled, oneFound.catch(() => settled)]);
   if (found.length > 0) return found;
   const errors = (await settled).flatMap((result) => (result.status === 'rejected' ? [result.reason] : []));
-  // When the query for one family has failed, "no records" for the other one is not the reason.
+  // If one query failed and the other just found no records, report the failure, because it is the more likely cause.
   throw errors.find(({ code }) => !isNegative(code)) ?? errors[0];
 }
 
-/** `getaddrinfo`, which uses all sources of the host. */
+/** Looks up a name with `getaddrinfo`, which uses all sources that the host has configured. */
 async function lookupBySystem(name: string): Promise<SourceResult> {
   try {
     return resultOf(name, (await dns.promises.lookup(name, { all: true })) as Address[]);

@@ -1,9 +1,9 @@
 /**
- * Queries name servers. As in glibc, the next server is queried when one does not respond or fails, and the answer of an earlier server
- * has priority. Unlike glibc, it sends the next query after one second instead of five, and accepts late answers.
- *
- * Each query has its own c-ares resolver with one server, because a shared resolver shortens its timeout to a few times the latency
- * that it has measured, and ignores the answer to a query that it has repeated.
+ * Queries name servers. As in glibc, the next server is queried when a server fails or does not respond, and the answer
+ * of an earlier server has priority. Unlike glibc, this module sends the next query after one second instead of five,
+ * and accepts late answers.
+ * Each query uses its own c-ares resolver with a single server. A shared resolver would shorten its timeout to a few
+ * times the latency that it has measured, and would ignore the answer to a query that it has already repeated.
  */
 
 import dns from 'node:dns';
@@ -33,23 +33,32 @@ export class LookupError extends NetworkError {}
 const clock = hostClock({ keepAlive: true });
 const nextQueryMs = 1_000;
 const queriesPerServer = 5;
-/** The timeout of the check applies, not that of c-ares. */
+/** Timeout for c-ares. It is practically infinite, so that only the check's own timeout applies. */
 const resolverTimeoutMs = 2 ** 31 - 1;
 
-/** The name servers for one lookup, which may query several names. */
+/**
+ * Queries a list of name servers during one lookup, which may try several names, and remembers which servers do not
+ * respond.
+ */
 export class NameServers {
   readonly #servers: readonly Endpoint[];
   readonly #timeoutMs: number;
   /** Servers that do not respond, with the reason. They are not queried again. */
   readonly #unavailable = new Map<Endpoint, string>();
 
-  /** `timeoutMs`: time after which "no such host" from a later server counts although an earlier one has not responded. */
+  /**
+   * `timeoutMs` is how long to wait for the answer of an earlier server in the list before accepting "no such host"
+   * from a later server.
+   */
   constructor(servers: readonly Endpoint[], timeoutMs: number) {
     this.#servers = servers;
     this.#timeoutMs = timeoutMs;
   }
 
-  /** Rejects with a LookupError that names all servers when none has responded. */
+  /**
+   * Queries the servers for one name. If no server answers, rejects with a LookupError that lists each server with its
+   * failure.
+   */
   async query<Found>(name: string, query: Query<Found>, signal: LightAbortSignal): Promise<Answer<Found>> {
     const startedAtMs = performance.now();
     const failures = new Map(this.#unavailable);
@@ -94,7 +103,10 @@ export class NameServers {
     }
   }
 
-  /** Servers may have different names. An earlier server in resolv.conf has priority if it responds in time. */
+  /**
+   * Delays a negative answer of `server` while servers listed before it in resolv.conf may still respond. Those servers
+   * have priority, and may know names that `server` does not know.
+   */
   async #waitForEarlier(
     server: Endpoint,
     failures: ReadonlyMap<Endpoint, string>,
@@ -120,7 +132,7 @@ const failureTexts: Readonly<Record<string, string>> = {
   EBADRESP: 'invalid response',
 };
 
-/** The server has responded that there are no records. */
+/** Whether the error code is a negative answer ("no such name" or "no records") rather than a failure of the server. */
 export function isNegative(code: string): boolean {
   return code === 'ENOTFOUND' || code === 'ENODATA' || code === 'EBADNAME';
 }
@@ -139,7 +151,8 @@ async function queryOnce<Found>(
     return { found: await query(resolver, name), missing: 'ENODATA', server };
   } catch (error) {
     const { code = '' } = error as NodeJS.ErrnoException;
-    // c-ares returns the same code when there are no free file descriptors. Then, opening a file throws the real error.
+    // c-ares also reports ECONNREFUSED when the process is out of file descriptors. In that case, opening a file throws
+    // the real error.
     if (code === 'ECONNREFUSED') await (await open('/dev/null')).close();
     if (!isNegative(code)) throw error;
     return { found: [], missing: code === 'ENODATA' ? code : 'ENOTFOUND', server };

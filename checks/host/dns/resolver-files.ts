@@ -11,7 +11,7 @@ export interface Address {
   readonly family: 4 | 6;
 }
 
-/** Null when the text is not an IP address. */
+/** Parses an IP address. Returns null if the text is not an IP address. */
 export function addressOf(text: string): Address | null {
   const family = isIP(text);
   return family === 0 ? null : { address: text, family: family as 4 | 6 };
@@ -31,10 +31,10 @@ export function parseHosts(text: string): Map<string, Address[]> {
 }
 
 export interface ResolvConf {
-  /** The first three, as in glibc. */
+  /** The name servers. As in glibc, only the first three in the file are used. */
   readonly servers: readonly Endpoint[];
   readonly search: readonly string[];
-  /** Names with fewer dots are first queried with the search list. */
+  /** The `ndots` option: a name with fewer dots than this is tried with the search domains first. */
   readonly ndots: number;
   /** Time to wait for one server, in milliseconds. */
   readonly timeoutMs: number;
@@ -42,7 +42,7 @@ export interface ResolvConf {
 
 const serversMax = 3;
 
-/** Without a search list in the file, it is the domain of `hostName`. */
+/** Parses resolv.conf. If the file has no search list, the domain of `hostName` is used as the search list. */
 export function parseResolvConf(text: string, hostName = '', port = 53): ResolvConf {
   const servers: Endpoint[] = [];
   let search: readonly string[] = hostName.split('.').slice(1).join('.').split(' ');
@@ -63,18 +63,24 @@ export function parseResolvConf(text: string, hostName = '', port = 53): ResolvC
   };
 }
 
-/** Result of a source, as nsswitch.conf names it. */
+/**
+ * Result of looking up a name in one source, such as `files` or `dns`. The values are the status names of
+ * nsswitch.conf.
+ */
 export type SourceStatus = 'SUCCESS' | 'NOTFOUND' | 'UNAVAIL' | 'TRYAGAIN';
 
 export interface NameSource {
   readonly name: string;
-  /** After these results no further source is used. */
+  /** The results of this source that end the lookup, so that no further source is asked. */
   readonly final: ReadonlySet<SourceStatus>;
 }
 
 const statuses: readonly SourceStatus[] = ['SUCCESS', 'NOTFOUND', 'UNAVAIL', 'TRYAGAIN'];
 
-/** The sources in the `hosts` line in order; `files` and `dns` without such a line. */
+/**
+ * Returns the sources in the `hosts` line of nsswitch.conf, in order. The default without such a line is `files` and
+ * `dns`.
+ */
 export function parseNsswitch(text: string): readonly NameSource[] {
   const line = linesOf(text, /#.*/).find(([key]) => key === 'hosts:' || key?.startsWith('hosts:'));
   const words = (line ?? ['hosts:', 'files', 'dns']).join(' ').slice('hosts:'.length);
@@ -86,7 +92,10 @@ export function parseNsswitch(text: string): readonly NameSource[] {
   return sources;
 }
 
-/** `NOTFOUND=return`, or `!UNAVAIL=return` for all other results. */
+/**
+ * Applies an action such as `NOTFOUND=return` to a source's set of final results. With `!`, as in `!UNAVAIL=return`,
+ * the action applies to all results except the named one.
+ */
 function applyAction(final: Set<SourceStatus> | undefined, action: string): void {
   const [, not, status, verb] = /^(!?)(\w+)=(\w+)$/.exec(action.toUpperCase()) ?? [];
   for (const each of statuses) {
@@ -106,8 +115,9 @@ function linesOf(text: string, comment: RegExp): string[][] {
 }
 
 /**
- * Reads and parses a file again when it has changed. A file that is missing or not readable counts as empty. Without free file
- * descriptors it rejects instead, because the empty result would be cached.
+ * Returns a function that returns the parsed file, and reads the file again only when it has changed. A missing or
+ * unreadable file counts as empty. If the process is out of file descriptors, the function rejects instead, because the
+ * empty result would stay in the cache.
  */
 export function cachedFile<Content>(
   path: string,

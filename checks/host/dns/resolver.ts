@@ -1,4 +1,7 @@
-/** DNS queries of `dns` checks, to the host's name servers or to the one in the definition. */
+/**
+ * Sends the DNS queries of `dns` checks, either to the host's name servers or to the server that is set in the check's
+ * definition.
+ */
 
 import type dns from 'node:dns';
 import { NetworkError, type Resolver } from '../../../proto/check-host.ts';
@@ -10,7 +13,7 @@ import { hostLookup, type Lookup } from './lookup.ts';
 import { LookupError, NameServers } from './name-servers.ts';
 import { cachedFile, parseResolvConf } from './resolver-files.ts';
 
-/** `lookup` finds the addresses of a name server that is given by name. */
+/** Creates the resolver for `dns` checks. `lookup` finds the addresses of a name server that is given by host name. */
 export function hostResolver(resolvConfPath = '/etc/resolv.conf', lookup: Lookup = hostLookup()): Resolver {
   const resolvConf = cachedFile(resolvConfPath, parseResolvConf);
   return {

@@ -5,15 +5,15 @@ import type { CertificateFacts } from '../../../proto/check-host.ts';
 import type { TlsSettings } from '../../../proto/schema/definitions.ts';
 import { trustedIssuerOf } from './trusted-cas.ts';
 
-/** Real chains have at most five. */
+/** Maximum number of certificates that are read from a chain. Real chains have at most five. */
 const certificatesMax = 20;
 
 /**
- * The certificate of the chain that expires first; null when the server presented none.
- *
- * A server may send more certificates than clients need: verification stops at the first authority that is trusted or was signed
- * by a trusted one. Since 2021, for example, many servers have sent a certificate from the expired "DST Root CA X3" and still
- * work. So of all paths to a trusted authority, the one that is valid longest counts.
+ * Returns the certificate in the server's chain that expires first, or null if the server presented no certificate.
+ * A server may send certificates that clients do not need, because verification stops as soon as it reaches a trusted
+ * authority. Since 2021, for example, many servers have sent a certificate from the expired "DST Root CA X3" and still
+ * work. To avoid reporting such a certificate, this function considers all paths to a trusted authority, and uses the
+ * path that stays valid longest.
  */
 export async function certificateOf(socket: TLSSocket, tls: TlsSettings): Promise<CertificateFacts | null> {
   const chain = chainOf(socket);
@@ -28,7 +28,10 @@ export async function certificateOf(socket: TLSSocket, tls: TlsSettings): Promis
   return paths.reduce((best, path) => (path.validToWallMs > best.validToWallMs ? path : best));
 }
 
-/** Begins with the server's own certificate; each is signed by the next. */
+/**
+ * Returns the server's certificate chain. It begins with the server's own certificate, and each certificate is signed
+ * by the next.
+ */
 function chainOf(socket: TLSSocket): X509Certificate[] {
   const chain: X509Certificate[] = [];
   let next: PeerCertificate | undefined = socket.getPeerCertificate(true);
@@ -50,7 +53,10 @@ function firstToExpire(chain: readonly X509Certificate[]): CertificateFacts {
   return facts.reduce((first, other) => (other.validToWallMs < first.validToWallMs ? other : first));
 }
 
-/** The common name, or for authorities without one the last part of the subject. */
+/**
+ * Returns the certificate's common name. Some authorities have no common name, so the fallback is the last part of the
+ * subject.
+ */
 function nameOf({ subject }: X509Certificate): string {
   const parts = subject.split('\n');
   const part = parts.find((text) => text.startsWith('CN=')) ?? parts.at(-1)!;

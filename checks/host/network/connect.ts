@@ -13,8 +13,8 @@ import { firstSuccess } from './first-success.ts';
 export const nextAddressMs = 250;
 
 /**
- * Connects to the first address of `target` that accepts. Every attempt continues until the signal aborts, because after a lost
- * packet the kernel needs a second to try again.
+ * Connects to the first address of `target` that accepts the connection. Earlier attempts keep running while later
+ * attempts start, because the kernel takes a second to resend a lost packet.
  */
 export async function connectTcp(
   target: Endpoint,
@@ -49,7 +49,10 @@ export function startTls(
   return withTimeoutText('TLS handshake timeout', signal, secured);
 }
 
-/** Replaces the error of a timeout, so that it names the step that did not end. */
+/**
+ * Awaits `step`. If the step times out, throws an error with `text`, so that the check's output names the step that
+ * hung.
+ */
 async function withTimeoutText<Result>(
   text: string,
   signal: LightAbortSignal,
@@ -74,7 +77,7 @@ function ready<SocketType extends net.Socket>(
       signal.removeEventListener('abort', onAbort);
       socket.removeListener('error', settle);
       socket.removeListener('close', onClose);
-      // Without a listener, a later error would end the agent.
+      // Without a listener, a later `error` event would crash the agent.
       socket.on('error', () => {});
       if (error === null) return resolve(socket);
       socket.destroy();

@@ -6,7 +6,10 @@ import { LightAbortController, type LightAbortSignal } from '../../../proto/ligh
 import type { Address } from '../dns/lookup.ts';
 import { unlessAborted } from './deadline.ts';
 
-/** The socket is connected, so it receives only from this address, and a closed port is reported as ECONNREFUSED. */
+/**
+ * Runs `exchange` on a new UDP socket. The socket is connected, so it only receives from this address, and a closed
+ * port is reported as ECONNREFUSED.
+ */
 export async function exchangeWith<Result>(
   { address, family }: Address,
   port: number,

@@ -13,8 +13,9 @@ export interface Deadline {
 const clock = hostClock({ keepAlive: true });
 
 /**
- * Runs `work` until the timeout, or until the check is stopped. `work` must end when its signal aborts. It may then reject with
- * an error that names the step it was waiting for; otherwise the error from `timedOut` is used.
+ * Runs the function `work` until the timeout, or until the check is stopped. `work` must end when the AbortSignal that
+ * it receives fires. `work` may then reject with an error that names the step it was waiting for; otherwise the error
+ * from `timedOut` is used.
  */
 export function withinDeadline<Result>(
   { timeoutMs, signal }: Deadline,
@@ -25,7 +26,7 @@ export function withinDeadline<Result>(
     const abort = new LightAbortController();
     const end = (error: NetworkError) => {
       abort.abort(error);
-      // `work` can reject first, with the better error.
+      // Reject a moment later, so that `work` can reject first with a more specific error.
       setImmediate(reject, error);
     };
     const onAbort = () => end(new NetworkError('ABORTED', 'the check was stopped'));
@@ -37,13 +38,13 @@ export function withinDeadline<Result>(
       .finally(() => {
         timer.cancel();
         signal?.removeEventListener('abort', onAbort);
-        // Stops attempts that are not needed any more.
+        // Cancel whatever `work` has left running, such as parallel connection attempts.
         abort.abort();
       });
   });
 }
 
-/** Rejects with the signal's reason when it aborts. For promises that cannot be cancelled. */
+/** Awaits a promise that cannot be cancelled, but rejects with the abort reason as soon as the AbortSignal fires. */
 export function unlessAborted<Result>(signal: LightAbortSignal, promise: Promise<Result>): Promise<Result> {
   return new Promise((resolve, reject) => {
     const onAbort = () => reject(signal.reason);

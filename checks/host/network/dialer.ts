@@ -52,7 +52,10 @@ async function dial<Result>(
   }
 }
 
-/** A connected socket, with TLS if the request has settings for it. `alpn` are the protocols to offer. */
+/**
+ * Opens a TCP connection, with TLS if the request has TLS settings. `alpn` lists the protocols to offer in the
+ * handshake.
+ */
 export async function connect(
   { target, tls, starttls }: Pick<DialRequest, 'target' | 'tls' | 'starttls'>,
   lookup: Lookup,
@@ -65,7 +68,10 @@ export async function connect(
   return options === null ? socket : startTls(socket, { ...options, ALPNProtocols: [...alpn] }, signal);
 }
 
-/** True when an address responded; false when there was neither a response nor an error before the timeout. */
+/**
+ * Sends an empty UDP datagram to the target. Returns true if the target responds, and false if neither a response nor
+ * an error arrives before the timeout.
+ */
 async function sendEmptyDatagram(
   { target }: UdpRequest,
   lookup: Lookup,

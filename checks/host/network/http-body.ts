@@ -6,7 +6,7 @@ import { type HttpResponse, NetworkError } from '../../../proto/check-host.ts';
 import type { LightAbortSignal } from '../../../proto/light-abort.ts';
 import { unlessAborted } from './deadline.ts';
 
-/** Decompresses truncated bodies as far as possible. */
+/** zlib option that decompresses a truncated body as far as possible instead of failing. */
 const truncated = { finishFlush: zlib.constants.Z_SYNC_FLUSH };
 
 const decompressors: Readonly<Record<string, () => zlib.Unzip | zlib.BrotliDecompress>> = {
@@ -39,14 +39,14 @@ export async function readBody(
   } catch (error) {
     bodyError = toBodyError(error);
   }
-  // Not awaited: it would wait for the next chunk.
+  // Close the iterator without awaiting it, because `return` would wait for the next chunk.
   iterator.return?.().catch(() => {});
   return { body: Buffer.concat(chunks).subarray(0, bytesMax), bodyError };
 }
 
 function decompress(source: AsyncIterable<Buffer>, encoding = ''): AsyncIterable<Buffer> {
   const create = decompressors[encoding.toLowerCase()];
-  // The caller gets errors of the pipeline when it reads from the last stream.
+  // The callback can ignore errors, because the caller receives them when it reads from the returned stream.
   return create === undefined ? source : pipeline(source, create(), () => {});
 }
 

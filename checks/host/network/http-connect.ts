@@ -23,19 +23,24 @@ export const defaultTls: TlsSettings = {
 export interface ConnectOptions {
   readonly proxy: URL | null;
   readonly tls: TlsSettings | undefined;
-  /** Offered in the TLS handshake (ALPN). */
+  /** Application protocols to offer in the TLS handshake (ALPN). */
   readonly protocols: string[];
   readonly lookup: Lookup;
   readonly signal: LightAbortSignal;
 }
 
-/** With a proxy and an `http:` URL the connection ends at the proxy, and the request must have the whole URL. */
+/**
+ * Opens a connection for a request to `url`. With a proxy and an `http:` URL, the connection only leads to the proxy,
+ * so the request line must contain the whole URL.
+ */
 export async function connectToUrl(
   url: URL,
   { proxy, tls = defaultTls, protocols, lookup, signal }: ConnectOptions,
 ): Promise<Socket> {
   const target = endpointOf(url);
-  // Only the proxy may be able to resolve a name. But an applied check must not use it for an address that `lookup` refuses.
+  // The proxy resolves host names, because this host may be unable to. IP addresses and localhost still go through
+  // `lookup`, which rejects forbidden addresses. Otherwise a check distributed with `rollcall apply` could reach such
+  // an address through the proxy.
   if (proxy !== null && (isIP(target.host) !== 0 || target.host === 'localhost'))
     await lookup(target.host, signal, target.port);
   const socket =

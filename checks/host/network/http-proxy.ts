@@ -1,6 +1,6 @@
 /**
- * The proxy that an HTTP check uses. Consul's checks follow HTTP_PROXY, HTTPS_PROXY and NO_PROXY by the rules of Go's
- * `http.ProxyFromEnvironment`, so these do as well.
+ * Selects the proxy for an HTTP check. As in Consul, HTTP_PROXY, HTTPS_PROXY and NO_PROXY are interpreted by the rules
+ * of Go's `http.ProxyFromEnvironment`.
  */
 
 import { once } from 'node:events';
@@ -10,10 +10,10 @@ import { NetworkError } from '../../../proto/check-host.ts';
 import type { LightAbortSignal } from '../../../proto/light-abort.ts';
 import { unlessAborted } from './deadline.ts';
 
-/** Null: no proxy for this URL. */
+/** Returns the proxy to use for a URL, or null to connect directly. */
 export type ProxyFor = (url: URL) => URL | null;
 
-/** `host` is lower-case and without brackets. */
+/** Tests whether one NO_PROXY entry matches a host and port. `host` must be in lower case and without brackets. */
 type Exclusion = (host: string, port: string) => boolean;
 
 const loopback = new BlockList();
@@ -39,13 +39,16 @@ export function proxyFromEnvironment(env: Readonly<Record<string, string | undef
   };
 }
 
-/** `host:port` means an HTTP proxy. */
+/** Parses the address of a proxy. A plain `host:port` without a scheme means an HTTP proxy. */
 function parseProxy(text: string): URL | null {
   const url = /^(?:https?|socks5):\/\//i.test(text) ? text : `http://${text}`;
   return text !== '' && URL.canParse(url) ? new URL(url) : null;
 }
 
-/** `*`, a subnet, an address, or a domain with its subdomains; `.domain` and `*.domain` mean only the subdomains. */
+/**
+ * Parses one NO_PROXY entry: `*`, a subnet, an IP address, or a domain, which includes its subdomains. `.domain` and
+ * `*.domain` match only the subdomains.
+ */
 function parseExclusion(entry: string): Exclusion {
   if (entry === '*') return () => true;
   const [, subnet = '', prefix] = /^(.+)\/(\d+)$/.exec(entry) ?? [];
@@ -70,13 +73,16 @@ function familyOf(address: string): 'ipv4' | 'ipv6' {
   return isIP(address) === 6 ? 'ipv6' : 'ipv4';
 }
 
-/** The header with the proxy's user and password, if its URL has them. */
+/** Returns the Proxy-Authorization header if the proxy's URL contains a user or password. */
 export function proxyHeaders(proxy: URL): Record<string, string> {
   const credentials = basicAuthorization(proxy);
   return credentials === null ? {} : { 'Proxy-Authorization': credentials };
 }
 
-/** Header value for the user and password of a URL; null without both. They may have any bytes, not only UTF-8. */
+/**
+ * Builds the Basic authorization value from the user and password in a URL, or returns null if the URL has neither. The
+ * credentials may contain any bytes, not only UTF-8.
+ */
 export function basicAuthorization({ username, password }: URL): string | null {
   if (username === '' && password === '') return null;
   const bytes = `${username}:${password}`.replace(/%([0-9a-f]{2})/gi, (_, hex) =>
@@ -85,7 +91,10 @@ export function basicAuthorization({ username, password }: URL): string | null {
   return `Basic ${Buffer.from(bytes, 'latin1').toString('base64')}`;
 }
 
-/** Asks the proxy at the other end of `socket` to connect to `target` (`host:port`). Afterwards the socket leads there. */
+/**
+ * Asks the proxy at the other end of `socket` to open a tunnel to `target` (`host:port`). Afterwards the socket is
+ * connected to the target.
+ */
 export async function openTunnel(
   socket: Socket,
   target: string,

@@ -44,7 +44,7 @@ interface Context {
   readonly signal: LightAbortSignal;
 }
 
-/** Go's text, as Consul's users know it. */
+/** The error for a request that times out. It uses Go's wording, which Consul users know. */
 const timeout = new NetworkError(
   'ETIMEDOUT',
   'context deadline exceeded (Client.Timeout exceeded while awaiting headers)',
@@ -66,10 +66,14 @@ async function followRedirects(first: HttpRequest, context: Context): Promise<Ht
   }
 }
 
-/** The next request, by the rules of Go: 307 and 308 repeat the request, other redirects become a GET. Null: do not follow. */
+/**
+ * Builds the request that follows a redirect, or returns null if the redirect is not followed. As in Go, 307 and 308
+ * repeat the request, and other redirects become a GET.
+ */
 function redirected(request: HttpRequest, response: HttpResponse): HttpRequest | null {
   const repeats = response.status >= 307;
-  // Headers are read as latin1, so each character is one byte of the original text.
+  // Percent-encode the non-ASCII bytes of the URL. Headers are read as latin1, so each character is one byte of the
+  // original text.
   const location = (response.headers.location ?? '').replace(/[\x80-\xff]/g, percentEncode);
   if (location === '') {
     if (repeats) return null;
@@ -154,7 +158,8 @@ async function exchangeHttp1(
   proxy: URL | null,
   signal: LightAbortSignal,
 ): Promise<Exchanged> {
-  // A proxy for unencrypted requests gets the whole URL. With https it is a tunnel that only sees the encrypted connection.
+  // For plain HTTP, the proxy needs the whole URL in the request line. For https, the proxy is only a tunnel and never
+  // sees the request.
   const usesProxy = proxy !== null && url.protocol === 'http:';
   const headers = [['Host', hostHeader(request, url)], ...requestHeaders(request, url)];
   if (usesProxy) headers.push(...Object.entries(proxyHeaders(proxy)));
@@ -167,7 +172,7 @@ async function exchangeHttp1(
   const reader = new Http1Reader(chunksOf(socket, signal));
   const head = await reader.head(request.method);
   const encoding = head.headers['content-encoding'];
-  // Most bodies arrive with their headers.
+  // Fast path: most bodies arrive together with the headers.
   const arrived = encoding === undefined ? reader.arrivedBody(head.bodyLength) : null;
   const { body, bodyError } =
     arrived === null
@@ -176,7 +181,10 @@ async function exchangeHttp1(
   return { status: head.status, statusText: head.statusText, headers: head.headers, body, bodyError };
 }
 
-/** For servers that choose HTTP/2 in the TLS handshake; some support nothing else. */
+/**
+ * Sends the request with HTTP/2. Used when the server chooses HTTP/2 in the TLS handshake; some servers support nothing
+ * else.
+ */
 async function exchangeHttp2(
   socket: Socket,
   request: HttpRequest,
@@ -220,7 +228,7 @@ function hostHeader({ headers }: HttpRequest, url: URL): string {
   return headers.find(([name]) => name.toLowerCase() === 'host')?.[1] ?? url.host;
 }
 
-/** All headers except those that HTTP/1 and HTTP/2 write in different ways. */
+/** Returns the headers to send, except those that HTTP/1 and HTTP/2 write differently, such as Host. */
 function requestHeaders(request: HttpRequest, url: URL): Array<readonly [name: string, value: string]> {
   const headers = request.headers.filter(
     ([name]) => !/^(?:host|content-length|transfer-encoding|trailer)$/i.test(name),
@@ -231,14 +239,17 @@ function requestHeaders(request: HttpRequest, url: URL): Array<readonly [name: s
   if (request.body.length > 0 || /^(?:POST|PUT|PATCH)$/.test(request.method)) {
     headers.push(['Content-Length', `${Buffer.byteLength(request.body)}`]);
   }
-  // Go's client sends it, and some servers respond differently without it.
+  // Go's client sends `Accept-Encoding: gzip`, and some servers respond differently without this header.
   if (request.method !== 'HEAD' && !hasHeader(request, 'accept-encoding') && !hasHeader(request, 'range')) {
     headers.push(['Accept-Encoding', 'gzip']);
   }
   return headers.map(([name, value]) => [name, asBytes(value)]);
 }
 
-/** Values are sent as UTF-8. Both protocols write each character as one byte. */
+/**
+ * Encodes a header value as UTF-8, with one character per byte, because both the HTTP/1 and the HTTP/2 code write each
+ * character as one byte.
+ */
 function asBytes(value: string): string {
   return /^[ -~]*$/.test(value) ? value : Buffer.from(value).toString('latin1');
 }

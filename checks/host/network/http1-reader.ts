@@ -5,24 +5,30 @@
  */
 import { NetworkError } from '../../../proto/check-host.ts';
 
-/** Go's `MaxResponseHeaderBytes`. */
+/** Maximum size of the status line and headers of a response, equal to Go's `MaxResponseHeaderBytes`. */
 const headBytesMax = 10_485_760;
-/** Headers beyond this size are not returned. Those that determine the length of the body are always used. */
+/**
+ * Maximum total size of the headers that are returned to the caller. Further headers are dropped, but Content-Length
+ * and Transfer-Encoding still determine the length of the body.
+ */
 const returnedBytesMax = 262_144;
-/** Go's `max1xxResponses`. */
+/** Maximum number of 1xx responses before the final response, equal to Go's `max1xxResponses`. */
 const informationalMax = 5;
 const quotedLengthMax = 200;
 
 export interface Head {
   readonly status: number;
   readonly statusText: string;
-  /** Names in lower case; values of the same name are joined by `, `. */
+  /** The response headers, with lower-case names. Values of a repeated header are joined with `, `. */
   readonly headers: Readonly<Record<string, string>>;
-  /** In bytes if it is known. */
+  /** Length of the body in bytes, or how the body ends if its length is not known in advance. */
   readonly bodyLength: number | 'chunked' | 'until close';
 }
 
-/** A step of the parser. It yields null when it needs more bytes, so that what has arrived is parsed without a promise for each line. */
+/**
+ * A step of the parser, as a generator that yields null when it needs more bytes. This way, bytes that have already
+ * arrived are parsed without creating a promise for each line.
+ */
 type Parsing<Result, Part = never> = Generator<Part | null, Result>;
 
 const noBytes = Buffer.alloc(0);
@@ -40,7 +46,10 @@ export class Http1Reader {
     this.#nextChunk = nextChunk;
   }
 
-  /** Status and headers of the final response. Rejects with a NetworkError that has Go's text. */
+  /**
+   * Reads the status and headers of the final response, skipping 1xx responses. Rejects with a NetworkError in Go's
+   * wording.
+   */
   async head(method: string): Promise<Head> {
     const parsing = this.#head(method);
     for (;;) {
@@ -55,7 +64,7 @@ export class Http1Reader {
     return typeof length === 'number' && length <= this.#chunk.length - this.#at ? this.#take(length) : null;
   }
 
-  /** Throws when the connection ends before the body does. */
+  /** Yields the parts of the body as they arrive. Throws if the connection ends before the body is complete. */
   async *body(length: Head['bodyLength']): AsyncGenerator<Buffer> {
     for (const part of this.#body(length)) {
       if (part === null) this.#receive(await this.#nextChunk());
@@ -75,7 +84,8 @@ export class Http1Reader {
     for (let informational = 0; informational <= informationalMax; informational++) {
       const { status, statusText, version } = parseStatusLine(yield* this.#line(budget));
       const headers = yield* this.#headers(budget);
-      // The final response follows, except after 101 Switching Protocols.
+      // Skip 1xx responses, because the final response follows them. The exception is 101 Switching Protocols, which is
+      // final.
       if (status >= 100 && status <= 199 && status !== 101) continue;
       const bodyLength = headers.bodyLength(version, method, status);
       return { status, statusText, headers: headers.joined(), bodyLength };
@@ -128,7 +138,10 @@ export class Http1Reader {
     return headers;
   }
 
-  /** The next line without its line break. `budget` is the number of bytes that the whole head may still have. */
+  /**
+   * Reads the next line, without its line break. `budget` counts down the bytes that the status line and headers may
+   * still use.
+   */
   *#line(budget = { bytes: returnedBytesMax }): Parsing<string> {
     let line = '';
     while (this.#at < this.#chunk.length || (yield* this.#fill())) {
@@ -151,7 +164,7 @@ export class Http1Reader {
     return part;
   }
 
-  /** Makes sure that there are unread bytes. False when the connection has ended. */
+  /** Waits until unread bytes are available. Returns false if the connection has ended. */
   *#fill(): Parsing<boolean> {
     while (this.#at === this.#chunk.length && !this.#hasEnded) yield null;
     return !this.#hasEnded;
@@ -202,7 +215,7 @@ class ResponseHeaders {
     return Object.fromEntries(this.#byName);
   }
 
-  /** RFC 9112, section 6.3, as Go implements it. */
+  /** Determines the length of the body by RFC 9112, section 6.3, as Go implements it. */
   bodyLength(version: number, method: string, status: number): Head['bodyLength'] {
     const isChunked = version >= 1.1 && this.#isChunked();
     const [length = '', other] = this.#contentLengths;

@@ -36,9 +36,9 @@ export function hostHttp2(lookup: Lookup): Http2Client {
   };
 }
 
-/** Opens a session on the socket for `use`, and closes it afterwards. */
+/** Opens an HTTP/2 session on the socket, calls `use` with the session, and closes the session afterwards. */
 export async function withSession<Result>(socket: Socket, origin: string, use: Use<Result>): Promise<Result> {
-  // Loaded on first use: most agents have no check that needs it.
+  // `node:http2` is loaded on first use, because most agents have no check that needs it.
   const session = process.getBuiltinModule('node:http2').connect(origin, { createConnection: () => socket });
   session.on('error', () => {});
   try {
@@ -48,7 +48,7 @@ export async function withSession<Result>(socket: Socket, origin: string, use: U
   }
 }
 
-/** Rejects when the session ends before `work` does. */
+/** Awaits the promise `work`, but rejects if the HTTP/2 session fails or closes first. */
 export function unlessClosed<Result>(
   session: http2.ClientHttp2Session,
   work: Promise<Result>,
@@ -62,7 +62,8 @@ export function unlessClosed<Result>(
 
 function ping(session: http2.ClientHttp2Session): Promise<number> {
   return new Promise((resolve, reject) => {
-    // The settings show that the server supports HTTP/2. Without them, a ping to another kind of server would wait for ever.
+    // Wait for the server's SETTINGS frame, which proves that it speaks HTTP/2. A ping to any other kind of server
+    // would wait forever.
     session.once('remoteSettings', () => {
       session.ping((error, durationMs) => (error ? reject(error) : resolve(durationMs)));
     });
@@ -100,7 +101,7 @@ function post(session: http2.ClientHttp2Session, request: Http2Request): Promise
   });
 }
 
-/** Joins values of the same name, as HTTP/1 does. */
+/** Converts HTTP/2 headers to plain strings. Values of a repeated header are joined with commas, as in HTTP/1. */
 export function joinHeaders(headers: http2.IncomingHttpHeaders): Record<string, string> {
   return Object.fromEntries(
     Object.entries(headers).map(([name, value]) => [name, [value ?? ''].flat().join(', ')]),

@@ -1,4 +1,4 @@
-/** Converts Node's network errors to `NetworkError`, with Go's texts, which users of Consul know. */
+/** Converts Node's network errors to `NetworkError`. The messages use Go's wording, which Consul users know. */
 
 import { NetworkError } from '../../../proto/check-host.ts';
 import type { Endpoint } from '../../../proto/host.ts';
@@ -15,7 +15,10 @@ const connectTexts: Readonly<Record<string, string>> = {
   ENOENT: 'no such file or directory',
 };
 
-/** `network` is `tcp`, `udp` or `unix`; `target` is what the check connected to. */
+/**
+ * Converts any error to a NetworkError. `network` is `tcp`, `udp` or `unix`, and `target` is the address or path that
+ * the check connected to.
+ */
 export function networkError(error: unknown, network: string, target: Endpoint | string): NetworkError {
   if (error instanceof LookupError) return new NetworkError(error.code, `dial ${network}: ${error.message}`);
   if (error instanceof NetworkError) return error;
@@ -55,7 +58,10 @@ function isCertificateError(code: string): boolean {
   );
 }
 
-/** This host cannot reach such addresses at all, so the errors of other addresses are more useful. */
+/**
+ * Error codes that mean this host cannot reach such an address at all, for example IPv6 on an IPv4-only host. The error
+ * from another address of the target is more useful.
+ */
 const noRoute = new Set(['ENETUNREACH', 'EADDRNOTAVAIL', 'EAFNOSUPPORT']);
 
 interface DialError {
@@ -67,7 +73,7 @@ interface DialError {
   readonly reason?: string;
 }
 
-/** Of the errors of several addresses, the first useful one. */
+/** Picks the error to report when several addresses were tried: the first error whose code is not in `noRoute`. */
 function mostUseful(error: unknown): DialError {
   if (error instanceof AggregateError && error.errors.length > 0) {
     const errors = error.errors.map(mostUseful);

@@ -1,10 +1,14 @@
-/** Reads a socket chunk by chunk. The async iterator of a stream does the same, but its setup costs more than a small response. */
+/**
+ * Reads a socket chunk by chunk. A stream's async iterator does the same, but setting it up costs more than reading a
+ * small response.
+ */
 import type { Socket } from 'node:net';
 import type { LightAbortSignal } from '../../../proto/light-abort.ts';
 
 /**
- * Returns a function that resolves with the next chunk, or with null at the end. After the chunks that have arrived, it rejects with the
- * error of the socket or the reason of the signal. Call it again only when the last call has settled.
+ * Returns a function that resolves with the socket's next chunk, or with null at the end. After a socket error or an
+ * abort, the function first returns the chunks that have already arrived, and then rejects. Do not call it again before
+ * the previous call has settled.
  */
 export function chunksOf(socket: Socket, signal: LightAbortSignal): () => Promise<Buffer | null> {
   const chunks: Buffer[] = [];
@@ -14,7 +18,7 @@ export function chunksOf(socket: Socket, signal: LightAbortSignal): () => Promis
     wake = null;
   };
   socket.on('data', (chunk: Buffer) => {
-    // The server must wait while chunks are unread.
+    // Backpressure: pause the socket while unread chunks pile up.
     if (chunks.push(chunk) > 1) socket.pause();
     onChange();
   });

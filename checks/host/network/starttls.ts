@@ -6,11 +6,14 @@ import type { LightAbortSignal } from '../../../proto/light-abort.ts';
 import type { StarttlsProtocol } from '../../../proto/schema/definitions.ts';
 import { chunksOf } from './socket-chunks.ts';
 
-/** For everything that a server sends before TLS. */
+/** Maximum number of bytes that a server may send before the TLS handshake. */
 const receivedBytesMax = 65_536;
 const shownCharsMax = 200;
 
-/** Afterwards the server waits for the TLS handshake. After an error, the socket is destroyed. */
+/**
+ * Runs the protocol's STARTTLS dialog. On success, the server is waiting for the TLS handshake. On an error, the socket
+ * is destroyed.
+ */
 export async function requestTls(
   socket: Socket,
   protocol: StarttlsProtocol,
@@ -33,7 +36,7 @@ const dialogs: Readonly<Record<StarttlsProtocol, (reader: Reader, socket: Socket
   // RFC 3207
   async smtp(reader, socket) {
     await numberedReply(reader, '220');
-    // An address is valid in EHLO also where the host has no fully qualified name.
+    // EHLO names this host by its IP address, which is valid even if the host has no fully qualified name.
     socket.write(`EHLO [${socket.localFamily === 'IPv6' ? 'IPv6:' : ''}${socket.localAddress}]\r\n`);
     await numberedReply(reader, '250');
     socket.write('STARTTLS\r\n');
@@ -68,7 +71,7 @@ const dialogs: Readonly<Record<StarttlsProtocol, (reader: Reader, socket: Socket
     await berHeader(reader, 0x78);
     const code = (await reader.bytes(await berHeader(reader, 0x0a))).at(-1);
     if (code !== 0) throw refusal(`the server refused TLS with the result code ${code}`);
-    // The rest of the message must not be taken for the handshake.
+    // Consume the rest of the LDAP message, so that it is not mistaken for the start of the TLS handshake.
     await reader.bytes(Math.max(0, end - reader.position));
   },
   // "SSLRequest" of PostgreSQL's protocol
@@ -93,7 +96,10 @@ function expectLine(line: string, expected: RegExp): void {
   throw refusal(`the server answered "${shown.replace(/[^ -~…]/g, '?')}"`);
 }
 
-/** A reply of SMTP or FTP. If a `-` follows the code, it goes on until a line has the code without one. */
+/**
+ * Reads an SMTP or FTP reply, and throws unless it has the expected `code`. A reply can span several lines: `250-`
+ * means that more lines follow, and `250 ` marks the last line.
+ */
 async function numberedReply(reader: Reader, code: string): Promise<void> {
   let line = await reader.line();
   expectLine(line, new RegExp(`^${code}(?:[ -]|$)`));
@@ -101,7 +107,10 @@ async function numberedReply(reader: Reader, code: string): Promise<void> {
   expectLine(line, new RegExp(`^${code}`));
 }
 
-/** Reads the tag and the length of a value in BER, and returns the length. Active Directory always uses the long form. */
+/**
+ * Reads the tag and length of a BER-encoded LDAP value, and returns the length. Both forms of the length are accepted,
+ * because Active Directory always uses the long form.
+ */
 async function berHeader(reader: Reader, tag: number): Promise<number> {
   const [found, first = 0] = await reader.bytes(2);
   if (found !== tag || first === 0x80 || first > 0x84) throw refusal(otherProtocol);
@@ -109,7 +118,7 @@ async function berHeader(reader: Reader, tag: number): Promise<number> {
 }
 
 class Reader {
-  /** Number of bytes that were returned. */
+  /** Number of bytes that have been consumed so far. */
   position = 0;
   #received = Buffer.alloc(0);
   readonly #next: () => Promise<Buffer | null>;
@@ -124,7 +133,7 @@ class Reader {
     return this.#received.subarray(this.position - count, this.position);
   }
 
-  /** Without its end. */
+  /** Reads the next line, without its line break. */
   async line(): Promise<string> {
     const end = () => this.#received.indexOf('\n', this.position);
     while (end() === -1) await this.#receive();

@@ -4,12 +4,15 @@ import type { ConnectionOptions } from 'node:tls';
 import type { TlsSettings } from '../../../proto/schema/definitions.ts';
 import { secureContext } from './trusted-cas.ts';
 
-/** The certificate must be valid for `host`, unless the settings have another name. */
+/**
+ * Builds the options for a TLS connection. The server's certificate must be valid for `settings.serverName` if that is
+ * set, and otherwise for `host`.
+ */
 export async function tlsOptions(settings: TlsSettings, host: string): Promise<ConnectionOptions> {
   return {
     host,
     rejectUnauthorized: !settings.skipVerify,
-    // IP addresses are not allowed as server names. Node then compares the certificate with `host`.
+    // SNI does not allow IP addresses. Without a server name, Node verifies the certificate against `host`.
     servername: settings.serverName || (isIP(host) === 0 ? host.replace(/\.$/, '') : ''),
     secureContext: await secureContext(settings),
   };

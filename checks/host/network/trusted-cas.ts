@@ -1,6 +1,7 @@
 /**
- * Certificate authorities that checks trust: those in the `ca_file` of the definition, or those of this host, as in Go and curl.
- * Node's built-in list lacks the authorities that companies install on their hosts.
+ * Loads the certificate authorities that checks trust: the `ca_file` of the check's definition or, as in Go and curl,
+ * the host's CA bundle. Node's built-in list is not enough, because it lacks the authorities that companies install on
+ * their hosts.
  */
 
 import { constants, X509Certificate } from 'node:crypto';
@@ -11,7 +12,7 @@ import type { TlsSettings } from '../../../proto/schema/definitions.ts';
 import { sharePending } from '../../../proto/share-pending.ts';
 import { cachedFile } from '../dns/resolver-files.ts';
 
-/** Debian, Fedora, openSUSE, RHEL and Alpine. The first file that exists is used. */
+/** Paths of the CA bundle on Debian, Fedora, openSUSE, RHEL and Alpine. The first file that exists is used. */
 const hostBundles = [
   '/etc/ssl/certs/ca-certificates.crt',
   '/etc/pki/tls/certs/ca-bundle.crt',
@@ -23,11 +24,15 @@ const { SSL_CERT_FILE, NODE_EXTRA_CA_CERTS } = process.env;
 const bundles = (SSL_CERT_FILE ? [SSL_CERT_FILE] : hostBundles).map((path) => cachedFile(path, String));
 const extraBundle = cachedFile(NODE_EXTRA_CA_CERTS ?? '', String);
 
-/** Checks that start together read a file once. */
+/** Reads a file. Checks that ask for the same file at the same time share one read. */
 const readText = sharePending((path) => readFile(path, 'utf8'));
 let builtIn: string | undefined;
 
-/** Two texts with certificates in PEM format; Node's built-in list if the host has none. Joining them would copy 200 kB for each run. */
+/**
+ * Returns the trusted authorities as two PEM texts: the main bundle, and the file in NODE_EXTRA_CA_CERTS. Node's
+ * built-in list is used if the host has no bundle. The texts stay separate, because joining them would copy 200 kB for
+ * each run.
+ */
 async function trustedPems(caFile: string): Promise<readonly [main: string, extra: string]> {
   if (caFile !== '') return [await readText(caFile), ''];
   const extra = NODE_EXTRA_CA_CERTS ? await extraBundle() : '';
@@ -39,7 +44,10 @@ async function trustedPems(caFile: string): Promise<readonly [main: string, extr
   return [builtIn, extra];
 }
 
-/** Accepts what Go accepts and OpenSSL rejects by default. */
+/**
+ * TLS options that make OpenSSL accept some servers that it rejects by default, but that Go, and therefore Consul,
+ * accepts.
+ */
 const asGo: tls.SecureContextOptions = {
   // Trust intermediate authorities in the file, too.
   allowPartialTrustChain: true,
@@ -49,10 +57,16 @@ const asGo: tls.SecureContextOptions = {
   secureOptions: constants.SSL_OP_LEGACY_SERVER_CONNECT,
 };
 
-/** Loading a host's 150 authorities takes 0.1 s, so the contexts are cached, each with the texts from which it was made. */
+/**
+ * Cache of TLS contexts, each with the PEM texts that it was built from. Building a context is slow: loading a host's
+ * 150 authorities takes 0.1 s.
+ */
 const contexts = new LRUCache<tls.SecureContext, ReadonlyArray<string | undefined>>({ max: 16 });
 
-/** The files are read for every run, so that a renewed certificate is used at once. */
+/**
+ * Returns the TLS context for these settings. The files are read on every run, so that a renewed certificate is used at
+ * once.
+ */
 export async function secureContext({
   caFile,
   caPem,

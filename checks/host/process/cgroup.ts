@@ -1,9 +1,10 @@
 /**
- * The agent's own control group (cgroup v2), below the one in which the agent was started. The agent moves into it before its first
- * script. All processes that start there stay members, even after `setsid`, a double fork or a cleared environment, so a member that
- * belongs to no active run is an orphan.
- *
- * There is one group for the agent and not one for each run, because the kernel needs about 10 ms to move a process.
+ * Manages the agent's own control group (cgroup v2), which helps to find processes that script checks have left behind.
+ * The agent creates it below the cgroup in which the agent was started, and moves into it before running the first
+ * script. Every process that starts in the cgroup stays there, even after `setsid`, a double fork or clearing its
+ * environment. So a process in the cgroup that belongs to no running script has been left behind.
+ * There is one cgroup for the whole agent instead of one per script run, because the kernel needs about 10 ms to move a
+ * process.
  */
 import { createHash } from 'node:crypto';
 import { mkdir, readFile, rmdir, writeFile } from 'node:fs/promises';
@@ -11,25 +12,28 @@ import { posix } from 'node:path';
 import type { ControlGroup } from '../../../proto/check-host.ts';
 import { parseMountinfo } from '../mounts.ts';
 
-/** Killed processes remain members for a moment, so removing the group may need several attempts. */
+/**
+ * Maximum number of attempts to remove the cgroup. Removal fails while killed processes are still in the cgroup, which
+ * lasts a moment.
+ */
 const removeAttemptsMax = 20;
 const removeRetryMs = 10;
 
 export interface ControlGroupOptions {
-  /** The process that moves. Default: this one. */
+  /** The process to move into the group. Default: the current process. */
   readonly pid?: number;
-  /** Folder with the files `cgroup` and `mountinfo` of that process. Default `/proc/self`. */
+  /** Folder that contains the files `cgroup` and `mountinfo` of the process `pid`. Default: `/proc/self`. */
   readonly proc?: string;
 }
 
 /**
- * `owner` determines the name of the group, so that the agent finds it again after a restart. On hosts without a writable cgroup v2
- * the group never has members.
+ * Creates the agent's cgroup. Its name is a hash of the string `owner`, so that the agent finds the cgroup again after
+ * a restart. On hosts without a writable cgroup v2, the returned object never lists any process.
  */
 export function hostControlGroup(owner: string, options: ControlGroupOptions = {}): ControlGroup {
   const { pid = process.pid, proc = '/proc/self' } = options;
   const name = `rollcall-${createHash('sha256').update(owner).digest('hex').slice(0, 16)}`;
-  // Read once, before the process moves.
+  // The parent group is read only once, before the process moves. Afterwards /proc would show the new group instead.
   let parentGroup: Promise<string | null> | null = null;
   const findParent = () => {
     parentGroup ??= findGroup(proc).catch(() => null);
@@ -53,7 +57,7 @@ export function hostControlGroup(owner: string, options: ControlGroupOptions = {
       if (parent === null) return;
       if (await entering) await writeFile(posix.join(parent, 'cgroup.procs'), `${pid}`).catch(() => {});
       entering = null;
-      // Without a script in this process, there may still be a group from before a restart.
+      // Remove the group even if this process never entered it, because it may be left over from before a restart.
       await remove(posix.join(parent, name));
     },
   };
@@ -86,7 +90,7 @@ export async function findGroup(proc: string): Promise<string | null> {
   const group = /^0::(.*)$/m.exec(await readFile(`${proc}/cgroup`, 'utf8'))?.[1];
   const mounts = parseMountinfo(await readFile(`${proc}/mountinfo`, 'utf8'));
   const mount = mounts.find(({ type }) => type === 'cgroup2');
-  // `/..` is a group outside the cgroup namespace of the process.
+  // A path that begins with `/..` means that the group is outside the process's cgroup namespace.
   if (group === undefined || group.startsWith('/..') || mount === undefined) return null;
   const path = posix.relative(mount.root, group);
   return path.startsWith('..') ? null : posix.join(mount.mountPoint, path);

@@ -1,6 +1,6 @@
 /**
- * Reads the processes of this host from `/proc`. Reading a process can block while the kernel holds it, so files are read one after
- * the other, and at most one thread is blocked.
+ * Reads the processes of this host from `/proc`. Such a read can block while the kernel has locked the process. The
+ * files are therefore read one at a time, so that at most one thread is blocked.
  */
 import { readFileSync, readlinkSync } from 'node:fs';
 import { readdir, readFile } from 'node:fs/promises';
@@ -26,7 +26,7 @@ export function hostProcesses(): HostProcesses {
     find: (prefix, members) => {
       const scan = scans.get(prefix) ?? new ScriptProcessScan(prefix);
       scans.set(prefix, scan);
-      // A scan that runs out of file descriptors finds nothing; the next one tries again.
+      // A scan that runs out of file descriptors finds nothing. The next scan tries again.
       const found = last.then(() => scan.find(members)).catch(() => []);
       last = found;
       return found;
@@ -35,13 +35,17 @@ export function hostProcesses(): HostProcesses {
   };
 }
 
-/** After this many scans all processes are read again, because the kernel may have reused a process id. */
+/**
+ * Number of scans after which the environment of all processes is read again. The scans in between skip the pids of
+ * processes that no script has started, but the kernel may have reused such a pid.
+ */
 const scansUntilFull = 10;
 
 /**
- * Finds processes with one prefix again and again. A process inherits the variable when it starts, so processes without it are
- * skipped in most scans. Child processes of the agent without the variable are its own helpers, such as the one that reads the
- * configuration, or scripts that end with their run.
+ * Repeatedly scans for processes that scripts have started. Such a process has an environment variable whose name
+ * begins with `prefix`, or is in the agent's cgroup. A process can only inherit the variable when it starts, so most
+ * scans skip processes that were already seen without it. Direct children of the agent without the variable are
+ * ignored: they are the agent's own helpers, such as the configuration reader, or scripts that end with their run.
  */
 class ScriptProcessScan {
   readonly #prefix: string;
@@ -71,7 +75,7 @@ class ScriptProcessScan {
     return found;
   }
 
-  /** Value of the variable; null when the environment has no entry with the prefix. */
+  /** Returns the value of the environment entry that begins with the prefix, or null if there is no such entry. */
   #runIn(environ: string): string | null {
     const start = `\0${environ}`.indexOf(`\0${this.#prefix}`);
     if (start === -1) return null;
@@ -93,7 +97,7 @@ async function listProcesses(): Promise<readonly RunningProcess[]> {
 
 function killProcess({ pid, startTicks }: ProcessFacts): boolean {
   try {
-    // The kernel may have given the id to another process.
+    // Compare the start time first, because the kernel may have reused the process id since the scan.
     const stat = parseStat(readFileSync(`/proc/${pid}/stat`, 'latin1'));
     return stat.startTicks === startTicks && process.kill(pid, 'SIGKILL');
   } catch {
@@ -106,7 +110,10 @@ async function processIds(): Promise<number[]> {
   return names.filter((name) => /^\d+$/.test(name)).map(Number);
 }
 
-/** Null for zombies and for processes that have ended. */
+/**
+ * Reads the name, parent, start time and arguments of a process. Returns null for zombies and for processes that have
+ * ended.
+ */
 async function readFacts(pid: number): Promise<ProcessFacts | null> {
   const text = await readProcFile(pid, 'stat');
   if (text === '') return null;
@@ -116,7 +123,10 @@ async function readFacts(pid: number): Promise<ProcessFacts | null> {
   return { pid, ...stat, argv };
 }
 
-/** Null for kernel threads, and without permission. Unlike the files, reading a link never blocks. */
+/**
+ * Reads the executable or working directory of a process. Returns null for kernel threads, and if permission is denied.
+ * The read is synchronous because, unlike the files in /proc, a link never blocks.
+ */
 function readProcLink(pid: number, link: 'exe' | 'cwd'): string | null {
   try {
     return readlinkSync(`/proc/${pid}/${link}`);
@@ -125,12 +135,14 @@ function readProcLink(pid: number, link: 'exe' | 'cwd'): string | null {
   }
 }
 
-/** '' when the process has ended, and without permission. */
+/** Reads a file in /proc/PID. Returns '' if the process has ended or permission is denied. */
 function readProcFile(pid: number, file: string): Promise<string> {
   return readFile(`/proc/${pid}/${file}`, 'latin1').catch(unlessOutOfFiles(''));
 }
 
-/** See proc_pid_stat(5). The name is in parentheses and may itself contain parentheses. */
+/**
+ * Parses /proc/PID/stat, see proc_pid_stat(5). The process name is in parentheses and may itself contain parentheses.
+ */
 function parseStat(text: string): { name: string; state: string; parentPid: number; startTicks: number } {
   const nameEnd = text.lastIndexOf(')');
   const fields = text.slice(nameEnd + 2).split(' ');

@@ -1,7 +1,7 @@
 /**
- * Runs programs, each in its own process group, and always returns. When the timeout has passed, the group gets SIGTERM and later
- * SIGKILL. Processes that are left in the group when the program ends are killed. `checks/script/orphan-reaper.ts` finds processes
- * that have left the group.
+ * Runs each program in its own process group, and returns even if the program hangs. After the timeout, the group
+ * receives SIGTERM and later SIGKILL. Processes that are still in the group when the program ends are killed.
+ * `checks/script/orphan-reaper.ts` finds processes that have left the group.
  */
 import os from 'node:os';
 import type { Readable } from 'node:stream';
@@ -12,18 +12,23 @@ import { afterRunning } from '../../../proto/running-time.ts';
 import { OutputBuffer } from '../../output-buffer.ts';
 import { startProcess } from './start-process.ts';
 
-/** Loaded for the first program, to save memory in agents without scripts. */
+/** Loads execa when the first program runs, to save memory in agents without script checks. */
 const loadExeca = lazyImport(() => import('execa'));
 /** Time to read the rest of the output after the program has ended. */
 const drainMs = 200;
-/** After SIGKILL, only the kernel can keep a process alive. The spawner then stops waiting for it. */
+/**
+ * How long the spawner waits for a process to end after SIGKILL. A process that takes longer is stuck in the kernel.
+ */
 const killTimeoutMs = 5_000;
-/** Killed processes need a moment to disappear. */
+/** Maximum time to wait for killed processes to disappear. */
 const disappearMsMax = 100;
 const disappearStepMs = 2;
-/** SIGKILL follows sooner when the agent stops. */
+/** Maximum delay between SIGTERM and SIGKILL when a run is aborted, for example because the agent stops. */
 const killAfterAbortMsMax = 1_000;
-/** Limit for reading output, so that a program that writes fast does not block the agent. */
+/**
+ * Rate limit for reading a program's output: `windowBytesMax` per `windowMs`. Without it, a program that writes very
+ * fast would block the agent.
+ */
 const windowMs = 16;
 const windowBytesMax = 1_048_576;
 
@@ -34,7 +39,7 @@ export function hostSpawner(): Spawner {
 }
 
 async function run(request: SpawnRequest): Promise<SpawnResult> {
-  // Loading it fails when there are no free file descriptors.
+  // Loading execa can fail when the agent is out of file descriptors.
   const execa = await Promise.resolve(loadExeca()).then(
     (module) => module.execa,
     (error: Error) => error,
@@ -84,7 +89,7 @@ async function run(request: SpawnRequest): Promise<SpawnResult> {
 
 type Exit = Pick<SpawnResult, 'exitCode' | 'signal'>;
 
-/** A process group has the id of its first process and exists as long as any member. */
+/** A POSIX process group. Its id is the pid of its first process, and it exists as long as it has any member. */
 class ProcessGroup {
   readonly #id: number;
 
@@ -92,7 +97,7 @@ class ProcessGroup {
     this.#id = id;
   }
 
-  /** False when the group has no members. */
+  /** Sends a POSIX signal to all processes in the group. Returns false if the group is empty. */
   signal(signal: NodeJS.Signals | 0): boolean {
     try {
       return process.kill(-this.#id, signal);
@@ -102,14 +107,17 @@ class ProcessGroup {
     }
   }
 
-  /** Waits until the killed members have disappeared, but not for zombies that are never reaped. */
+  /**
+   * Waits until the killed processes of the group have disappeared. The wait is limited, because zombies may never be
+   * reaped.
+   */
   async disappear(): Promise<void> {
     for (let waitedMs = 0; waitedMs < disappearMsMax && this.signal(0); waitedMs += disappearStepMs) {
       await new Promise((resolve) => setTimeout(resolve, disappearStepMs));
     }
   }
 
-  /** Without permission, the program runs with the priority of the agent. */
+  /** Sets the program's nice value. If that is not permitted, the program keeps the agent's priority. */
   setPriority(nice: number): void {
     try {
       os.setPriority(this.#id, nice);
@@ -152,7 +160,7 @@ class OutputPipe {
     }, windowMs);
   }
 
-  /** Reads the rest. False when another process still has the pipe open. */
+  /** Reads the remaining output and closes the pipe. Returns false if another process still has the pipe open. */
   async close(): Promise<boolean> {
     this.#closing = true;
     if (this.#pause !== null) clearTimeout(this.#pause);
@@ -192,7 +200,7 @@ function limitTime(request: SpawnRequest, group: ProcessGroup): TimeLimit {
     reason = why;
     timer?.cancel();
     group.signal('SIGTERM');
-    // A stopped process handles SIGTERM only after it continues.
+    // A suspended process cannot handle SIGTERM until it is resumed.
     group.signal('SIGCONT');
     timer = afterRunning(clock, killAfterMs, kill);
   };
@@ -210,7 +218,10 @@ function limitTime(request: SpawnRequest, group: ProcessGroup): TimeLimit {
   };
 }
 
-/** Node cannot set resource limits, so a shell sets them and then executes the program. */
+/**
+ * Wraps the command in a shell that sets the resource limits and then executes the program, because Node cannot set
+ * such limits itself.
+ */
 function withLimits(argv: readonly string[], limits: SpawnLimits | undefined): readonly string[] {
   const commands = limits === undefined ? [] : ulimitCommands(limits);
   return commands.length === 0

@@ -4,12 +4,15 @@ import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 
 type Subprocess = Promise<{ readonly cause?: unknown }> & { readonly pid?: number | undefined };
 
-/** The child is inside an object, because a process of execa is also a promise that resolves when it ends. */
+/**
+ * The started child process, or the reason why it did not start. The child is wrapped in an object because an execa
+ * process is also a promise: returned directly, it would be awaited until it exits.
+ */
 type Started<Child> =
   | { readonly child: Child & { readonly pid: number }; readonly error: null }
   | { readonly child: null; readonly error: Error };
 
-/** `spawn` calls execa with `reject: false`. */
+/** Starts a process by calling `spawn`, which must call execa with `reject: false`. */
 export async function startProcess<Child extends Subprocess>(spawn: () => Child): Promise<Started<Child>> {
   let spawnError: Error | undefined;
   const onProcess = (message: unknown) => {
@@ -18,8 +21,9 @@ export async function startProcess<Child extends Subprocess>(spawn: () => Child)
       spawnError ??= error;
     });
   };
-  // Without free file descriptors Node.js creates a process without streams. Execa then throws another error, and the real one is an
-  // event of that process, which is only available through this channel.
+  // When the agent is out of file descriptors, Node.js creates a child process without streams, and execa throws a
+  // misleading error. The real error is an event on that child process, which can only be reached through this
+  // diagnostics channel.
   subscribe('child_process', onProcess);
   let failed: Promise<{ readonly cause?: unknown }>;
   try {

@@ -1,6 +1,7 @@
 /**
- * Consul's events: Serf user events named `consul:event:NAME`, whose payload has the ID, the filters and the actual payload
- * (`docs/gossip-protocol.md`, Consul). Other events that begin with `consul:` are internal to Consul.
+ * Encodes and decodes Consul's events. They are Serf user events named `consul:event:NAME`, whose payload contains the
+ * event's ID, its filters and the user's own payload (`docs/gossip-protocol.md`, Consul). Other events that begin with
+ * `consul:` are internal to Consul.
  */
 import { decode, encode } from '../../codec.ts';
 import { isRecord } from '../../type-guards.ts';
@@ -20,7 +21,7 @@ export interface ConsulEvent {
   readonly version: number;
 }
 
-/** Serf's limit for an event. */
+/** Serf's maximum size of a user event, in bytes. */
 const bytesMax = 9_216;
 
 /** Returns the payload of the user event. As in Consul, empty fields are left out. */
@@ -35,11 +36,11 @@ export function encodeConsulEvent(event: ConsulEvent): Uint8Array {
     ['tf', tagFilter, tagFilter === ''],
     ['v', version, false],
   ];
-  // A Map is encoded in two bytes less than an object, and events are limited to 512 bytes.
+  // Encoding a Map takes two bytes less than encoding an object, which matters because events are limited to 512 bytes.
   return encode(new Map(fields.filter(([, , isEmpty]) => !isEmpty).map(([key, value]) => [key, value])));
 }
 
-/** Undefined for an invalid payload. Unknown keys are ignored. */
+/** Decodes the payload of a user event, or returns undefined if it is invalid. Unknown keys are ignored. */
 export function decodeConsulEvent(payload: Uint8Array): ConsulEvent | undefined {
   const body = decoded(payload);
   if (!isRecord(body)) return undefined;
@@ -53,7 +54,10 @@ export function decodeConsulEvent(payload: Uint8Array): ConsulEvent | undefined 
   return { id, name, payload: bytes, nodeFilter, serviceFilter, tagFilter, version };
 }
 
-/** Old MessagePack codecs send bytes as text. Returns a copy, not a view into the packet. */
+/**
+ * Returns a copy of a byte field, not a view into the packet. A string is accepted too, because old MessagePack codecs
+ * send bytes as text.
+ */
 function bytesOf(value: unknown): Uint8Array | undefined {
   if (typeof value === 'string') return new Uint8Array(Buffer.from(value, 'utf8'));
   return value instanceof Uint8Array ? new Uint8Array(value) : undefined;

@@ -8,7 +8,9 @@ export const coordinateDimensions = 8;
 
 const formatVersion = 1;
 
-/** Vivaldi with height, in seconds; `error` has no unit. */
+/**
+ * A Vivaldi network coordinate with a height component. All values are in seconds, except `error`, which has no unit.
+ */
 const coordinate = struct({
   Adjustment: ['adjustment', float],
   Error: ['error', float],
@@ -26,7 +28,10 @@ export function encodePingPayload(value: Coordinate): Uint8Array {
   return writer.bytes;
 }
 
-/** Undefined without a valid coordinate; the ack is valid anyway. */
+/**
+ * Returns the coordinate in the payload of an ack, or undefined if the coordinate is missing or invalid. An ack without
+ * a valid coordinate is still a valid reply to the ping.
+ */
 export function decodePingPayload(payload: Uint8Array | null): Coordinate | undefined {
   if (payload?.[0] !== formatVersion) return undefined;
   const decoded = decodeOrError(() => readOrZero(new MsgpackReader(payload, 1), coordinate));

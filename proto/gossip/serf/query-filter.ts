@@ -12,7 +12,10 @@ export interface NodeFilter {
 export interface TagFilter {
   readonly kind: 'tag';
   readonly tag: string;
-  /** An unanchored RE2 expression from another agent. A backtracking engine could be blocked by it. */
+  /**
+   * An unanchored RE2 regular expression. It comes from another agent, so do not run it with a backtracking engine,
+   * which a crafted pattern could block.
+   */
   readonly expression: string;
 }
 
@@ -36,7 +39,7 @@ export function encodeFilter(filter: QueryFilter): Uint8Array {
   return writer.bytes;
 }
 
-/** Undefined for an invalid filter, which by Serf's rule matches no node. */
+/** Decodes a filter, or returns undefined if it is invalid. In Serf, an invalid filter matches no node. */
 export function decodeFilter(encoded: Uint8Array): QueryFilter | undefined {
   return decodeOrError(() => readFilter(encoded)).message;
 }

@@ -28,7 +28,7 @@ export const serfType = {
   'serf.relay': 9,
 } as const;
 
-/** Internal queries that crash stock agents without a key in the payload. */
+/** Names of the internal queries that crash stock Serf agents if their payload contains no key. */
 const keyQueries = new Set(['_serf_install-key', '_serf_use-key', '_serf_remove-key']);
 
 const relayHeader = struct({
@@ -40,7 +40,7 @@ const structByType = new Map<number, Codec<SerfStructMessage>>(
   Object.values(serfStructs).map((codec) => [serfType[codec.zero.type], codec]),
 );
 
-/** Without memberlist's `user` byte. */
+/** Encodes a Serf message. The result does not include memberlist's `user` type byte. */
 export function encodeSerf(message: SerfMessage): Uint8Array {
   const writer = new MsgpackWriter();
   writer.byte(serfType[message.type]);
@@ -57,7 +57,7 @@ export function encodeSerf(message: SerfMessage): Uint8Array {
   return writer.bytes;
 }
 
-/** Extra bytes after the body are ignored. */
+/** Decodes a Serf message. Extra bytes after the body are ignored. */
 export function decodeSerf(encoded: Uint8Array): Decoded<SerfMessage> {
   return decodeOrError(() => readSerf(encoded));
 }
@@ -70,7 +70,7 @@ function readSerf(encoded: Uint8Array): SerfMessage {
   const codec = structByType.get(type);
   if (codec === undefined) throw new DecodeError('unknown-type');
   const message = readOrZero(reader, codec);
-  // It must not be passed on.
+  // Reject a query that would crash stock Serf agents, so that this agent never forwards it to them.
   if (message.type === 'serf.query' && crashesStockAgents(message)) throw new DecodeError('bad-query');
   return message;
 }
@@ -89,7 +89,7 @@ function readRelay(encoded: Uint8Array, reader: MsgpackReader): SerfRelay {
   };
 }
 
-/** Serf 0.9 panics on an empty filter and on a key query without a key. */
+/** Whether the query would make Serf 0.9 panic: it has an empty filter, or it is a keyring query without a key. */
 function crashesStockAgents(message: SerfQuery): boolean {
   if (message.filters.some((filter) => filter.length === 0)) return true;
   return keyQueries.has(message.name) && (message.payload === null || message.payload.length === 0);

@@ -5,7 +5,7 @@ import { mapCodec, readOrZero, text } from '../go-struct.ts';
 import { decodeText } from '../lossless-text.ts';
 import { MsgpackReader, MsgpackWriter } from '../msgpack.ts';
 
-/** memberlist's limit. */
+/** memberlist's maximum size of a member's meta field, in bytes. */
 export const metaBytesMax = 512;
 
 const tagsMark = 0xff;
@@ -25,7 +25,10 @@ export function encodeTags(tags: ReadonlyMap<string, string>): Uint8Array {
   );
 }
 
-/** Very old Serf versions send only the value of the tag `role`. Invalid data gives no tags. */
+/**
+ * Decodes the tags in a meta field. Very old Serf versions send only the value of the tag `role`. Invalid data results
+ * in an empty map.
+ */
 export function decodeTags(meta: Uint8Array): ReadonlyMap<string, string> {
   if (meta[0] !== tagsMark) return new Map([['role', decodeText(meta)]]);
   const decoded = decodeOrError(() => readOrZero(new MsgpackReader(meta, 1), tagMap));

@@ -1,6 +1,7 @@
 /**
- * Why a connection was rejected or closed: a short reason for the counters and a message for the log. Port scans, foreign
- * clusters and wrong keys have different reasons.
+ * The errors with which an RPC connection is rejected or closed. Each has a short reason, by which such errors are
+ * counted, and a message for the log. The reasons tell apart, for example, port scans, agents of another cluster and
+ * wrong gossip keys.
  */
 import { decode, encode } from '../../codec.ts';
 import { type ErrorCode, ExpectedError, errorCodes, isExpected, messageOf } from '../../errors.ts';
@@ -16,9 +17,12 @@ export const handshakeErrorReasons = [
   /** No common protocol version. */
   'protocol',
   'foreign_cluster',
-  /** The keys differ, or only one side has a key. */
+  /** The gossip keys of the two sides differ, or only one side has a key. */
   'encrypt_key',
-  /** Another process uses the id of a connected server: its data directory or its machine was copied. */
+  /**
+   * Another process uses the ID of a server that is already connected. This happens if the server's data directory or
+   * whole machine was copied.
+   */
   'id_in_use',
   'too_many_connections',
   /** The other side does not read what we send. */
@@ -38,7 +42,10 @@ export class HandshakeError extends ExpectedError {
   }
 }
 
-/** Adds the reason to an error of `FrameReader` or the codec. */
+/**
+ * Converts an error from `FrameReader` or the codec into a `HandshakeError` with the matching reason. Rethrows
+ * unexpected errors.
+ */
 export function toHandshakeError(error: unknown): HandshakeError {
   if (error instanceof HandshakeError) return error;
   if (!isExpected(error)) throw error;
@@ -49,7 +56,7 @@ export function encodeHandshakeError(error: HandshakeError): Uint8Array {
   return encode({ code: error.code, message: error.message });
 }
 
-/** The reason why the other side rejected us. */
+/** Decodes a `rejection` frame into an error that says why the other side rejected the connection. */
 export function decodeRejection(body: Uint8Array): ExpectedError {
   const { code, message } = decodeObject(body);
   const known = errorCodes.includes(code as ErrorCode) ? (code as ErrorCode) : 'PROTOCOL';

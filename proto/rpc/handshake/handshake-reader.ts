@@ -1,18 +1,21 @@
 /**
- * Reads the frames of a handshake one at a time. Unknown callers get little memory, and other protocols are recognised by their
- * first bytes.
+ * Reads the frames of a handshake one at a time. It limits the memory that an unauthenticated caller can use, and
+ * recognises other protocols, such as HTTP, by their first bytes.
  */
 import type { ByteStream } from '../byte-stream.ts';
 import { type Frame, type FrameKind, FrameReader, handshakeFrameBytesMax } from '../frames.ts';
 import { decodeRejection, HandshakeError, toHandshakeError } from './handshake-error.ts';
 
-/** Limit before the handshake is complete. The other side may send requests directly after its proof. */
+/**
+ * Maximum number of unread bytes before the handshake is complete. The limit is larger than the handshake itself,
+ * because the other side may send requests right after its last handshake frame.
+ */
 const waitingBytesMax = 1024 * 1024;
 
 export class HandshakeReader {
   readonly #magic: Buffer;
   readonly #reader = new FrameReader(handshakeFrameBytesMax);
-  /** Received bytes of the preamble; null when it is complete. */
+  /** The bytes of the preamble (the magic bytes) received so far, or null once the preamble is complete. */
   #preamble: Buffer | null = Buffer.alloc(0);
   #failure: Error | undefined;
   #wake: () => void = () => {};
@@ -31,7 +34,9 @@ export class HandshakeReader {
     });
   }
 
-  /** The next frame, which must be of this kind. Rejects with the first error. */
+  /**
+   * Waits for the next frame, which must be of this kind. Rejects if another frame arrives or the handshake has failed.
+   */
   async next(kind: FrameKind): Promise<Frame> {
     for (;;) {
       const frame = this.#preamble === null ? this.#readFrame() : undefined;
@@ -56,7 +61,7 @@ export class HandshakeReader {
     this.#wake();
   }
 
-  /** The reader with the bytes that followed the handshake. */
+  /** Returns the frame reader for use after the handshake. It holds any bytes that have already arrived. */
   frameReader(): FrameReader {
     return this.#reader;
   }
@@ -106,7 +111,7 @@ export class HandshakeReader {
   }
 }
 
-/** Names the protocol of a wrong caller. */
+/** Guesses from the first bytes which protocol the other side speaks, for the error message. */
 function describeProtocol(bytes: Buffer): string {
   if (bytes[0] === 0x16) return 'TLS';
   if (/^[A-Z]{3,7} ?/.test(bytes.toString('latin1', 0, 8)) && !bytes.toString('latin1').startsWith('ROLL')) {

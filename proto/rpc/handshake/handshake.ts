@@ -1,17 +1,20 @@
 /**
- * The handshake of an RPC connection. Both sides send their protocol versions, identity and cluster id. With `encrypt` set, both
- * prove that they have the key:
+ * The handshake of an RPC connection. Both sides send their protocol versions, identity and cluster ID in a hello. With
+ * `encrypt` set, both sides also prove that they know the gossip key:
  *
  *     caller    "ROLL" 1, hello ─▶
  *                              ◀─ "ROLL" 1, hello       (or a rejection with its reason)
  *     caller    proof ─▶
  *                              ◀─ proof                 (or a rejection: wrong key)
  *
- * A proof is an HMAC-SHA256 over the role and both hellos. Each hello has a new nonce, so a proof cannot be replayed, and the role
- * prevents that a caller gets its own proof back. The proof protects only the handshake; everything after it needs TLS. The byte
- * after the magic is the version of the handshake; the range in the hello is the protocol version of everything after it.
+ * A proof is an HMAC-SHA256 over the sender's role (caller or listener) and both hellos. Each hello has a new nonce, so
+ * a proof cannot be replayed. Because the role is included, an attacker cannot send the caller's own proof back to it.
+ * The proof protects only the handshake; the traffic after it needs TLS.
  *
- * Before its proof, each side can reject a server whose id is used by another connected process (`admit`).
+ * The byte after "ROLL" is the version of the handshake itself. The versions in the hello apply to everything after the
+ * handshake.
+ *
+ * Before it sends its proof, each side can reject a server whose ID is used by another connected process (`admit`).
  */
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import { encode } from '../../codec.ts';
@@ -37,9 +40,12 @@ export interface RpcIdentity {
   readonly kind: 'agent' | 'server';
   readonly nodeId: string;
   readonly node: string;
-  /** '' while it is not known. */
+  /** The cluster ID, or '' while it is not known. */
   readonly clusterId: string;
-  /** For a server: earlier ids of its cluster, from before a recovery of the quorum. */
+  /**
+   * Earlier IDs of the cluster. A cluster gets a new ID when it is recovered after losing its quorum. Only servers know
+   * the earlier IDs.
+   */
   readonly formerly?: readonly string[];
 }
 
@@ -47,24 +53,34 @@ export interface HandshakeHost {
   readonly clock: Clock;
   readonly random: Random;
   identity(): RpcIdentity;
-  /** Gossip keys. The first one signs, and all of them are accepted. Without keys no proof is required. */
+  /**
+   * Returns the gossip keys. In the handshake, each side proves with an HMAC that it knows a gossip key. This side uses
+   * the first key for its own proof, and accepts a proof made with any of the keys. If there are no keys, no proof is
+   * required.
+   */
   keys(): readonly Uint8Array[];
   /** Eight random bytes per process, which distinguish a restarted peer from the earlier process. */
   readonly instance: Uint8Array;
   /** Nonces received in all running handshakes, in hexadecimal. See `RpcConnection.hasSeen`. */
   readonly seenNonces: Set<string>;
-  /** Decides whether a server that received our `nonce` may connect. Rejects with a `HandshakeError`. Default: all may. */
+  /**
+   * Decides whether the server with this ID may connect, and rejects with a `HandshakeError` if not. `nonce` is the
+   * nonce that this side sent to it in the current handshake. By default, every server is admitted.
+   */
   admit?(serverId: string, nonce: string): Promise<void>;
-  /** Throws a `HandshakeError` if this node may not use this certificate. Also called on open connections. Default: all may. */
+  /**
+   * Throws a `HandshakeError` if `node` may not use this certificate. It is also called repeatedly on open connections.
+   * By default, every certificate is accepted.
+   */
   readonly checkCertificate?: ((node: string, certificate: PeerCertificate) => void) | undefined;
 }
 
 export interface HandshakeResult {
   readonly peer: RpcPeer;
-  /** Hexadecimal; see `HandshakeHost.instance`. */
+  /** Instance ID of the remote process, in hexadecimal; see `HandshakeHost.instance`. */
   readonly instance: string;
   readonly protocol: number;
-  /** Contains the bytes that followed the handshake. */
+  /** The frame reader to continue with. It holds any bytes that arrived after the handshake. */
   readonly reader: FrameReader;
 }
 
@@ -85,7 +101,9 @@ interface Hello {
 
 export type Side = 'caller' | 'listener';
 
-/** Rejects with our `HandshakeError` or the rejection of the other side, and closes the stream. */
+/**
+ * Performs the handshake. If either side refuses the connection, this closes the stream and rejects with the reason.
+ */
 export async function handshake(
   stream: ByteStream,
   side: Side,
@@ -166,7 +184,11 @@ async function answer(stream: ByteStream, reader: HandshakeReader, host: Handsha
   }
 }
 
-/** Before our proof is sent, because the other side can ask for the nonce after it. */
+/**
+ * Records the other side's nonce in `seenNonces`. Call this before sending the `proof` frame. After that frame, the
+ * other side may ask over an older connection whether this process has seen the nonce (`RpcConnection.hasSeen`), in
+ * order to detect a cloned server.
+ */
 function rememberNonce({ nonce }: Hello, host: HandshakeHost): string {
   const text = hexOf(nonce);
   host.seenNonces.add(text);
@@ -248,7 +270,10 @@ function checkHello(hello: Hello, host: HandshakeHost): number {
   return protocol;
 }
 
-/** The certificate decides who is a server, not the hello. Throws a `HandshakeError`. */
+/**
+ * Throws a `HandshakeError` if the other side's certificate does not support the identity that it claims. For example,
+ * claiming to be a server in the hello is not enough if the TLS settings require a server certificate.
+ */
 export function checkRole(
   { kind, node }: Pick<RpcPeer, 'kind' | 'node'>,
   stream: ByteStream,
@@ -261,12 +286,16 @@ export function checkRole(
   throw new HandshakeError('tls', 'PROTOCOL', text);
 }
 
-/** A process without a cluster id may connect to any cluster. */
+/** Whether two cluster IDs are compatible. A process without a cluster ID ('') may connect to any cluster. */
 export function sameCluster(one: string, other: string): boolean {
   return one === '' || other === '' || one === other;
 }
 
-/** After a recovery of the quorum, agents of the old cluster belong to the new one. Old servers do not. */
+/**
+ * Whether `agent` is a client agent that still has a former cluster ID of `server`. A cluster gets a new ID when it is
+ * recovered after losing its quorum. Client agents with the former ID may still connect, but servers with the former ID
+ * may not.
+ */
 function isRecoveredFrom(server: ClusterMember, agent: ClusterMember): boolean {
   const isPair = server.kind === 'server' && agent.kind === 'agent';
   return isPair && (server.formerly?.includes(agent.clusterId) ?? false);
@@ -315,7 +344,7 @@ function isVersion(value: unknown): value is number {
   return typeof value === 'number' && Number.isSafeInteger(value) && value > 0;
 }
 
-/** Text of the other side with a limited length. */
+/** Whether a value from the other side is a string of at most `textMax` characters. */
 export function isShortText(value: unknown): value is string {
   return typeof value === 'string' && value.length <= textMax;
 }

@@ -1,28 +1,37 @@
-/** Schema of a check type: its keys, and how they are converted to the spec that the check type runs. */
+/**
+ * Describes one check type: its configuration keys, and how they are converted to the spec, that is, the validated
+ * settings with which a check of this type runs.
+ */
 import type { z } from 'zod';
 import type { Refuse } from './fields.ts';
 
 export interface CheckTypeSchema<Name extends string, Shape extends z.ZodRawShape, Spec> {
   readonly type: Name;
-  /** A definition with one of these keys has this type. */
+  /** The keys that select this type: a definition that sets any of them is a check of this type. */
   readonly chosenBy: ReadonlyArray<keyof Shape & string>;
-  /** All keys that only this type uses. */
+  /** Schemas of the keys that this type accepts in addition to the keys common to all checks. */
   readonly keys: Shape;
-  /** Whether the agent runs it on a schedule. TTL and alias checks are not scheduled. */
+  /**
+   * Whether a check of this type needs a schedule (`interval` or `cron`). It is optional for alias checks, and TTL
+   * checks have none.
+   */
   readonly timetable: 'required' | 'optional' | 'none';
   /** Default timeout of a run, in milliseconds. */
   readonly timeoutMs: number;
-  /** Reports invalid values. The returned spec is not used if there are any. */
+  /**
+   * Builds the check's type-specific settings (the spec) from the parsed keys, and reports invalid values through
+   * `refuse`. If any value is reported, the returned spec is discarded.
+   */
   spec(raw: z.output<z.ZodObject<Shape>>, refuse: Refuse): Spec;
 }
 
-/** Adds the name of the type to its specs. */
+/** Defines a check type. It wraps `spec` so that each spec contains the name of its type. */
 export function checkTypeSchema<Name extends string, Shape extends z.ZodRawShape, Spec extends object>(
   schema: CheckTypeSchema<Name, Shape, Spec>,
 ): CheckTypeSchema<Name, Shape, { type: Name } & Spec> {
   return { ...schema, spec: (raw, refuse) => ({ type: schema.type, ...schema.spec(raw, refuse) }) };
 }
 
-/** Consul's defaults. */
+/** Default timeouts of script checks and network checks, as in Consul. */
 export const scriptTimeoutMs = 30_000;
 export const networkTimeoutMs = 10_000;

@@ -1,10 +1,16 @@
-/** All check types. A new type needs a schema, a file in `checks/types` and a line in both lists. */
+/**
+ * The list of all check types. To add a type, write its schema and an implementation in `checks/types`, and add it both
+ * to this list and to the list of implementations.
+ */
 import * as host from './host-checks.ts';
 import * as network from './network-checks.ts';
 import * as program from './program-checks.ts';
 import { snmp } from './snmp-check.ts';
 
-/** If a definition has keys of several types, the first one in this list applies, as in Consul. */
+/**
+ * The schemas in order of precedence. If a definition has keys of several types, the type that comes first in this list
+ * applies, as in Consul.
+ */
 export const checkTypeSchemas = [
   program.docker,
   program.script,
@@ -28,7 +34,10 @@ export const checkTypeSchemas = [
   host.clock,
 ] as const;
 
-/** No definition has this type: the agent puts it in the place of an applied check that it does not run. */
+/**
+ * Placeholder for a check from `rollcall apply` that the agent refuses to run. Users cannot define a check of this
+ * type.
+ */
 interface RefusedSpec {
   readonly type: 'refused';
   readonly reason: string;
@@ -36,7 +45,10 @@ interface RefusedSpec {
 
 /** The part of a definition that depends on the check type. */
 export type CheckSpec = (ReturnType<(typeof checkTypeSchemas)[number]['spec']> | RefusedSpec) & {
-  /** Set by the agent for a check from `rollcall apply`. `secrets` are the values of its references. */
+  /**
+   * Set by the agent if the check comes from `rollcall apply`. `secrets` holds the values of the files and variables
+   * that the definition refers to.
+   */
   readonly applied?: { readonly secrets: readonly string[] };
 };
 export type CheckTypeName = CheckSpec['type'];

@@ -12,10 +12,13 @@ import { duration, ignored, type Refuse } from './fields.ts';
 import { type DefinitionProblem, type ParsedDefinition, type Path, problem } from './problem.ts';
 import { consulTypeKeys, unusedKeys } from './unused-keys.ts';
 
-/** Consul raises a shorter interval silently; rollcall adds a warning. */
+/**
+ * Minimum interval of a check. A shorter interval is raised to this value, as in Consul, but rollcall also warns about
+ * it.
+ */
 const intervalMsMin = 1_000;
 const deregisterAfterMsMin = 60_000;
-/** Polling interval for an alias of a check on another node. */
+/** Default polling interval of an alias check that mirrors a check on another node. */
 const aliasIntervalMs = 10_000;
 const staleAfterDefault = 3;
 
@@ -108,34 +111,34 @@ export interface CheckDefinition {
   readonly id: string;
   readonly name: string;
   readonly notes: string;
-  /** '' for a check of the node. */
+  /** ID of the service that the check belongs to, or '' for a node-level check. */
   readonly serviceId: string;
   /** ACL token; must not be shown. */
   readonly token: string;
   /** Status before the first result; null: pending. */
   readonly initialStatus: 'passing' | 'warning' | 'critical' | null;
-  /** 0 for TTL, alias and cron checks. */
+  /** Time between runs in milliseconds, or 0 if the check has no interval, as with TTL and cron checks. */
   readonly intervalMs: number;
   readonly cron: { readonly expression: string; readonly timezone: string } | null;
   readonly timeoutMs: number;
   readonly retryIntervalMs: number | null;
   readonly recoveryIntervalMs: number | null;
   readonly recoveryIntervalMaxMs: number | null;
-  /** Consecutive results before the status changes; at least 1. */
+  /** The three thresholds: how many consecutive results it takes to change the status. Each is at least 1. */
   readonly successBeforePassing: number;
   readonly failuresBeforeWarning: number;
   readonly failuresBeforeCritical: number;
   /** Number of intervals without a result after which the check is stale; 0: never. */
   readonly staleAfterIntervals: number;
-  /** null: the agent's limit. */
+  /** Maximum bytes of output to keep, or null to use the agent's limit. */
   readonly outputBytesMax: number | null;
   readonly deregisterServiceAfterMs: number | null;
-  /** Both are missing unless the definition has their key. */
+  /** The values of `start_period` and `affects_discovery`. Each is missing unless the definition sets it. */
   readonly startPeriodMs?: number;
   readonly affectsDiscovery?: boolean;
-  /** Missing when there are none. */
+  /** Labels for routing and silencing notifications. Missing if the check has none. */
   readonly labels?: Readonly<Record<string, string>>;
-  /** Includes those of its service. Missing when there are none. */
+  /** The check's dependencies, including those inherited from its service. Missing if there are none. */
   readonly dependsOn?: readonly Dependency[];
   readonly spec: CheckSpec;
 }
@@ -144,7 +147,7 @@ export interface CheckDefinition {
 export interface EnclosingService {
   readonly id: string;
   readonly name: string;
-  /** Position among the checks of the service, starting at 1; 0 if it is the only one. */
+  /** Position of the check among the checks of the service, starting at 1, or 0 if it is the only check. */
   readonly position: number;
   readonly dependsOn: readonly Dependency[];
 }
@@ -154,7 +157,7 @@ export interface Finding {
   readonly warnings: DefinitionProblem[];
 }
 
-/** Parses a check outside a service definition. Reports all problems at once. */
+/** Parses a check that is not nested in a service definition. Reports all errors at once. */
 export function parseCheckDefinition(
   value: unknown,
   options: DecodeOptions = {},
@@ -168,8 +171,8 @@ export function parseCheckDefinition(
 }
 
 /**
- * Returns the check definition at `at` within a decoded value. Without a check type it reports an error and
- * returns null.
+ * Builds a check definition from `raw`, which is found at path `at` in the decoded input. Errors and warnings are added
+ * to `found`. Returns null if `raw` selects no check type.
  */
 export function buildCheck(
   raw: CheckInput,
@@ -196,7 +199,8 @@ export function buildCheck(
     const problems = isOwnTypeKey(key) ? found.errors : found.warnings;
     problems.push(problem(place(key), whyUnused(key, raw, schema)));
   }
-  // The schema of each type selects its own keys; the type of the list does not express that.
+  // TypeScript cannot call `spec` on the union of all check types. The cast is safe, because each type reads only its
+  // own keys from `raw`.
   const spec = (schema.spec as (raw: CheckInput, refuse: Refuse) => CheckSpec)(raw, refuse);
   for (const [key, message] of unusedKeys(spec, isGiven(raw.cron))) {
     if (isGiven(raw[key as keyof CheckInput])) refuse(key, message);
@@ -246,7 +250,10 @@ function idOf(name: string, service: EnclosingService | null): string {
   return service.position === 0 ? `service:${service.id}` : `service:${service.id}:${service.position}`;
 }
 
-/** True if the definition has no check type. Consul silently drops such a check of a service. */
+/**
+ * Whether the definition has neither a check type nor a schedule. Consul silently drops such a check from a service
+ * definition.
+ */
 export function isEmptyCheck(raw: CheckInput): boolean {
   return (
     raw.interval === undefined &&
@@ -272,7 +279,7 @@ function chooseType(
   const chosen: Array<{ schema: AnyCheckType; key: string }> = [];
   for (const schema of checkTypeSchemas) {
     const key = schema.chosenBy.find((key) => isGiven(raw[key as keyof CheckInput]));
-    // In a docker check, `args` is the command in the container.
+    // In a docker check, `args` is the command to run in the container, so it does not also select the script type.
     const taken = schema.type === 'script' && chosen.some((other) => other.schema.type === 'docker');
     if (key !== undefined && !taken) chosen.push({ schema, key });
   }
@@ -293,7 +300,10 @@ function chooseType(
   return first.schema;
 }
 
-/** Why a key has no effect. If there are keys of several types, the first type applies, as in Consul. */
+/**
+ * Returns the message that explains why `key` has no effect in a check of this type. If a definition has keys of
+ * several types, only the first type applies, as in Consul.
+ */
 function whyUnused(key: string, raw: CheckInput, schema: AnyCheckType): string {
   if (Object.hasOwn(ignoredKeys, key)) return 'has no meaning here';
   const names = (each: AnyCheckType) => (each.chosenBy as readonly string[]).includes(key);
@@ -303,7 +313,10 @@ function whyUnused(key: string, raw: CheckInput, schema: AnyCheckType): string {
   return `has no meaning for a check of type ${schema.type}`;
 }
 
-/** Consul's clients send all fields, with '' or 0 for those that are not set. */
+/**
+ * Whether a field is really set. Consul's API clients send all fields, with an empty value such as '' or 0 for those
+ * that are not set.
+ */
 function isGiven(value: unknown): boolean {
   if (Array.isArray(value)) return value.length > 0;
   return value !== undefined && value !== '' && value !== 0 && value !== false;

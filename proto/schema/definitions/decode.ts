@@ -1,8 +1,9 @@
 /**
- * Converts any value to the keys and types of a schema and reports all problems at once.
+ * Parses untrusted input with a schema, and reports all errors at once.
  *
- * Consul accepts keys in CamelCase in any case (`TLSSkipVerify`, `tlsskipverify`) and some in snake_case. They become the
- * snake_case keys of the schema, and messages show them as they are in the input.
+ * Consul accepts keys in CamelCase, ignoring case (`TLSSkipVerify`, `tlsskipverify`), and some keys in snake_case. All
+ * these spellings are converted to the snake_case keys of the schema. Error messages show a key as it is spelled in the
+ * input.
  */
 
 import type { z } from 'zod';
@@ -13,25 +14,33 @@ import { type DefinitionProblem, jsonTypeName, type Path, problem } from './prob
 
 export interface DecodeOptions {
   /**
-   * Meaning of a number as a duration: nanoseconds, as in Consul's JSON (default), or an error, as in YAML,
-   * where `interval: 10` does not mean ten nanoseconds.
+   * How to treat a plain number where a duration is expected. `nanoseconds` (the default) follows Consul's JSON.
+   * `refused` makes it an error, which suits YAML, where nobody means ten nanoseconds by `interval: 10`.
    */
   readonly numericDurations?: 'nanoseconds' | 'refused';
-  /** Default: they are a problem. */
+  /** Set this to ignore unknown keys. By default, they are reported as errors. */
   readonly unknownKeys?: 'ignored';
 }
 
 export interface Decoded<Raw> {
-  /** The valid keys, so that they can be checked too; undefined if there are none. */
+  /**
+   * The parsed value with its invalid keys removed, so that the caller can still validate the other keys. Undefined if
+   * the value cannot be parsed even without the invalid keys.
+   */
   readonly raw: Raw | undefined;
   readonly problems: readonly DefinitionProblem[];
-  /** Path of a schema key with the spelling of the input. */
+  /**
+   * Converts a path of schema keys to the way the input spells them, for example `tls_skip_verify` to `TLSSkipVerify`.
+   */
   spelt(path: Path): Path;
-  /** Whether a key is in the input and invalid. It must not be reported as missing too. */
+  /**
+   * Whether the key at `path` is present in the input but invalid. Callers use this to avoid also reporting the key as
+   * missing.
+   */
   isFaulty(path: Path): boolean;
 }
 
-/** Consul's error messages for these keys. */
+/** Consul's error message for an invalid value, by key. */
 const consulTexts: Readonly<Record<string, string>> = { status: 'Bad check status' };
 
 /** Aliases of schema keys, in lower case. */
@@ -42,10 +51,13 @@ const aliases: Readonly<Record<string, string>> = {
   checkid: 'id',
 };
 
-/** Keys of enumerations that some clients always send, with '' if they are not set. */
+/** Keys with an enumeration type for which '' means "not set", because some API clients always send them. */
 const openWhenEmpty = new Set(['status']);
 
-/** Maximum number of unknown keys to report. Each one needs a search for a suggestion. */
+/**
+ * Maximum number of unknown keys to report. The limit exists because finding a spelling suggestion for each key takes
+ * time.
+ */
 const problemsMax = 100;
 
 /** Words that Go writes in capital letters. */
@@ -66,7 +78,8 @@ export function decode<Schema extends z.ZodType>(
     problems.push(fromIssue(issue, findInInput(schema, value, path), valueAt(named, path)));
   }
   for (const issue of parsed.error?.issues ?? []) {
-    // A list with an invalid item is invalid as a whole.
+    // Remove the invalid key, so that the rest can be parsed again. For an invalid list item, remove the key of the
+    // whole list.
     const path = (issue.path as Path).slice(
       0,
       issue.path.findLastIndex((step) => typeof step === 'string') + 1,
@@ -89,20 +102,23 @@ function valueAt(value: unknown, path: Path): unknown {
   return path.reduce<unknown>((at, key) => (at as Record<string, unknown> | undefined)?.[key], value);
 }
 
-/** Copies a value with the keys of a schema. */
+/** Copies an input value and renames its keys to the spelling of the schema. */
 class KeyReader {
   readonly problems: DefinitionProblem[] = [];
-  /** Paths in the input of keys that were left out, or that are the suggestion for an unknown key. */
+  /**
+   * Input paths (as JSON) of the keys that must not be reported as missing, because another error already covers them.
+   * These are keys that were dropped as invalid, and keys that an error suggests as the correction of a misspelled key.
+   */
   readonly faulty = new Set<string>();
   readonly #options: DecodeOptions;
-  /** Path in the input. */
+  /** Path in the input of the value that is being read. */
   readonly #at: Array<string | number> = [];
 
   constructor(options: DecodeOptions) {
     this.#options = options;
   }
 
-  /** Keys with null are left out. */
+  /** Returns a copy of `value` with the schema's keys. Keys whose value is null are left out. */
   read(schema: unknown, value: unknown): unknown {
     if (this.#options.numericDurations === 'refused' && typeof value === 'number' && isDuration(schema)) {
       this.faulty.add(JSON.stringify(this.#at));
@@ -161,7 +177,10 @@ class KeyReader {
 
 interface InputPlace {
   readonly path: Path;
-  /** The last schema key of the path that is in the input. The keys after it were chosen by the user. */
+  /**
+   * The last key in the path that the schema defines and that is present in the input. Any keys after it in the path
+   * are chosen by the user, such as the keys of a map.
+   */
   readonly field: string;
 }
 
@@ -188,7 +207,7 @@ function fromIssue(issue: z.core.$ZodIssue, { path, field }: InputPlace, value: 
   if (consul !== undefined && value !== undefined) {
     return problem(path, messageOfIssue(issue, value), { consul });
   }
-  // Other messages show the value.
+  // Use a special message for SNMP secrets, because the general messages would print the value.
   if (typeof value === 'number' && /^snmp_(?:community|\w+_password)$/.test(field)) {
     return problem(path, 'must be a string: put it in quotes');
   }
@@ -261,7 +280,7 @@ function capital(word: string): string {
   return word.charAt(0).toUpperCase() + word.slice(1);
 }
 
-/** The schema key for a key of the input. */
+/** Returns the schema key that an input key stands for, or undefined if the key is unknown. */
 export function nameOf(shape: Readonly<Record<string, unknown>>, key: string): string | undefined {
   const known = index(shape);
   return known.get(key) ?? known.get(key.toLowerCase());
@@ -269,7 +288,10 @@ export function nameOf(shape: Readonly<Record<string, unknown>>, key: string): s
 
 const indexes = new WeakMap<object, Map<string, string>>();
 
-/** All spellings of the keys of a schema, in lower case and in Go's form; computed once per schema. */
+/**
+ * Returns a map from every accepted spelling of a key (lower case or Go's form) to the schema key. The map is computed
+ * once per schema.
+ */
 function index(shape: Readonly<Record<string, unknown>>): Map<string, string> {
   let known = indexes.get(shape);
   if (known === undefined) {
@@ -278,14 +300,15 @@ function index(shape: Readonly<Record<string, unknown>>): Map<string, string> {
     for (const [alias, name] of Object.entries(aliases)) {
       if (Object.hasOwn(shape, name) && !known.has(alias)) known.set(alias, name);
     }
-    // The form that Consul's clients use, so that it needs no conversion.
+    // Also add Go's spelling, which Consul's clients send, so that it is found without converting the key to lower
+    // case.
     for (const [spelling, name] of [...known]) known.set(goFieldName(spelling), name);
     indexes.set(shape, known);
   }
   return known;
 }
 
-/** Internal definition of a zod schema that contains the inner schema. */
+/** The fields of zod's internal schema definition (`def`) that lead to nested schemas. */
 interface Inside {
   readonly type: string;
   readonly shape?: Readonly<Record<string, unknown>>;

@@ -27,7 +27,10 @@ export const dependsOnKey = z
   .optional()
   .describe('While one of these is down, failures are not notified: they are its consequences.');
 
-/** Undefined when there are none. The names are those that Prometheus and Alertmanager accept. */
+/**
+ * Validates the labels of a check and returns them, or undefined if there are none. Label names must be valid in
+ * Prometheus and Alertmanager.
+ */
 export function labelsOf(
   raw: z.output<typeof labelsKey>,
   refuse: Refuse,

@@ -1,4 +1,7 @@
-/** Imports nothing of Node.js, since the web page takes types from schemas that have durations. */
+/**
+ * The schema of a duration. This file must not import Node.js modules, because the web page uses the types of schemas
+ * that contain durations.
+ */
 import { z } from 'zod';
 import { durationFromNanoseconds, parseDuration } from '../../text/duration.ts';
 

@@ -18,7 +18,7 @@ const sizeFactors: Readonly<Record<string, number>> = {
   gi: 1_073_741_824,
 };
 
-/** Bytes from `268435456` or `256MiB`. */
+/** A size, written as `268435456` or `256MiB` and converted to bytes. */
 export const size = z
   .union([z.int().nonnegative(), z.string()], { error: 'must be a size such as "256MiB"' })
   .transform((value, context) => {
@@ -53,12 +53,12 @@ export const tlsKeys = {
   tls_key_file: z.string().optional().describe('File with its private key (PEM).'),
 };
 
-/** TLS settings of a check. '' if not set. */
+/** TLS settings of a check. A string field is '' if it is not set. */
 export interface TlsSettings {
   readonly serverName: string;
   readonly skipVerify: boolean;
   readonly caFile: string;
-  /** Trusted authorities in PEM format, in the place of `caFile`. */
+  /** Trusted CA certificates in PEM format, used instead of `caFile`. */
   readonly caPem?: string | undefined;
   readonly certFile: string;
   readonly keyFile: string;
@@ -79,7 +79,10 @@ export function tlsSettings(raw: z.output<z.ZodObject<typeof tlsKeys>>, refuse: 
 
 const nowhere: Endpoint = { host: '', port: 0 };
 
-/** The names that Go knows on every host, and those of usual databases. A host's own `/etc/services` is not read. */
+/**
+ * Port names that a check address may use: those that Go knows on every host, and those of common databases. The host's
+ * `/etc/services` is not read.
+ */
 const portNames: Readonly<Record<string, number>> = {
   domain: 53,
   ftp: 21,
@@ -103,8 +106,8 @@ const portNames: Readonly<Record<string, number>> = {
 };
 
 /**
- * Converts `HOST[:PORT]` of a check as Go does, since Consul's clients depend on it: without a host (`:8080`) it is this machine, an
- * IPv4 address may have brackets, and a port may have a name (`localhost:http`).
+ * Normalizes the `HOST[:PORT]` of a check as Go does, because Consul's clients rely on that. A missing host (`:8080`)
+ * means localhost, an IPv4 address may be in brackets, and a port may be given by name (`localhost:http`).
  */
 export function checkTarget(text: string): string {
   return text
@@ -115,7 +118,10 @@ export function checkTarget(text: string): string {
     .replace(/^(?=:\d)/, 'localhost');
 }
 
-/** `host:port`. The port is required unless there is a default. */
+/**
+ * Parses the `host:port` value of a key, and reports errors through `refuse`. The port is required unless `defaultPort`
+ * is given.
+ */
 export function endpointField(key: string, text: string, refuse: Refuse, defaultPort = 0): Endpoint {
   try {
     const endpoint = parseAddress(checkTarget(text), defaultPort);
@@ -127,7 +133,7 @@ export function endpointField(key: string, text: string, refuse: Refuse, default
   }
 }
 
-/** `80` or `"80%"`. */
+/** Parses a percentage threshold, written as `80` or `"80%"`. */
 function percentLimit(key: string, value: Limit | undefined, fallback: number, refuse: Refuse): number {
   if (value === undefined) return fallback;
   const percent = typeof value === 'number' ? value : Number(/^(\d+(?:\.\d+)?) ?%$/.exec(value)?.[1]);
@@ -141,7 +147,7 @@ function percentLimit(key: string, value: Limit | undefined, fallback: number, r
   return fallback;
 }
 
-/** A number in the unit of the check type. */
+/** Parses a threshold that is a non-negative number. Its unit depends on the check type. */
 export function numberLimit(key: string, value: Limit | undefined, fallback: number, refuse: Refuse): number {
   if (value === undefined) return fallback;
   if (typeof value === 'number' && value >= 0) return value;
@@ -149,7 +155,7 @@ export function numberLimit(key: string, value: Limit | undefined, fallback: num
   return fallback;
 }
 
-/** Duration with a unit, converted to milliseconds. */
+/** Parses a threshold that is a duration with a unit, and returns it in milliseconds. */
 function durationLimit<Fallback>(
   key: string,
   value: Limit | undefined,
@@ -172,9 +178,9 @@ export interface LimitPair<Value> {
 type GivenLimits = Partial<LimitPair<Limit | undefined>>;
 
 /**
- * Reports a warning threshold that is worse than the critical one, for example because they were swapped. If
- * only `critical` is set, a default for `warning` is adjusted. `worse` says whether higher or lower values
- * are worse.
+ * Ensures that the warning threshold is reached no later than the critical threshold. `worse` says whether higher or
+ * lower values are worse. If the thresholds are in the wrong order and the user set the warning threshold, this reports
+ * an error. If the user did not set it, the default warning threshold is replaced with the critical threshold.
  */
 export function orderedLimits<Value extends number | null>(
   worse: 'higher' | 'lower',
@@ -195,7 +201,7 @@ export function orderedLimits<Value extends number | null>(
   return limits;
 }
 
-/** Percentage for which higher is worse. */
+/** Parses the warning and critical thresholds of a percentage for which higher is worse. */
 export function percentLimits(
   given: GivenLimits,
   fallback: LimitPair<number>,
@@ -206,7 +212,9 @@ export function percentLimits(
   return orderedLimits('higher', given, { warning, critical }, refuse);
 }
 
-/** Duration in milliseconds for which longer is worse. */
+/**
+ * Parses the warning and critical thresholds of a duration for which longer is worse, and returns them in milliseconds.
+ */
 export function durationLimits<Fallback extends number | null>(
   given: GivenLimits,
   fallback: LimitPair<Fallback>,
@@ -217,5 +225,5 @@ export function durationLimits<Fallback extends number | null>(
   return orderedLimits('higher', given, { warning, critical }, refuse);
 }
 
-/** A key of a feature that only Consul has. */
+/** Schema for a key that configures a Consul feature that rollcall lacks. Any value is accepted and ignored. */
 export const ignored = z.unknown().optional().describe("Accepted for Consul's files; no effect.");

@@ -1,4 +1,7 @@
-/** The definitions that `rollcall apply` stores on the servers: checks for many hosts, targets without an agent, and cron jobs. */
+/**
+ * The definitions that `rollcall apply` stores on the servers: fleet checks, which run on many hosts; targets, which
+ * are hosts or URLs without an agent that other agents check; and cron jobs.
+ */
 
 import { z } from 'zod';
 import { isHost } from '../../text/address.ts';
@@ -16,21 +19,27 @@ import { type ParsedDefinition, type Path, problem } from './problem.ts';
 
 export type FleetKind = (typeof fleetKinds)[number];
 
-/** No two definitions may have the same one. Targets and cron jobs share the names of nodes, which queries compare without case. */
+/**
+ * Returns the key that must be unique among all definitions stored by `rollcall apply`. Targets and cron jobs both
+ * become nodes in the catalog, so they share one namespace. That namespace ignores case, as catalog queries do.
+ */
 export function uniqueName(kind: FleetKind, name: string): string {
   return kind === 'fleet_checks' ? `check ${name}` : `node ${name.toLowerCase()}`;
 }
 
-/** Of one definition as JSON. */
+/** Maximum length of one definition as JSON, in characters. */
 const sourceLengthMax = 64 * 1024;
 const agentsDefault = 3;
 const agentsMax = 9;
 const checksOfTargetMax = 100;
 const patternsMax = 64;
-/** As in Healthchecks. */
+/** Default time by which a cron job may be late. It is one hour, as in Healthchecks.io. */
 const graceMsDefault = 3_600_000;
 
-/** These would describe the checking agent, and not the target. */
+/**
+ * Check types that cannot be used for a target (a node without an agent, checked by other agents), because they would
+ * measure the host of the checking agent instead.
+ */
 const hostTypes: ReadonlySet<string> = new Set(
   'alias clock disk docker file_age load memory os_service process ttl'.split(' '),
 );
@@ -85,7 +94,10 @@ export const fleetInputs = {
     .describe('A job that reports each run to a secret URL.'),
 };
 
-/** Patterns for `matchesPatterns`. Without any, all hosts match. */
+/**
+ * Selects hosts by node name and node metadata, with patterns for `matchesPatterns`. A selector without patterns
+ * matches all hosts.
+ */
 export interface Selector {
   readonly node: readonly string[];
   readonly meta: ReadonlyArray<readonly [key: string, patterns: readonly string[]]>;
@@ -94,7 +106,10 @@ export interface Selector {
 export interface FleetCheckDefinition {
   readonly definition: CheckDefinition;
   readonly rights: readonly FleetRight[];
-  /** Only for a check with references: its JSON, from which the agent makes the `spec`. */
+  /**
+   * The JSON text of the check, present only if the check refers to files or variables. The agent resolves those
+   * references and builds the `spec` from the result.
+   */
   readonly source?: string;
 }
 
@@ -111,7 +126,10 @@ interface FleetNode {
 export interface Target extends FleetNode {
   readonly address: string;
   readonly agents: number;
-  /** '' for none. */
+  /**
+   * A `node_meta` key, such as `zone`. The servers prefer to have the target checked by agents that have different
+   * values for this key. '' means no such preference.
+   */
   readonly spread: string;
   readonly select: Selector;
   readonly checks: readonly FleetCheckDefinition[];
@@ -142,7 +160,7 @@ const builders: {
   [Kind in FleetKind]: (raw: Raw<Kind>, parsing: Parsing) => FleetDefinitions[Kind] | null;
 } = { fleet_checks: buildFleetCheck, targets: buildTarget, cron_jobs: buildCronJob };
 
-/** Parses one item of the list `kind`, and reports all problems at once. Durations need a unit. */
+/** Parses one definition of the given kind, and reports all errors at once. Durations must have a unit. */
 export function parseFleetDefinition<Kind extends FleetKind>(
   kind: Kind,
   value: unknown,
@@ -155,7 +173,8 @@ export function parseFleetDefinition<Kind extends FleetKind>(
   if (decoded.raw === undefined) return { ok: false, errors: found.errors };
   const refuse: Refuse = (key, message) => found.errors.push(problem(decoded.spelt([key].flat()), message));
   const definition = builders[kind](decoded.raw as Raw<Kind>, { value, decoded, found, refuse });
-  // The servers would publish the value with the rest of the catalog.
+  // Allow references to files and environment variables only in the fields that just the checking agent uses. In any
+  // other field, the servers would publish the resolved value, which may be a secret, in the catalog.
   if (hasReference(JSON.stringify(definition, (key, inner) => (checkOwnKeys.has(key) ? null : inner)))) {
     refuse([], 'may refer to files and variables only in the keys of a check type, such as http or header');
   }
@@ -163,7 +182,7 @@ export function parseFleetDefinition<Kind extends FleetKind>(
   return { ok: true, definition: definition!, warnings: found.warnings };
 }
 
-/** The parts of an `FleetCheckDefinition` that only its agent uses. */
+/** The fields of a `FleetCheckDefinition` that only the agent running the check uses. */
 const checkOwnKeys: ReadonlySet<string> = new Set(['spec', 'source']);
 
 function hasReference(text = ''): boolean {
@@ -248,7 +267,10 @@ function nodeOf({ name, meta = {} }: Raw<'cron_jobs' | 'targets'>, { refuse, dec
   return { name: name ?? '', meta };
 }
 
-/** A value with a reference is validated by the agent, which knows what it stands for. */
+/**
+ * Builds one check of a `rollcall apply` definition. Errors in values that refer to a file or variable are ignored
+ * here, because only the agent can resolve and validate those values.
+ */
 function buildCheckDefinition(
   raw: CheckInput,
   at: Path,
@@ -281,7 +303,9 @@ function selectorOf(raw: z.output<typeof selectKey>, at: Path, refuse: Refuse): 
   };
 }
 
-/** The check in the `source` of an `FleetCheckDefinition`, after its references were resolved. */
+/**
+ * Parses the `source` of a `FleetCheckDefinition`, after the agent has resolved its references to files and variables.
+ */
 export function parseResolvedCheck(value: unknown): ParsedDefinition<CheckDefinition> {
   const decoded = decode(fleetInputs.fleet_checks, value);
   const found: Finding = { errors: [...decoded.problems], warnings: [] };

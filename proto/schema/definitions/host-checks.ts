@@ -1,4 +1,7 @@
-/** Check types that read facts about the host, and those without runs (TTL, alias). */
+/**
+ * Check types that read facts about the host (such as disk, memory and load), and the types TTL and alias, which test
+ * nothing themselves.
+ */
 import { z } from 'zod';
 import { checkTypeSchema, networkTimeoutMs } from './check-type.ts';
 import { duration, durationLimits, limit, numberLimit, orderedLimits, percentLimits } from './fields.ts';

@@ -5,7 +5,7 @@ import { duration, orderedLimits, type Refuse, textOrList } from './fields.ts';
 
 const scalar = z.union([z.string(), z.number(), z.boolean(), z.null()]);
 
-/** An exact value, or limits of a number. */
+/** A requirement for one JSON value: either the exact value, or a map of conditions such as `min` and `max`. */
 const expectation = z.union(
   [
     scalar,
@@ -101,12 +101,15 @@ export interface JsonExpectation {
 }
 
 export interface HttpAssertion {
-  /** null: Consul's rule. */
+  /** The status codes that count as passing, or null to use Consul's rule (2xx is passing, 429 is warning). */
   readonly statuses: readonly StatusRange[] | null;
   readonly headers: ReadonlyArray<{ readonly name: string; readonly pattern: string }>;
   readonly bodyContains: readonly string[];
   readonly bodyLacks: readonly string[];
-  /** Allowed and forbidden bodies, without white space at their ends. Empty: no such requirement. */
+  /**
+   * The allowed bodies and (in `bodyIsNoneOf`) the forbidden bodies, with white space trimmed. An empty list means no
+   * requirement.
+   */
   readonly bodyIsOneOf: readonly string[];
   readonly bodyIsNoneOf: readonly string[];
   readonly bodyPatterns: readonly string[];

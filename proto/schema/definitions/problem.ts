@@ -1,15 +1,16 @@
 /**
- * A problem in a definition, with our message and with Consul's, which its API clients print and match. The
- * configuration loader adds line and column.
+ * Describes a validation error or warning in a check or service definition. Each has two messages: rollcall's own, and
+ * the one that Consul would return, which Consul's API clients print and match against. The configuration loader adds
+ * the line and column.
  */
 
-/** Keys and list indexes from the top of the value. */
+/** The location of a nested value: the keys and list indexes that lead to it from the root. */
 export type Path = ReadonlyArray<string | number>;
 
 export interface DefinitionProblem {
-  /** Path with the spelling of the input. */
+  /** Where the problem is, with the keys spelled as in the input. */
   readonly path: Path;
-  /** One sentence without the path. */
+  /** Describes the problem in one sentence, without the path. */
   readonly message: string;
   /** The key that was probably meant. */
   readonly suggestion?: string;
@@ -21,18 +22,21 @@ export type ParsedDefinition<Definition> =
   | {
       readonly ok: true;
       readonly definition: Definition;
-      /** Accepted input that has no effect. */
+      /** Warnings about input that was accepted but has no effect. */
       readonly warnings: readonly DefinitionProblem[];
     }
   | { readonly ok: false; readonly errors: readonly DefinitionProblem[] };
 
-/** Type name as in the JSON errors of Go. */
+/** Returns the name that Go's JSON error messages use for the type of a value. */
 export function jsonTypeName(value: unknown): string {
   if (Array.isArray(value)) return 'array';
   return typeof value === 'boolean' ? 'bool' : typeof value;
 }
 
-/** Error of the HTTP API: `Invalid definition: KEY: MESSAGE`, or Consul's message if it has one. */
+/**
+ * Creates a `DefinitionProblem`. Its message for the HTTP API is `more.consul` if given, and otherwise `Invalid
+ * definition: KEY MESSAGE`.
+ */
 export function problem(
   path: Path,
   message: string,

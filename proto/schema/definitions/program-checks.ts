@@ -108,7 +108,7 @@ export const osService = checkTypeSchema({
   },
   spec(raw, refuse) {
     const unit = raw.os_service ?? '';
-    // It is passed to systemctl as an argument, so it must not start like an option.
+    // The unit name is passed to systemctl as an argument, so it must not start with `-` like an option.
     if (!/^[A-Za-z0-9:_.@\\][A-Za-z0-9:_.@\\-]*$/.test(unit))
       refuse('os_service', 'is not a valid unit name');
     return { unit };

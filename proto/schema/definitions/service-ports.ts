@@ -1,4 +1,4 @@
-/** `ports`: the named ports of a service, as in Consul 1.22. The catalog has one port, which is the default one. */
+/** The `ports` key of a service: named ports, as in Consul 1.22. The catalog stores only the default port. */
 import { z } from 'zod';
 import type { Refuse } from './fields.ts';
 
@@ -22,7 +22,10 @@ interface PortInput {
   readonly ports?: z.output<typeof servicePorts>;
 }
 
-/** Returns the port for the catalog, 0 if there is none. Of several `ports`, exactly one has to be the default one. */
+/**
+ * Returns the port to store in the catalog, or 0 if the service has none. If there are several `ports`, exactly one
+ * must be marked as the default.
+ */
 export function mainPort({ port = 0, ports = [] }: PortInput, refuse: Refuse): number {
   if (ports.length === 0) return port;
   if (port !== 0)

@@ -81,7 +81,7 @@ export const serviceInput = z
   .describe('A service of this host, with its checks.');
 type ServiceInput = z.output<typeof serviceInput>;
 
-/** Fields of Consul's service mesh and enterprise version. */
+/** Keys for Consul's service mesh and enterprise version. They are accepted with a warning and have no effect. */
 const ignoredKeys = [
   'connect',
   'proxy',
@@ -95,7 +95,7 @@ const ignoredKeys = [
 export interface ServiceDefinition extends OwnService {
   /** ACL token; must not be shown. */
   readonly token: string;
-  /** Ordered as in the definition, `check` before `checks`. */
+  /** The checks of the service in the order of the definition, with `check` before `checks`. */
   readonly checks: readonly CheckDefinition[];
 }
 

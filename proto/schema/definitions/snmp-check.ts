@@ -3,14 +3,14 @@ import { z } from 'zod';
 import { checkTypeSchema, networkTimeoutMs } from './check-type.ts';
 import { endpointField, limit, orderedLimits, type Refuse } from './fields.ts';
 
-/** `sysUpTime.0`, which every device has. */
+/** The OID that is read by default: `sysUpTime.0`, which every device has. */
 const defaultOid = '1.3.6.1.2.1.1.3.0';
-/** RFC 3414, section 11.2. */
+/** Minimum length of an SNMP v3 password (RFC 3414, section 11.2). */
 const passwordCharsMin = 8;
 
 const expected = z.union([z.string(), z.number()]);
 const authProtocol = z.enum(['md5', 'sha', 'sha224', 'sha256', 'sha384', 'sha512']);
-/** The OpenSSL of Node.js has no DES. */
+/** The supported encryption protocols. DES is missing because the OpenSSL of Node.js does not provide it. */
 const privProtocol = z.enum(['aes', 'aes256', 'aes256c']);
 
 const keys = {
@@ -59,7 +59,7 @@ const keys = {
 
 type Raw = z.output<z.ZodObject<typeof keys>>;
 
-/** A password is '' if the user has none. */
+/** Credentials for SNMP v2c (a community) or v3 (a user). A password is '' if the user has none. */
 export type SnmpCredentials =
   | { readonly community: string }
   | {
@@ -71,7 +71,7 @@ export type SnmpCredentials =
       readonly context: string;
     };
 
-/** Keys that have no effect without another one. */
+/** Maps each key to another key that must also be set for it to have an effect. */
 const needs = {
   snmp_auth_password: 'snmp_user',
   snmp_context: 'snmp_user',
@@ -120,7 +120,8 @@ function credentialsOf(raw: Raw, refuse: Refuse): SnmpCredentials {
   }
   if (raw.snmp_community) refuse('snmp_community', 'is for v2c, and cannot be combined with snmp_user (v3)');
   for (const key of ['snmp_auth_password', 'snmp_priv_password'] as const) {
-    // An empty variable must not switch off authentication or encryption.
+    // Reject an empty password too. It may come from an empty variable, and must not silently turn off authentication
+    // or encryption.
     if (raw[key] !== undefined && raw[key].length < passwordCharsMin) {
       refuse(key, `must have at least ${passwordCharsMin} characters`);
     }
@@ -135,7 +136,7 @@ function credentialsOf(raw: Raw, refuse: Refuse): SnmpCredentials {
   };
 }
 
-/** Without the leading dot that the tools of Net-SNMP print. */
+/** Validates a numeric OID and returns it without the leading dot that the Net-SNMP tools print. */
 function oidOf(key: Parameters<Refuse>[0], text: string, refuse: Refuse): string {
   const oid = text.replace(/^\./, '');
   const isValid =

@@ -1,7 +1,11 @@
-/** Keys that have no effect in their check. Those of rollcall are errors. Those of Consul are accepted, since its files and clients have them. */
+/**
+ * Finds keys that have no effect in the check in which they are set. Such a key is an error if it exists only in
+ * rollcall. A key that Consul also knows is accepted, because Consul's files and API clients often set keys without
+ * effect.
+ */
 import type { CheckSpec } from './check-types.ts';
 
-/** The keys of check types that Consul has too. */
+/** The type-specific check keys that also exist in Consul. */
 export const consulTypeKeys: ReadonlySet<string> = new Set([
   'alias_node',
   'alias_service',
@@ -31,7 +35,10 @@ export const intervalKeys = ['retry_interval', 'recovery_interval', 'recovery_in
 const scheduleKeys = ['cron', 'timezone', 'stale_after', ...intervalKeys];
 const certificateKeys = ['tls_ca_file', 'tls_cert_file', 'tls_key_file'];
 
-/** The keys of rollcall that the other keys of this check leave without effect, each with its error message. */
+/**
+ * Returns the rollcall-only keys that would have no effect on this check, each with its error message. For example,
+ * `timezone` has no effect without `cron`.
+ */
 export function unusedKeys(spec: CheckSpec, hasCron: boolean): ReadonlyMap<string, string> {
   const unused = new Map<string, string>();
   const add = (keys: readonly string[], reason: string) => {

@@ -1,12 +1,18 @@
-/** `hours`, `weekdays` and `timezone` of a route. */
+/** Parses the keys `hours`, `weekdays` and `timezone`, which limit when a notification route applies. */
 
-/** A route applies while both the local day and the local time are listed. */
+/**
+ * When a notification route applies: the local day must be one of `weekdays`, and the local time must be within one of
+ * `ranges`.
+ */
 export interface RouteHours {
-  /** Minutes after midnight, without `to`. A range with `to` before `from` includes midnight. */
+  /**
+   * Time ranges in minutes after midnight, where `to` is exclusive. A range whose `to` is before its `from` wraps
+   * around midnight.
+   */
   readonly ranges: ReadonlyArray<{ readonly from: number; readonly to: number }>;
-  /** 0 is Sunday. */
+  /** Days of the week as numbers, where 0 is Sunday. */
   readonly weekdays: readonly number[];
-  /** IANA name. */
+  /** IANA name of the time zone, such as `Europe/Berlin`. */
   readonly timezone: string;
 }
 

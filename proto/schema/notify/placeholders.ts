@@ -24,10 +24,10 @@ export const notificationPlaceholders = [
 
 export type NotificationPlaceholder = (typeof notificationPlaceholders)[number];
 
-/** `${labels.team}` is the label `team` of the check. */
+/** Prefix of the placeholders for labels. For example, `${labels.team}` is replaced with the check's label `team`. */
 export const labelPrefix = 'labels.';
 
-/** What is wrong with a template, or null. */
+/** Returns an error message if the template has an invalid placeholder, and otherwise null. */
 export function findTemplateError(template: string): string | null {
   return findInvalidPlaceholder(template, [...notificationPlaceholders, labelPrefix]);
 }

@@ -8,7 +8,7 @@ import { parseDuration } from '../../text/duration.ts';
 import { tlsKeys } from '../definitions/fields.ts';
 import { bodyFormatOf, findBodyError } from './webhook-body.ts';
 
-/** The value may be a secret, so that no message quotes it. */
+/** Returns a string schema with a fixed error message. The message never quotes the value, which may be a secret. */
 function text(isValid: (value: string) => boolean, message: string) {
   return z.string(message).refine(isValid, message);
 }
@@ -34,7 +34,10 @@ const headers = z.record(
   ),
 );
 
-/** As the libraries of Standard Webhooks expect it. */
+/**
+ * Whether a webhook signing secret has the form that Standard Webhooks libraries expect: 24 to 64 bytes in base64, with
+ * an optional `whsec_` prefix.
+ */
 function isSigningSecret(value: string): boolean {
   const encoded = value.replace(/^whsec_/, '');
   const { length } = Buffer.from(encoded, 'base64');

@@ -1,4 +1,7 @@
-/** `notify` in the configuration of servers: routes, texts and the outage guard. The receivers have their own schema in `notify-receivers.ts`. */
+/**
+ * The `notify` block in the configuration of servers: routes, templates and outage detection. The schemas of the
+ * receivers are in `receivers.ts`.
+ */
 import { z } from 'zod';
 import { parseDuration } from '../../text/duration.ts';
 import { builtInChecks } from '../built-in-checks.ts';
@@ -10,9 +13,9 @@ export type { ReceiverConfig } from './receivers.ts';
 
 export type Severity = 'critical' | 'warning';
 
-/** What a route selects. The lists are patterns for `matchesPatterns`. */
+/** The conditions by which a notification route selects problems. The lists are patterns for `matchesPatterns`. */
 export interface RouteMatch {
-  /** `check`, `node` or `service`. */
+  /** Kinds of problem to match: `check`, `node` or `service`. */
   readonly kind?: readonly string[];
   readonly node?: readonly string[];
   /** Id or name of a service. */
@@ -28,21 +31,26 @@ export interface RouteMatch {
 
 export interface RouteConfig {
   readonly receivers: readonly string[];
-  /** Null: always. */
+  /** The days and hours in which the route applies, or null if it always applies. */
   readonly hours: RouteHours | null;
   readonly match: RouteMatch;
-  /** Null: the default, which depends on the kind of problem. */
+  /** How long a problem must last before it is notified. Null means the default for the kind of problem. */
   readonly delayMs: number | null;
-  /** Names of fields and labels; null: one incident for each node and check. */
+  /**
+   * The fields and labels by which problems are grouped: problems with the same values are notified together, as one
+   * incident. Null means a separate incident for each node and check.
+   */
   readonly group: readonly string[] | null;
   readonly groupWaitMs: number;
   readonly groupIntervalMs: number;
-  /** Null: never. */
+  /** Interval at which the notification is repeated, or null if it is not repeated. */
   readonly repeatMs: number | null;
   readonly resolved: boolean;
-  /** False: every change of a flapping check is notified. */
+  /** Whether to send only one notification while a check is flapping. If false, every change is notified. */
   readonly flapping: boolean;
-  /** Receivers that are notified if the problem is not acknowledged after this time. */
+  /**
+   * Additional receivers to notify if nobody has acknowledged the problem after `afterMs`, or null for no escalation.
+   */
   readonly escalation: { readonly afterMs: number; readonly receivers: readonly string[] } | null;
 }
 
@@ -50,7 +58,10 @@ export interface NotifyConfig {
   /** Address of the web page, without a slash at the end; '' if there is none. */
   readonly pageUrl: string;
   readonly receivers: readonly ReceiverConfig[];
-  /** Without routes in the configuration: everything critical, `_agent_sync`, `_agent_name_conflict` and `_agent_disagreement` go to all receivers. */
+  /**
+   * The routes. If none are configured, default routes send all critical problems, and the warnings of `_agent_sync`,
+   * `_agent_name_conflict` and `_agent_disagreement`, to all receivers.
+   */
   readonly routes: readonly RouteConfig[];
   readonly templates: { readonly title?: string; readonly text?: string };
   readonly outage: OutageConfig;
@@ -59,11 +70,11 @@ export interface NotifyConfig {
   readonly onQuorumLoss: readonly string[];
 }
 
-/** Thresholds from which simultaneous failures count as one outage. */
+/** How many failures must happen at about the same time to be notified together as one outage. */
 export interface OutageConfig {
-  /** Share of the nodes of a datacenter or of the checks with a tag, 0 to 1. */
+  /** Share (0 to 1) of the nodes in a datacenter, or of the checks with one tag, that must fail for an outage. */
   readonly share: number;
-  /** Fewer failures are never an outage. */
+  /** Minimum number of failures for an outage, regardless of the share. */
   readonly min: number;
   readonly withinMs: number;
 }
@@ -209,17 +220,20 @@ export const notifySchema = z
 export type NotifySettings = z.infer<typeof notifySchema>;
 type Route = z.infer<typeof route>;
 
-/** The settings are valid. */
+/** Converts already validated `notify` settings to a `NotifyConfig`, and fills in the defaults. */
 export function notifyConfigOf(settings: NotifySettings): NotifyConfig {
   const { receivers = [], outage = {}, heartbeat } = settings;
   const all = receivers.map(({ name }) => name);
   const defaultRoutes = [
     { receiver: all, match: { severity: 'critical' as const } },
-    // This warning hides all critical checks of its host, and often many hosts have it at once.
+    // `_agent_sync` is only a warning, but while an agent cannot sync, the servers do not learn of its critical checks.
+    // Group these warnings, because often many hosts are affected at once.
     { receiver: all, match: { check: builtInChecks.sync.id }, group: 'check' },
-    // A warning with access control. It means that a host is not monitored.
+    // With access control, a name conflict is only a warning. It is notified anyway, because it means that a host is
+    // not monitored.
     { receiver: all, match: { check: builtInChecks.nameConflict.id } },
-    // Half of the agents of a target see a failure, which may be real. One agent with a bad network causes it for many targets.
+    // `_agent_disagreement` means that half of the agents that check a target (a node without an agent) see a failure,
+    // which may be real. Group these warnings, because one agent with a bad network causes them for many targets.
     { receiver: all, match: { check: builtInChecks.disagreement.id }, group: 'check' },
   ];
   return {

@@ -3,13 +3,13 @@ import { findInvalidPlaceholder, replacePlaceholders } from '../../text/placehol
 import { tryParseJson } from '../../text/try-parse-json.ts';
 import { labelPrefix, notificationPlaceholders } from './placeholders.ts';
 
-/** Text, or a map that is sent as JSON. */
+/** The template for a webhook's request body: either text, or a map that is sent as JSON. */
 export type BodyTemplate = string | Readonly<Record<string, unknown>>;
 export type BodyFormat = 'json' | 'form' | 'markup' | 'text';
 
 const names = ['title', 'text', 'key', ...notificationPlaceholders, labelPrefix];
 
-/** By the header Content-Type; JSON without one. */
+/** Returns the format of the body according to the Content-Type header, or `json` if there is no such header. */
 export function bodyFormatOf(headers: Readonly<Record<string, string>> = {}): BodyFormat {
   const type = Object.entries(headers).find(([name]) => name.toLowerCase() === 'content-type')?.[1];
   if (type === undefined || /json/i.test(type)) return 'json';
@@ -21,7 +21,7 @@ export function templateText(body: BodyTemplate): string {
   return typeof body === 'string' ? body : JSON.stringify(body);
 }
 
-/** What is wrong with the template, or null. */
+/** Returns an error message if the body template is invalid, and otherwise null. */
 export function findBodyError(body: BodyTemplate, format: BodyFormat): string | null {
   const text = templateText(body);
   const invalid = findInvalidPlaceholder(text, names);

@@ -1,10 +1,13 @@
-/** Acknowledging failures. */
+/** The RPC method for acknowledging a failure. */
 import { z } from 'zod';
 
 import { call, type Nothing } from './wire.ts';
 
 export const acknowledgementRpc = {
-  /** `signature`: that of a link in a notification; null if the access was checked already. */
+  /**
+   * Records that a person has acknowledged an incident or a failure. `signature` comes from the acknowledgement link in
+   * a notification, and authorizes the request. It is null if the caller's access was already checked.
+   */
   'notify.acknowledge': call(
     z.object({
       incident: z.string().max(2_000),

@@ -17,10 +17,10 @@ import { call, type Nothing, noParams } from './wire.ts';
 export interface ResolvedToken {
   readonly accessorId: string;
   readonly rules: readonly PolicyRule[];
-  /** Equal for tokens with equal rules. */
+  /** Identifies the rules in cache keys. Tokens with the same rules have the same value. */
   readonly rightsKey: string;
   readonly defaultPolicy: DefaultPolicy;
-  /** Unix milliseconds; null: never. */
+  /** When the token expires, in Unix milliseconds, or null if it never does. */
   readonly expiresWallMs: number | null;
 }
 
@@ -35,11 +35,16 @@ export interface LinkedToken {
 const bySecret = z.object({ secret: z.string().max(1_024) });
 
 export const aclRpc = {
-  /** `secret` '' is the anonymous token. Rejects with TOKEN_UNKNOWN. */
+  /**
+   * Returns the rights of the token with this secret, where '' means the anonymous token. Rejects with TOKEN_UNKNOWN.
+   */
   'acl.resolve': call(bySecret).returns<ResolvedToken>(),
-  /** Rejects with TOKEN_UNKNOWN. */
+  /** Returns the token with this secret, along with its policies and roles. Rejects with TOKEN_UNKNOWN. */
   'acl.self': call(bySecret).returns<LinkedToken>(),
-  /** All tokens, policies and roles according to the leader. With `accessorId`, only this token, and with '' none. */
+  /**
+   * Lists the tokens, policies and roles, as stored on the leader. If `accessorId` is given, only that token is listed;
+   * with '', no tokens are listed.
+   */
   'acl.list': call(z.object({ accessorId: z.string().optional() })).returns<{
     index: number;
     tokens: ReadonlyArray<Omit<AclToken, 'secretHash'>>;
@@ -62,6 +67,6 @@ export const aclRpc = {
   /** Deletes the token of a login. Rejects with TOKEN_UNKNOWN, or with PERMISSION_DENIED for other tokens. */
   'acl.logout': call(bySecret).returns<Nothing>(),
   'acl.write': call(z.object({ command: aclCommand })).returns<Nothing>(),
-  /** Creates the first management token. Rejects with PERMISSION_DENIED when there was one before. */
+  /** Creates the first management token. Rejects with PERMISSION_DENIED if the ACL system was already bootstrapped. */
   'acl.bootstrap': call(z.object({ token: tokenInput })).returns<Nothing>(),
 };

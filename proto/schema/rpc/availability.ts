@@ -6,7 +6,10 @@ import { call } from './wire.ts';
 export const subjectKind = z.enum(['service', 'node']);
 export type SubjectKind = z.infer<typeof subjectKind>;
 
-/** Ascending. Each day ends where the next begins. The agent computes them, so servers need no time zones. */
+/**
+ * The start time of each day to report, in ascending order. A day ends where the next begins. The agent computes these
+ * times, so that servers need not know time zones.
+ */
 const dayStartsWallMs = z
   .array(z.number())
   .max(availabilityDays + 3)
@@ -21,58 +24,73 @@ const availabilityQuery = z.object({
 export type AvailabilityQuery = Readonly<z.infer<typeof availabilityQuery>>;
 
 const reportQuery = z.object({
-  /** '' and an empty list select all. `text` is a part of the name. */
+  /**
+   * `kind`, `names` and `text` select the rows, where '' or an empty list selects all. `text` must be a substring of
+   * the name.
+   */
   kind: z.enum(['', ...subjectKind.options]),
   names: z.array(z.string().max(1_000)).max(1_000).readonly(),
   text: z.string().max(1_000),
   sinceWallMs: z.number(),
-  /** Null: now. */
+  /** End of the reported period, or null for now. */
   untilWallMs: z.number().nullable(),
   dayStartsWallMs,
   withIncidents: z.boolean(),
   offset: z.int().nonnegative(),
-  /** Null: all rows. */
+  /** Maximum number of rows to return, or null for all rows. */
   limit: z.int().nonnegative().nullable(),
 });
 export type ReportQuery = Readonly<z.infer<typeof reportQuery>>;
 
-/** Up, down, maintenance and unknown add up to the time in which the service or node was registered. */
+/**
+ * Availability totals for one period. The up, down, maintenance and unknown times add up to the time for which the
+ * service or node was registered.
+ */
 export interface AvailabilityFigures {
   readonly upMs: number;
-  /** A part of `upMs`. */
+  /** Time in which the service was up but degraded. It is included in `upMs`. */
   readonly degradedMs: number;
   readonly downMs: number;
   readonly maintenanceMs: number;
   readonly unknownMs: number;
-  /** Those with down time in the period. */
+  /** Number of incidents (stretches of down time) that fall at least partly within the period. */
   readonly incidents: number;
-  /** Of the incidents that recovered in the period: their number, their whole down time, and the longest. */
+  /**
+   * Number of incidents that ended with a recovery within the period. `recoveryMs` is the total down time of these
+   * incidents, and `longestMs` is the down time of the longest.
+   */
   readonly recovered: number;
   readonly recoveryMs: number;
   readonly longestMs: number;
-  /** An incident was open at the end of the period. */
+  /** True if an incident was still open at the end of the period. */
   readonly isOngoing: boolean;
-  /** The period begins or ends where only totals are kept, or a change came too late to be recorded. */
+  /**
+   * True if the figures are not exact. This happens if the period starts or ends at a time for which only totals are
+   * kept instead of each status change, or if a change arrived too late to be recorded.
+   */
   readonly isEstimated: boolean;
 }
 
 export interface Incident {
   readonly fromWallMs: number;
-  /** Null, and `end` is '', while it lasts. */
+  /** When the incident ended. While it is ongoing, this is null and `end` is ''. */
   readonly untilWallMs: number | null;
   readonly downMs: number;
   readonly end: 'recovered' | 'removed' | '';
 }
 
 export interface AvailabilityAnswer {
-  /** `passing`, `degraded`, `critical`, `maintenance`, or '' if it is unknown. */
+  /** The current status: `passing`, `degraded`, `critical`, `maintenance`, or '' if it is unknown. */
   readonly status: string;
   readonly statusSinceWallMs: number | null;
-  /** Oldest first. Each ends where the next begins. The status can also be `flapping`. */
+  /**
+   * The status over time, oldest first. Each span ends where the next begins. A span can also have the status
+   * `flapping`.
+   */
   readonly spans: ReadonlyArray<{ readonly status: string; readonly fromWallMs: number }>;
   readonly untilWallMs: number;
   readonly figures: AvailabilityFigures;
-  /** For each of `dayStartsWallMs` that is before `untilWallMs`. */
+  /** The figures of each day in `dayStartsWallMs` that starts before `untilWallMs`. */
   readonly days: readonly AvailabilityFigures[];
 }
 
@@ -84,14 +102,17 @@ export interface ReportRow extends Pick<AvailabilityAnswer, 'figures' | 'days'> 
 }
 
 export interface ReportAnswer {
-  /** Services, then nodes, each with the lowest uptime first. */
+  /** The rows of the report: first services and then nodes, each sorted with the lowest uptime first. */
   readonly rows: readonly ReportRow[];
-  /** Number of rows without `offset` and `limit`. */
+  /** Number of matching rows before `offset` and `limit` are applied. */
   readonly matching: number;
-  /** Not later than now. */
+  /** End of the reported period. It is never in the future. */
   readonly untilWallMs: number;
   readonly recordedSinceWallMs: number;
-  /** Some that were removed up to this time are missing, because there were too many. */
+  /**
+   * Services and nodes that were removed up to this time may be missing from the report, because the servers keep the
+   * data of only a limited number of removed ones. Null if none are missing.
+   */
   readonly forgottenUntilWallMs: number | null;
 }
 

@@ -1,4 +1,6 @@
-/** Catalog queries, and writes that do not come from an agent's journal. */
+/**
+ * RPC methods for catalog queries, and for catalog writes other than an agent's sync of its own services and checks.
+ */
 import { z } from 'zod';
 import type { CheckRow, NodeRow, ServiceRow } from '../catalog.ts';
 import { catalogCommand } from '../command.ts';
@@ -6,19 +8,22 @@ import { type ReadAnswer, readWire } from './read.ts';
 import { call } from './wire.ts';
 
 const catalogSelection = z.object({
-  /** An expression with the fields of the HTTP response. `parseFilter` has a lower limit. */
+  /**
+   * A filter expression on the fields of the HTTP response. `parseFilter` enforces a lower length limit than this
+   * schema.
+   */
   filter: z.string().max(65_536).optional(),
-  /** Instances with all of these tags, ignoring case. */
+  /** Selects the instances that have all of these tags, ignoring case. */
   tags: z.array(z.string()).max(256).readonly().optional(),
-  /** Rows of the nodes with all of these keys and values. */
+  /** Selects the rows of nodes whose metadata has all of these keys and values. */
   nodeMeta: z
     .array(z.tuple([z.string(), z.string()]).readonly())
     .max(256)
     .readonly()
     .optional(),
-  /** Instances of which all checks are passing. */
+  /** Selects only the instances whose checks are all passing. */
   passing: z.boolean().optional(),
-  /** `pending_status` of the agent that asks. */
+  /** The status that pending checks count as: the `pending_status` setting of the requesting agent. */
   pending: z.enum(['passing', 'warning', 'critical']),
 });
 export type CatalogSelection = z.infer<typeof catalogSelection>;
@@ -34,16 +39,18 @@ const catalogQuery = z.union([
   anyQuery.extend({ of: z.literal('checksInState'), states: z.array(z.string()).max(10).readonly() }),
 ]);
 /**
- * Queries of the catalog. Services are selected by name, not by id; names of nodes and services ignore case if no
- * row has the exact name. `service` returns the instances of a service, their nodes and their checks; `instances` omits
- * the checks. `address` returns the nodes and services with this IP address, for PTR records. `all` returns the complete tables,
- * including nodes that have left. `select` keeps only the matching rows (`applySelection`).
+ * A query of the catalog. Services are selected by name, not by ID. Names of nodes and services are matched ignoring
+ * case if no row has the exact name.
+ *
+ * `service` returns the instances of a service with their nodes and checks, and `instances` omits the checks. `address`
+ * returns the nodes and services with this IP address, for PTR records. `all` returns the complete tables, including
+ * nodes that have left. `select` keeps only the matching rows (`applySelection`).
  */
 export type CatalogQuery = Readonly<z.infer<typeof catalogQuery>>;
 
 export interface ServiceName {
   readonly name: string;
-  /** Of all its instances, in their order, each once. */
+  /** The distinct tags of all instances of the service, in order of first appearance. */
   readonly tags: readonly string[];
 }
 
@@ -52,7 +59,7 @@ export interface CatalogRows {
   readonly nodes: readonly NodeRow[];
   readonly services: readonly ServiceRow[];
   readonly checks: readonly CheckRow[];
-  /** Only for `serviceNames`; sorted. */
+  /** The sorted service names. Present only in the result of a `serviceNames` query. */
   readonly serviceNames?: readonly ServiceName[];
 }
 
@@ -74,7 +81,10 @@ const writeParams = z.compile(
 export const catalogRpc = {
   'catalog.query': read.query,
   'catalog.indexes': read.indexes,
-  /** For `/metrics`, from the server that is asked: the names of the nodes by state, and the number of checks with each status. */
+  /**
+   * Returns the data for `/metrics`: the node names by state, and the number of checks with each status. The called
+   * server answers from its own copy of the catalog.
+   */
   'catalog.metrics': call(z.object({})).returns<{
     nodes: Record<NodeRow['state'], readonly string[]>;
     checks: ReadonlyArray<readonly [status: string, count: number]>;

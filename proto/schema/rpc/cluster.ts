@@ -18,8 +18,8 @@ export interface ServerStatus {
   readonly firstOffset: number;
   readonly lastOffset: number;
   /**
-   * Ranges of offsets without an event, inclusive, oldest first: trimmed events and gaps. Missing if the
-   * server has no event log.
+   * Inclusive ranges of offsets for which the event log has no events, oldest first. The events were trimmed, or
+   * skipped by a restored snapshot. Missing if the server has no event log.
    */
   readonly gaps?: ReadonlyArray<{ readonly from: number; readonly to: number }>;
 }
@@ -31,7 +31,7 @@ export interface BootstrapStatus {
   readonly address: string;
   readonly datacenter: string;
   readonly expect: number;
-  /** '' while the data directory is empty. */
+  /** The server's cluster ID, or '' while its data directory is empty. */
   readonly clusterId: string;
   /**
    * Sorted node ids of the living servers with the same datacenter and `bootstrap_expect`, including this
@@ -39,13 +39,19 @@ export interface BootstrapStatus {
    */
   readonly sees: readonly string[];
   /**
-   * False for a minute after it has left the Raft configuration: it is about to stop and must not be added
-   * again.
+   * Whether this server may be added to the cluster. It is false for a minute after the server has left the Raft
+   * configuration, because it is about to stop.
    */
   readonly joins: boolean;
-  /** Highest command level that it supports (`commandLevel`). */
+  /**
+   * The highest command level that this server supports (`commandLevel`). The level rises with each release that adds
+   * Raft commands.
+   */
   readonly level: number;
-  /** Its Raft log is corrupt: it neither votes nor acknowledges entries until the leader has restored it. */
+  /**
+   * True if this server's Raft log is corrupt. It then neither votes nor acknowledges entries until the leader has
+   * restored it.
+   */
   readonly damaged: boolean;
 }
 
@@ -58,7 +64,10 @@ const clusterIdentity = z.object({
     .min(1)
     .max(100)
     .readonly(),
-  /** Ids that the cluster had before each recovery from a lost quorum. Agents may still use them. */
+  /**
+   * The IDs that the cluster had earlier. Each recovery from a lost quorum gives the cluster a new ID, but client
+   * agents may still connect with an earlier one.
+   */
   formerly: z.array(z.uuid()).max(100).readonly().optional(),
 });
 export type ClusterIdentity = Readonly<z.infer<typeof clusterIdentity>>;
@@ -66,7 +75,10 @@ export type ClusterIdentity = Readonly<z.infer<typeof clusterIdentity>>;
 const snapshotPosition = z.object({ index: z.int(), term: z.int() });
 const snapshotMeta = z.custom<SnapshotMeta>((meta) => snapshotPosition.safeParse(meta).success);
 
-/** The messages are not validated: only servers may send them, and every write passes through here. */
+/**
+ * A batch of Raft messages. They are not validated, because only servers may send them and validation would slow down
+ * every write.
+ */
 const raftMessages = z.object({ messages: z.custom<readonly RaftMessage[]>(Array.isArray) });
 
 export const clusterRpc = {
@@ -84,7 +96,10 @@ export const clusterRpc = {
     bytes: Uint8Array;
     size: number;
   }>(),
-  /** This server leaves the Raft configuration (`rollcall leave`). Rejects with QUORUM. */
+  /**
+   * Removes the server with this node ID from the Raft configuration, for `rollcall leave`. Rejects with QUORUM if the
+   * cluster would lose its quorum.
+   */
   'server.leave': call(z.object({ nodeId: z.string().min(1) })).returns<Nothing>(),
   /** The leader's wall clock in Unix milliseconds. */
   'leader.time': call(noParams).returns<{ wallMs: number }>(),

@@ -1,23 +1,26 @@
-/** Cursors of subscribers. */
+/**
+ * RPC methods for cursors. A cursor is the offset up to which a subscriber has acknowledged the event log, stored by
+ * the servers under a name.
+ */
 import { z } from 'zod';
 import { cursorName } from '../command.ts';
 import { call, type Nothing, noParams } from './wire.ts';
 
-/** The acknowledged offset of a named subscriber. */
+/** The state of a cursor: how far the subscriber with this name has acknowledged the event log. */
 export interface CursorStatus {
   readonly name: string;
   /** Everything up to this offset is acknowledged. */
   readonly offset: number;
-  /** Number of events after it. */
+  /** Number of events after the acknowledged offset. */
   readonly lag: number;
-  /** Whether a subscriber is reading with it. */
+  /** Whether a subscriber is currently reading with this cursor. */
   readonly taken: boolean;
 }
 
 export const cursorRpc = {
   /**
-   * Acknowledges all events up to `offset`. Written to the Raft log at most once a second. Rejects with
-   * OFFSET_FUTURE.
+   * Acknowledges all events up to `offset`. The offset is written to the Raft log at most once a second. Rejects with
+   * OFFSET_FUTURE if it is after the last event.
    */
   'cursor.acknowledge': call(z.object({ name: cursorName, offset: z.int().nonnegative() })).returns<{
     offset: number;

@@ -22,9 +22,9 @@ export const joinTokenDraft = z.object({
   secretHash,
   role,
   description: z.string().max(256),
-  /** Unix milliseconds. */
+  /** When the token expires, in Unix milliseconds. */
   expiresWallMs: z.number(),
-  /** Null: any number of hosts. */
+  /** Maximum number of hosts that may enroll with the token, or null for no limit. */
   usesMax: z.int().positive().nullable(),
 });
 export type JoinTokenDraft = z.infer<typeof joinTokenDraft>;
@@ -35,7 +35,9 @@ export type JoinTokenRow = Readonly<z.infer<typeof joinTokenRow>>;
 export interface ListedJoinToken extends Omit<JoinTokenRow, 'secretHash' | 'isRevoked'> {
   readonly id: string;
   readonly state: 'valid' | 'expired' | 'used' | 'revoked';
-  /** The hosts that are enrolled with it: at most `listedHostsMax`, first those that the catalog does not have. */
+  /**
+   * Up to `listedHostsMax` of the hosts that enrolled with this token. Hosts that are not in the catalog come first.
+   */
   readonly hosts: ReadonlyArray<{ readonly node: string; readonly isInCatalog: boolean }>;
   readonly hostCount: number;
 }
@@ -43,14 +45,14 @@ export interface ListedJoinToken extends Omit<JoinTokenRow, 'secretHash' | 'isRe
 export const listedHostsMax = 100;
 
 export interface RevokedHosts {
-  /** At most `listedHostsMax` names. */
+  /** Names of the revoked hosts, at most `listedHostsMax` of them. */
   readonly revoked: readonly string[];
   readonly revokedCount: number;
-  /** Hosts of the token that were not revoked, because they are in the Raft configuration. */
+  /** Hosts that enrolled with the token but were not revoked, because they are servers in the Raft configuration. */
   readonly servers: readonly string[];
 }
 
-/** One value for each token of a host: those of its agent, of DNS, and of its administrator. */
+/** Returns a schema with one value for each of a host's three ACL tokens: the agent, DNS and admin tokens. */
 function perToken(value: z.ZodType<string>) {
   return z.object({ agent: value, dns: value, admin: value });
 }
@@ -59,28 +61,37 @@ export const enrollingHost = z.object({
   node: nodeName,
   role,
   publicKey,
-  /** The host has generated the secrets. */
+  /** Hashes of the secrets of the host's three ACL tokens. The host generates the secrets itself. */
   secretHashes: perToken(secretHash).refine((hashes) => new Set(Object.values(hashes)).size === 3),
 });
 export type EnrollingHost = z.infer<typeof enrollingHost>;
 
 export const enrolledNode = enrollingHost.extend({
   accessorIds: perToken(z.guid().max(36)),
-  /** '' for the first server. */
+  /** ID of the join token that the host enrolled with, or '' for the first server. */
   joinTokenId: z.string(),
-  /** The node has left with `missing_after: never`. It may come back, unless another host takes its name first. */
+  /**
+   * Whether a new host may enroll under this node's name. This is the case after a client agent with `missing_after:
+   * never` has left. Until its name is taken, the node may still come back.
+   */
   isReplaceable: z.boolean(),
 });
 export type EnrolledNode = Readonly<z.infer<typeof enrolledNode>>;
 
-/** What a host sends after the greeting. `clusterId` is that of its data directory, or ''. */
+/**
+ * The request that a host sends after the server's greeting. `clusterId` is the cluster ID in the host's data
+ * directory, or '' if there is none.
+ */
 export const enrollmentRequest = z.object({
   host: enrollingHost.omit({ publicKey: true }),
   secret: z.string().max(64),
   clusterId: z.string().max(64),
   /** The gossip address that the host will advertise. */
   address: z.string().max(64).optional(),
-  /** The node id of the agent that runs on the host, perhaps still with an older address. Missing if none runs. */
+  /**
+   * Node ID of the agent that is already running on the host, possibly still under an older address. Missing if no
+   * agent is running.
+   */
   runningNodeId: z.string().max(64).optional(),
 });
 export type EnrollmentRequest = z.infer<typeof enrollmentRequest>;
@@ -94,7 +105,7 @@ export const rejoinRequest: z.ZodType<RejoinRequest> = z.object({
   clusterId: z.string().max(64),
 });
 
-/** What `rollcall init` leaves for the first start of the server. */
+/** The data that `rollcall init` writes for the server to read at its first start. */
 export interface InitialEnrollment {
   readonly host: EnrollingHost;
   readonly caFingerprint: string;
@@ -102,23 +113,38 @@ export interface InitialEnrollment {
 }
 
 export const enrollmentRpc = {
-  /** Returns what the text of the token needs besides the secret. Rejects with BAD_REQUEST in a cluster without enrollment. */
+  /**
+   * Creates a join token. Returns the CA fingerprint and the server addresses, which the caller combines with the
+   * secret into the token's text. Rejects with BAD_REQUEST if the cluster does not use enrollment.
+   */
   'joinToken.create': call(
     joinTokenDraft.omit({ expiresWallMs: true }).extend({ ttlMs: z.int().positive().max(joinTokenMsMax) }),
   ).returns<{ token: ListedJoinToken; caFingerprint: string; servers: readonly string[] }>(),
   'joinToken.list': call(noParams).returns<{ tokens: readonly ListedJoinToken[] }>(),
-  /** `withHosts` also revokes the hosts that have enrolled with it. Rejects with NOT_FOUND. */
+  /**
+   * Revokes a join token. With `withHosts`, the hosts that enrolled with it are revoked too. Rejects with NOT_FOUND for
+   * an unknown ID.
+   */
   'joinToken.revoke': call(
     z.object({ id: z.string().max(64), withHosts: z.boolean().optional() }),
   ).returns<RevokedHosts>(),
-  /** From the server that the host has called. A repetition changes nothing. */
+  /**
+   * Records the enrollment of a host. It is called by the server that the host has contacted. Repeating the call
+   * changes nothing.
+   */
   'enrollment.enroll': call(
     z.object({ host: enrollingHost, joinSecretHash: secretHash, clusterId: z.string().max(64) }),
   ).returns<{ refusal: Refusal | null }>(),
-  /** From a server that a host has asked for the gossip keys: whether the node is still enrolled with this key. */
+  /**
+   * Confirms that a node is still enrolled with this public key. A server calls this when a rejoining host asks it for
+   * the gossip keys.
+   */
   'enrollment.confirm': call(z.object({ node: nodeName, publicKey })).returns<{
     refusal: RejoinRefusal | null;
   }>(),
-  /** A new certificate, as PEM, for the enrolled key of a client agent. Rejects with NOT_FOUND. */
+  /**
+   * Issues a new certificate, in PEM format, for the enrolled key of a client agent. Rejects with NOT_FOUND if the node
+   * is not enrolled.
+   */
   'enrollment.renew': call(z.object({ node: nodeName })).returns<{ certificate: string }>(),
 };

@@ -1,4 +1,4 @@
-/** Subscriptions to the event log, and histories. */
+/** RPC methods for subscribing to the event log, searching it, and reading the status history of a node or check. */
 import { z } from 'zod';
 import { cursorName } from '../command.ts';
 import type { HealthEvent, StreamRecord } from '../event.ts';
@@ -12,7 +12,7 @@ const eventFilter = z.object({
   checks: names,
   statuses: names,
   tags: names,
-  /** `NAME=VALUE`. */
+  /** Labels that the event's check must have, each as `NAME=VALUE`. */
   labels: names,
   /** Expression in Consul's filter language. */
   expression: z.string(),
@@ -21,26 +21,38 @@ const eventFilter = z.object({
 export type EventFilter = Readonly<z.infer<typeof eventFilter>>;
 
 const readParams = z.object({
-  /** Null: from now. Items are stream records in order; a server that is behind waits. */
+  /**
+   * The offset after which the stream starts, or null to start with the next new event. Records are sent in order. A
+   * server whose log has not reached this offset yet waits for it.
+   */
   after: z.int().nonnegative().nullable(),
   logId: z.string().max(128),
   filter: eventFilter,
   /**
-   * Name of a cursor. With `after` null the stream starts after its acknowledged offset; a new cursor starts now. One subscriber at a
-   * time reads with a cursor: a second one waits until the first has disconnected or has not read anything for 10 s.
+   * Name of a cursor. If `after` is null, the stream starts after the cursor's acknowledged offset, or at the end of
+   * the log for a new cursor. Only one subscriber at a time can read with a cursor. A second subscriber waits until the
+   * first has disconnected or has read nothing for 10 s.
    */
   cursor: cursorName.optional(),
-  /** Send the position each time the stream has skipped the newest event. Default: only now and then. */
+  /**
+   * Whether to send a `Position` message, which tells the subscriber the offset that the stream has reached, every time
+   * the filter has skipped the newest event. By default, that message is sent only now and then.
+   */
   positions: z.boolean().optional(),
-  /** The subscriber acknowledges events. If it has not acknowledged what it got for 10 s, the next one may read. */
+  /**
+   * True if the subscriber acknowledges its events. If such a subscriber leaves received events unacknowledged for 10
+   * s, another subscriber that waits for the same named cursor may take the cursor over.
+   */
   confirms: z.boolean().optional(),
 });
 
 const eventSearch = z.object({
   filter: eventFilter,
-  /** Words that must all be in the names, the kind or the output. */
+  /** Search words, each of which must occur in the event's names, kind or output. */
   text: z.string().max(1_000),
-  /** Only offsets between these two. Null: to the end of the log. */
+  /**
+   * The search covers only offsets between `after` and `before`. If `before` is null, it extends to the end of the log.
+   */
   after: z.int().nonnegative(),
   before: z.int().positive().nullable(),
   limit: z.int().min(1).max(1_000),
@@ -48,15 +60,21 @@ const eventSearch = z.object({
 export type EventSearch = Readonly<z.infer<typeof eventSearch>>;
 
 export interface FoundEvents {
-  /** Newest first, with the name that the check has now, or ''. */
+  /** The matching events, newest first. `checkName` is the current name of the event's check, or ''. */
   readonly events: ReadonlyArray<{ readonly event: HealthEvent; readonly checkName: string }>;
-  /** The `before` of the search for older events; 0 if there are none. */
+  /** The value to pass as `before` in order to continue with older events, or 0 if there are none. */
   readonly before: number;
-  /** RFC 3339 time back to which the search reached; '' if the log still has its first event and all of it was searched. */
+  /**
+   * How far back the search reached, as an RFC 3339 time. It is '' if the search covered the whole log and no events
+   * have been trimmed.
+   */
   readonly since: string;
-  /** All gaps of the log. */
+  /**
+   * All ranges of offsets whose events are missing from the log, because they were trimmed or skipped by a restored
+   * snapshot.
+   */
   readonly gaps: ReadonlyArray<{ readonly from: number; readonly to: number; readonly reason: string }>;
-  /** Of the last event of the log. */
+  /** Offset of the last event in the log. */
   readonly offset: number;
   readonly logId: string;
 }
@@ -64,25 +82,26 @@ export interface FoundEvents {
 const historyQuery = z.object({
   node: z.string().min(1),
   check: z.string(),
-  /** Unix milliseconds. The event log may start later. */
+  /** Start of the requested period, in Unix milliseconds. The event log may not reach back that far. */
   sinceWallMs: z.number().nonnegative(),
 });
 /** Query for the history of a check, or of the node if `check` is ''. */
 export type HistoryQuery = Readonly<z.infer<typeof historyQuery>>;
 
-/** A period with one status or state. The latest one has no end. */
+/** A period in which a check had one status, or a node had one state. The latest period has no end (`toWallMs` is null). */
 export interface HistorySpan {
   readonly status: string;
   readonly fromWallMs: number;
   readonly toWallMs: number | null;
-  /** Offset of the event that started it; 0 if unknown. */
+  /** Offset of the event that started this span, or 0 if it is unknown. */
   readonly offset: number;
-  /** Output of that event; '' in the older periods of a long response. */
+  /** Output of the event that started this span. In a long response, it is '' for the older spans. */
   readonly output: string;
 }
 
 /**
- * A period without a leader, in Unix milliseconds. After a restart of all servers its start may be too early.
+ * A period in which the cluster had no leader, in Unix milliseconds. If all servers were restarted, `fromWallMs` may be
+ * earlier than the real start of the period.
  */
 export interface LeaderLossTime {
   readonly fromWallMs: number;
@@ -90,21 +109,27 @@ export interface LeaderLossTime {
 }
 
 export interface HistoryAnswer {
-  /** Oldest first. */
+  /** The periods with one status each, oldest first. */
   readonly spans: readonly HistorySpan[];
   /** Number of changes since `sinceWallMs`, including those whose periods were omitted. */
   readonly changes: number;
-  /** Healthy time and known time, until `untilWallMs`. For a node, these are its recorded up time, and that plus its down time. */
+  /**
+   * How long the check or node was healthy (`upMs`), and how long its status was known (`knownMs`), up to `untilWallMs`.
+   * For a node, `upMs` is its recorded up time, and `knownMs` is its up time plus its down time.
+   */
   readonly upMs: number;
   readonly knownMs: number;
   readonly untilWallMs: number;
   /** Start of the current status, even if before `sinceWallMs`; null if unknown. */
   readonly statusSinceWallMs: number | null;
-  /** The log starts after `sinceWallMs`, or there were too many changes and the oldest were omitted. */
+  /**
+   * True if the history is incomplete: the event log starts after `sinceWallMs`, or there were too many changes and the
+   * oldest were omitted.
+   */
   readonly truncated: boolean;
   /**
-   * For a node: periods without a leader, oldest first. A failure in such a period is recorded only if an
-   * agent that detected it is still running afterwards.
+   * The periods in which the cluster had no leader, oldest first. Only the history of a node lists them. A node failure
+   * during such a period is recorded only if an agent that detected the failure was still running afterwards.
    */
   readonly leaderless: readonly LeaderLossTime[];
   readonly offset: number;

@@ -1,10 +1,16 @@
-/** Definitions that `rollcall apply` stores, the results of the agents that check targets, and the reports of cron jobs. */
+/**
+ * RPC methods for the definitions that `rollcall apply` stores, for the check results of targets (nodes without an
+ * agent, which other agents check), and for the reports of cron jobs.
+ */
 import { z } from 'zod';
 import { checkStatuses, fleetKinds, reportedLengthMax } from '../constants.ts';
 import type { FleetCheckDefinition, FleetKind } from '../definitions/fleet.ts';
 import { call, type Nothing, noParams, stream } from './wire.ts';
 
-/** The most that the servers store. For `targets` it is the number of their checks. */
+/**
+ * Maximum number of definitions of each kind that the servers store. For `targets`, the limit applies to the total
+ * number of checks of all targets.
+ */
 export const fleetDefinitionsMax: Readonly<Record<FleetKind, number>> = {
   fleet_checks: 500,
   targets: 20_000,
@@ -19,29 +25,37 @@ const agent = { node: name, nodeId: z.string().max(64) };
 export const fleetSource = z.object({ kind: z.enum(fleetKinds), source: z.string() });
 export type FleetSource = z.infer<typeof fleetSource>;
 
-/** What one agent sees of one check of a target. */
+/** The result that one agent reports for one check of a target (a node without an agent, checked by several agents). */
 const targetResult = z.object({
   target: name,
   check: z.string().max(1_024),
-  /** Of the definition that the agent runs; see `AssignedTarget`. */
+  /** The version of the target's definition with which the agent ran the check; see `AssignedTarget.revision`. */
   revision: count,
-  /** After the thresholds of the check. `refused`: the agent does not run it. */
+  /**
+   * The status after the agent has applied the check's thresholds, or `refused` if the agent does not run the check.
+   */
   status: z.enum([...checkStatuses, 'refused']),
-  /** False while the status comes from a first result, which has not reached the thresholds yet. */
+  /**
+   * False while the status is based only on the check's first result. It becomes true once enough equal results in a
+   * row have reached the check's threshold, or the status has changed again.
+   */
   isConfirmed: z.boolean(),
-  /** Of the newest failure, or of the run that made it passing. */
+  /** Output of the most recent failed run, or of the run that made the check passing. */
   output: z.string().max(reportedLengthMax),
 });
 export type TargetResult = z.infer<typeof targetResult>;
 
 export interface AssignedTarget {
   readonly name: string;
-  /** Raft index of the `apply` that last changed the target. */
+  /** Version of the target's definition: the Raft index of the `rollcall apply` that last changed it. */
   readonly revision: number;
   readonly checks: readonly FleetCheckDefinition[];
 }
 
-/** What one agent has to run. */
+/**
+ * The checks from `rollcall apply` that one agent has to run: fleet checks for its own host, and the checks of the
+ * targets (nodes without an agent) that are assigned to it.
+ */
 export interface AgentWork {
   readonly checks: readonly FleetCheckDefinition[];
   readonly targets: readonly AssignedTarget[];
@@ -50,14 +64,23 @@ export interface AgentWork {
 export interface FleetChange {
   readonly kind: FleetKind;
   readonly name: string;
-  /** The JSON of the definition; null if it is added or removed. */
+  /**
+   * The JSON of the definition before and after the change. `before` is null for an added definition, and `after` for a
+   * removed one.
+   */
   readonly before: string | null;
   readonly after: string | null;
-  /** For a fleet check: the hosts that have it before or after. Their number, and the first names. */
+  /**
+   * The hosts that run a fleet check before or after the change: their number, and the first few names. Null for other
+   * kinds of definitions.
+   */
   readonly hosts: { readonly count: number; readonly names: readonly string[] } | null;
 }
 
-/** What one agent sees. The status is that of a `TargetResult`; without one it is `pending`. */
+/**
+ * What one agent last reported for a check of a target (a node without an agent). The status is `pending` if the agent
+ * has not reported a result.
+ */
 export type AgentView = Pick<TargetResult, 'status' | 'output'> & { readonly node: string };
 
 export interface TargetStatus {
@@ -73,15 +96,19 @@ export interface CronJobStatus {
   readonly name: string;
   readonly status: string;
   readonly output: string;
-  /** Unix milliseconds. The job is late without a success until `dueWallMs`. */
+  /**
+   * The deadline for the job's next success, after which the job is late. Like `reportedWallMs`, it is in Unix
+   * milliseconds.
+   */
   readonly dueWallMs: number | null;
   readonly reportedWallMs: number | null;
 }
 
 export const fleetRpc = {
   /**
-   * Stores all definitions or none. Rejects with BAD_REQUEST for an invalid one, and with INDEX_CHANGED if another call changed the
-   * definitions meanwhile. `offset` is that of its event; 0 if nothing was written.
+   * Stores all definitions atomically. Rejects with BAD_REQUEST if a definition is invalid, and with INDEX_CHANGED if
+   * another call changed the definitions in the meantime. The returned `offset` is the offset of the resulting event,
+   * or 0 if nothing was written.
    */
   'fleet.put': call(
     z.object({
@@ -96,17 +123,26 @@ export const fleetRpc = {
     warnings: readonly string[];
     offset: number;
   }>(),
-  /** Sorted by name. */
+  /** Returns all stored definitions, sorted by name. */
   'fleet.list': call(noParams).returns<{ definitions: readonly FleetSource[] }>(),
-  /** Yields at once, and whenever the work of this agent may have changed. */
+  /**
+   * Tells an agent when to call `fleet.work` again. The stream sends an index immediately, and another whenever the
+   * checks and targets assigned to this agent may have changed.
+   */
   'fleet.indexes': stream(z.object(agent)).yields<{ index: number }>(),
-  /** `work` is null if it has this digest. `meta` is that of the agent, which may not be in the catalog yet. */
+  /**
+   * Returns the checks from `rollcall apply` that an agent has to run. The agent sends the `digest` of the checks that
+   * it already has, and `work` is null if they have not changed. The agent also sends its own node metadata in `meta`,
+   * because the metadata may not be in the catalog yet.
+   */
   'fleet.work': call(
     z.object({ ...agent, meta: z.record(z.string(), z.string()), digest: z.string().max(64) }),
   ).returns<{ index: number; digest: string; work: AgentWork | null }>(),
   /**
-   * The results of an agent, also as a sign that it still checks. Unless `isComplete`, they are the changes since the previous `sequence`
-   * of this `runId`; if the leader lacks that one, it answers `wantsAll`. `index` is as in `fleet.indexes`.
+   * Reports an agent's results for the targets (nodes without an agent) that it checks. A report also tells the leader
+   * that the agent is still checking them. Unless `isComplete` is set, the report contains only the changes since the
+   * previous report, which has the same `runId` and the previous `sequence`. If the leader missed the previous report,
+   * it asks for a complete one with `wantsAll`. The returned `index` is the same as in `fleet.indexes`.
    */
   'targets.report': call(
     z.object({
@@ -117,12 +153,18 @@ export const fleetRpc = {
       results: z.array(targetResult).max(fleetDefinitionsMax.targets),
     }),
   ).returns<{ wantsAll: boolean; index: number }>(),
-  /** The targets that the token may read, sorted by name; all of them if `name` is ''. */
+  /**
+   * Returns the status of the target with this name, or of all targets if `name` is ''. The list is sorted by name and
+   * contains only targets that the token may read.
+   */
   'targets.list': call(z.object({ name: z.string() })).returns<{ targets: readonly TargetStatus[] }>(),
   'cron.list': call(noParams).returns<{ jobs: readonly CronJobStatus[] }>(),
-  /** The secret of each job, by its name. */
+  /** Returns pairs of each cron job's name and the secret in its report URL. */
   'cron.secrets': call(noParams).returns<{ secrets: ReadonlyArray<readonly [string, string]> }>(),
-  /** `signal`: an exit code is its number. Rejects with NOT_FOUND for an unknown secret. */
+  /**
+   * Records a report of the cron job with this secret. A numeric `signal` is the job's exit code. Rejects with
+   * NOT_FOUND for an unknown secret.
+   */
   'cron.ping': call(
     z.object({
       secret: z.string().max(64),

@@ -1,4 +1,7 @@
-/** The subjects of RPC. Each exports its methods as `SUBJECTRpc`; `proto/rpc.ts` derives the types of all methods from this list. */
+/**
+ * Collects all RPC methods. Each file covers one subject and exports its methods in an object such as `aclRpc`.
+ * `proto/rpc.ts` derives the types of all methods from these exports.
+ */
 export * from './acknowledgements.ts';
 export * from './acl.ts';
 export * from './agents.ts';

@@ -1,4 +1,7 @@
-/** Journals of agents, and the comparisons of anti-entropy. */
+/**
+ * RPC methods with which an agent syncs its services and checks to the catalog. The agent delivers its journal (its
+ * list of unacknowledged changes), and anti-entropy compares its rows with the catalog.
+ */
 import { z } from 'zod';
 import { ownCheck, ownService } from '../catalog.ts';
 import { agentIdentity, journalRecord } from '../journal.ts';
@@ -13,9 +16,12 @@ const deliverParams = z.object({
   ...journal,
   records: z.array(journalRecord).max(recordsMax),
   /**
-   * The agent's estimate of the leader's wall clock when it measured the ages of the records. If the leader's clock differs, either the
-   * estimate is wrong or the request waited in a socket and the ages are too small. The leader cannot tell which, so it applies nothing
-   * and returns the difference as `lateMs`. The agent corrects its estimate and sends new ages. Default: the ages are accepted.
+   * The agent's estimate of the leader's wall clock at the moment when the agent measured the ages of the records.
+   *
+   * If the leader's clock differs from this estimate, either the estimate is wrong, or the request was delayed and the
+   * ages are too small. The leader cannot tell which, so it applies nothing and returns the difference as `lateMs`. The
+   * agent then corrects its estimate and sends the records with new ages. If this field is missing, the leader accepts
+   * the ages as they are.
    */
   sentAtWallMs: z.number().optional(),
 });
@@ -28,17 +34,25 @@ const compareParams = z.object({
 });
 
 export const journalRpc = {
-  /** Returns the last revision of this journal that the catalog contains; 0 with `lateMs`. */
+  /**
+   * Delivers an agent's recorded changes (journal records) to the leader. Returns the revision, that is, the sequence
+   * number, of the last record that the catalog has applied. If the leader returns `lateMs` (see `sentAtWallMs`), it has
+   * applied nothing and `revision` is 0.
+   */
   'journal.deliver': call(deliverParams).returns<{ revision: number; lateMs?: number }>(),
   /**
-   * Compares the catalog with a digest of the agent's rows (`rows-digest.ts`) and with the journal revision.
+   * Asks whether the catalog matches the agent's own services and checks. The agent sends only a digest of its rows
+   * (`rows-digest.ts`) and the revision of its journal.
    */
   'journal.digest': call(digestParams).returns<{ same: boolean }>(),
-  /** Sends all rows after the digests differed. The leader corrects the catalog with one Raft entry. */
+  /**
+   * Sends all of the agent's services and checks, after `journal.digest` has found a difference. The leader corrects
+   * the catalog with one Raft entry.
+   */
   'journal.compare': call(compareParams).returns<{
     /** Number of corrected rows. */
     repairs: number;
-    /** Last applied revision of the journal. */
+    /** Sequence number of the last record of the agent's journal that the catalog has applied. */
     revision: number;
   }>(),
 };

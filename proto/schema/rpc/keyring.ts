@@ -1,9 +1,12 @@
-/** Operations on the gossip keys of an enrolled cluster, where keys travel only over TLS and never in gossip. */
+/**
+ * RPC methods for changing and listing the gossip keys of a cluster whose hosts enrolled with join tokens. In such a
+ * cluster, keys are sent only over TLS and never by gossip.
+ */
 import { z } from 'zod';
 import { gossipKeysMax, type KeyReport, keyringOperations } from '../../gossip/keyring-operations.ts';
 import { call } from './wire.ts';
 
-/** Base64 of at most 32 bytes; '' for `list`. */
+/** A gossip key of at most 32 bytes, in base64. It is '' for the `list` operation. */
 const key = z.string().max(64);
 const keyRequest = z.object({ operation: z.enum(keyringOperations), key });
 
@@ -12,11 +15,15 @@ export const keyringAnswer = z.object({ keys: z.array(key).max(gossipKeysMax), e
 
 export const keyringRpc = {
   /**
-   * The leader runs the operation on the agents of all nodes that were not removed. Rejects with QUORUM if no majority of the servers
-   * has answered, and with BAD_REQUEST for an invalid key or in a cluster without enrollment.
+   * Makes the leader run a keyring operation on the agents of all nodes that were not removed. Rejects with QUORUM if
+   * no majority of the servers has answered, and with BAD_REQUEST for an invalid key or in a cluster without
+   * enrollment.
    */
   'keyring.run': call(keyRequest).returns<KeyReport>(),
-  /** One agent's part of `keyring.run`. See `Keyring.version` for `version`. Otherwise as `agent.output`. */
+  /**
+   * Runs the operation of `keyring.run` on one agent. The call is forwarded to that agent, like `agent.output`.
+   * `version` is explained at `Keyring.version`.
+   */
   'agent.keyring': call(
     keyRequest.extend({ node: z.string().min(1).max(512), version: z.int().nonnegative() }),
   ).returns<z.infer<typeof keyringAnswer>>(),

@@ -6,12 +6,18 @@ import { call } from './wire.ts';
 
 const index = z.int().nonnegative();
 const key = z.string().max(kvBytesMax);
-/** Base64, as the HTTP API has it. A string needs less memory than a buffer, and keeps no larger buffer alive. */
+/**
+ * A value in base64, as in the HTTP API. It is kept as a string, which needs less memory than a buffer and cannot keep
+ * a larger buffer alive.
+ */
 const value = z
   .string()
   .max(Math.ceil(kvBytesMax / 3) * 4)
   .regex(/^[A-Za-z0-9+/]*={0,2}$/);
-/** An unsigned 64-bit number in decimal, because locks use all its bits. */
+/**
+ * The flags of a key: an unsigned 64-bit number as a decimal string. A JavaScript number would not do, because locks
+ * use all 64 bits.
+ */
 const flags = z
   .string()
   .max(20)
@@ -30,7 +36,10 @@ export const keyRow = z.object({
 });
 export type KeyRow = Readonly<z.infer<typeof keyRow>>;
 
-/** One of Consul's verbs, such as `set` or `check-index`. Fields that the verb does not use are ignored. */
+/**
+ * One operation of a transaction. `verb` is one of Consul's verbs, such as `set` or `check-index`. Fields that the verb
+ * does not use are ignored.
+ */
 export const keyOperation = z.object({
   verb: z.string().max(64),
   key,
@@ -44,13 +53,19 @@ export type KeyOperation = Readonly<z.infer<typeof keyOperation>>;
 export interface OperationError {
   /** Position of the operation, from 0. */
   readonly at: number;
-  /** `conflict`: its condition does not hold, which is `false` outside a transaction. */
+  /**
+   * The kind of error. `conflict` means that the operation's condition does not hold, which the HTTP API reports as
+   * `false` outside a transaction.
+   */
   readonly kind: 'conflict' | 'invalid' | 'denied';
-  /** Consul's text. */
+  /** The error message, worded as in Consul. */
   readonly what: string;
 }
 
-/** With any error, nothing has changed and there are no results. Only the results of reads have a value. */
+/**
+ * The result of a transaction. If there is any error, nothing was changed and `results` is empty. Only the rows
+ * returned by read operations contain a value.
+ */
 export interface TransactionResult {
   readonly results: readonly KeyRow[];
   readonly errors: readonly OperationError[];
@@ -58,19 +73,25 @@ export interface TransactionResult {
 
 const keyQuery = z.object({
   of: z.enum(['key', 'tree', 'names']),
-  /** For `tree` and `names` a prefix. */
+  /** The key to read, or the key prefix for `tree` and `names`. */
   key,
-  /** `names` are cut after its first occurrence behind the prefix; '' cuts nothing. */
+  /**
+   * In a `names` query, each key is cut off after the first occurrence of this separator that follows the prefix. With
+   * '', keys are not cut.
+   */
   separator: z.string().max(1_024),
 });
 export type KeyQuery = Readonly<z.infer<typeof keyQuery>>;
 
-/** In the order of the bytes of the keys. */
+/** The result of a key query, sorted by the bytes of the keys. */
 export interface KeyRows {
   readonly entries: readonly KeyRow[];
-  /** For a query of `names`, in place of the entries. */
+  /** The key names, which a `names` query returns instead of `entries`. */
   readonly names?: readonly string[];
-  /** For `tree` and `names`: changes when one of the readable keys does, and only then. */
+  /**
+   * A digest that changes exactly when one of the matching keys that the token may read changes. Present for `tree` and
+   * `names` queries.
+   */
   readonly digest?: string;
 }
 
@@ -81,7 +102,7 @@ export const kvRpc = {
   'kv.query': read.query,
   'kv.indexes': read.indexes,
   'kv.versions': read.versions,
-  /** All operations or none. Rejects with STORE_FULL. */
+  /** Runs a transaction atomically. Rejects with STORE_FULL if the store would exceed its size limit. */
   'kv.write': call(z.compile(z.object({ operations }))).returns<TransactionResult>(),
   /** A transaction that only reads. */
   'kv.read': call(readOptions.extend({ operations })).returns<

@@ -1,4 +1,7 @@
-/** One page of a list, with the counts of the whole list. Only what the token may read is listed and counted. */
+/**
+ * RPC methods that return one page of a list (of checks, nodes, services and so on), together with counts for the whole
+ * list. Only rows that the ACL token may read are listed and counted.
+ */
 import { z } from 'zod';
 import type {
   ListedCheck,
@@ -13,7 +16,7 @@ import type {
 import type { ListedProblem } from './problems.ts';
 import { call } from './wire.ts';
 
-/** '' selects all. */
+/** A value to filter by, where '' selects everything. */
 const name = z.string().max(1_000);
 
 const pageQuery = z.object({
@@ -22,25 +25,28 @@ const pageQuery = z.object({
   service: name,
   /** Id of a check. */
   check: name,
-  /** Words that must all be in the texts of a row. */
+  /** Search words, each of which must occur in one of the row's texts. */
   text: name,
   offset: z.int().nonnegative(),
   limit: z.int().min(0).max(1_000),
-  /** Longer outputs and notes are cut after so many characters. */
+  /** Maximum number of characters to return of each output and of notes. */
   outputMax: z.int().nonnegative(),
 });
 export type PageQuery = Readonly<z.infer<typeof pageQuery>>;
 
 const listQuery = pageQuery.extend({
-  /** Only checks with this id, or of the service with this id or name. */
+  /** Selects only checks that have this ID, or that belong to a service with this ID or name. */
   named: name,
-  /** Checks as in Consul's API: also `serfHealth` and maintenance, and by their own status if their node has failed. */
+  /**
+   * Lists checks as Consul's API does: including `serfHealth` and maintenance checks, and with their last recorded
+   * status even if their node has failed.
+   */
   recorded: z.boolean(),
   statuses: z.array(name).max(16).readonly(),
   tag: name,
-  /** `KEY=VALUE` of a check or of the metadata of a node. */
+  /** Selects rows by a check label or by node metadata, given as `KEY=VALUE`. */
   label: name,
-  /** `tag`, or the key of a label. */
+  /** What to group the rows by: `tag`, or the key of a label. */
   group: name,
   inGroup: name,
   withChoices: z.boolean(),
@@ -48,21 +54,31 @@ const listQuery = pageQuery.extend({
 export type ListQuery = Readonly<z.infer<typeof listQuery>>;
 
 const problemQuery = pageQuery.extend({
-  /** Null: both, the expected ones last. */
+  /**
+   * Filters by whether a problem is expected, that is, needs no action because its node or check is starting, stopping,
+   * silenced or in maintenance. True selects only expected problems, and false only the others. Null selects both, with
+   * the expected problems last.
+   */
   expected: z.boolean().nullable(),
-  /** The same failure on many nodes is one entry. */
+  /** Whether to combine the same failure on many nodes into one entry. */
   grouped: z.boolean(),
-  /** Key of a group: its problems, by node. */
+  /**
+   * The key of a group, which is the same failure on many nodes. If it is set, the page lists the problems of that
+   * group by node.
+   */
   inGroup: name,
 });
 export type ProblemQuery = Readonly<z.infer<typeof problemQuery>>;
 
 export interface ProblemPage {
-  /** Of the problems of `node`, `service` and `check`. */
+  /** Counts of the problems that match the query's `node`, `service` and `check`. */
   readonly counts: ProblemCounts;
   /** Number of entries on all pages. */
   readonly matching: number;
-  /** Of a group, `problem` is the newest. `causes` has ids. */
+  /**
+   * The entries of this page. If an entry combines the same failure on many nodes (`group`), `problem` is the newest of
+   * those problems. In this list, `problem.causes` contains problem IDs instead of problem keys.
+   */
   readonly entries: ReadonlyArray<{ readonly problem: ListedProblem; readonly group: ProblemGroup | null }>;
 }
 
@@ -72,7 +88,7 @@ const nameQuery = z.object({
     .max(5)
     .readonly(),
   prefix: name,
-  /** Only the most similar name, which is this one if it exists. */
+  /** If set, only the name most similar to this value is returned, which is the value itself if such a name exists. */
   near: name,
 });
 export type NameQuery = Readonly<z.infer<typeof nameQuery>>;
@@ -86,7 +102,7 @@ export const listRpc = {
   'lists.nodes': call(listQuery).returns<ListPage<ListedNode>>(),
   'lists.services': call(listQuery).returns<ListPage<ListedService>>(),
   'lists.locks': call(lockQuery).returns<LockPage>(),
-  /** Fails with PERMISSION_DENIED if the token may read nothing. */
+  /** Returns one page of the problem list. Rejects with PERMISSION_DENIED if the token may not read anything. */
   'lists.problems': call(problemQuery).returns<ProblemPage>(),
   /** The first 10,000 distinct names that match, sorted. `total` counts all names in these fields. */
   'lists.names': call(nameQuery).returns<{ names: readonly string[]; matching: number; total: number }>(),

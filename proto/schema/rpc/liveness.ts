@@ -1,4 +1,7 @@
-/** What members observe about each other, and how the leader verifies it. */
+/**
+ * RPC methods with which agents report the failures of other nodes that they see in gossip, and with which the leader
+ * verifies these reports.
+ */
 import { z } from 'zod';
 import { absenceReasons } from '../absence.ts';
 import { evidence } from '../evidence.ts';
@@ -13,15 +16,24 @@ const observation = z.object({
   node: name,
   nodeId,
   incarnation: count,
-  /** A state of gossip, or `unreachable`: alive in gossip, but it does not answer the observer directly. */
+  /**
+   * The node's gossip state, or `unreachable` if the node is alive in gossip but does not answer direct pings from the
+   * reporting agent.
+   */
   state: z.enum(['alive', 'suspect', 'failed', 'leaving', 'left', 'unreachable']),
   fromAgoMs: count,
   /** The name of the observing node. It is the observed node itself if that node leaves, or has announced an exit because of an error. */
   observer: name,
-  /** Null unless the observer itself declared the failure. */
+  /**
+   * The probes and confirmations that led to the failure. Null unless the agent named in `observer` declared the
+   * failure itself.
+   */
   evidence: evidence as z.ZodType<unknown>,
 });
-/** The state of a node as one member saw it. Times are ages, because the clocks of hosts differ. */
+/**
+ * The state of a node as one gossip member saw it. Times are given as "milliseconds ago", because the clocks of hosts
+ * differ.
+ */
 export type Observation = Readonly<z.infer<typeof observation>>;
 
 const runGap = z
@@ -56,7 +68,7 @@ export type RunReport = Readonly<z.infer<typeof runReport>>;
 export interface NodeProbe {
   /** The result of the ping. `connected` means that the agent answers only on its RPC connection. */
   readonly result: PingResult | 'connected';
-  /** Name of the server. */
+  /** Name of the server that answered the probe. */
   readonly server: string;
   /** The entry of the node in the member list of the server; null if the list has no such entry. */
   readonly observation: Observation | null;
@@ -64,30 +76,33 @@ export interface NodeProbe {
 
 const port = z.int().min(1).max(65_535);
 const portTarget = z.object({
-  /** The name in the gossip pings, so that another member at the same address does not answer them. */
+  /** Node name to put into the gossip pings, so that a different member at the same address does not answer them. */
   name,
   /** The advertised address of the host. */
   host: z.union([z.ipv4(), z.ipv6()]),
   gossipPort: port,
-  /** Null for a client agent. */
+  /** The host's RPC port, or null for a client agent. */
   rpcPort: port.nullable(),
 });
 export type PortTarget = Readonly<z.infer<typeof portTarget>>;
 
-/** Which ports of a host answer a server. `rpc` is true for a client agent, which has no such port. */
+/** Which ports of a host a server could reach. `rpc` is always true for a client agent, which has no RPC port. */
 export interface OpenPorts {
   readonly gossipTcp: boolean;
   readonly gossipUdp: boolean;
   readonly rpc: boolean;
 }
 
-/** Takes up to 3 s. Rejects with BUSY while too many tests run. */
+/**
+ * Tests which ports of a host are reachable, which takes up to 3 s. Rejects with BUSY while too many tests are running.
+ */
 export type PortTester = (target: PortTarget) => Promise<OpenPorts>;
 
 export const livenessRpc = {
   /**
-   * For `rollcall enroll` and `rollcall doctor` on the host of `node`: the server connects to the ports of that host. A host cannot
-   * find out by itself whether a firewall or NAT keeps others out. Rejects with BUSY while too many tests run.
+   * Makes the server connect to the ports of the host of `node`. `rollcall enroll` and `rollcall doctor` use this,
+   * because a host cannot tell by itself whether a firewall or NAT blocks incoming connections. Rejects with BUSY while
+   * too many tests are running.
    */
   'node.testPorts': call(z.object({ node: name, target: portTarget })).returns<OpenPorts>(),
   /** An agent tells the leader which nodes have failed, have left or do not answer. The leader verifies that before it writes anything. */

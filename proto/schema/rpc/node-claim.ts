@@ -9,17 +9,20 @@ const nodeIdClaim = z.object({
   /** Name and advertised address of the agent, for log messages. */
   node: text,
   address: text,
-  /** Random id of the process. The same node id with another instance is another process. */
+  /**
+   * Random ID of the agent's process. Two claims with the same node ID but different instances come from different
+   * processes.
+   */
   instance: text,
   /** How long the process has been running, in milliseconds. */
   runningMs: z.number().nonnegative(),
-  /** When it was made: Unix milliseconds on the clock of the agent. */
+  /** When the claim was made, in Unix milliseconds on the agent's clock. */
   atWallMs: z.number(),
 });
 /** Sent by an agent that starts, to find another running agent with the same node id. */
 export type NodeIdClaim = Readonly<z.infer<typeof nodeIdClaim>>;
 
-/** The agent that keeps the node id, for log messages. */
+/** The running agent that keeps a node ID that two agents have claimed. Used for log messages. */
 export interface NodeIdHolder {
   readonly node: string;
   readonly address: string;
@@ -27,14 +30,17 @@ export interface NodeIdHolder {
 
 export const nodeClaimRpc = {
   /**
-   * Sent by an agent that starts. The server forwards it to all verified agents with that node id, and
-   * to the other servers. Returns the process that keeps the node id, so that the
-   * new agent must take another one; null if the new agent may keep it.
+   * Lets a starting agent check whether another running agent has its node ID. The server forwards the claim to all
+   * verified agents with that ID, and to the other servers. Returns the process that keeps the ID, in which case the
+   * new agent must take another ID. Returns null if the new agent may keep it.
    */
   'node.claim': call(
     z.object({
       claim: nodeIdClaim,
-      /** The claim came with a token for the node. Counts only when a server says it. */
+      /**
+       * Whether the claim came with an ACL token for the node. The receiver trusts this flag only if a server has
+       * forwarded the claim.
+       */
       isVerified: z.boolean(),
     }),
   ).returns<{

@@ -6,14 +6,14 @@ import { call, type Nothing, noParams } from './wire.ts';
 /** A server in the Raft configuration. */
 export interface ServerEntry {
   readonly id: string;
-  /** '' if the catalog does not contain it. */
+  /** Node name of the server, or '' if the server is not in the catalog. */
   readonly node: string;
   readonly address: string;
   readonly leader: boolean;
   readonly voter: boolean;
-  /** Missing while the server works. */
+  /** What is wrong with the server. Missing while the server is healthy. */
   readonly problem?: 'left' | 'failed' | 'unhealthy';
-  /** Texts of the open warnings that name it; missing if there are none. */
+  /** The texts of the open warnings about this server. Missing if there are none. */
   readonly warnings?: readonly string[];
 }
 
@@ -25,7 +25,7 @@ export interface ServersHealth {
       /** State of the member in gossip. */
       readonly state: string;
       readonly healthy: boolean;
-      /** Milliseconds since the leader last heard from it; -1 if never. */
+      /** Milliseconds since the leader last heard from this server, or -1 if it never has. */
       readonly lastContactMs: number;
       readonly lastIndex: number;
       /** When `healthy` last changed, Unix milliseconds of the leader's clock. */
@@ -42,11 +42,14 @@ export const operatorRpc = {
   'server.list': call(z.object({ stale: z.boolean() })).returns<{ servers: readonly ServerEntry[] }>(),
   /** Health of the servers according to the leader. */
   'server.health': call(noParams).returns<ServersHealth>(),
-  /** Both indexes are 0 while the configuration was never set. */
+  /** Returns the autopilot configuration. Both indexes are 0 if the configuration has never been set. */
   'autopilot.config': call(noParams).returns<
     AutopilotConfig & { readonly createIndex: number; readonly modifyIndex: number }
   >(),
-  /** Rejects with INDEX_CHANGED if the configuration has another index than `ifIndex`. */
+  /**
+   * Sets the autopilot configuration. If `ifIndex` is not null, rejects with INDEX_CHANGED unless it equals the
+   * configuration's current index.
+   */
   'autopilot.configure': call(
     z.object({ config: autopilotConfig, ifIndex: z.int().nonnegative().nullable() }),
   ).returns<Nothing>(),
@@ -55,8 +58,11 @@ export const operatorRpc = {
    * BUSY while another change is in progress.
    */
   'server.remove': call(whichServer).returns<Nothing>(),
-  /** Makes a learner that has caught up a voter at once. Rejects like `server.remove`. */
+  /** Promotes a learner that has caught up to a voter immediately. Rejects with the same errors as `server.remove`. */
   'server.promote': call(whichServer).returns<Nothing>(),
-  /** Transfers leadership to another voter (`''`: the one with the newest log) and waits until it leads. */
+  /**
+   * Transfers leadership to the voter `to`, and waits until that voter is the leader. If `to` is '', the voter with the
+   * most up-to-date log is chosen.
+   */
   'leader.transfer': call(z.object({ to: z.string() })).returns<Nothing>(),
 };

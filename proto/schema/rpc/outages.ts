@@ -1,7 +1,10 @@
-/** Outages of many hosts. */
+/** The RPC method for outages, in which many hosts fail at about the same time. */
 import { call, noParams } from './wire.ts';
 
 export const outageRpc = {
-  /** Outages of many hosts that last now (`server/notify/suppression/outage-guard.ts`). Rejects with NO_LEADER while there is none. */
+  /**
+   * Lists the ongoing outages, in which many hosts fail together (`server/notify/suppression/outage-guard.ts`). Rejects
+   * with NO_LEADER while there is no leader.
+   */
   'outage.list': call(noParams).returns<{ scopes: readonly string[] }>(),
 };

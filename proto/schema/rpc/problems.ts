@@ -1,12 +1,18 @@
-/** The list of problems. The page, the command line, metrics and notifications all use it. */
+/**
+ * Types and RPC methods for the list of problems, that is, of failed checks, nodes and services. The web page, the
+ * command line, metrics and notifications all use this list.
+ */
 import { z } from 'zod';
 import { call, type Nothing } from './wire.ts';
 
-/** What a problem is about, also after that was deregistered. Names that do not apply are ''. */
+/**
+ * Describes the node, service or check that a problem is about. The problem keeps this description even after that
+ * node, service or check is deregistered. Names that do not apply are ''.
+ */
 export interface ProblemSubject {
-  /** '' for the kind `service`. */
+  /** Name of the node, or '' for a problem of the kind `service`. */
   readonly node: string;
-  /** Service id; the name for the kind `service`. */
+  /** ID of the service instance, or the service name for a problem of the kind `service`. */
   readonly service: string;
   readonly serviceName: string;
   /** Check id. */
@@ -15,95 +21,143 @@ export interface ProblemSubject {
   readonly tags: readonly string[];
   readonly datacenter: string;
   readonly labels: Readonly<Record<string, string>>;
-  /** Of the node and the service. */
+  /** The combined metadata of the node and the service. */
   readonly meta: Readonly<Record<string, string>>;
-  /** For the kind `service`: the nodes of its instances. Empty if it has more than 100 instances. */
+  /**
+   * The nodes that run instances of the service, for a problem of the kind `service`. Empty if the service has more
+   * than 100 instances.
+   */
   readonly nodes?: readonly string[] | undefined;
 }
 
-/** Times are Unix milliseconds. */
+/** A failure of a check, node, service or server, tracked from its start to its end. Times are in Unix milliseconds. */
 export interface Problem extends ProblemSubject {
-  /** `service`: too few instances are in service discovery. `server`: a warning of the servers about themselves. */
+  /**
+   * What has failed. `service` means that too few instances are in service discovery. `server` is a warning that the
+   * servers raise about themselves.
+   */
   readonly kind: 'check' | 'node' | 'service' | 'server';
-  /** Identifies the subject. It stays when a check is registered again with another id. At most one problem with a key is open. */
+  /**
+   * Identifies the node, service or check that the problem is about. The key stays the same if a check is registered
+   * again under another ID. Only one problem per key can be open.
+   */
   readonly key: string;
-  /** Unique, and allowed in HTTP and mail headers. A problem that returns soon after its end has the same id. */
+  /**
+   * Unique ID of the problem, safe to use in HTTP and email headers. A problem that comes back soon after it ended
+   * keeps its ID.
+   */
   readonly id: string;
   readonly severity: 'warning' | 'critical';
-  /** The last bad one: `warning`, `critical`, `stale`, or for a node `failed` or `missing`. */
+  /** The most recent failing status: `warning`, `critical` or `stale`, or `failed` or `missing` for a node. */
   readonly status: string;
-  /** Of the last change to a bad status. */
+  /** Output of the most recent change to a failing status. */
   readonly output: string;
-  /** Of the event with which it began. */
+  /** Offset of the event that started the problem. */
   readonly offset: number;
-  /** Of the event with which it last began to fail or became critical. Earlier acknowledgements have ended. */
+  /**
+   * Offset of the event with which the node, service or check last started failing or became critical. Acknowledgements
+   * from before that event do not apply any more.
+   */
   readonly severityOffset: number;
   readonly sinceWallMs: number;
-  /** When it first became critical; null if it never did. */
+  /** When the problem first became critical, or null if it never did. */
   readonly criticalSinceWallMs: number | null;
-  /** Total durations over all its failures. They do not grow while it is paused or ended. */
+  /**
+   * Total time for which the node, service or check has been failing, summed over all failures that belong to this
+   * problem. `criticalMs` is the part in which it was critical. Neither grows while the problem is paused (see
+   * `paused`) or has ended.
+   */
   readonly failingMs: number;
   readonly criticalMs: number;
-  /** Of a service or its check: the part of `failingMs` before the newest failure. 0 once that has recovered too. */
+  /**
+   * The part of `failingMs` that comes from earlier failures of this problem, before the current failure began. It is
+   * tracked only for services and their checks, and is reset to 0 when the current failure recovers.
+   */
   readonly earlierMs: number;
-  /** Why there is no current result, although the problem is open; '' if there is one. */
+  /** The reason why an open problem currently has no check result, or '' if it has a result. */
   readonly paused: '' | 'deregistered' | 'left' | 'pending';
-  /** It has not been seen failing after its start period, so it is not notified. This can outlast `startPeriodUntilWallMs`. */
+  /**
+   * True while the problem is not notified because it began in the start period, the time after a registration or
+   * reboot in which failures are expected. It becomes false only when a failure is seen after that period, so it can
+   * remain true beyond `startPeriodUntilWallMs`.
+   */
   readonly isStarting: boolean;
-  /** Null if it did not begin in a start period. */
+  /**
+   * End of the start period (the time after a registration or reboot in which failures are not notified). Null if the
+   * problem did not begin in a start period.
+   */
   readonly startPeriodUntilWallMs: number | null;
-  /** A silence or maintenance applied to the event of its last failure. */
+  /** True if the event of the most recent failure was marked as suppressed by a silence or by maintenance. */
   readonly isMarked: boolean;
-  /** For the kind `service`: keys of the problems that keep its instances out of service discovery. */
+  /**
+   * The keys of the problems that keep a service's instances out of service discovery. Only problems of the kind
+   * `service` have causes.
+   */
   readonly causes: readonly string[];
-  /** Null while it is open. `status`: `passing`, `alive`, `left` for a retired node, or '' if it was removed. */
+  /**
+   * When and how the problem ended, or null while it is open. `status` is `passing` or `alive` after a recovery, `left`
+   * if the node was retired (is not expected back), or '' if the node, service or check was removed.
+   */
   readonly ended: { readonly atWallMs: number; readonly status: string; readonly output: string } | null;
 }
 
-/** Who was told about a problem, or why not. */
+/** Who was notified of a problem, or why nobody was. */
 export interface ProblemNotifications {
-  /** Names of the receivers that were told. */
+  /** Names of the receivers that were notified. */
   readonly notified: readonly string[];
   /** Why a notification is not sent, or not yet; null if none is held back. */
   readonly withheld: {
-    /** Such as `no_route`, `delay`, `start_period`, `silence`, `maintenance` or `parent`. */
+    /** A code for the reason, such as `no_route`, `delay`, `start_period`, `silence`, `maintenance` or `parent`. */
     readonly reason: string;
-    /** For people. */
+    /** The reason as text for people. */
     readonly text: string;
   } | null;
-  /** '' if nobody has acknowledged it. */
+  /** Who has acknowledged the problem, or '' if nobody has. */
   readonly acknowledgedBy: string;
 }
 
 export type ListedProblem = Problem & ProblemNotifications;
 
 export interface ProblemList {
-  /** The open ones: critical before warning, then the newest first. */
+  /** The open problems, with critical problems before warnings, and within each severity the newest first. */
   readonly problems: readonly ListedProblem[];
-  /** `expected` also counts nodes that have failed, or were shut down and not retired. */
+  /**
+   * Number of nodes that are alive, and number of nodes that should be. `expected` also counts nodes that have failed
+   * or were shut down, unless they were retired, that is, declared gone for good.
+   */
   readonly nodes: { readonly alive: number; readonly expected: number };
-  /** Instances. `healthy`: in service discovery. `expected` also counts those of hosts that were shut down and not retired. */
+  /**
+   * Instance counts of each service. `healthy` counts the instances in service discovery. `expected` also counts
+   * instances on hosts that were shut down and are expected to come back.
+   */
   readonly services: ReadonlyArray<{
     readonly name: string;
     readonly healthy: number;
     readonly expected: number;
-    /** The part of `expected` that is on hosts that were shut down. */
+    /** How many of the `expected` instances are on hosts that were shut down. */
     readonly stopped: number;
   }>;
 }
 
 export const problemsRpc = {
   /**
-   * Only what the token may read. Fails with PERMISSION_DENIED if that is nothing, because an empty list means that all is well.
-   * `ofServices`: only problems of the kind `service`.
+   * Lists the open problems that the token may read. Rejects with PERMISSION_DENIED if the token may not read anything,
+   * because an empty list would suggest that all is well. With `ofServices`, only problems of the kind `service` are
+   * listed.
    */
   'problems.list': call(z.object({ ofServices: z.boolean().optional() })).returns<ProblemList>(),
-  /** `force-leave`: a failed or stopped node is no longer expected back, and its problems end. False for any other node. */
+  /**
+   * Retires a failed or stopped node, that is, stops expecting it back and ends its problems. `force-leave` uses this.
+   * For a node that is neither failed nor stopped, `isRetired` is false.
+   */
   'node.retire': call(z.object({ node: z.string().max(512), evenIfAlive: z.boolean().optional() })).returns<{
     isRetired: boolean;
-    /** The node was enrolled, and has lost its certificate and its tokens. If it is alive, only with `evenIfAlive`. */
+    /**
+     * True if the node had enrolled with a join token, and this call revoked its certificate and ACL tokens. For a node
+     * that is alive, they are revoked only with `evenIfAlive`.
+     */
     isRevoked?: boolean;
   }>(),
-  /** `leave`: the agent is about to leave for good. */
+  /** Announces that the agent is about to leave the cluster permanently, for `rollcall leave`. */
   'node.leaving': call(z.object({ node: z.string().max(512), nodeId: z.string() })).returns<Nothing>(),
 };

@@ -8,18 +8,18 @@ import { call, type Nothing, noParams } from './wire.ts';
 const pattern = z.string().max(512);
 const unixMs = z.number().int().nonnegative().max(unixMsMax);
 
-/** Silences that the servers store. */
+/** Maximum number of silences that the servers store. */
 export const silencesMax = 1_000;
 export const silenceMsMax = 366 * 24 * 3_600_000;
 
-/** Patterns with `*` and `?`. All that are given must match; '' is not given. */
+/** What a silence applies to, as patterns with `*` and `?`. Every pattern that is not '' must match. */
 export const silenceMatch = z.object({
   node: pattern,
-  /** Id or name. */
+  /** Pattern for the ID or name of the service. */
   service: pattern,
-  /** Id or name. */
+  /** Pattern for the ID or name of the check. */
   check: pattern,
-  /** One of the tags of the service. */
+  /** Pattern that at least one tag of the service must match. */
   tag: pattern,
   labels: boundedMap(pattern, 128, z.string().max(128)),
 });
@@ -27,40 +27,46 @@ export type SilenceMatch = z.infer<typeof silenceMatch>;
 
 export const silence = z.object({
   id: z.string().min(1).max(64),
-  /** Who wants it. */
+  /** Who created the silence. */
   by: z.string().max(256),
   reason: z.string().max(1_024),
   match: silenceMatch,
   startWallMs: unixMs,
-  /** Length of the silence, or of each one of a recurring silence. */
+  /** Duration of the silence, or of each occurrence of a recurring silence. */
   durationMs: z.number().int().positive().max(silenceMsMax),
-  /** Schedule from `startWallMs` until `endWallMs` (null: no end). Null for a silence that applies only once. */
+  /**
+   * The schedule of a recurring silence, which repeats from `startWallMs` until `endWallMs` (null: forever). Null for a
+   * one-time silence.
+   */
   recurring: z
     .object({ cron: z.string().max(256), timezone: z.string().max(64), endWallMs: unixMs.nullable() })
     .nullable(),
 });
 export type Silence = z.infer<typeof silence>;
 
-/** Without `startWallMs` it begins when the command is written, by the leader's clock. */
+/**
+ * A silence to be created. If `startWallMs` is null, the silence begins when the leader writes the command, by the leader's
+ * clock.
+ */
 export const silenceDraft = silence.extend({ startWallMs: unixMs.nullable() });
 export type SilenceDraft = z.infer<typeof silenceDraft>;
 
-/** Whether a silence applies now, and what it applies to. */
+/** A silence together with whether it is active now and when it is next active. */
 export interface SilenceStatus extends Silence {
-  /** End of the current silence; null while it does not apply. */
+  /** End of the current occurrence, or null while the silence is not active. */
   readonly activeUntilWallMs: number | null;
-  /** Start of the next one; null if there is none. */
+  /** Start of the next occurrence, or null if there is none. */
   readonly nextWallMs: number | null;
 }
 
 export const silenceRpc = {
-  /** Returns the silence and how many nodes and checks it applies to now. */
+  /** Stores a silence. Returns it together with the number of nodes and checks that it currently matches. */
   'silence.put': call(z.object({ silence: silenceDraft })).returns<{
     silence: SilenceStatus;
     nodes: number;
     checks: number;
   }>(),
-  /** Rejects with NOT_FOUND. */
+  /** Removes a silence. Rejects with NOT_FOUND for an unknown ID. */
   'silence.remove': call(z.object({ id: z.string() })).returns<Nothing>(),
   'silence.list': call(noParams).returns<{ silences: readonly SilenceStatus[] }>(),
 };

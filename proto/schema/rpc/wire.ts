@@ -4,7 +4,7 @@ import { z } from 'zod';
 export interface WireMethod<Kind = 'calls' | 'messages' | 'streams', Params = unknown, Result = unknown> {
   readonly kind: Kind;
   readonly params: z.ZodType<Params>;
-  /** Never set: it carries the type of the answer, or of the items of a stream. */
+  /** Exists only to carry the TypeScript type of the answer, or of a stream's items. It is never set at run time. */
   readonly result?: Result;
 }
 
@@ -21,7 +21,7 @@ export function message<Params>(params: z.ZodType<Params>): WireMethod<'messages
   return { kind: 'messages', params };
 }
 
-/** A method with many items. Either side can end the stream. */
+/** Declares a method that responds with a stream of items. Either side can end the stream. */
 export function stream<Params>(params: z.ZodType<Params>) {
   return { yields: <Item>(): WireMethod<'streams', Params, Item> => ({ kind: 'streams', params }) };
 }

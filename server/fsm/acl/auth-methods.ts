@@ -1,11 +1,17 @@
-/** The commands of auth methods and binding rules. The leader has checked their keys, selectors and names. The messages are Consul's. */
+/**
+ * Applies the commands for ACL auth methods and binding rules. The leader has already validated their keys, selectors
+ * and names. The error messages match Consul's.
+ */
 
 import type { WireBody } from '../../../proto/schema/command.ts';
 import { type ApplyResult, reject, unchanged } from '../outcome.ts';
 import { sharedLimits, tooMany } from '../shared-limits.ts';
 import { type AclChange, removeToken } from './state.ts';
 
-/** Creates or replaces it, as in Consul. Its tokens stay as they are. */
+/**
+ * Creates or replaces an auth method, as in Consul. Tokens that were created by logging in with the method stay
+ * unchanged.
+ */
 export function applyAuthMethodPut(
   change: AclChange,
   { method }: WireBody<'acl.authMethod.put'>,
@@ -25,7 +31,7 @@ export function applyAuthMethodPut(
   return {};
 }
 
-/** Also deletes its binding rules and its tokens. An unknown name is no error, as in Consul. */
+/** Deletes an auth method together with its binding rules and tokens. As in Consul, an unknown name is not an error. */
 export function applyAuthMethodDelete(
   change: AclChange,
   { name }: WireBody<'acl.authMethod.delete'>,
@@ -63,7 +69,10 @@ export function applyBindingRulePut(
   return {};
 }
 
-/** Tokens keep what the rule gave them. An unknown id is no error, as in Consul. */
+/**
+ * Deletes a binding rule. Existing tokens keep the permissions that the rule gave them. As in Consul, an unknown id is
+ * not an error.
+ */
 export function applyBindingRuleDelete(
   change: AclChange,
   { id }: WireBody<'acl.bindingRule.delete'>,

@@ -1,4 +1,4 @@
-/** The commands of roles. The messages are Consul's. */
+/** Applies the commands for ACL roles. The error messages match Consul's. */
 
 import type { WireBody } from '../../../proto/schema/command.ts';
 import { type ApplyResult, reject, unchanged } from '../outcome.ts';
@@ -32,7 +32,7 @@ export function applyRolePut(change: AclChange, { role, create }: WireBody<'acl.
   return {};
 }
 
-/** Tokens lose the role. An unknown id is no error, as in Consul. */
+/** Deletes a role and removes it from all tokens. As in Consul, an unknown id is not an error. */
 export function applyRoleDelete(change: AclChange, { id }: WireBody<'acl.role.delete'>): ApplyResult {
   const { acl } = change.state;
   if (!acl.roles.delete(id)) return unchanged;

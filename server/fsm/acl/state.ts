@@ -12,25 +12,25 @@ import type {
 import type { Change } from '../change.ts';
 
 export interface AclState {
-  /** By accessor id. */
+  /** The tokens, by accessor id. */
   readonly tokens: Map<string, AclToken>;
   /** Accessor ids by the hash of the secret. */
   readonly accessors: Map<string, string>;
-  /** By id. */
+  /** The policies, by id. */
   readonly policies: Map<string, AclPolicy>;
-  /** By id. */
+  /** The roles, by id. */
   readonly roles: Map<string, AclRole>;
-  /** By name. */
+  /** The auth methods, by name. */
   readonly authMethods: Map<string, AclAuthMethod>;
-  /** By id. */
+  /** The binding rules, by id. */
   readonly bindingRules: Map<string, AclBindingRule>;
-  /** The number of tokens from logins: of all, and by the hash of the JWT. */
+  /** Number of tokens that were created by logins: in total, and for each JWT by its hash. */
   readonly logins: { all: number; readonly byJwt: Map<string, number> };
-  /** When a login has last deleted the expired tokens, in whole seconds of the cluster's time. */
+  /** The last time that expired tokens were deleted as part of a login, in whole seconds of cluster time. */
   cleanedClusterSecond: number;
-  /** Index of the last bootstrap; 0: none, so the next one is allowed. */
+  /** Raft index of the last ACL bootstrap; 0 if there was none, in which case a bootstrap is allowed. */
   bootstrapIndex: number;
-  /** Index of the last change of any row, at least 1. */
+  /** Raft index of the last change to any ACL row; at least 1. */
   index: number;
 }
 
@@ -38,7 +38,10 @@ export type AclChange = Change<{ acl: AclState }>;
 
 export const managementPolicyId = '00000000-0000-0000-0000-000000000001';
 
-/** Both have Consul's ids. They exist without a command, and an operator can only link other policies to the token. */
+/**
+ * The built-in management policy. Like the anonymous token below, it has the same id as in Consul and exists from the
+ * start, without a command. Operators cannot change the policy, but can link policies to the anonymous token.
+ */
 const managementPolicy: AclPolicy = {
   id: managementPolicyId,
   name: 'global-management',
@@ -113,12 +116,15 @@ export function linkedId(rows: NamedRows, { id, name }: Link): string | undefine
   return [...rows.values()].find((row) => row.name === name)?.id;
 }
 
-/** Each id once. `linkError` must have found none. */
+/**
+ * Resolves links to the ids of their policies or roles, without duplicates. Call it only after `linkError` has returned
+ * null.
+ */
 export function linkedIds(rows: NamedRows, links: readonly Link[]): string[] {
   return [...new Set(links.map((link) => linkedId(rows, link)!))];
 }
 
-/** Consul's message for the first link to a row that does not exist, or null. */
+/** Returns Consul's error message for the first link to a policy or role that does not exist, or null if all exist. */
 export function linkError(rows: NamedRows, links: readonly Link[], what: 'policy' | 'role'): string | null {
   const unknown = links.find((link) => linkedId(rows, link) === undefined);
   if (unknown === undefined) return null;
@@ -126,7 +132,7 @@ export function linkError(rows: NamedRows, links: readonly Link[], what: 'policy
   return `No such ACL ${what} with ${id === '' ? `name ${JSON.stringify(name)}` : `ID ${JSON.stringify(id)}`}`;
 }
 
-/** The tokens that a command has written, for snapshots. */
+/** Returns the tokens to save in a snapshot: all except the built-in anonymous token, as long as that is unmodified. */
 export function writtenTokens({ tokens }: AclState): AclToken[] {
   return [...tokens.values()].filter((token) => token !== anonymousToken).sort(byAccessor);
 }

@@ -1,4 +1,7 @@
-/** Tokens and policies, with the commands of roles and auth methods from their own files. The messages are Consul's. */
+/**
+ * The state machine's table for ACLs. The commands for tokens and policies are in this file; those for roles and auth
+ * methods have their own files. The error messages match Consul's.
+ */
 
 import { z } from 'zod';
 import { anonymousId } from '../../../proto/acl/access.ts';
@@ -75,14 +78,17 @@ export const aclTable = defineTable({
       load: ({ acl }, row) => putToken(acl, row),
     },
   },
-  /** A snapshot from before the first token changes nothing: it would lock out everybody. */
+  /**
+   * Replaces the ACL state with the snapshot's. A snapshot from before the first ACL change is ignored, because
+   * restoring it would lock everybody out.
+   */
   restore({ state, index }, { acl }, { shiftMs }) {
     if (acl.index === 1) return;
     for (const token of acl.tokens.values()) {
       if (token.expiresClusterMs === undefined) continue;
       putToken(acl, { ...token, expiresClusterMs: token.expiresClusterMs + shiftMs });
     }
-    // Hosts that have enrolled since the snapshot must not be locked out.
+    // Keep the tokens of enrolled hosts, so that hosts that enrolled after the snapshot are not locked out.
     for (const token of state.acl.tokens.values()) if (token.enrolled !== undefined) putToken(acl, token);
     Object.assign(state.acl, { ...acl, index });
   },
@@ -102,7 +108,7 @@ export const aclTable = defineTable({
   },
 });
 
-/** One workload must leave room for the logins of the others. */
+/** Maximum number of login tokens for one JWT, so that one workload cannot use up the limit that all logins share. */
 const tokensPerJwtMax = 100;
 
 function applyPolicyPut(change: AclChange, { policy, create }: WireBody<'acl.policy.put'>): ApplyResult {
@@ -130,7 +136,7 @@ function applyPolicyPut(change: AclChange, { policy, create }: WireBody<'acl.pol
   return {};
 }
 
-/** Tokens and roles lose the policy. An unknown id is no error, as in Consul. */
+/** Deletes a policy and removes it from all tokens and roles. As in Consul, an unknown id is not an error. */
 function applyPolicyDelete(change: AclChange, { id }: WireBody<'acl.policy.delete'>): ApplyResult {
   const { acl } = change.state;
   if (id === managementPolicyId) {
@@ -151,7 +157,11 @@ function applyPolicyDelete(change: AclChange, { id }: WireBody<'acl.policy.delet
   return {};
 }
 
-/** Those that have expired by both clocks, so that a leader whose wall clock is ahead deletes no valid ones. `created` may reuse the ids of one. */
+/**
+ * Deletes the tokens that have expired by both the wall clock and the cluster time. Both are required so that a leader
+ * whose wall clock is ahead deletes no valid token. If the new token `created` reuses the accessor id or secret of an
+ * old token, the old token only needs to have expired by the wall clock.
+ */
 function deleteExpiredTokens(change: AclChange, created: TokenInput | null): void {
   const { acl, clusterMs } = change.state;
   for (const row of acl.tokens.values()) {
@@ -159,7 +169,7 @@ function deleteExpiredTokens(change: AclChange, created: TokenInput | null): voi
     const isReplaced = row.accessorId === created?.accessorId || row.secretHash === created?.secretHash;
     if (isReplaced || (row.expiresClusterMs ?? 0) <= clusterMs) {
       removeToken(acl, row);
-      // The command can still be rejected.
+      // Mark the table as changed here, because the command may still be rejected and would then not mark it.
       change.markChanged('acl');
     }
   }
@@ -197,7 +207,8 @@ function applyLogin(change: AclChange, { token, authMethod, methodIndex, jwtHash
   if (acl.authMethods.get(authMethod)?.modifyIndex !== methodIndex) {
     return reject('BUSY', 'the auth method was changed during the login: try again');
   }
-  // That reads all tokens. For each of many logins at once, it would delay Raft.
+  // Delete expired tokens at most once per second. That scans all tokens, and would delay Raft if it ran for each of
+  // many simultaneous logins.
   const second = Math.floor(change.state.clusterMs / 1_000);
   if (second !== acl.cleanedClusterSecond) deleteExpiredTokens(change, null);
   acl.cleanedClusterSecond = second;
@@ -256,7 +267,7 @@ function store(
   acl.index = index;
 }
 
-/** An unknown token is no error, as in Consul. */
+/** Deletes a token. As in Consul, an unknown token is not an error. */
 function applyTokenDelete(change: AclChange, { accessorId }: WireBody<'acl.token.delete'>): ApplyResult {
   const { acl } = change.state;
   if (accessorId === anonymousId) {
@@ -270,8 +281,8 @@ function applyTokenDelete(change: AclChange, { accessorId }: WireBody<'acl.token
 }
 
 /**
- * Creates the first token with the management policy. With the secret of a token that has this policy already, it changes nothing,
- * so that a configured secret can be bootstrapped at every start.
+ * Creates the first token with the management policy. If a token with this secret already has that policy, the command
+ * changes nothing, so that a configured secret can be bootstrapped at every start.
  */
 function applyBootstrap(change: AclChange, { token, resetIndex }: WireBody<'acl.bootstrap'>): ApplyResult {
   const { acl } = change.state;

@@ -1,4 +1,7 @@
-/** What the catalog says about a node and its instances now. `docs/uptime.md` has these rules for users. */
+/**
+ * Derives the current health of a node and its service instances from the catalog, for the uptime history.
+ * `docs/uptime.md` describes these rules for users.
+ */
 import { isMaintenanceId, isReservedCheckId } from '../../../proto/schema/built-in-checks.ts';
 import type { CheckRow, NodeRow } from '../../../proto/schema/catalog.ts';
 import { affectsDiscovery } from '../../../proto/schema/check-labels.ts';
@@ -6,18 +9,23 @@ import { nodeMaintenance } from '../../../proto/schema/constants.ts';
 import { consulStatus } from '../../../proto/schema/consul-status.ts';
 import type { Catalog } from '../../catalog/catalog.ts';
 
-/** `failed`: the host has failed or was shut down. `down`: a check fails. `absent`: not registered. */
+/**
+ * The possible health values of a node or instance. `failed` means that the host has failed or was shut down, `down`
+ * that a check fails, and `absent` that the node or instance is not registered.
+ */
 export const healths = ['up', 'down', 'failed', 'maintenance', 'unknown', 'absent'] as const;
 export type Health = (typeof healths)[number];
 
-/** A node (`id` and `service` are '') or one of its instances. */
+/**
+ * The health of one part of a node: either the node itself (`id` and `service` are '') or one of its service instances.
+ */
 export interface PartHealth {
   readonly id: string;
   readonly service: string;
   readonly health: Health;
 }
 
-/** What the checks of a node or of one instance say. */
+/** A summary of the check statuses of a node or of one service instance. */
 interface Findings {
   isInMaintenance: boolean;
   isDown: boolean;
@@ -28,14 +36,18 @@ interface Findings {
 
 const noFindings: Readonly<Findings> = newFindings();
 
-/** The node first, then its instances by id. Not for a node that has left. */
+/**
+ * Returns the health of the node, followed by that of each service instance in the order of ids. Must not be called for
+ * a node that has left.
+ */
 export function healthOfParts(catalog: Catalog, node: NodeRow): PartHealth[] {
   const services = catalog.servicesOf(node.name);
   const ofNode = newFindings();
   ofNode.isInMaintenance = catalog.check(node.name, nodeMaintenance) !== undefined;
   const ofTarget = newFindings();
   const byService = new Map<string, Findings>();
-  // This runs for every change, and a host can have thousands of checks. They matter only for its services.
+  // Skip the checks of a host without services, since a host's checks affect only the availability of its services.
+  // This code runs for every change, and a host can have thousands of checks.
   for (const check of node.external || services.length > 0 ? catalog.unsortedChecksOf(node.name) : []) {
     const { id, serviceId, status } = check;
     if (status === 'passing' && serviceId === '' && !node.external) continue;
@@ -55,7 +67,7 @@ export function healthOfParts(catalog: Catalog, node: NodeRow): PartHealth[] {
     const hasNoResult = own.checks > 0 && own.pending === own.checks;
     return hasNoResult || all.some(({ isUnknown }) => isUnknown) ? 'unknown' : 'up';
   };
-  // Without an agent and without a check, nothing says that a node is up.
+  // An external node without checks is unknown, because neither an agent nor a check shows that it is up.
   ofTarget.isUnknown ||= ofTarget.checks === 0;
   const parts = [{ id: '', service: '', health: healthOf(node.external ? ofTarget : noFindings) }];
   for (const { id, name } of services)
@@ -67,7 +79,11 @@ function newFindings(): Findings {
   return { isInMaintenance: false, isDown: false, isUnknown: false, checks: 0, pending: 0 };
 }
 
-/** As in service discovery, but an instance that only waits for a result is not down. */
+/**
+ * Counts a check in the summary of its node or service instance (`findings`). A check counts as down if service
+ * discovery would treat it as critical. The exception is a check that is only waiting for a result, which counts as
+ * unknown.
+ */
 function add(findings: Findings, check: CheckRow, node: NodeRow): void {
   const { status } = check;
   findings.checks += 1;
@@ -80,6 +96,8 @@ function add(findings: Findings, check: CheckRow, node: NodeRow): void {
 function addToTarget(findings: Findings, { status }: CheckRow): void {
   findings.checks += 1;
   if (status === 'critical') findings.isDown = true;
-  // As long as one check has a result, that counts. Otherwise a check that rarely runs would hide the up time, but not the down time.
+  // A target (a host or URL without an agent) is unknown only if all its checks are pending or stale. If one such check
+  // were enough, a check that rarely runs would turn the target's up time into unknown time, while down time would
+  // still be counted.
   else if (status !== 'passing' && status !== 'warning') findings.pending += 1;
 }

@@ -1,6 +1,7 @@
 /**
- * The part of a track that no longer changes, in little memory. It has every period, so that the days of any time zone can be added up.
- * When there are too many, the busiest UTC days keep only their totals.
+ * Compact storage for the older part of a service's or node's uptime history, which no longer changes. The history is a
+ * list of periods with one status each. Every period is kept, so that daily totals can be computed in any time zone.
+ * When there are too many periods, the UTC days with the most periods keep only their totals.
  */
 import { z } from 'zod';
 import { decode, encode } from '../../../proto/codec.ts';
@@ -8,10 +9,17 @@ import { someBytes } from '../../../proto/schema/command.ts';
 import { joined, measure, noTotals, type Period, statuses, sum, type Totals } from './periods.ts';
 import { dayMs, keptFromRecordedMs, type RecordTime, wallOf } from './time.ts';
 
-/** Beyond the first number, periods are reduced to the second. A day keeps two: its totals, and the period that crosses midnight. */
+/**
+ * When the uptime history of a service or node exceeds `periodsMax` periods, whole days are replaced with their totals
+ * until `reducedMax` periods remain. Such a day still takes two periods: one with its totals, and one that crosses
+ * midnight.
+ */
 const periodsMax = 1_100;
 const reducedMax = 900;
-/** These stay, for the history of the last hours. */
+/**
+ * Number of the newest periods that are never reduced to daily totals, so that the history of the last hours stays
+ * exact.
+ */
 const newestKept = 90;
 
 const totalKeys = Object.keys(noTotals()) as Array<keyof Totals>;
@@ -20,9 +28,15 @@ const flapping = statuses.indexOf('flapping');
 
 export const packedPast = z
   .object({
-    /** For each period a double: its start times 8, plus the index of its status. It ends where the next one or the recent part begins. */
+    /**
+     * One 64-bit float for each period: its start time multiplied by 8, plus the index of its status. A period ends
+     * where the next period begins. The last period ends where the recent, unpacked part of the history begins.
+     */
     starts: someBytes.refine(({ length }) => length > 0 && length % startBytes === 0),
-    /** The encoded totals of the `flapping` periods; null without one. */
+    /**
+     * The encoded totals of the periods with the status `flapping`, each of which stands for many status changes that
+     * were merged; null if there is no such period.
+     */
     totals: someBytes.nullable(),
   })
   .readonly()
@@ -40,7 +54,7 @@ export const packedPast = z
   .nullable();
 export type Past = z.infer<typeof packedPast>;
 
-/** `untilRecordedMs` is the end of the last period. */
+/** Unpacks the stored periods. `untilMs` is the end of the last period. */
 export function pastPeriods(past: Past, untilRecordedMs: number): Period[] {
   if (past === null) return [];
   const rows = past.totals === null ? [] : (decode(past.totals) as number[][]);
@@ -56,7 +70,7 @@ export function pastPeriods(past: Past, untilRecordedMs: number): Period[] {
   });
 }
 
-/** Appends periods, none of them `flapping`. */
+/** Returns `past` with the periods appended. None of the new periods may have the status `flapping`. */
 export function withPeriods(past: Past, periods: readonly Period[], time: RecordTime): Past {
   const known = past?.starts ?? new Uint8Array();
   const [last] = unpacked(known.subarray(-startBytes));
@@ -68,23 +82,24 @@ export function withPeriods(past: Past, periods: readonly Period[], time: Record
   return pastOf(pastPeriods(longer, periods.at(-1)!.untilMs), time);
 }
 
-/** Drops what is too old, and reduces the rest if it is too much. */
+/** Packs periods for storage. Drops the periods that are too old, and reduces the rest if there are too many. */
 export function pastOf(all: readonly Period[], time: RecordTime): Past {
   const keptRecordedMs = keptFromRecordedMs(time);
-  // An incident that is open at the start needs its earlier periods to be measured.
+  // Compute the totals before dropping old periods. An incident may span the cutoff, and its full length can only be
+  // computed with the old periods.
   const kept = measure(joined(all)).filter(({ untilMs }) => untilMs > keptRecordedMs);
   const periods = kept.length <= reducedMax ? kept : reduced(kept, time);
   if (periods.length === 0) return null;
   const rows = periods.flatMap(({ status, totals }) =>
     status === 'flapping' ? [totalKeys.map((key) => totals[key])] : [],
   );
-  // A copy, because the codec returns a part of a larger buffer.
+  // Copy the encoded bytes, because the codec returns a view that would keep a larger buffer in memory.
   return { starts: packed(periods), totals: rows.length === 0 ? null : new Uint8Array(encode(rows)) };
 }
 
 function reduced(periods: ReturnType<typeof measure>, time: RecordTime): typeof periods {
   const dayOf = (atRecordedMs: number) => Math.floor(wallOf(time, atRecordedMs) / dayMs);
-  // Neighbors that are wholly within the same day.
+  // Group the consecutive periods that lie entirely within the same UTC day.
   const groups: Array<{ readonly day: number | null; periods: typeof periods }> = [];
   for (const [at, period] of periods.entries()) {
     const first = dayOf(period.fromMs);
@@ -100,11 +115,15 @@ function reduced(periods: ReturnType<typeof measure>, time: RecordTime): typeof 
     const { totals } = sum(group.periods, fromMs, untilMs);
     group.periods = [{ fromMs, untilMs, status: 'flapping', totals }];
   }
-  // There are more only if long gaps have kept more than the promised days.
+  // There can still be too many periods if long gaps in the recording have caused more days to be kept than the
+  // retention time requires. In that case, drop the oldest periods.
   return groups.flatMap((group) => group.periods).slice(-reducedMax);
 }
 
-/** Copies what a snapshot has brought: its bytes are parts of a much larger buffer. */
+/**
+ * Copies a `Past` that was loaded from a snapshot, because its byte arrays are views that would keep a much larger
+ * buffer in memory.
+ */
 export function loadedPast(past: Past): Past {
   return past && { starts: new Uint8Array(past.starts), totals: past.totals && new Uint8Array(past.totals) };
 }

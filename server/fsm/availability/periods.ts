@@ -1,7 +1,13 @@
-/** Periods of one status, and what they add up to: times, incidents and recoveries. All lengths are in milliseconds. */
+/**
+ * Defines a period of the uptime history, which is a span of time with one status. Also computes totals from periods:
+ * up and down time, incidents and recoveries. All lengths are in milliseconds.
+ */
 import type { Gap } from './time.ts';
 
-/** `failed` is `down` because of the hosts. `flapping` changed so often that only its totals are kept. Stored by their index. */
+/**
+ * The statuses that a period can have. `failed` means down because the hosts are down. `flapping` marks a span that
+ * changed so often that only its totals are kept. Snapshots store a status as its index in this list.
+ */
 export const statuses = [
   'up',
   'degraded',
@@ -14,23 +20,29 @@ export const statuses = [
 ] as const;
 export type Status = (typeof statuses)[number];
 
-/** An incident begins when the status is down, and ends when it is up or degraded again. Only its down time counts as its length. */
+/**
+ * The totals of one or more periods of the uptime history. An incident begins when the status becomes down, and ends
+ * when the status is up or degraded again. Only down time counts toward the length of an incident.
+ */
 export interface Totals {
-  /** Without `degradedMs`. */
+  /** Time with the status `up`, not including `degradedMs`. */
   upMs: number;
   degradedMs: number;
   downMs: number;
   maintenanceMs: number;
   unknownMs: number;
-  /** Number of incidents that began. */
+  /** Number of incidents that began within these periods. */
   began: number;
-  /** 1 if some of the down time belongs to an incident that began earlier. */
+  /** 1 if some of the down time belongs to an incident that began before these periods, and otherwise 0. */
   continued: number;
-  /** Number of incidents that ended with a recovery, the sum of their whole lengths, and the longest. */
+  /**
+   * Number of incidents that ended with a recovery. `recoveryMs` is the sum of their full lengths, and `longestMs` is
+   * the greatest of those lengths.
+   */
   recovered: number;
   recoveryMs: number;
   longestMs: number;
-  /** Length so far of the incident that is open at the end; 0 without one. */
+  /** Down time so far of the incident that is still open at the end of these periods; 0 if no incident is open. */
   openMs: number;
 }
 
@@ -38,7 +50,7 @@ export interface Period {
   readonly fromMs: number;
   readonly untilMs: number;
   readonly status: Status;
-  /** Always there for `flapping`. */
+  /** The totals of this period. Always set if the status is `flapping`. */
   readonly totals?: Readonly<Totals> | undefined;
 }
 
@@ -46,7 +58,10 @@ export interface MeasuredPeriod extends Period {
   readonly totals: Readonly<Totals>;
 }
 
-/** As for problems, a crash loop whose instances are registered again within this time is one incident. */
+/**
+ * How long a service or node can be unregistered without ending its open incident. If a crashing instance keeps
+ * registering again within this time, the whole crash loop counts as one incident.
+ */
 const absentMsMax = 5 * 60_000;
 
 export function noTotals(): Totals {
@@ -65,7 +80,7 @@ export function noTotals(): Totals {
   };
 }
 
-/** Joins neighbors with the same status, and leaves out empty periods. */
+/** Merges adjacent periods that have the same status, and drops empty periods. */
 export function joined(periods: readonly Period[]): Period[] {
   const result: Period[] = [];
   for (const period of periods) {
@@ -79,8 +94,9 @@ export function joined(periods: readonly Period[]): Period[] {
 }
 
 /**
- * Makes the time in gaps unknown, unless it is known that the status was down: a host had failed and was not seen again, or an agent has
- * reported later that a failure began or ended in the gap. The result has `down` for `failed`.
+ * Marks the time in `gaps`, during which no leader was recording, as unknown. Down time in a gap is kept if it is
+ * certain: a host had failed and was not seen again, or an agent reported later that a failure began or ended in the
+ * gap. Maintenance and `absent` are kept too. In the result, `failed` is replaced by `down`.
  */
 export function withGaps(periods: readonly Period[], gaps: readonly Gap[]): Period[] {
   const result: Period[] = [];
@@ -102,7 +118,10 @@ export function withGaps(periods: readonly Period[], gaps: readonly Gap[]): Peri
   return joined(result);
 }
 
-/** Gives each period its totals. Pass all periods: an incident can be open since any earlier one. */
+/**
+ * Computes the totals of each period. Pass the whole history, because an open incident may have begun in any earlier
+ * period.
+ */
 export function measure(periods: readonly Period[]): MeasuredPeriod[] {
   let openMs = 0;
   return periods.map(({ fromMs, untilMs, status, totals: stored }) => {
@@ -131,7 +150,10 @@ function totalsOf(status: Status, lengthMs: number, openMs: number): Totals {
   return totals;
 }
 
-/** `isEstimated`: one of the two times is within a `flapping` period, which then counts by its share. */
+/**
+ * Adds up the totals between `sinceMs` and `endMs`. A `flapping` period stores only its totals. If such a period lies
+ * only partly in the range, a proportional share of its totals is counted, and `isEstimated` is true.
+ */
 export function sum(
   periods: readonly MeasuredPeriod[],
   sinceMs: number,
@@ -153,7 +175,7 @@ export function sum(
     all.maintenanceMs += Math.round(totals.maintenanceMs * share);
     all.unknownMs += Math.round(totals.unknownMs * share);
     all.openMs = totals.openMs;
-    // A recovery is at the start of its period.
+    // A recovery happens at the start of its period, so it does not count if that start is before `sinceMs`.
     const recovered = isFlapping ? Math.round(totals.recovered * share) : totals.recovered;
     if (recovered === 0 || (!isFlapping && fromMs < sinceMs)) continue;
     all.recovered += recovered;
@@ -163,7 +185,7 @@ export function sum(
   return { totals: all, isEstimated };
 }
 
-/** Index of the first period that ends after this time. */
+/** Returns the index of the first period that ends after `atMs`. */
 function firstAfter(periods: readonly Period[], atMs: number): number {
   let low = 0;
   let high = periods.length;

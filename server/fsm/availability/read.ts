@@ -1,4 +1,7 @@
-/** Reads the recorded availability. The history, the report and both web pages use only this, so they agree. */
+/**
+ * Reads the stored uptime history. The history of a single service or node, the availability report and both web pages
+ * all use this module, so their numbers agree.
+ */
 import type { Access } from '../../../proto/acl/access.ts';
 import { ExpectedError } from '../../../proto/errors.ts';
 import type {
@@ -17,15 +20,15 @@ import { Subject } from './subject.ts';
 import { advance, keptFromRecordedMs, type RecordTime, wallOf, withGap } from './time.ts';
 import { statusNow, type Track } from './track.ts';
 
-/** The moment of a read, by the clocks of this server. */
+/** The time at which availability is read, according to this server's clocks. */
 export interface Now {
   readonly wallMs: number;
   readonly clusterMs: number;
-  /** Unix milliseconds; null while there is a leader. */
+  /** Since when the cluster has had no leader, in Unix milliseconds; null while there is a leader. */
   readonly leaderlessSinceWallMs: number | null;
 }
 
-/** Days and incidents in one answer. */
+/** Maximum total number of days and incidents in one report. */
 const detailsMax = 100_000;
 
 const apiStatuses: Readonly<Record<Status, string>> = {
@@ -63,7 +66,8 @@ export function readAvailability(
     fromWallMs: period.fromMs,
     status: apiStatuses[period.status],
   }));
-  // A change of this millisecond has no period yet.
+  // Append the current status explicitly. If the status changed in this very millisecond, its period has length zero
+  // and is missing from `subject.periods`.
   if (isKnown) all.push({ fromWallMs: untilWallMs, status });
   const changes = all.filter((period, at) => period.status !== (all[at - 1]?.status ?? ''));
   const spans = changes
@@ -79,13 +83,16 @@ export function readAvailability(
   };
 }
 
-/** Has the services and nodes that `access` may read and that were registered at some time of the period. Throws BAD_REQUEST. */
+/**
+ * Builds the availability report. It covers the services and nodes that `access` may read and that were registered at
+ * some time in the period. Throws BAD_REQUEST if the report would be too large.
+ */
 export function* readReport(
   current: () => readonly [AvailabilityState, Now],
   query: ReportQuery,
   access: Access,
 ): Work<ReportAnswer> {
-  // The work may begin later than it was asked for.
+  // Fetch the state and time only here, because this generator may start running some time after the request.
   const [state, now] = current();
   const time = timeAt(state, now);
   const recordedSinceWallMs = wallOf(time, Math.max(time.sinceRecordedMs, keptFromRecordedMs(time)));
@@ -93,7 +100,7 @@ export function* readReport(
   const { sinceWallMs, dayStartsWallMs } = query;
   const untilWallMs = Math.min(query.untilWallMs ?? nowWallMs, nowWallMs);
   const kinds = subjectKinds.filter((kind) => query.kind === '' || query.kind === kind);
-  // Copied in one step: commands are applied between the later ones.
+  // Copy all lists before the first `yield`, because Raft commands can change the maps while this generator is paused.
   const lists = kinds.map((kind) => {
     const { present, removed } = state.tracks[kind];
     return { kind, tracks: [...present, ...removed] };
@@ -131,7 +138,10 @@ export function* readReport(
 
 const tooMany = `The report would have more than ${detailsMax} days and incidents: choose fewer names or a shorter period`;
 
-/** The service of the servers has a row only if it is asked for. */
+/**
+ * Returns the filter for the names that the query asks for. The servers' own `consul` service is included only if the
+ * query names it.
+ */
 function selectionOf({ names, text }: ReportQuery): (kind: string, name: string) => boolean {
   const wanted = new Set(names);
   const part = text.trim().toLowerCase();

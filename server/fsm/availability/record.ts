@@ -1,4 +1,7 @@
-/** Records the availability of nodes and services while commands change the catalog. It needs no command of its own. */
+/**
+ * Records the availability of nodes and services as a side effect of the commands that change the catalog. Availability
+ * has no Raft command of its own.
+ */
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import type { CatalogChanges } from '../../catalog/catalog.ts';
 import type { Change } from '../change.ts';
@@ -10,12 +13,18 @@ import { emptyTrack, type Move, withMinimum, withMove } from './track.ts';
 
 export type RecordChange = Change<AvailabilityState & Pick<ProblemsState, 'absentNodes'>>;
 
-/** An absence that is reported late corrects only so many changes of each instance. */
+/**
+ * Number of recent health changes kept for each service instance. When the servers learn only afterwards that a node
+ * was down, they can correct the uptime history only as far back as these changes reach.
+ */
 const changesMax = 6;
 
-/** Call it after each command, when the problems are up to date. */
+/**
+ * Records the availability changes that a command has caused. Call it after each command, once the problems have been
+ * updated.
+ */
 export function recordChanges(change: RecordChange, { nodes, services }: CatalogChanges): void {
-  // The first entry of a cluster can be a change of its members, which has no time.
+  // The first Raft entry of a cluster can be a membership change, which carries no timestamp.
   if (change.wallMs === 0) return;
   timeOf(change);
   const newest = new Map<string, HealthEvent>();
@@ -24,7 +33,8 @@ export function recordChanges(change: RecordChange, { nodes, services }: Catalog
     const exit = newest.get(Node);
     if (Cause === 'late' && (Kind === 'node.recovered' || Kind === 'node.joined') && exit !== undefined)
       recordAbsence(change, Node, Date.parse(exit.ObservedAt), Date.parse(event.ObservedAt));
-    // Retiring a node that has left changes no row.
+    // When a node that has already left is retired (no longer expected back), the catalog does not change. The loop
+    // over the changed `nodes` below would miss that node, so record it here.
     if (Kind === 'node.retired') recordNode(change, Node, change.wallMs);
     if (event.ObservedAt !== '') newest.set(Node, event);
   }
@@ -35,12 +45,15 @@ export function recordChanges(change: RecordChange, { nodes, services }: Catalog
   for (const name of services) recordMinimum(change, name);
 }
 
-/** The servers have had no leader since this time, in Unix milliseconds. */
+/** Records in the uptime history that the cluster had no leader from `sinceMs` (Unix milliseconds) until now. */
 export function recordLeaderless(change: RecordChange, sinceWallMs: number): void {
   change.state.recordTime = withGap(timeOf(change), recordedOf(change, sinceWallMs));
 }
 
-/** Records what the catalog has for a node now. `observedWallMs`: when that became true, in Unix milliseconds. */
+/**
+ * Records the current health of a node and its instances, as the catalog shows it. `observedWallMs` is when that health
+ * began, in Unix milliseconds.
+ */
 export function recordNode(change: RecordChange, node: string, observedWallMs: number): void {
   const { countedNodes, absentNodes } = change.state;
   const known = countedNodes.get(node);
@@ -75,7 +88,11 @@ export function recordNode(change: RecordChange, node: string, observedWallMs: n
   else countedNodes.set(node, { state, changedRecordedMs: atRecordedMs, parts });
 }
 
-/** A share such as `50%` needs no record: fewer are healthy only if some are down. */
+/**
+ * Stores the service's `min_passing` in its uptime history, if the setting is a number of instances. A percentage such
+ * as `50%` need not be stored. A service can fall below a percentage only when instances are down, and it then counts
+ * as degraded anyway.
+ */
 export function recordMinimum(change: RecordChange, name: string): void {
   const { present } = change.state.tracks.service;
   const known = present.get(name);
@@ -88,13 +105,18 @@ export function recordMinimum(change: RecordChange, name: string): void {
 
 const wholeNode = { id: '', service: '' };
 
-/** A host that is expected back has lost its rows, but its instances still count. */
+/**
+ * Returns the health of a node or instance while its host is shut down but expected back. The catalog no longer lists
+ * the instances, but they count as failed unless they were in maintenance.
+ */
 function whileAbsent(part: Part): PartHealth {
   const { id, service } = part;
   return { id, service, health: healthOf(part) === 'maintenance' ? 'maintenance' : 'failed' };
 }
 
-/** The node was away between two times in Unix milliseconds, and has returned. */
+/**
+ * Records afterwards that a node was down from `goneWallMs` until it returned at `returnedWallMs`, both in Unix milliseconds.
+ */
 function recordAbsence(change: RecordChange, node: string, goneWallMs: number, returnedWallMs: number): void {
   const known = change.state.countedNodes.get(node);
   const [sinceMs, endRecordedMs] = [recordedOf(change, goneWallMs), recordedOf(change, returnedWallMs)];
@@ -150,13 +172,16 @@ function healthOf({ changes }: Part): Health {
   return changes.at(-1)![1];
 }
 
-/** The time of this command. */
+/** Advances the clock of the uptime history (see `time.ts`) to the time of this command, and returns that clock. */
 function timeOf({ state, wallMs }: RecordChange): RecordTime {
   state.recordTime = advance(state.recordTime, wallMs, state.clusterMs);
   return state.recordTime;
 }
 
-/** Converts Unix milliseconds of this leader's clock. The result is within the time that this cluster has recorded. */
+/**
+ * Converts a time on this leader's wall clock (Unix milliseconds) to the clock of the uptime history (see `time.ts`).
+ * The result is never in the future, and never before this cluster began recording.
+ */
 function recordedOf(change: RecordChange, atWallMs: number): number {
   const { nowRecordedMs, ownSinceRecordedMs } = timeOf(change);
   return Math.max(ownSinceRecordedMs, nowRecordedMs - Math.max(0, Math.round(change.wallMs - atWallMs)));

@@ -1,6 +1,7 @@
 /**
- * Merges the availability of a snapshot that an operator restores. What this cluster has recorded itself stays, so an older snapshot
- * of it changes nothing. That of another cluster adds the time before this one began, and the time in between is unknown.
+ * Merges the uptime history from a snapshot that an operator restores into the current history. Whatever this cluster
+ * has recorded itself is kept, so an older snapshot of the same cluster changes nothing. A snapshot of another cluster
+ * adds the history from before this cluster began, and the time between the two histories counts as unknown.
  */
 import type { RestoreContext } from '../table.ts';
 import { pastOf, pastPeriods, withPeriods } from './past.ts';
@@ -17,7 +18,8 @@ export function restoreAvailability(
   { isSameLog }: RestoreContext,
 ): void {
   const { state, catalog, wallMs } = change;
-  // A restore can raise the time of the cluster, which is no jump of the wall clock.
+  // A restore can move the cluster time forward. `advance` would see that cluster time and wall clock disagree, and
+  // conclude that the wall clock has jumped. So pass it a cluster time that has moved exactly as far as the wall clock.
   const before = state.recordTime;
   const passed = advance(before, wallMs, before === null ? 0 : before.clusterMs + wallMs - before.wallMs);
   const time = { ...passed, clusterMs: state.clusterMs };
@@ -51,7 +53,8 @@ function addEarlier(
       const own = trackOf(tracks, name) ?? emptyTrack(removedRecordedMs);
       const missed = row.missed && ([recordedOf(row.missed[0]), recordedOf(row.missed[1])] as const);
       const untilMs = Math.min(endRecordedMs, own.recent[0]![0]);
-      // The usual case must not unpack a year of every node in one command.
+      // In the usual case, reuse the snapshot's packed history as it is. Unpacking a year of history for every node
+      // would take too long for one command.
       const isPastTaken =
         savedTime.aheadMs === 0 && shiftMs === 0 && own.past === null && row.recent[0]![0] < untilMs;
       const earlier = wallPeriods(isPastTaken ? { ...row, past: null } : row, savedTime).map((period) => ({
@@ -66,7 +69,10 @@ function addEarlier(
   }
 }
 
-/** The past of `own`, with the time before `endRecordedMs` from `earlier`. */
+/**
+ * Returns the older periods of this cluster's uptime history (`own`), with everything before `endRecordedMs` replaced by the
+ * snapshot's periods (`earlier`).
+ */
 function withEarlier(own: Track, earlier: readonly Period[], endRecordedMs: number): Period[] {
   const [recentRecordedMs] = own.recent[0]!;
   const taken = earlier
@@ -81,7 +87,10 @@ function withEarlier(own: Track, earlier: readonly Period[], endRecordedMs: numb
   return joined([...taken, between, ...kept]);
 }
 
-/** Of a part of a `flapping` period, nothing is known. */
+/**
+ * Cuts a period to the given span. A partial `flapping` period becomes `unknown`, because only the totals of the whole
+ * period are stored.
+ */
 function clipped(period: Period, fromMs: number, untilMs: number): Period {
   if (fromMs === period.fromMs && untilMs === period.untilMs) return period;
   return { fromMs, untilMs, status: period.status === 'flapping' ? 'unknown' : period.status };

@@ -5,7 +5,10 @@ import { healths } from './health.ts';
 import { keptFromRecordedMs, type RecordTime } from './time.ts';
 import { statusNow, type Track } from './track.ts';
 
-/** The node itself (`id` and `service` are '') or an instance, with its newest changes: the oldest first, in recorded time. */
+/**
+ * The latest health changes of the node itself (`id` and `service` are '') or of one service instance, oldest first.
+ * Their times are on the clock of the uptime history (see `time.ts`).
+ */
 const part = z
   .object({
     id: z.string(),
@@ -18,36 +21,46 @@ const part = z
   .readonly();
 export type Part = z.infer<typeof part>;
 
-/** What a node has added to the counts of the tracks. */
+/** The health of a node and its service instances as it was last entered into the uptime histories. */
 export const countedNode = z
   .object({
-    /** Its state in the catalog. */
+    /** The node's state in the catalog, such as `alive`. */
     state: z.string(),
-    /** Recorded time of its last change. No later change is dated before it. */
+    /**
+     * Time of the node's last change, on the clock of the uptime history. A change that is reported later is never
+     * dated before this time.
+     */
     changedRecordedMs: z.int(),
     parts: z.array(part).readonly(),
   })
   .readonly();
 export type CountedNode = z.infer<typeof countedNode>;
 
-/** By name. */
+/** The availability histories of all services, or of all nodes, by name. */
 export interface Tracks {
   readonly present: Map<string, Track>;
-  /** In the order of their removal. */
+  /** The histories of the services or nodes that are no longer registered, in the order of their removal. */
   readonly removed: Map<string, Track>;
-  /** Recorded time up to which removed ones were forgotten early; 0 if none was. */
+  /**
+   * When more than `removedMax` services or nodes have been removed, the oldest of their histories are deleted early.
+   * This field is the time at which the most recent of those services or nodes was removed; 0 if no history was deleted
+   * early.
+   */
   forgottenRecordedMs: number;
 }
 
 export interface AvailabilityState {
-  /** Null before the first command. */
+  /** The clock by which availability is recorded; null before the first command. */
   recordTime: RecordTime | null;
   readonly tracks: Readonly<Record<SubjectKind, Tracks>>;
   readonly countedNodes: Map<string, CountedNode>;
 }
 
 export const subjectKinds = ['service', 'node'] as const;
-/** Of services, and again of nodes. With more, the one that was removed first is forgotten. */
+/**
+ * Maximum number of removed services, and separately of removed nodes, whose history is kept. Beyond that, the history
+ * that was removed first is deleted.
+ */
 export const removedMax = 10_000;
 
 export function emptyAvailability(): AvailabilityState {

@@ -1,18 +1,25 @@
-/** The figures, days and incidents of one service or node. All times are Unix milliseconds. */
+/**
+ * Computes the availability figures, daily totals and incidents of one service or node. All times are Unix
+ * milliseconds.
+ */
 import type { AvailabilityFigures, Incident } from '../../../proto/rpc.ts';
 import { pastPeriods } from './past.ts';
 import { joined, type MeasuredPeriod, measure, type Period, sum } from './periods.ts';
 import { keptFromRecordedMs, type RecordTime, wallOf } from './time.ts';
 import { recentPeriods, type Track } from './track.ts';
 
-/** All periods until now. */
+/**
+ * Returns all periods in the uptime history of one service or node up to now, with their times converted to Unix
+ * milliseconds.
+ */
 export function wallPeriods({ past, recent }: Track, time: RecordTime): Period[] {
   const periods = pastPeriods(past, recent[0]![0]).concat(recentPeriods(recent, time.nowRecordedMs, time));
   if (time.aheadMs === 0) return joined(periods);
   const converted = periods.map((period) => {
     const [fromMs, untilMs] = [wallOf(time, period.fromMs), wallOf(time, period.untilMs)];
     const { status, totals } = period;
-    // Totals may have been added up before a jump of the clock was undone.
+    // Stored totals may include unknown time from a forward clock jump that was corrected later. Subtract that time,
+    // since it never existed.
     const undoneMs = period.untilMs - period.fromMs - (untilMs - fromMs);
     const unknownMs = Math.max(0, (totals?.unknownMs ?? 0) - undoneMs);
     return { fromMs, untilMs, status, totals: totals && { ...totals, unknownMs } };
@@ -22,7 +29,9 @@ export function wallPeriods({ past, recent }: Track, time: RecordTime): Period[]
 
 export class Subject {
   readonly periods: readonly MeasuredPeriod[];
-  /** Older periods may or may not have been deleted, so they never count. */
+  /**
+   * Start of the retention period. Older periods are never counted, because they may or may not have been deleted yet.
+   */
   readonly keptWallMs: number;
   readonly #missed: readonly number[];
 
@@ -52,7 +61,7 @@ export class Subject {
     };
   }
 
-  /** Of the days that have begun. */
+  /** Returns the figures of each day in `startsWallMs` that begins before `untilMs`. */
   days(startsWallMs: readonly number[], untilWallMs: number): AvailabilityFigures[] {
     return startsWallMs
       .filter((startWallMs) => startWallMs < untilWallMs)
@@ -61,7 +70,10 @@ export class Subject {
       );
   }
 
-  /** Those with down time between the two times, each with its whole length. Those within `flapping` periods are missing. */
+  /**
+   * Returns the incidents that have down time between `sinceWallMs` and `untilMs`, each with its full length. Incidents
+   * within `flapping` periods are missing, because such periods store only totals.
+   */
   incidents(sinceWallMs: number, untilWallMs: number): Incident[] {
     const found: Incident[] = [];
     let open: { fromWallMs: number; downMs: number; isWanted: boolean } | null = null;

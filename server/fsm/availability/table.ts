@@ -1,4 +1,7 @@
-/** The recorded availability of services and nodes. Its rules are in `server/fsm/availability/`. No query waits for it, so its index stays. */
+/**
+ * The state machine's table for the recorded availability of services and nodes. The rules are in
+ * `server/fsm/availability/`. Changes do not raise the table's index, because no blocking query waits for it.
+ */
 import { z } from 'zod';
 import { subjectKind } from '../../../proto/schema/rpc/availability.ts';
 import type { Change } from '../change.ts';

@@ -1,38 +1,60 @@
 /**
- * The time in which availability is recorded. It follows the leader's wall clock, but never goes back, so a wrong clock changes no
- * recorded period. Jumps of the wall clock are found by comparing it with the time of the cluster, and only change how recorded times are shown.
+ * Defines "recorded time", the clock by which availability is recorded. It follows the leader's wall clock but never
+ * goes back, so a wrong wall clock cannot change a recorded period. Jumps of the wall clock are detected by comparing
+ * it with the cluster time, and affect only how recorded times are displayed.
  */
 import { z } from 'zod';
 import { availabilityDays } from '../../../proto/schema/constants.ts';
 
 export const dayMs = 86_400_000;
-/** The clocks of two leaders differ a little, and an ordinary election takes less. */
+/**
+ * Clock jumps and leaderless times shorter than this are ignored. The clocks of two leaders always differ a little, and
+ * an ordinary election takes less time.
+ */
 const toleranceMs = 5_000;
-/** With more, the shortest is forgotten. */
+/**
+ * Maximum number of stored gaps (spans of time in which no leader was recording uptime). Beyond that, the shortest gap
+ * is forgotten.
+ */
 const gapsMax = 1_000;
 
-/** A time that no leader has seen. `isUndone`: the wall clock jumped over it and was set back, so this time did not exist. */
+/**
+ * A span of time in which no leader was recording uptime. `isUndone` means that the span never existed: the wall clock
+ * jumped over it and was later set back.
+ */
 const gap = z.object({ fromRecordedMs: z.int(), untilRecordedMs: z.int(), isUndone: z.boolean() }).readonly();
 export type Gap = z.infer<typeof gap>;
 
 export const recordTime = z
   .object({
-    /** Recorded time of the newest command, and its two other times. */
+    /**
+     * Time of the newest command on the clock of the uptime history, which never goes back. `wallMs` and `clusterMs`
+     * are the wall clock time and the cluster time of the same command.
+     */
     nowRecordedMs: z.int(),
     wallMs: z.int(),
     clusterMs: z.number(),
-    /** How far the wall clock was set back in total. */
+    /**
+     * How far the clock of the uptime history is ahead of the wall clock. That clock never goes back, so this is the
+     * total by which the wall clock was set back.
+     */
     aheadMs: z.int(),
-    /** Start of the record, and of the part that this cluster has recorded itself. They differ after a restore. */
+    /**
+     * Start of the whole uptime history. `ownSinceRecordedMs` is the start of the part that this cluster has recorded itself.
+     * The two differ after restoring another cluster's snapshot.
+     */
     sinceRecordedMs: z.int(),
     ownSinceRecordedMs: z.int(),
-    /** Oldest first, without overlaps. */
+    /** The spans of time in which no leader was recording uptime, oldest first and without overlaps. */
     gaps: z.array(gap).readonly(),
   })
   .readonly();
 export type RecordTime = z.infer<typeof recordTime>;
 
-/** The time at a later moment. `time` is null before the first command. */
+/**
+ * Advances the clock of the uptime history to the given wall clock and cluster times, and handles jumps of the wall
+ * clock. `time` is null before the first command.
+ */
 export function advance(time: RecordTime | null, exactWallMs: number, clusterMs: number): RecordTime {
   const wallMs = Math.floor(exactWallMs);
   if (time === null)
@@ -55,7 +77,10 @@ export function advance(time: RecordTime | null, exactWallMs: number, clusterMs:
   return { nowRecordedMs, wallMs, clusterMs, aheadMs, sinceRecordedMs, ownSinceRecordedMs, gaps };
 }
 
-/** No server ran, or the clock was set. If it had been set back before, this corrects it. */
+/**
+ * Handles a forward jump of the wall clock, which means that no server was running or that someone set the clock. The
+ * skipped time is stored as a gap in the uptime history, except for the part that corrects an earlier backward jump.
+ */
 function jumpForward(time: RecordTime, jumpMs: number, wallMs: number): RecordTime {
   const setBackMs = time.aheadMs - undoneAfter(time.gaps, Number.NEGATIVE_INFINITY);
   const correctedMs = jumpMs >= setBackMs - toleranceMs ? setBackMs : 0;
@@ -67,7 +92,11 @@ function jumpForward(time: RecordTime, jumpMs: number, wallMs: number): RecordTi
   );
 }
 
-/** Undoes the forward jump that this one corrects. Without one, the clock was always ahead or is wrong now: the whole record moves with it. */
+/**
+ * Handles a backward jump of the wall clock. If it corrects an earlier forward jump, the gap that the forward jump left
+ * in the uptime history is marked as undone. Otherwise the clock either was always ahead or is wrong now, and the whole
+ * history shifts back with the clock.
+ */
 function jumpBack(time: RecordTime, backMs: number, wallMs: number): RecordTime {
   const at = time.gaps.findLastIndex(({ fromRecordedMs, untilRecordedMs, isUndone }) => {
     const restMs = untilRecordedMs - fromRecordedMs - backMs;
@@ -89,7 +118,10 @@ function jumpBack(time: RecordTime, backMs: number, wallMs: number): RecordTime 
   };
 }
 
-/** Adds a gap from this recorded time until now, unless it is very short. */
+/**
+ * Marks the time from `sinceRecordedMs` until now as a gap in which no uptime was recorded, unless that time is shorter than
+ * `toleranceMs`. `sinceRecordedMs` is on the clock of the uptime history.
+ */
 export function withGap(time: RecordTime, sinceRecordedMs: number): RecordTime {
   if (time.nowRecordedMs - sinceRecordedMs < toleranceMs) return time;
   const keptRecordedMs = keptFromRecordedMs(time);
@@ -115,16 +147,20 @@ export function withGap(time: RecordTime, sinceRecordedMs: number): RecordTime {
   return { ...time, gaps };
 }
 
-/** What has ended before this recorded time may be deleted. Gaps do not count, so a clock that jumps forward deletes nothing. */
+/**
+ * Returns the start of the retention period on the clock of the uptime history. Data that ended earlier may be deleted.
+ * Gaps in the recording do not count toward the retention, so a wall clock that jumps forward causes no data to be
+ * deleted.
+ */
 export function keptFromRecordedMs({ nowRecordedMs, gaps }: RecordTime): number {
-  // The first day must be whole in every time zone.
+  // Keep one extra day, so that the oldest day is complete in every time zone.
   let fromRecordedMs = nowRecordedMs - (availabilityDays + 1) * dayMs;
   for (const each of gaps.toReversed())
     if (each.untilRecordedMs > fromRecordedMs) fromRecordedMs -= each.untilRecordedMs - each.fromRecordedMs;
   return fromRecordedMs;
 }
 
-/** Converts a recorded time to Unix milliseconds. */
+/** Converts a time on the clock of the uptime history to Unix milliseconds. */
 export function wallOf({ aheadMs, gaps }: RecordTime, atRecordedMs: number): number {
   return aheadMs === 0 ? atRecordedMs : atRecordedMs - aheadMs + undoneAfter(gaps, atRecordedMs);
 }

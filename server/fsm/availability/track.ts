@@ -1,10 +1,12 @@
 /**
- * The recorded availability of one service or node. A node is like a service with one instance.
+ * A track is the recorded availability history of one service or node. A node is treated like a service with one
+ * instance.
  *
- *     past (statuses, and daily totals where they changed too often) ──▶ recent (instances counted by their health) ──▶ now
+ *   past (statuses, and daily totals where they changed too often) ──▶ recent (instances counted by their health) ──▶ now
  *
- * The recent part has counts, because agents report late and in any order: a change of one instance moves it to another count
- * from the time at which it happened. All times are recorded times (`time.ts`).
+ * The recent part stores the number of instances with each health instead of a status, because agents report late and
+ * in any order. A late report moves one instance from one count to another, starting at the time when the change
+ * happened. All times are recorded times (`time.ts`).
  */
 import { z } from 'zod';
 import { type Health, healths } from './health.ts';
@@ -12,7 +14,10 @@ import { packedPast, withPeriods } from './past.ts';
 import { type Period, type Status, withGaps } from './periods.ts';
 import type { RecordTime } from './time.ts';
 
-/** Applies from its time until the next one: the time, the instances in the order of `healths`, and `min_passing`. */
+/**
+ * One row in the recent part of an uptime history: a start time, the number of instances with each health (up, down and
+ * so on, in the order of `healths`), and the service's `min_passing`. A row applies until the next row starts.
+ */
 const counts = z.tuple([z.int(), z.int(), z.int(), z.int(), z.int(), z.int(), z.int()]).readonly();
 type Counts = z.infer<typeof counts>;
 const minimumColumn = 6;
@@ -21,33 +26,43 @@ export const track = z
   .object({
     past: packedPast,
     recent: z.array(counts).min(1).readonly(),
-    /** From the first to the last time for which a change came too late to be recorded. */
+    /** The span of time for which changes were reported too late to be recorded; null if that never happened. */
     missed: z.tuple([z.int(), z.int()]).readonly().nullable(),
   })
   .readonly();
 export type Track = z.infer<typeof track>;
 
-/** Old counts move to the past when there are this many, and newer ones only beyond `recentMax`. */
+/**
+ * An uptime history has a `recent` part, which late reports from agents can still correct, and a packed `past` part.
+ * Rows move from `recent` to `past` once this many are too old to expect a correction. Newer rows move only when
+ * `recent` has more than `recentMax` rows.
+ */
 const oldMax = 16;
 const recentMax = 128;
 const removedAtOnce = 32;
-/** How long changes are expected after they happened, or after a leader was elected. */
+/**
+ * How long after a health change an agent may still be expected to report it. If the cluster was without a leader, the
+ * time counts from the election of the new leader.
+ */
 const lateMs = 10 * 60_000;
 
-/** Without instances from this time on. */
+/** Creates the uptime history of a service or node, starting at `fromMs` with no instances. */
 export function emptyTrack(fromRecordedMs: number): Track {
   return { past: null, recent: [[fromRecordedMs, 0, 0, 0, 0, 0, 0]], missed: null };
 }
 
 export interface Move {
   readonly fromRecordedMs: number;
-  /** Infinity for a change that lasts. */
+  /** End of the span that the change applies to; Infinity if the new health still applies. */
   readonly untilRecordedMs: number;
   readonly before: Health;
   readonly after: Health;
 }
 
-/** One instance had another health than recorded. */
+/**
+ * Returns a copy of the uptime history in which one instance has the health `after` instead of `before`, from `fromMs`
+ * to `untilMs`.
+ */
 export function withMove(
   known: Track,
   { fromRecordedMs, untilRecordedMs, before, after }: Move,
@@ -59,7 +74,11 @@ export function withMove(
   });
 }
 
-/** `minimum` is a number of instances. It also applies to a change of the last second, which has usually brought it. */
+/**
+ * Returns a copy of the uptime history with a new `min_passing`, given as a number of instances. If the history's last
+ * change was within the last second, the new minimum applies from that change, which is usually the registration that
+ * set the minimum.
+ */
 export function withMinimum(known: Track, minimum: number, time: RecordTime): Track {
   const last = known.recent.at(-1)!;
   if (last[minimumColumn] === minimum) return known;
@@ -73,7 +92,10 @@ export function statusNow({ recent }: Track): Status {
   return statusOf(recent.at(-1)!);
 }
 
-/** The periods of these counts, with the gaps of `time`. */
+/**
+ * Converts rows of instance counts to periods with one status each. Time in which no leader was recording (`time.gaps`)
+ * is marked as unknown, as `withGaps` describes.
+ */
 export function recentPeriods(
   recent: readonly Counts[],
   untilRecordedMs: number,
@@ -131,7 +153,10 @@ function changed(
   return { past: withPeriods(past, periods, time), recent: recent.slice(moved), missed };
 }
 
-/** Makes counts begin at this time, and returns their index. */
+/**
+ * Makes sure that a row of `recent` starts exactly at `atRecordedMs`, splitting a row if necessary. Returns the index of that
+ * row.
+ */
 function splitAt(recent: Counts[], atRecordedMs: number): number {
   const at = recent.findLastIndex((row) => row[0] <= atRecordedMs);
   if (recent[at]![0] === atRecordedMs) return at;
@@ -139,7 +164,10 @@ function splitAt(recent: Counts[], atRecordedMs: number): number {
   return at + 1;
 }
 
-/** How many of the oldest counts move to the past. It rather removes counts that did not change the status. */
+/**
+ * Returns how many of the oldest rows of `recent` should move to `past`. If `recent` is too long but its rows are still
+ * new, first deletes rows from `recent` that did not change the status.
+ */
 function countToMove(recent: Counts[], { nowRecordedMs, gaps }: RecordTime): number {
   if (recent.length <= oldMax) return 0;
   const gap = gaps.at(-1);
@@ -147,7 +175,9 @@ function countToMove(recent: Counts[], { nowRecordedMs, gaps }: RecordTime): num
     (gap !== undefined && nowRecordedMs - gap.untilRecordedMs < lateMs ? gap.fromRecordedMs : nowRecordedMs) -
     lateMs;
   if (recent[recent.length > recentMax ? 1 : oldMax]![0] < oldRecordedMs) {
-    // A failure that is split within a gap would look as if an agent had seen it there.
+    // Do not split a down period inside a gap (a time without a leader). `withGaps` takes a down period that starts or
+    // ends inside a gap as reported by an agent, and would count both halves as certain down time instead of unknown
+    // time.
     const isSplit = (row: Counts, at: number) =>
       statusOf(row) === 'down' &&
       statusOf(recent[at - 1]!) === 'down' &&
@@ -160,7 +190,10 @@ function countToMove(recent: Counts[], { nowRecordedMs, gaps }: RecordTime): num
   return recent.length <= recentMax ? 0 : recentMax / 2;
 }
 
-/** Removes up to `removedAtOnce` counts that did not change the status. Never two neighbors, so that no change moves far. */
+/**
+ * Deletes up to `removedAtOnce` of the shortest rows that did not change the status. Never deletes two adjacent rows,
+ * so that no change is shifted far in time.
+ */
 function removeShortest(recent: Counts[]): void {
   const statuses = recent.map(statusOf);
   const candidates: Array<{ readonly at: number; readonly lengthMs: number }> = [];

@@ -52,7 +52,8 @@ export function applyNodeAbsence(change: Change<NodeExitsState>, body: NodeAbsen
     ...returned,
   });
   if (!losesRows) return {};
-  // Readers of the log drop the services and checks of a node that left. The agent has registered them again since.
+  // Emit the services and checks again, because subscribers drop them when a node leaves. The agent has registered them
+  // again since it returned.
   for (const service of services) putService(change, Node, service, returned);
   for (const check of checks) putCheck(change, check, returned, 'newest');
   return {};

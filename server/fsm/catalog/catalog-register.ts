@@ -1,7 +1,7 @@
 /**
- * Consul's catalog/register: an external node without an agent, its services and checks. The whole request is validated before
- * anything is written. On the node of an agent only services and checks are accepted, and the agent's next anti-entropy run
- * removes those that it does not have.
+ * Implements Consul's `/v1/catalog/register`, which registers an external node (one without an agent) with its services
+ * and checks. The whole request is validated before anything is written. For a node that has an agent, only services
+ * and checks are accepted, and the agent's next anti-entropy run removes any that the agent does not know.
  */
 
 import { builtInChecks } from '../../../proto/schema/built-in-checks.ts';
@@ -31,7 +31,10 @@ type ExternalNode = Register['node'] & Pick<NodeRow, 'appliedAs'>;
 
 const meta: EventMeta = { Cause: 'operator' };
 
-/** `limit` is missing in the registrations of the leader itself. */
+/**
+ * Applies a catalog registration. `limit` is omitted in registrations that the leader makes itself, which have no size
+ * limit.
+ */
 export function applyRegister(change: Change, body: Register & { readonly limit?: SizeLimit }): ApplyResult {
   const refusal = registrationError(change, body);
   if (refusal !== null) return refusal;
@@ -48,14 +51,15 @@ export function applyRegister(change: Change, body: Register & { readonly limit?
   const growthWith = (inputs: readonly CheckInput[]) =>
     inputs
       .map((input) => checkGrowth(change, input))
-      // A check that shrinks makes no room, because a request could name it many times.
+      // Do not count bytes that a shrinking check frees, because a request could list the same check many times to gain
+      // room.
       .reduce(
         (sum, { rows, bytes }) => ({ rows: sum.rows + rows, bytes: sum.bytes + Math.max(0, bytes) }),
         service === null ? { rows: 0, bytes: 0 } : serviceGrowth(change, node.name, service),
       );
   const growth = growthWith(checks);
   if (!fits(change, node.name, growth, limit)) {
-    // New statuses of existing checks are still accepted, with the start of their outputs.
+    // Even at the limit, accept new statuses of existing checks, with shortened outputs.
     const withOldResults = checks.map((check) => {
       const { status, output } = change.catalog.check(node.name, check.id) ?? check;
       return { ...check, status, output };
@@ -74,7 +78,11 @@ export function applyRegister(change: Change, body: Register & { readonly limit?
   return {};
 }
 
-/** A node without an agent has no comparison that could end its warning, so it ends when a row was added or removed. */
+/**
+ * Removes the warning check that says that an external node has reached its size limit. Call it after a service or
+ * check of the node was added or removed. On other nodes the agent's anti-entropy clears the warning, but an external
+ * node has no agent.
+ */
 export function endSizeWarning(change: Change, node: string): void {
   if (change.catalog.node(node)?.external) setWarning(change, node, builtInChecks.sizeLimit, '');
 }

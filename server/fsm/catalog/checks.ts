@@ -1,6 +1,7 @@
 /**
- * Writes rows of checks and emits their events. `From` is always the status of the row before, so the events of a check form a
- * chain. Maintenance checks emit maintenance events, and serfHealth emits none.
+ * Writes checks to the catalog and emits their events. An event's `From` is always the check's previous status in the
+ * catalog, so the events of a check form an unbroken chain. Maintenance checks emit maintenance events, and
+ * `serfHealth` emits no events.
  */
 
 import { isMaintenanceId } from '../../../proto/schema/built-in-checks.ts';
@@ -14,22 +15,24 @@ import { isSameData } from '../plain-data.ts';
 /** A check without the time and the indexes, which the state machine adds. */
 export type CheckInput = Omit<CheckRow, 'lastChange' | 'createIndex' | 'modifyIndex'>;
 
-/** Fields of the event that do not depend on the change. */
+/** The event fields that the caller supplies, because they cannot be derived from the changed row. */
 export type EventMeta = Pick<EventDraft, 'Cause'> &
   Partial<Pick<EventDraft, 'ObservedAt' | 'Revision' | 'Evidence'>>;
 
 /**
- * Which output to store when the status does not change. Agents keep their newest output themselves; external checks have no
- * agent.
+ * Which output to store when a check's status does not change. `ofStatus` keeps the output of the last status change.
+ * That is enough for an agent's checks, because the agent keeps the newest output itself. `newest` stores the new
+ * output, and is meant for external checks, which have no agent.
  */
 export type OutputPolicy = 'ofStatus' | 'newest';
 
-/** Writes the row without an event. Returns true when it differed. */
+/** Writes a check to the catalog without emitting an event. Returns true if the row changed. */
 export function writeCheck(change: Change, input: CheckInput, output: OutputPolicy = 'newest'): boolean {
   const before = change.catalog.check(input.node, input.id);
   const hasTurned = before?.status !== input.status;
   const kept = before !== undefined && !hasTurned && output === 'ofStatus' ? before.output : input.output;
-  // Written out key by key: objects with the same key order are several times faster to create and read than copies.
+  // List every key explicitly instead of spreading `input`. Objects with the same key order are several times faster to
+  // create and read.
   const row: CheckRow = {
     node: input.node,
     id: input.id,
@@ -51,13 +54,13 @@ export function writeCheck(change: Change, input: CheckInput, output: OutputPoli
   return true;
 }
 
-/** Ignores the modify index. Compares first what differs most often. */
+/** Compares two check rows, ignoring `modifyIndex`. The fields that differ most often are compared first. */
 function isSame(before: CheckRow, row: CheckRow): boolean {
   if (before.output !== row.output || before.status !== row.status) return false;
   return isSameData({ ...before, modifyIndex: row.modifyIndex }, row);
 }
 
-/** Writes a check and emits an event when it is new or its status changed. Returns true when the row differed. */
+/** Writes a check, and emits an event if the check is new or its status changed. Returns true if the row changed. */
 export function putCheck(change: Change, input: CheckInput, meta: EventMeta, output: OutputPolicy): boolean {
   const before = change.catalog.check(input.node, input.id);
   const isDifferent = writeCheck(change, input, output);
@@ -83,7 +86,10 @@ export function removeCheck(change: Change, node: string, id: string, meta: Even
   return true;
 }
 
-/** Emits the event for a check whose row has changed or is not kept. */
+/**
+ * Emits the event for a check that was added, changed or removed. Also used for checks that the catalog does not store,
+ * such as those of a node that has left.
+ */
 export function emitCheckEvent(
   change: Change,
   check: Pick<CheckRow, 'node' | 'id' | 'output' | 'notes' | 'serviceId' | 'serviceName'>,
@@ -113,7 +119,7 @@ export function emitCheckEvent(
   }
 }
 
-/** Adds the name and tags of the service from the catalog to an agent's check. */
+/** Completes an agent's check with the name and tags of its service, taken from the catalog. */
 export function checkInput(
   change: Change,
   node: string,

@@ -1,6 +1,7 @@
 /**
- * Full comparison by anti-entropy: an agent with an empty journal sends all its services and checks, and the catalog takes them
- * over. Events of corrections have the cause `sync`, which shows operators that a change had been missed.
+ * The full sync of anti-entropy: an agent that has no unacknowledged changes left sends all its services and checks,
+ * and the catalog is corrected to match. The events for these corrections have the cause `sync`, which shows operators
+ * that a change had been missed.
  */
 
 import {
@@ -23,15 +24,21 @@ import { LimitedRows, type SizeLimit, setWarning, warnOfSize } from './size-limi
 export interface SyncBody {
   readonly identity: AgentIdentity;
   readonly journalId: string;
-  /** Last journal revision when the rows were read. The command has no effect if the catalog has a later one. */
+  /**
+   * Number of the last change in the agent's journal (its log of changes for the servers) when the agent read these
+   * services and checks. The command has no effect if the catalog has already applied a later change.
+   */
   readonly revision: number;
   readonly services: readonly OwnService[];
   readonly checks: readonly OwnCheck[];
-  /** Default: no limit. */
+  /** Size limit for the node's services and checks. Default: no limit. */
   readonly limit?: SizeLimit;
 }
 
-/** Returns the number of corrected rows, and the last revision of this journal in the catalog. */
+/**
+ * Applies an agent's full list of services and checks. Returns the number of catalog rows that were corrected, and the
+ * number (`revision`) of the agent's last change that the catalog has applied.
+ */
 export function applySync(
   change: Change<EnrollmentState>,
   body: SyncBody,
@@ -49,7 +56,10 @@ export function applySync(
 
 const meta: EventMeta = { Cause: 'sync' };
 
-/** Removes first, so that the rows which the agent no longer has make room for its new ones. */
+/**
+ * Makes the node's services and checks match the agent's, and returns the number of corrections. Obsolete rows are
+ * removed first, to make room for new rows under the size limit.
+ */
 function repairRows(change: Change, node: string, body: SyncBody): number {
   const services = body.services.filter((service) => !isReservedServiceId(service.id));
   const checks = body.checks.filter((check) => checkRowError('agent', check) === null);

@@ -29,7 +29,8 @@ export function applyNodeAlive(
 ): ApplyResult {
   const { identity } = body;
   const known = change.catalog.node(identity.node);
-  // Gossip does not have these fields, and the agent may have written them since this command was proposed.
+  // Keep the tagged addresses, metadata and settings from the catalog. Gossip does not carry them, and the agent may
+  // have written them since this command was proposed.
   const ofAgent = known?.id === identity.nodeId && !known.external ? known : identity;
   const admitted = upsertAgentNode(
     change,

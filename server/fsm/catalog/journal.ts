@@ -1,7 +1,8 @@
 /**
- * Applies the records of an agent's journal, each exactly once. The node's row stores the journal id and the last revision.
- * Records that were applied before are skipped. A record that skips a revision is not applied; the agent sends the missing ones
- * first.
+ * Applies an agent's journal to the catalog. The journal is the agent's log of changes to its services and checks, and
+ * each record in it has a consecutive number, the revision. To apply each record exactly once, the node's row stores
+ * the journal's id and the last applied revision. Records that were already applied are skipped. A record that comes
+ * after a missing revision is not applied, and the agent then sends the missing records first.
  */
 
 import {
@@ -28,20 +29,24 @@ import { LimitedRows, type SizeLimit, warnOfSize } from './size-limit.ts';
 export interface JournalBody {
   readonly identity: AgentIdentity;
   readonly journalId: string;
-  /** In order. */
+  /** The changes that the agent has recorded in its journal, in the order of their revision numbers. */
   readonly records: readonly JournalRecord[];
-  /** Default: no limit. */
+  /** Size limit for the node's services and checks. Default: no limit. */
   readonly limit?: SizeLimit;
 }
 
-/** Returns the last revision of this journal in the catalog. */
+/**
+ * Applies a batch of changes from an agent's journal. Returns the revision number of the last change of this journal
+ * that the catalog has applied.
+ */
 export function applyJournal(
   change: Change<ProblemsState & EnrollmentState> & RecordChange,
   body: JournalBody,
 ): ApplyResult<{ revision: number }> {
   const row = upsertAgentNode(change, body.identity);
   if ('error' in row) return row;
-  // The node has joined or returned now, whenever its records were observed.
+  // If this command made the node join or return, enter that in the uptime history with the current time, even if the
+  // agent's changes in this batch are older.
   if (change.events.length > 0) recordNode(change, row.name, change.wallMs);
   const beforeRecord = availabilityRecorder(change, row.name);
   const rows = new LimitedRows(change, row.name, body.limit);
@@ -54,7 +59,8 @@ export function applyJournal(
     applyRecord(change, row.name, record, rows);
     if (rows.refused > 0) firstRefused ??= record;
   }
-  // A row that does not fit cannot wait in the journal: the failures and removals behind it would wait too.
+  // Report the changes that did not fit within the node's size limit as lost, and acknowledge them anyway. If they
+  // stayed in the agent's journal, they would block the status changes and removals queued behind them.
   if (firstRefused !== undefined && body.limit !== undefined) {
     change.emit({
       Kind: 'journal.lost',
@@ -75,12 +81,16 @@ export function applyJournal(
   return { revision };
 }
 
-/** Records that are closer in time count as one change of availability, such as a service and its checks. */
+/**
+ * Changes that an agent observed at most this far apart count as one change in the uptime history, for example the
+ * registration of a service and of its checks.
+ */
 const togetherMs = 500;
 
 /**
- * One delivery can have a failure and its recovery. Call the result before each record: it records the state that the earlier ones have
- * left. The state after the last is recorded as for any command.
+ * Returns a function to call before each change from the agent's journal is applied. The function enters the node's
+ * health so far into the uptime history. Without it, a failure and its recovery in the same batch would leave no down
+ * time. The health after the last change is entered at the end of the command, as usual.
  */
 function availabilityRecorder(change: RecordChange, node: string): (record: JournalRecord) => void {
   const checks = new Set<string>();
@@ -99,8 +109,9 @@ function availabilityRecorder(change: RecordChange, node: string): (record: Jour
 }
 
 /**
- * Revision after which this delivery continues. For a node without a journal (a new cluster, a reaped node) the agent's own
- * number is used; a new journal of a known node starts at 1.
+ * Returns the revision number after which this batch of the agent's changes must continue. If the catalog knows no
+ * journal of the node (in a new cluster, or after the node was reaped), the batch may start at any revision. If the
+ * catalog knows a different journal of the node, the new journal must start at revision 1.
  */
 function startOf(row: NodeRow, body: JournalBody): number {
   if (row.journalId === body.journalId) return row.revision;
@@ -109,15 +120,15 @@ function startOf(row: NodeRow, body: JournalBody): number {
 }
 
 /**
- * Largest difference between the agent's and the leader's clock, including the delivery, before the agent's clock counts as
- * wrong. A duration between two events can be wrong by this much.
+ * The agent's timestamp of a change is trusted if the agent's and the leader's clocks differ by at most this much,
+ * including the delivery time. The time between two events can therefore be wrong by this much.
  */
 const clockToleranceMs = 1_000;
 
 /**
- * When the agent observed the change, in Unix milliseconds. Uses the agent's clock only when it agrees with the leader's.
- * Otherwise it is the leader's time minus the age of the record, so that a wrong clock cannot date events into the future or
- * the past.
+ * Returns when the agent observed the change, in Unix milliseconds. The agent's timestamp is used only if its clock
+ * agrees with the leader's. Otherwise the result is the leader's time minus the age of the record, so that a wrong
+ * clock cannot move events into the future or the past.
  */
 function observedWallMsOf({ wallMs }: Change, { observedAtWallMs, ageMs }: JournalRecord): number {
   const byLeaderWallMs = Math.max(0, wallMs - (ageMs ?? Math.max(0, wallMs - observedAtWallMs)));
@@ -192,8 +203,9 @@ function applyRecord(
 }
 
 /**
- * A status change that the agent observed. The row can be missing when the node left or an operator removed the check. The
- * event is written in any case, so that subscribers miss no change, and the row is created again.
+ * Applies a status change that the agent observed. The check can be missing from the catalog if the node has left or an
+ * operator removed the check. The event is written anyway, so that subscribers miss no change, and the check is created
+ * again unless the node has left.
  */
 function applyStatus(
   change: Change,
@@ -202,7 +214,7 @@ function applyStatus(
   marks: EventMeta,
   rows: LimitedRows,
 ): void {
-  // Maintenance checks are added and removed, and are always critical.
+  // Ignore status changes of maintenance checks, which are always critical and are only ever added and removed.
   if (!mayWriteCheckId('agent', record.check) || isMaintenanceId(record.check)) return;
   const before = change.catalog.check(node, record.check);
   const { status, output } = record;
@@ -225,7 +237,10 @@ function applyStatus(
   else emitCheckEvent(change, input, 'changed', '', status, marks);
 }
 
-/** A node that has left can still emit events but gets no rows, because they would never be removed. */
+/**
+ * Whether the catalog stores services and checks for this node. A node that has left can still emit events, but its
+ * rows are not stored, because nothing would ever remove them.
+ */
 function keepsRows(change: Change, node: string): boolean {
   return change.catalog.node(node)?.state !== 'left';
 }

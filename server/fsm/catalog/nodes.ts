@@ -21,8 +21,10 @@ export const failedOutput = 'Agent not live or unreachable';
 export const leftOutput = 'Agent left the cluster';
 
 /**
- * Creates or updates the row of an agent. Its state remains as gossip reported it, unless the row is new or the data directory
- * is another one. Rejects a name that a running agent with another node id has, and that of a revoked node.
+ * Creates or updates the catalog row of an agent's node. An existing node keeps its state (alive, failed or left). The
+ * node is marked as alive if the row is new, or if the agent has a new node id because it uses another data directory.
+ * Returns an error if the name belongs to a node that was removed from the cluster, or to a running agent with another
+ * node id.
  */
 export function upsertAgentNode(
   change: Change<EnrollmentState>,
@@ -77,7 +79,10 @@ export function upsertAgentNode(
   );
 }
 
-/** For a write of the catalog API to a target or a cron job. */
+/**
+ * Returns the error for an attempt to use the catalog API on a node that `rollcall apply` manages: a cron job, or a
+ * target (a host or URL without an agent).
+ */
 export function fleetNodeError({ name, appliedAs }: NodeRow): { error: CommandError } {
   return reject(
     'BAD_REQUEST',
@@ -85,7 +90,7 @@ export function fleetNodeError({ name, appliedAs }: NodeRow): { error: CommandEr
   );
 }
 
-/** A failed or left node has rejoined: increments its `life`. */
+/** Marks a failed or left node as alive again, and increments its `life` counter. */
 export function rejoinNode(change: Change, row: NodeRow, evidence: HealthEvent['Evidence'] = null): NodeRow {
   return comeAlive(
     change,
@@ -106,7 +111,10 @@ export function deleteNode(change: Change, row: NodeRow, cause: EventCause): voi
   change.emit({ Kind: 'node.reaped', Node: row.name, From: row.state, Cause: cause, Life: row.life });
 }
 
-/** Writes Consul's serfHealth check, which shows the state in gossip. Emits no event, because the node has its own. */
+/**
+ * Writes Consul's `serfHealth` check, which shows the node's state in gossip. Emits no check event, because the node
+ * events already report that state.
+ */
 export function updateSerfHealth(change: Change, node: string, status: string, output: string): void {
   writeCheck(change, {
     node,

@@ -1,6 +1,6 @@
 /**
- * Compares the committed Raft configuration with the known servers, and emits an event for each added or removed one. Consul's
- * clients expect a service `consul` on each server.
+ * Compares the committed Raft configuration with the known servers, and emits an event for each server that was added
+ * or removed. Also registers the service `consul` on each server, which Consul's API clients expect.
  */
 import type { Membership, ServerId } from '../../../proto/raft.ts';
 import { consulServiceName } from '../../../proto/schema/constants.ts';
@@ -45,7 +45,10 @@ export function putConsulService(change: Change, id: ServerId): void {
   });
 }
 
-/** A server that left keeps its services and checks while it is a voter. They are removed with the server. */
+/**
+ * Removes the `consul` service of a server that was removed from Raft. If the node has already left, also removes its
+ * other services and checks, which were kept only because it was a server.
+ */
 function removeConsulService(change: Change, id: ServerId): void {
   const node = change.catalog.nodeById(id);
   if (node === undefined) return;
@@ -66,7 +69,7 @@ function tell(change: Change, kind: 'server.added' | 'server.removed', id: Serve
   });
 }
 
-/** Port of `host:port`; 0 when there is none. IPv6 hosts are in brackets. */
+/** Returns the port of `host:port`, or 0 if there is none. IPv6 hosts must be in brackets. */
 export function portOf(address: string): number {
   const port = Number(address.slice(address.lastIndexOf(':') + 1));
   return Number.isInteger(port) ? port : 0;

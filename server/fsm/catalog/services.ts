@@ -8,7 +8,7 @@ import type { EventMeta } from './checks.ts';
 
 const ownKeys = ownService.keyof().options;
 
-/** Writes the row without an event. Returns true when it differed. */
+/** Writes a service to the catalog without emitting an event. Returns true if the row changed. */
 export function writeService(change: Change, node: string, service: OwnService): boolean {
   const before = change.catalog.service(node, service.id);
   const isSame = (key: keyof OwnService) =>
@@ -29,7 +29,7 @@ export function writeService(change: Change, node: string, service: OwnService):
   return true;
 }
 
-/** Writes a service and emits an event when it is new. Returns true when the row differed. */
+/** Writes a service, and emits an event if the service is new. Returns true if the row changed. */
 export function putService(change: Change, node: string, service: OwnService, meta: EventMeta): boolean {
   const isNew = change.catalog.service(node, service.id) === undefined;
   const isDifferent = writeService(change, node, service);
@@ -46,7 +46,7 @@ export function removeService(change: Change, node: string, id: string, meta: Ev
   return true;
 }
 
-/** Removes the row and its checks without an event. */
+/** Removes a service and its checks without emitting an event. */
 export function deleteService(change: Change, node: string, id: string): void {
   for (const check of change.catalog.checksOf(node)) {
     if (check.serviceId === id) change.catalog.removeCheck(node, check.id, change.index);

@@ -1,6 +1,7 @@
 /**
- * Limits the number and the size of the services and checks of one node. A node at its limit gets no new or larger rows. It can still
- * remove rows and change the status of its checks, so that the limit hides no failure of a check that is in the catalog.
+ * Limits the number and total size of one node's services and checks. A node at its limit cannot add or enlarge rows.
+ * It can still remove rows and change the status of its checks, so the limit never hides the failure of a check that is
+ * already in the catalog.
  */
 import {
   agentPrefix,
@@ -19,18 +20,22 @@ import { type ApplyResult, unchanged } from '../outcome.ts';
 import { type CheckInput, checkInput, type EventMeta, putCheck, removeCheck } from './checks.ts';
 import { putService, removeService } from './services.ts';
 
-/** The leader puts its limits into each command, so that servers with other settings still compute the same state. */
+/**
+ * The limits for one node. The leader writes its own limits into each command, so that servers with different settings
+ * still compute the same state.
+ */
 export type SizeLimit = Pick<NodeLimits, 'rowsMax' | 'bytesMax'>;
 
 export const noSizeLimit: SizeLimit = { rowsMax: Infinity, bytesMax: Infinity };
 
-/** Characters of its output that a check keeps when the whole output does not fit. */
+/** Number of characters to which a check's output is cut when the whole output does not fit. */
 const shortOutputLength = 200;
-/** The few built-in checks of a node are written even at the limit, if they are no larger than this. */
+/** Size up to which a built-in check is written even if the node is at its limit. A node has only a few such checks. */
 const builtInBytesMax = 16 * 1024;
 /**
- * Some checks may exceed the limits: maintenance and the first check of a service by 5 %, so that discovery stays true on a full node,
- * and fleet checks by 10 %, so that no service can keep them out.
+ * Factors by which some checks may exceed the limits. Maintenance checks and the first check of a service get 5 %
+ * extra, so that service discovery stays correct on a full node. Fleet checks get 10 % extra, so that the node's
+ * services cannot crowd them out.
  */
 const shares = { usual: 1, discovery: 1.05, fleet: 1.1 };
 /** The columns that the state machine adds to a row. Only their size matters here. */
@@ -42,7 +47,10 @@ export interface Growth {
   readonly bytes: number;
 }
 
-/** What does not grow always fits, also on a node that is above a limit which was lowered. */
+/**
+ * Whether the node stays within its size limits after the given rows and bytes are added. A write that adds nothing
+ * always fits, even if the node is above a limit that was lowered.
+ */
 export function fits({ catalog }: Change, node: string, growth: Growth, limit: SizeLimit): boolean {
   const used = catalog.sizeOf(node);
   return (
@@ -59,7 +67,10 @@ export function checkGrowth({ catalog }: Change, input: CheckInput): Growth {
   };
 }
 
-/** Includes the checks of the service, because each of them has a copy of its name and tags. */
+/**
+ * Returns how much the node grows when this service is written. That includes the service's checks, because each check
+ * stores a copy of the service's name and tags.
+ */
 export function serviceGrowth({ catalog }: Change, node: string, service: OwnService): Growth {
   const before = catalog.service(node, service.id);
   let bytes = dataSize({ ...service, node, ...serviceColumns }) - dataSize(before);
@@ -70,18 +81,22 @@ export function serviceGrowth({ catalog }: Change, node: string, service: OwnSer
   return { rows: Number(before === undefined), bytes };
 }
 
-/** The new status of an existing check, with the start of its output. Undefined for a new check. */
+/** Returns the existing check with only its status and a shortened output updated; undefined if the check is new. */
 export function statusOnly({ catalog }: Change, input: CheckInput): CheckInput | undefined {
   const before = catalog.check(input.node, input.id);
   const isLong = input.output.length > shortOutputLength;
-  // Through a buffer, because a slice would keep the whole output in memory and could end in half a character.
+  // Copy the text through a Buffer, because a plain slice would keep the whole output in memory and could end in half a
+  // character.
   const output = isLong ? `${Buffer.from(input.output.slice(0, shortOutputLength))}…` : input.output;
   return before && { ...before, status: input.status.slice(0, shortOutputLength), output };
 }
 
-/** Writes the rows that an agent has sent in one command, as far as they fit, and counts the others. */
+/**
+ * Writes the services and checks that an agent has sent in one command, as far as they fit within the node's limits,
+ * and counts those that were refused.
+ */
 export class LimitedRows {
-  /** Number of services and checks that were not written, or only with their status. */
+  /** Number of services and checks that were not written, or of which only the status was written. */
   refused = 0;
   readonly #change: Change;
   readonly #node: string;
@@ -93,7 +108,7 @@ export class LimitedRows {
     this.#limit = limit;
   }
 
-  /** Returns true when the row was changed. */
+  /** Writes the service if it fits. Returns true if the catalog changed. */
   putService(service: OwnService, meta: EventMeta): boolean {
     if (this.#fits(serviceGrowth(this.#change, this.#node, service)))
       return putService(this.#change, this.#node, service, meta);
@@ -101,7 +116,10 @@ export class LimitedRows {
     return false;
   }
 
-  /** Returns true when the row was changed. A shortened output alone does not count as refused. */
+  /**
+   * Writes as much of the check as fits. Returns true if the catalog changed. If only the output had to be shortened,
+   * the check does not count as refused.
+   */
   putCheck(input: CheckInput, meta: EventMeta): boolean {
     const change = this.#change;
     const before = change.catalog.check(input.node, input.id);
@@ -109,7 +127,7 @@ export class LimitedRows {
       this.refused += 1;
       return false;
     }
-    // The catalog keeps the old output while the status stays the same.
+    // Measure the check as it will be stored: the catalog keeps the old output while the status stays the same.
     const stored = before?.status === input.status ? { ...input, output: before.output } : input;
     const isBuiltIn = input.id.startsWith(agentPrefix) || input.id === nodeMaintenance;
     const growth = checkGrowth(change, stored);
@@ -123,7 +141,8 @@ export class LimitedRows {
       return putCheck(change, { ...input, output: short.output }, meta, 'ofStatus');
     this.refused += 1;
     if (short !== undefined) return putCheck(change, short, meta, 'ofStatus');
-    // A service without any check would count as passing, also while it is down.
+    // If the check that did not fit was its service's only check, remove the service too. A service without checks
+    // would count as passing even while it is down.
     const { node, serviceId } = input;
     return (
       this.#isUnchecked(serviceId) && removeService(change, node, serviceId, { ...meta, Cause: 'limit' })
@@ -141,7 +160,10 @@ export class LimitedRows {
     return this.refused > 0 || catalog.check(this.#node, builtInChecks.sizeLimit.id) !== undefined;
   }
 
-  /** Whether the catalog has this service, and no check for it. Maintenance is no such check, because it may end at any time. */
+  /**
+   * Whether the service is in the catalog but has no check there. A maintenance check does not count, because
+   * maintenance may end at any time.
+   */
   #isUnchecked(serviceId: string): boolean {
     const { catalog } = this.#change;
     if (isReservedServiceId(serviceId) || catalog.service(this.#node, serviceId) === undefined) return false;
@@ -156,7 +178,10 @@ export class LimitedRows {
   }
 }
 
-/** Adds the warning `_agent_size_limit` to the node, and returns its text. `newRows`: how many rows the refused write would have added. */
+/**
+ * Adds the warning check `_agent_size_limit` to the node, and returns its text. `newRows` is the number of rows that
+ * the refused write would have added.
+ */
 export function warnOfSize(
   change: Change,
   node: string,
@@ -169,18 +194,19 @@ export function warnOfSize(
       ? `its limit of ${rowsMax} services and checks (limits.node_max_rows)`
       : `its limit of ${mebibytes} MiB for services and checks (limits.node_max_size)`;
   const output = `${node} has reached ${reached}. New ones are not in the catalog, so their failures are not reported. Remove some, or raise the limit on all servers.`;
-  // The warning is a row too, so a later text could name the wrong limit.
+  // If the node already has this warning, keep its text. The warning is a check and counts toward the row limit itself,
+  // so a text computed now could blame the row limit when the byte limit was reached.
   if (change.catalog.check(node, builtInChecks.sizeLimit.id) === undefined)
     setWarning(change, node, builtInChecks.sizeLimit, output);
   return output;
 }
 
-/** The leader begins the warning `_agent_rate_limit` of a node, or ends it with the output ''. */
+/** Sets a node's warning check `_agent_rate_limit` as the leader has proposed, or removes it if the output is ''. */
 export function applyRateWarning(change: Change, body: { node: string; output: string }): ApplyResult {
   return setWarning(change, body.node, builtInChecks.rateLimit, body.output) ? {} : unchanged;
 }
 
-/** The output '' removes the warning. Returns true when the catalog was changed. */
+/** Sets a built-in warning check on the node, or removes it if `output` is ''. Returns true if the catalog changed. */
 export function setWarning(change: Change, node: string, check: BuiltInCheck, output: string): boolean {
   const meta: EventMeta = { Cause: 'limit' };
   if (output === '') return removeCheck(change, node, check.id, meta);

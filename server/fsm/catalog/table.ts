@@ -1,4 +1,7 @@
-/** Nodes, services and checks, and the servers of the Raft configuration. The commands are in `../commands/`. */
+/**
+ * The state machine's table for nodes, services and checks, and for the servers of the Raft configuration. Its commands
+ * are implemented in the other files of this folder.
+ */
 
 import { z } from 'zod';
 import { isReservedServiceId } from '../../../proto/schema/built-in-checks.ts';
@@ -40,7 +43,8 @@ export const catalogTable = defineTable({
       },
       load: ({ catalog }, row) => catalog.putCheck(row),
     },
-    // After the rows, because loading them changes the indexes.
+    // Keep these entries after the nodes, services and checks. Loading a row changes the indexes for blocking queries,
+    // which would overwrite the saved indexes if those were loaded first.
     indexFloor: {
       schema: count,
       save: ({ catalog }) => [catalog.indexes.floor],
@@ -79,9 +83,12 @@ export const catalogTable = defineTable({
 });
 
 /**
- * Agents that the cluster knows keep their rows: gossip and their journals are newer than any snapshot, and an older journal
- * revision would write events twice. External nodes and agents that the cluster does not know are taken from the snapshot. A target
- * or cron job that both have keeps its status; the table `applied` gives it the saved definition.
+ * Merges a restored snapshot's catalog with the current one.
+ * - Agents that the cluster knows keep their current rows, because gossip and the agents have newer data than any
+ *   snapshot. Going back to an older position in an agent's journal of changes would also write events twice.
+ * - External nodes and unknown agents are taken from the snapshot.
+ * - A node that `rollcall apply` created (a target or cron job) and that exists in both keeps its current status. The
+ *   table `applied` then restores its definition.
  */
 function mergeCatalogs(change: Change, saved: Catalog): Catalog {
   const { catalog: present } = change;
@@ -97,12 +104,15 @@ function mergeCatalogs(change: Change, saved: Catalog): Catalog {
   return catalog;
 }
 
-/** Marks every row as changed, so that all blocking queries return. */
+/**
+ * Copies a node with its services and checks to another catalog. Every row gets the current index, so that all blocking
+ * queries return.
+ */
 function copyNode({ index, state }: Change, to: Catalog, from: Catalog, node: NodeRow): void {
   const marks = { createIndex: index, modifyIndex: index };
   to.putNode({ ...node, ...marks });
   for (const service of from.servicesOf(node.name)) {
-    // The Raft configuration of this cluster decides which nodes are servers.
+    // Do not copy the `consul` service of a node that is not a server in this cluster's Raft configuration.
     if (isReservedServiceId(service.id) && !state.servers.has(node.id)) continue;
     to.putService({ ...service, ...marks });
   }

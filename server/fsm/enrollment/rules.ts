@@ -1,4 +1,7 @@
-/** Decides whether a host may enroll. The leader asks before it writes, and the state machine again when it applies the command. */
+/**
+ * Decides whether a host may enroll. The leader checks this before it proposes the command, and the state machine
+ * checks again when it applies the command.
+ */
 
 import type { Refusal, RejoinRefusal } from '../../../proto/enrollment/exchange.ts';
 import { joinTokenId } from '../../../proto/enrollment/join-token.ts';
@@ -24,13 +27,19 @@ export function joinTokenState(token: JoinTokenRow, nowWallMs: number): ListedJo
   return token.usesMax !== null && token.uses >= token.usesMax ? 'used' : 'valid';
 }
 
-/** Whether this host has enrolled with this token before. Its answer may have been lost, so that is no further use. */
+/**
+ * Whether this host has already enrolled with this join token. The host may be retrying after a lost response, so this
+ * does not count as another use of the token.
+ */
 export function isRepetition(state: State, { host, joinSecretHash }: Applicant): boolean {
   const row = state.enrolledNodes.get(host.node);
   return row?.publicKey === host.publicKey && row.joinTokenId === joinTokenId(joinSecretHash);
 }
 
-/** Null if the host may enroll. Without a usable token it takes constant time, and reveals nothing about other nodes. */
+/**
+ * Returns why the host may not enroll, or null if it may. If the host has no valid join token, the function takes
+ * constant time and its answer reveals nothing about other nodes.
+ */
 export function refusalOf(state: State, applicant: Applicant, nowWallMs: number): Refusal | null {
   const { host } = applicant;
   const row = state.enrolledNodes.get(host.node);
@@ -43,11 +52,11 @@ export function refusalOf(state: State, applicant: Applicant, nowWallMs: number)
   const message =
     (isSameHost ? roleProblem(row, host) : nameProblem(state, host)) ?? secretProblem(state, host);
   if (message !== null) return { outcome: 'refused', message, isEnrolled: false };
-  // Last, because the host then deletes its secrets.
+  // Check for a revoked key last, because that response makes the host delete its secrets.
   return state.revokedKeys.has(host.publicKey) ? { outcome: 'keyRevoked' } : null;
 }
 
-/** Null if the node is enrolled with this key, so that its host may have the gossip keys. */
+/** Returns why a host may not fetch the gossip keys, or null if its node is enrolled with this public key. */
 export function rejoinRefusalOf(
   { revokedKeys, enrolledNodes }: Readonly<EnrollmentState>,
   { node, publicKey }: Pick<EnrollingHost, 'node' | 'publicKey'>,
@@ -84,7 +93,10 @@ function roleProblem({ node, role }: EnrollingHost, host: EnrollingHost): string
   return `this host is enrolled as a ${role}, and the token is for a ${host.role}: to change that, stop its agent and run \`rollcall force-leave ${node}\` on a server first`;
 }
 
-/** DNS ignores case, so names that differ only in it are the same. */
+/**
+ * Returns why the node name cannot be enrolled, or null. Names that differ only in case count as the same name, because
+ * DNS ignores case.
+ */
 function nameProblem(state: State, { node }: EnrollingHost): string | null {
   const isSame = (name: string) => name.toLowerCase() === node.toLowerCase();
   const taken = (name: string) =>
@@ -106,7 +118,10 @@ function nameProblem(state: State, { node }: EnrollingHost): string | null {
     : `the cluster has ${sharedLimits.enrolled_nodes.max} enrolled nodes, which is the limit`;
 }
 
-/** A host must not replace the token of somebody else. */
+/**
+ * Returns an error if one of the host's token secrets already belongs to someone else's token, which enrolling would
+ * replace.
+ */
 function secretProblem({ acl }: State, { node, secretHashes }: EnrollingHost): string | null {
   const isForeign = (hash: string) => {
     const token = acl.tokens.get(acl.accessors.get(hash) ?? '');

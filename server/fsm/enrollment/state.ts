@@ -5,30 +5,37 @@ import { type AclState, managementPolicyId, putToken, removeToken } from '../acl
 import type { Change } from '../change.ts';
 
 export interface EnrollmentState {
-  /** '' until the first server has written what `rollcall init` prepared. */
+  /** Fingerprint of the cluster's CA; '' until the first server has stored what `rollcall init` prepared. */
   caFingerprint: string;
-  /** By id, oldest first. */
+  /** The join tokens by id, oldest first. */
   joinTokens: Map<string, JoinTokenRow>;
-  /** By node name. */
+  /** The enrolled nodes, by node name. */
   enrolledNodes: Map<string, EnrolledNode>;
   /**
-   * Names of removed nodes by public key, oldest first. Servers refuse these keys, instead of accepting only enrolled ones: a server
-   * that is behind must accept a leader that it does not know yet.
+   * The public keys of removed nodes, each with its node name, oldest first. Servers refuse these keys instead of
+   * accepting only enrolled keys, because a server that lags behind must accept a leader whose enrollment it has not
+   * seen yet.
    */
   revokedKeys: Map<string, string>;
   /**
-   * Names of removed nodes, oldest first. Their hosts still have the gossip key, so gossip brings none of them back into the
-   * catalog. A name stays here until an agent with a token for it calls.
+   * Names of removed nodes, oldest first. Their hosts still have the gossip key, so this list keeps gossip from adding
+   * them to the catalog again. A name is dropped when an agent calls the servers with a token for that name.
    */
   revokedNames: Set<string>;
 }
 
 export type EnrollmentChange = Change<EnrollmentState & { acl: AclState }>;
 
-/** With more, the oldest is forgotten. Its tokens stay deleted. */
+/**
+ * Maximum number of revoked keys, and of revoked names. Beyond that the oldest entry is forgotten, but the ACL tokens
+ * of that node stay deleted.
+ */
 const revokedKeysMax = 50_000;
 
-/** Operators may change it, for example to hide services from DNS. */
+/**
+ * The default ACL policy of enrolled hosts, which lets them read all nodes and services. Operators may change it, for
+ * example to hide services from DNS.
+ */
 const readPolicy: Omit<AclPolicy, 'createIndex' | 'modifyIndex'> = {
   id: '00000000-0000-0000-0000-0000000000e1',
   name: 'enrolled-hosts',
@@ -46,7 +53,10 @@ export function ensureReadPolicy({ state: { acl }, index }: EnrollmentChange): v
   acl.policies.set(readPolicy.id, { ...readPolicy, createIndex: index, modifyIndex: index });
 }
 
-/** Stores the node and creates its tokens. An earlier row of this name loses its tokens, and its key if that is another one. */
+/**
+ * Stores an enrolled node and creates its ACL tokens. If the name was enrolled before, the old tokens are deleted, and
+ * the old key is revoked unless it is the same key.
+ */
 export function putEnrolledNode(change: EnrollmentChange, row: EnrolledNode, datacenter: string): void {
   const { state, index, wallMs } = change;
   const { node, role, secretHashes, accessorIds } = row;

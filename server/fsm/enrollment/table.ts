@@ -1,4 +1,7 @@
-/** Join tokens, enrolled nodes and the keys of removed ones. The key of the CA is not here, so no snapshot has it. */
+/**
+ * The state machine's table for join tokens, enrolled nodes and the keys of removed nodes. The CA's private key is not
+ * stored here, so it is never part of a snapshot.
+ */
 
 import { z } from 'zod';
 import type { Refusal } from '../../../proto/enrollment/exchange.ts';
@@ -26,7 +29,7 @@ import { type EnrollmentState, ensureReadPolicy, putEnrolledNode, revokeNode } f
 
 type TableChange = Change<EnrollmentState & ProblemsState & NodeExitsState & { acl: AclState }>;
 
-/** What the leader adds for the tokens of a host. */
+/** The fields that the leader adds to an enrollment command, from which the host's ACL tokens are created. */
 export interface TokenFields extends Pick<EnrolledNode, 'accessorIds'> {
   readonly datacenter: string;
 }
@@ -81,8 +84,9 @@ export const enrollmentTable = defineTable({
 });
 
 /**
- * Hosts that have enrolled since the snapshot stay, and removed ones stay removed. The join tokens and hosts of another CA get no
- * rights here: a new cluster is the way to lock out the thief of a server.
+ * Merges the enrollment state of a restored snapshot. Hosts that enrolled after the snapshot stay enrolled, and removed
+ * hosts stay removed. Join tokens and hosts from a snapshot with another CA get no access, because creating a new
+ * cluster is how operators lock out someone who has stolen a server.
  */
 function restoreEnrollment(
   change: TableChange,
@@ -105,7 +109,8 @@ function restoreEnrollment(
     const { node, purpose } = token.enrolled;
     if (state.enrolledNodes.get(node)?.accessorIds[purpose] !== token.accessorId) removeToken(acl, token);
   }
-  // Removing a token also removes the entry of a newer one with the same secret.
+  // Rebuild the lookup by secret, because removing an old token above also removes the entry of a newer token with the
+  // same secret.
   for (const token of acl.tokens.values())
     if (token.enrolled) acl.accessors.set(token.secretHash, token.accessorId);
   if (state.caFingerprint === '') return;
@@ -113,12 +118,15 @@ function restoreEnrollment(
   acl.bootstrapIndex ||= change.index;
 }
 
-/** Runs once in the life of a cluster, so that tokens that were deleted later do not return. */
+/**
+ * Stores the CA fingerprint, first host and join tokens that `rollcall init` prepared. This takes effect only once per
+ * cluster, so that tokens that were deleted later do not come back.
+ */
 function applyInit(change: TableChange, body: InitialEnrollment & TokenFields): ApplyResult {
   const { state } = change;
   if (state.caFingerprint !== '') return unchanged;
   state.caFingerprint = body.caFingerprint;
-  // Otherwise anybody could get a management token with `acl bootstrap`.
+  // Mark ACLs as bootstrapped. Otherwise anybody could obtain a management token with `acl bootstrap`.
   state.acl.bootstrapIndex ||= change.index;
   const { host, accessorIds, datacenter } = body;
   putEnrolledNode(change, { ...host, accessorIds, joinTokenId: '', isReplaceable: false }, datacenter);
@@ -156,10 +164,12 @@ function applyTokenCreate(change: TableChange, { token }: { token: JoinTokenDraf
   const { joinTokens, enrolledNodes } = change.state;
   const id = joinTokenId(token.secretHash);
   if (joinTokens.has(id)) return unchanged;
-  // Tokens that no longer work stay until their place is needed, so that a host is told why.
+  // Expired, revoked and used-up tokens are deleted only when the limit is reached, so that a host that tries one is
+  // told why it no longer works.
   if (joinTokens.size >= sharedLimits.join_tokens.max) {
     const unusable = [...joinTokens].filter(([, row]) => joinTokenState(row, change.wallMs) !== 'valid');
-    // The list of tokens is the only one that has hosts that never started.
+    // Prefer to delete a token that has no enrolled hosts, because the list of join tokens is the only place that shows
+    // hosts that enrolled but never started.
     const withHosts = new Set([...enrolledNodes.values()].map((row) => row.joinTokenId));
     const ended = unusable.find(([other]) => !withHosts.has(other)) ?? unusable[0];
     if (ended === undefined) return tooMany(sharedLimits.join_tokens);
@@ -169,7 +179,10 @@ function applyTokenCreate(change: TableChange, { token }: { token: JoinTokenDraf
   return {};
 }
 
-/** `withHosts` also removes the hosts that have enrolled with it, except for servers: without them the cluster may have no quorum. */
+/**
+ * Revokes a join token. With `withHosts`, also removes the hosts that enrolled with it, except servers, because the
+ * cluster could lose its quorum without them.
+ */
 function applyTokenRevoke(
   change: TableChange,
   { id, withHosts }: { id: string; withHosts?: boolean },
@@ -190,14 +203,18 @@ function applyTokenRevoke(
   return { revoked: revoked.slice(0, listedHostsMax), revokedCount: revoked.length, servers };
 }
 
-/** An agent with a token for the name of a removed node has called. */
+/** Allows the name of a removed node again, after an agent with a valid token for that name has called the servers. */
 function applyAdmit({ state }: TableChange, { node }: { node: string }): ApplyResult {
   return state.revokedNames.delete(node) ? {} : unchanged;
 }
 
 /**
- * Only `rollcall leave` on the host and `node.retire` revoke. Gossip never does: any member can say that a failed node has left.
- * This table gets events before the table of problems, which then forgets `retiringNodes`.
+ * Revokes a node's enrollment when the node is removed for good. Only `rollcall leave` on the host and the Raft command
+ * `node.retire` remove a node for good. A leave that is only reported by gossip does not, because any gossip member can
+ * claim that a failed node has left.
+ *
+ * This table must handle each event before the problems table does, because it reads `retiringNodes`, from which the
+ * problems table removes the node.
  */
 function onNodeEvent(change: TableChange, { Kind, Node, Cause }: HealthEvent): boolean {
   const { state, catalog } = change;
@@ -205,7 +222,8 @@ function onNodeEvent(change: TableChange, { Kind, Node, Cause }: HealthEvent): b
   if (row === undefined || !Kind.startsWith('node.')) return false;
   const node = catalog.node(Node);
   const hasLeft = Kind === 'node.left' && node?.state === 'left';
-  // A server that is still in Raft was not allowed to leave, and was only shut down after that.
+  // A node that has asked to leave for good is revoked once it has left. The exception is a server that is still in the
+  // Raft configuration: its request to leave was refused, and it was merely shut down afterwards.
   if (hasLeft && state.retiringNodes.has(Node) && !state.servers.has(node.id))
     return revokeNode(change, Node);
   if (Kind === 'node.retired' && Cause === 'operator') return revokeNode(change, Node);

@@ -1,4 +1,8 @@
-/** The commands of the table `applied`. Targets and cron jobs are nodes of the catalog, and only these commands change them. */
+/**
+ * The commands of the table `applied`, which holds what `rollcall apply` has stored: fleet checks, targets (hosts or
+ * URLs without an agent) and cron jobs. Targets and cron jobs are nodes in the catalog, and only these commands change
+ * those nodes.
+ */
 import { builtInChecks, builtInRow, isReservedCheckId } from '../../../proto/schema/built-in-checks.ts';
 import type { OwnCheck } from '../../../proto/schema/catalog.ts';
 import type { FleetKind } from '../../../proto/schema/definitions/fleet.ts';
@@ -20,21 +24,30 @@ export interface Named {
   readonly name: string;
 }
 
-/** A definition with what the leader has parsed from it. The state machine parses nothing: the result could differ between servers. */
+/**
+ * One definition from `rollcall apply`, together with the fields that the leader has parsed from it. The state machine
+ * does no parsing itself, because servers could get different results.
+ */
 export interface PutDefinition extends Named {
   readonly source: string;
-  /** Of a target or cron job. */
+  /** The catalog node to create. Set for a cron job and for a target (a host or URL without an agent). */
   readonly node?: {
     readonly address: string;
     readonly meta: Readonly<Record<string, string>>;
     readonly checks: ReadonlyArray<Pick<OwnCheck, 'id' | 'name' | 'notes' | 'type' | 'definition'>>;
   };
-  /** Of a cron job that is new, or has another schedule. An existing job keeps its secret. */
+  /**
+   * Set for a cron job that is new or whose schedule has changed. `secret` is used only for a new job; an existing job
+   * keeps its secret.
+   */
   readonly schedule?: { readonly secret: string };
 }
 
 export interface Definitions {
-  /** The `fleetRevision` from which the changes were computed. */
+  /**
+   * Version of the stored definitions (`fleetRevision`) from which these changes were computed. The command is rejected
+   * if the definitions have changed since.
+   */
   readonly after: number;
   readonly datacenter: string;
   readonly put: readonly PutDefinition[];
@@ -44,7 +57,9 @@ export interface Definitions {
 
 const byOperator: EventMeta = { Cause: 'operator' };
 
-/** Returns the offset of its event. */
+/**
+ * Stores and removes the definitions of one `rollcall apply`. Returns the offset of the `definitions.applied` event.
+ */
 export function applyDefinitions(
   change: Change<FleetState & EnrollmentState>,
   body: Definitions,
@@ -84,13 +99,16 @@ export function applyDefinitions(
   return { event };
 }
 
-/** The error for the first target or cron job whose name another node has; null if there is none. */
+/**
+ * Returns an error message for the first cron job or target (a host or URL without an agent) whose name is already used
+ * by another node. Returns null if all names are free.
+ */
 export function takenName(
   { catalog, enrolledNodes }: Readonly<CoreState & EnrollmentState>,
   { put, remove }: Pick<Definitions, 'put' | 'remove'>,
 ): string | null {
   const freed = new Set(remove.flatMap(({ kind, name }) => (kind === 'fleet_checks' ? [] : [name])));
-  // A host that has not started yet is not in the catalog.
+  // Also check the enrolled hosts, because a host whose agent has never started is not in the catalog.
   const enrolled = new Map([...enrolledNodes.keys()].map((node) => [node.toLowerCase(), node]));
   for (const { kind, name } of put) {
     if (kind === 'fleet_checks') continue;
@@ -105,7 +123,10 @@ export function takenName(
   return null;
 }
 
-/** Writes the node of a target or cron job. Checks that it already has keep their status. */
+/**
+ * Writes the catalog node and the checks of a cron job or a target (a host or URL without an agent). Checks that
+ * already exist keep their status.
+ */
 export function putNode(
   change: FleetChange,
   { kind, name, node }: Omit<PutDefinition, 'source'>,
@@ -152,11 +173,17 @@ export function applyTargetAgents(
 
 export interface TargetUpdate {
   readonly target: string;
-  /** Of the definition that the agents ran. */
+  /**
+   * Version of the target's definition with which the agents ran the check. The update is ignored if the definition has
+   * changed since.
+   */
   readonly revision: number;
-  /** One of its own checks, or a built-in one. */
+  /**
+   * Id of the check to update: a check from the target's definition, or a built-in check that rollcall adds to the
+   * target.
+   */
   readonly check: string;
-  /** '' removes a built-in check. */
+  /** New status of the check. '' removes a built-in check. */
   readonly status: string;
   readonly output: string;
   readonly evidence: HealthEvent['Evidence'];
@@ -220,7 +247,10 @@ export function applyCronPing(change: FleetChange, ping: CronPing): ApplyResult 
   return {};
 }
 
-/** Has no effect if a report has changed `dueWallMs` since. Either sets the first deadline, or marks the job as late. */
+/**
+ * An update to a cron job's deadline: it either sets the first deadline or marks the job as late. It is ignored if a
+ * report from the job has changed `dueWallMs` in the meantime.
+ */
 export type CronDeadline = { readonly name: string } & (
   | { readonly dueWallMs: null; readonly firstDueWallMs: number }
   | { readonly dueWallMs: number; readonly output: string }

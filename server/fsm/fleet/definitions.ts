@@ -1,4 +1,4 @@
-/** The stored definitions in parsed form, and the hosts that they select. */
+/** Parses the definitions that `rollcall apply` has stored, and finds the hosts that they select. */
 import { ExpectedError } from '../../../proto/errors.ts';
 import type { NodeRow } from '../../../proto/schema/catalog.ts';
 import {
@@ -15,7 +15,10 @@ import type { FleetRow } from './state.ts';
 
 const parsedRows = new WeakMap<FleetRow, unknown>();
 
-/** Null if this server cannot parse what another one has accepted, for example because it is older or lacks a time zone. */
+/**
+ * Returns the parsed definition, or null if this server cannot parse what another server has accepted, for example
+ * because it runs an older version or lacks a time zone.
+ */
 export function parsedOrNull<Kind extends FleetKind>(
   kind: Kind,
   row: FleetRow,
@@ -27,7 +30,7 @@ export function parsedOrNull<Kind extends FleetKind>(
   return parsedRows.get(row) as FleetDefinitions[Kind] | null;
 }
 
-/** As `parsedOrNull`, but throws PROTOCOL. */
+/** Returns the parsed definition. Throws PROTOCOL if this server cannot parse it. */
 export function parsed<Kind extends FleetKind>(kind: Kind, row: FleetRow): FleetDefinitions[Kind] {
   const definition = parsedOrNull(kind, row);
   if (definition === null) throw new ExpectedError('PROTOCOL', unreadableText(row));
@@ -47,12 +50,15 @@ export function isSelected({ node, meta }: Selector, host: Pick<NodeRow, 'name' 
   );
 }
 
-/** The nodes of rollcall agents, in any state. Members of Serf and Consul never send a journal. */
+/**
+ * Returns the nodes that run a rollcall agent, whether alive, failed or left. Such a node has a `journalId`, because
+ * only rollcall agents send their journal of changes to the servers. Serf and Consul members never do.
+ */
 export function agentNodes({ catalog }: Readonly<State>): NodeRow[] {
   return catalog.nodes().filter(({ external, journalId }) => !external && journalId !== '');
 }
 
-/** Why the agent of this node would refuse one of the checks; null if it would run them all. */
+/** Returns why the node's agent would refuse one of the checks, or null if it would run them all. */
 export function refusalOn({ settings }: NodeRow, checks: readonly FleetCheckDefinition[]): string | null {
   const rights = new Set(checks.flatMap((check) => check.rights));
   return refusalOf(settings?.appliedChecks ?? defaultFleetPolicy, [...rights]);

@@ -1,4 +1,7 @@
-/** The definitions of a snapshot replace the current ones. What is known about a target or cron job now is newer, and stays. */
+/**
+ * Restores the definitions of `rollcall apply` from a snapshot. They replace the current definitions. Cron jobs and
+ * targets (hosts or URLs without an agent) keep their current status, because it is newer than the snapshot's.
+ */
 import { isReservedCheckId } from '../../../proto/schema/built-in-checks.ts';
 import { fleetKinds } from '../../../proto/schema/constants.ts';
 import type { Change } from '../change.ts';
@@ -6,7 +9,7 @@ import type { CoreState } from '../core-state.ts';
 import { putNode } from './commands.ts';
 import { cronCheckId, type FleetRow, type FleetState, setAgents, setCronRun } from './state.ts';
 
-/** The catalog is restored before. */
+/** Replaces the applied definitions with the snapshot's. The catalog must have been restored first. */
 export function restoreFleet(change: Change<FleetState>, saved: CoreState & FleetState): void {
   const { state, catalog, index } = change;
   const [jobsBefore, runsBefore] = [state.fleet.cron_jobs, new Map(state.cronRuns)];
@@ -33,7 +36,9 @@ export function restoreFleet(change: Change<FleetState>, saved: CoreState & Flee
   for (const name of runsBefore.keys()) setCronRun(state, name, null);
   for (const { name, source } of state.fleet.cron_jobs.values()) {
     const run = runsBefore.get(name) ?? { ...saved.cronRuns.get(name)!, startedWallMs: null };
-    // The snapshot lacks the runs since then, so its deadlines would make every job late.
+    // Keep a cron job's current deadline only if its definition is unchanged, and otherwise let the leader compute a
+    // new one. The snapshot's deadline cannot be used: it ignores the runs since the snapshot was taken, so every job
+    // would look late.
     setCronRun(state, name, jobsBefore.get(name)?.source === source ? run : { ...run, dueWallMs: null });
   }
 }

@@ -1,4 +1,7 @@
-/** The fields of the table `applied`, and the functions that keep its lookups in step. */
+/**
+ * The state of the table `applied`, which holds what `rollcall apply` has stored: fleet checks, targets (hosts or URLs
+ * without an agent) and cron jobs. Also contains the functions that keep the table's lookup maps consistent.
+ */
 
 import { z } from 'zod';
 import type { NodeRow } from '../../../proto/schema/catalog.ts';
@@ -7,18 +10,21 @@ import { fleetSource } from '../../../proto/schema/rpc/fleet.ts';
 import type { Catalog } from '../../catalog/catalog.ts';
 import { count } from '../table.ts';
 
-/** `revision`: Raft index of the command that wrote it. */
+/** A stored definition. `revision` is the Raft index of the command that wrote it. */
 export const fleetRow = fleetSource.extend({ name: z.string(), revision: count });
 export type FleetRow = Readonly<z.infer<typeof fleetRow>>;
 
-/** Times are Unix milliseconds. */
+/** The state of one cron job. Times are Unix milliseconds. */
 export const cronRun = z.object({
   name: z.string(),
-  /** Part of its URL. Must not be shown without `operator:write`. */
+  /** The secret part of the URL to which the job reports. It must be shown only to tokens with `operator:write`. */
   secret: z.string(),
-  /** The job is late without a success until then. Null until the leader has computed it: servers may have different time zone data. */
+  /**
+   * Deadline by which the job must report a success, or else it is late. Null until the leader has computed it; the
+   * state machine cannot, because servers may have different time zone data.
+   */
   dueWallMs: z.number().nullable(),
-  /** Of a run that has reported its start, but not its end. */
+  /** Start time of a run that has reported its start but not yet its end; otherwise null. */
   startedWallMs: z.number().nullable(),
   /** When a run last reported its end. */
   reportedWallMs: z.number().nullable(),
@@ -26,19 +32,25 @@ export const cronRun = z.object({
 export type CronRun = Readonly<z.infer<typeof cronRun>>;
 
 export interface FleetState {
-  /** By kind and name. */
+  /** The stored definitions, by kind and then by name. */
   readonly fleet: Record<FleetKind, Map<string, FleetRow>>;
   /** Raft index of the last change of `fleet`; 0 if there was none. */
   fleetRevision: number;
-  /** Node names by target, and the reverse. Neither has empty entries. */
+  /**
+   * For each target (a host or URL without an agent), the names of the agents that check it. `agentTargets` is the
+   * reverse map. Neither map contains empty entries.
+   */
   readonly targetAgents: Map<string, readonly string[]>;
   readonly agentTargets: Map<string, Set<string>>;
-  /** By the name of the job, and that name by its secret. */
+  /** The state of each cron job, by job name. `cronSecrets` maps a job's secret to its name. */
   readonly cronRuns: Map<string, CronRun>;
   readonly cronSecrets: Map<string, string>;
 }
 
-/** Whether this node of another catalog is a target or cron job, and the same kind of node in `catalog`. */
+/**
+ * Whether `row`, a node from another catalog, was created by `rollcall apply` and also exists in `catalog` as the same
+ * kind of node (target or cron job).
+ */
 export function isFleetNodeIn(catalog: Catalog, row: NodeRow | undefined): boolean {
   return row?.appliedAs !== undefined && catalog.node(row.name)?.appliedAs === row.appliedAs;
 }
@@ -46,7 +58,11 @@ export function isFleetNodeIn(catalog: Catalog, row: NodeRow | undefined): boole
 /** The id of the only check of a cron job. */
 export const cronCheckId = 'run';
 
-/** The topics in `Indexes` that change with what this agent has to run. */
+/**
+ * Returns the two keys in `Indexes` on which an agent's blocking query waits for changes to the checks that the servers
+ * assign to it. The first key covers the fleet checks of all agents. The second covers the targets (hosts or URLs
+ * without an agent) that this agent checks.
+ */
 export function workTopics(node: string): readonly [ofAll: string, own: string] {
   return ['fleet checks', `targets of ${node}`];
 }
@@ -64,7 +80,7 @@ export function setAgents(state: FleetState, target: string, agents: readonly st
     agentTargets.set(node, (agentTargets.get(node) ?? new Set<string>()).add(target));
 }
 
-/** Null removes the job. */
+/** Stores the state of a cron job, or removes it if `run` is null. */
 export function setCronRun({ cronRuns, cronSecrets }: FleetState, name: string, run: CronRun | null): void {
   cronSecrets.delete(cronRuns.get(name)?.secret ?? '');
   if (run === null) cronRuns.delete(name);

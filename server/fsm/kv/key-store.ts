@@ -1,9 +1,13 @@
-/** The keys in memory, sorted, with what blocking queries need to know about deleted ones. Rows are replaced, never changed in place. */
+/**
+ * The in-memory key/value store. It keeps the keys sorted, and keeps tombstones of deleted keys for blocking queries.
+ * Rows are replaced, never changed in place.
+ */
 import sortedBtree from 'sorted-btree';
 import type { KeyRow } from '../../../proto/rpc.ts';
 import type { Indexes } from '../../catalog/indexes.ts';
 
-// A CommonJS package: Node.js gives its exports object, the test runner its default export.
+// `sorted-btree` is a CommonJS package. Node.js imports its whole exports object, while the test runner imports its
+// default export.
 const BTree = sortedBtree.default ?? sortedBtree;
 export type Tree<Value> = sortedBtree.default<string, Value>;
 
@@ -11,23 +15,35 @@ function newTree<Value>(): Tree<Value> {
   return new BTree<string, Value>(undefined, (a, b) => (a < b ? -1 : a === b ? 0 : 1));
 }
 
-/** A write or a deletion; both rows have the same key. */
+/** One write or deletion: the key's row before and after the change, or undefined where the key does not exist. */
 export type KeyChange = readonly [before: KeyRow | undefined, after: KeyRow | undefined];
 
-/** Estimated memory of a key beside its name and value. */
+/** Estimated memory overhead of one key in bytes, in addition to its name and value. */
 const rowBytes = 200;
-/** Some 15,000 deleted keys keep their own index. Beyond it, the older half shares one. */
+/**
+ * Maximum memory for tombstones, enough for about 15,000 deleted keys. Beyond that, the older half of the tombstones is
+ * dropped, and blocking queries see one common index (`floor`) for those keys.
+ */
 const tombstoneBytesMax = 4 * 1024 * 1024;
-/** A transaction that changes more keys wakes all queries, which is faster than finding theirs. */
+/**
+ * Maximum number of changed keys for which blocking queries are woken individually. A larger transaction wakes all
+ * queries, which is faster than finding the affected ones.
+ */
 export const trackedChangesMax = 10_000;
 const knownIndexesMax = 1_000;
-/** The index of a prefix with this many keys is updated by each write, because finding it again takes long. */
+/**
+ * A prefix counts as large once it has this many keys. When a key is written, the cached index of a large prefix is
+ * updated instead of discarded, because recomputing it is slow.
+ */
 const largePrefixKeys = 5_000;
 const largePrefixesMax = 32;
-/** Anybody may ask for the index of a prefix of 512 KiB. */
+/**
+ * Maximum length of a prefix whose index is cached. Any API client can query a prefix of up to 512 KiB, which would
+ * otherwise fill the memory.
+ */
 const knownPrefixLengthMax = 1_024;
 
-/** What a row counts for the size limit, in bytes. */
+/** Returns the number of bytes that a row counts toward the store's size limit. */
 export function sizeOf(row: Pick<KeyRow, 'key' | 'value'> | undefined): number {
   return row === undefined ? 0 : rowBytes + row.key.length + Math.floor((row.value.length * 3) / 4);
 }
@@ -36,14 +52,17 @@ export function keyTopic(key: string): string {
   return `key ${key}`;
 }
 
-/** In the order of the keys. */
+/** Returns the values of all keys with this prefix, sorted by key. */
 export function valuesWithPrefix<Value>(tree: Tree<Value>, prefix: string): Value[] {
   const values: Value[] = [];
   forEachWithPrefix(tree, prefix, (value) => values.push(value));
   return values;
 }
 
-/** It finds the end of the range first, because looking at each key would take most of the time. */
+/**
+ * Visits the values of all keys with this prefix. It computes the end of the range in advance, because testing each key
+ * for the prefix would take most of the time.
+ */
 function forEachWithPrefix<Value>(tree: Tree<Value>, prefix: string, visit: (value: Value) => void): void {
   let length = prefix.length;
   while (prefix.charCodeAt(length - 1) === 0xffff) length--;
@@ -54,7 +73,7 @@ function forEachWithPrefix<Value>(tree: Tree<Value>, prefix: string, visit: (val
   if (prefix < end) tree.forRange(prefix, end, false, (_key, value) => void visit(value));
 }
 
-/** Returns the deleted rows. */
+/** Deletes all keys with this prefix, and returns the deleted rows. */
 export function deletePrefix(tree: Tree<KeyRow>, prefix: string): KeyRow[] {
   const rows = valuesWithPrefix(tree, prefix);
   const last = rows.at(-1)?.key;
@@ -63,7 +82,8 @@ export function deletePrefix(tree: Tree<KeyRow>, prefix: string): KeyRow[] {
     tree.deleteRange(prefix, last, true);
     return rows;
   }
-  // `deleteRange` removes one row at a time. Adding the few others to an empty tree is faster.
+  // `deleteRange` removes one row at a time. When most rows are deleted, it is faster to clear the tree and insert the
+  // few remaining rows again.
   const kept = [...tree.getRange('', prefix), ...tree.getRange(last, tree.maxKey()!, true).slice(1)];
   tree.clear();
   tree.setPairs(kept);
@@ -74,17 +94,23 @@ export class KeyStore {
   #rows = newTree<KeyRow>();
   #bytes = 0;
   readonly #held = new Map<string, Set<string>>();
-  /** Index of the deletion, by key. */
+  /** The Raft index at which each deleted key was deleted. */
   #tombstones = newTree<number>();
   #tombstoneBytes = 0;
-  /** No deletion without a tombstone is newer. */
+  /**
+   * The Raft index that blocking queries see for a missing key that has no tombstone. It is at least as high as the
+   * index of every deletion whose tombstone was dropped.
+   */
   floor = 0;
-  /** By prefix, until the next change: many agents watch the same one. */
+  /** Cache of `indexOfPrefix`, cleared at every change. It helps because many agents watch the same prefix. */
   readonly #knownIndexes = new Map<string, number>();
-  /** By prefix, oldest first. `floor` may be higher. */
+  /**
+   * Cache of `indexOfPrefix` for prefixes with many keys, oldest entry first. Each write updates the affected entries.
+   * The entries are not updated when `floor` rises, so readers must use the higher of the two values.
+   */
   readonly #largePrefixes = new Map<string, number>();
 
-  /** Only a transaction changes it, and then calls `commit`. */
+  /** The tree of all keys. Only a transaction may modify it, and must call `commit` afterwards. */
   get rows(): Tree<KeyRow> {
     return this.#rows;
   }
@@ -104,7 +130,7 @@ export class KeyStore {
     return this.#held.keys();
   }
 
-  /** Index of the last change of a key; for one that exists, its `modifyIndex`. */
+  /** Returns the Raft index of a key's last write or deletion. For an existing key, that is its `modifyIndex`. */
   indexOfKey(key: string): number {
     return this.#rows.get(key)?.modifyIndex ?? this.#tombstones.get(key) ?? this.floor;
   }
@@ -128,7 +154,11 @@ export class KeyStore {
     return index;
   }
 
-  /** `rows` already has the changes, which the Raft entry `index` has made. `unlistedBytes`: size of deleted rows that are not in `changes`. */
+  /**
+   * Completes the write of the Raft entry `index`, after the caller has made its changes in the tree `rows`. Updates
+   * the store's size, locks and tombstones, and wakes blocking queries. `unlistedBytes` is the size of deleted rows
+   * that `changes` does not list.
+   */
   commit(
     rows: Tree<KeyRow>,
     changes: readonly KeyChange[],
@@ -159,21 +189,25 @@ export class KeyStore {
     this.#dropTombstones(deleted[deleted.length >> 1]!);
   }
 
-  /** Adds a row of a snapshot. */
+  /** Adds a row that was read from a snapshot. */
   load(row: KeyRow): void {
     this.#count(this.#rows.get(row.key), row);
     this.#rows.set(row.key, row);
   }
 
-  /** The rows as they are now. It takes no time: a later write copies the part of the tree that it changes. */
+  /**
+   * Returns a view of the current rows that later writes do not affect. This takes constant time, because the tree is
+   * copy-on-write.
+   */
   frozenRows(): Iterable<KeyRow> {
     const rows = this.#rows.clone();
     return { [Symbol.iterator]: () => rows.values() };
   }
 
   /**
-   * For the rows of a restore, which no client has read yet. They are changed in place, because copies of all would block the thread. A snapshot
-   * that is being written may get the new indexes, which is harmless: the same command follows it in the log.
+   * Sets the indexes of all rows during a restore, before any client has read them. The rows are changed in place,
+   * because copying them all would block the thread. A snapshot that is being written may pick up the new indexes. That
+   * is harmless, because the restore command follows that snapshot in the Raft log.
    */
   setAllIndexes(index: number): void {
     this.floor = index;

@@ -1,4 +1,7 @@
-/** Sessions, lock delays, and the restarts that sessions wait for. Their rules are in `server/fsm/kv/sessions.ts`. */
+/**
+ * The state machine's table for sessions, lock delays, and the agent restarts that sessions are waiting for. The rules
+ * are in `server/fsm/kv/sessions.ts`.
+ */
 import { z } from 'zod';
 import { sessionRow } from '../../../proto/schema/rpc/sessions.ts';
 import { defineTable } from '../table.ts';
@@ -39,8 +42,9 @@ export const sessionsTable = defineTable({
     },
   },
   /**
-   * As in Consul, the saved sessions are back, and newer ones end. It runs before the keys are replaced, so that every lock that is lost
-   * gets its lock delay. A saved session whose node or check has failed since ends in `onCatalogChange`.
+   * Restores the snapshot's sessions and ends all newer sessions, as Consul does. This runs before the keys are
+   * replaced, so that every lock that is lost gets its lock delay. A restored session whose node or check has failed in
+   * the meantime is ended in `onCatalogChange`.
    */
   restore(change: SessionChange, saved) {
     const { state, index } = change;
@@ -60,7 +64,7 @@ export const sessionsTable = defineTable({
   },
   onEvent(change: SessionChange, event) {
     onSessionEvent(change, event);
-    // `endSession` marks the table itself.
+    // Report no change, because `endSession` marks the table as changed itself.
     return false;
   },
   onCatalogChange(change: SessionChange, { nodes }) {

@@ -31,7 +31,10 @@ export const keysTable = defineTable({
       isRestored: false,
     },
   },
-  /** The saved keys replace all others. They get the index of the restore, so that no index goes back and every `cas` from before fails. */
+  /**
+   * Replaces all keys with those of the snapshot. They get the Raft index of the restore, so that no index goes
+   * backwards and every `cas` with an older index fails.
+   */
   restore({ state, index }, saved) {
     saved.keys.setAllIndexes(index);
     state.keys = saved.keys;

@@ -1,4 +1,7 @@
-/** Runs the operations of a transaction, with Consul's results and texts. Later operations see earlier ones. */
+/**
+ * Runs the operations of a KV transaction, with the same results and error messages as Consul. Each operation sees the
+ * effects of the earlier ones.
+ */
 import type { KeyOperation, KeyRow, OperationError, TransactionResult } from '../../../proto/rpc.ts';
 import type { Change } from '../change.ts';
 import type { StateHead } from '../core-state.ts';
@@ -13,24 +16,34 @@ import {
 } from './key-store.ts';
 import { isOver, type KvState } from './state.ts';
 
-/** Of all `get-tree` operations together. Every server computes them without a pause. */
+/**
+ * Maximum number of keys that the `get-tree` operations of one transaction may return. Every server runs a transaction
+ * synchronously, so a larger result would block Raft.
+ */
 const resultsMax = 250_000;
-/** Characters of their keys and values. The same tree can be read 64 times, and an agent keeps the whole answer in memory. */
+/**
+ * Maximum total length of the keys and values that the `get-tree` operations return. A transaction can read the same
+ * tree 64 times, and an agent holds the whole response in memory.
+ */
 const treeLengthMax = 64 * 1024 * 1024;
-/** A full store must not keep a standby from taking over. So locks with values up to this size may exceed the limit by a tenth. */
+/**
+ * A lock key of up to this size may still be written when the store is full, as long as the store stays within 110 % of
+ * its limit. Otherwise a full store would keep a standby instance from taking over a lock.
+ */
 const lockBytesMax = 4 * 1024;
 
 type Failure = Omit<OperationError, 'at'>;
 const conflict = (what: string): Failure => ({ kind: 'conflict', what });
 const invalid = (what: string): Failure => ({ kind: 'invalid', what });
 
-/** `bytesMax`: the leader's size limit of the store. */
+/** Applies a KV transaction atomically. `bytesMax` is the store's size limit as configured on the leader. */
 export function applyTransaction(
   change: Change<KvState>,
   { operations, bytesMax }: { operations: readonly KeyOperation[]; bytesMax: number },
 ): ApplyResult<TransactionResult> {
   const { keys } = change.state;
-  // Changes that may have to be dropped go to a copy, which shares the rest of the tree.
+  // If the changes may have to be rolled back, make them in a copy of the tree. The copy is cheap because it shares the
+  // unchanged parts.
   const needsCopy = operations.length !== 1 || keys.bytes + sizeOf(operations[0]) > bytesMax;
   const transaction = new Transaction(change.state, needsCopy ? keys.rows.clone() : keys.rows, change.index);
   const result = transaction.run(operations);
@@ -48,14 +61,14 @@ export function applyTransaction(
     );
   }
   keys.commit(rows, changes, change.index, change.catalog.indexes, unlistedBytes);
-  // A new leader would start it again, although it is over.
+  // Delete the expired lock delay of a key that was just acquired. Otherwise a new leader would start that delay again.
   for (const [before, after] of changes) {
     if (after?.session && !before?.session) change.state.lockDelays.delete(after.key);
   }
   return result;
 }
 
-/** For operations that write nothing. */
+/** Runs a transaction that contains only read operations. */
 export function readTransaction(state: StateHead & KvState, operations: readonly KeyOperation[]) {
   return new Transaction(state, state.keys.rows, state.index).run(operations);
 }
@@ -64,11 +77,14 @@ function isSmallLockChange([before, after]: KeyChange): boolean {
   return Boolean(before?.session || after?.session) && sizeOf(after) <= lockBytesMax;
 }
 
-/** Changes `rows`. An operation that fails changes nothing. */
+/** Runs KV operations directly on `rows`. An operation that fails changes nothing. */
 class Transaction {
   readonly rows: Tree<KeyRow>;
   readonly changes: KeyChange[] = [];
-  /** Size of the unlocked rows of very large deleted trees. Listing them in `changes` would block the thread. */
+  /**
+   * Total size of the deleted rows that `changes` leaves out. When a very large tree is deleted, `changes` lists only
+   * its locked keys, because listing all keys would block the thread.
+   */
   unlistedBytes = 0;
   readonly #state: StateHead & KvState;
   readonly #index: number;
@@ -154,7 +170,7 @@ class Transaction {
     return this.#put(row, operation, (row?.lockIndex ?? 0) + 1, session);
   }
 
-  /** A write that changes nothing keeps the index, so it wakes nobody. */
+  /** Writes a key. A write that changes nothing keeps the key's index, and so wakes no blocking query. */
   #put(
     before: KeyRow | undefined,
     { key, value, flags }: KeyOperation,

@@ -5,7 +5,7 @@ import { type NextTime, parseCron } from '../../../proto/text/cron.ts';
 import { matchesGlob } from '../../../proto/text/glob.ts';
 import { ownValue } from '../../../proto/type-guards.ts';
 
-/** What patterns are compared with. Names that do not apply are ''. */
+/** The properties of a node or check against which a silence's patterns are matched. Names that do not apply are ''. */
 export interface Subject {
   readonly node: string;
   /** Service id. */
@@ -30,17 +30,20 @@ export function matchesSubject(match: SilenceMatch, subject: Subject): boolean {
   );
 }
 
-/** A pattern that is not given matches everything; one that is given matches only what exists. */
+/**
+ * Whether the pattern matches any of the names. An empty pattern matches everything. Any other pattern, even `*`, needs
+ * a name that is not empty.
+ */
 function matchesOne(pattern: string, names: readonly string[]): boolean {
   return pattern === '' || names.some((name) => name !== '' && matchesGlob(pattern, name));
 }
 
-/** The end of the silence that applies now, in Unix milliseconds; null if none does. */
+/** Returns when the silence ends, in Unix milliseconds, if it is active at `nowWallMs`; otherwise null. */
 export function activeUntil(silence: Silence, nowWallMs: number): number | null {
   const { startWallMs, durationMs, recurring } = silence;
   if (nowWallMs < startWallMs) return null;
   if (recurring === null) return nowWallMs < startWallMs + durationMs ? startWallMs + durationMs : null;
-  // The only start that matters is the first one that has not ended.
+  // Find the first occurrence of the recurring silence that has not ended yet. Only that one can be active now.
   const begunWallMs = nextOf(silence)(Math.max(startWallMs - 1_000, nowWallMs - durationMs));
   if (begunWallMs === null || begunWallMs > nowWallMs || begunWallMs >= (recurring.endWallMs ?? Infinity))
     return null;
@@ -62,14 +65,20 @@ function nextStart(silence: Silence, nowWallMs: number): number | null {
   return next !== null && next < (recurring.endWallMs ?? Infinity) ? next : null;
 }
 
-/** The recurring silences that apply now. Times of cron expressions are computed only when one begins or ends. */
+/**
+ * Caches which recurring silences are active. The cron expressions are evaluated again only when a silence begins or
+ * ends.
+ */
 export class RecurringSilences {
   #known: ReadonlyMap<string, Silence> | null = null;
   #fromWallMs = 0;
   #untilWallMs = 0;
   #ids: readonly string[] = [];
 
-  /** Ids. A changed list of silences must be another map. */
+  /**
+   * Returns the ids of the recurring silences that are active at `nowWallMs`. When the silences change, the caller must
+   * pass a new map, or the cache is not refreshed.
+   */
   at(silences: ReadonlyMap<string, Silence>, nowWallMs: number): readonly string[] {
     if (silences !== this.#known || nowWallMs < this.#fromWallMs || nowWallMs >= this.#untilWallMs) {
       const recurring = [...silences.values()].filter((silence) => silence.recurring !== null);
@@ -86,7 +95,7 @@ export class RecurringSilences {
 }
 
 const never: NextTime = () => null;
-/** Parsing an expression takes much longer than using it. */
+/** Cache of the parsed cron expressions, because parsing one takes much longer than evaluating it. */
 const schedules = new WeakMap<Silence, NextTime>();
 
 function nextOf(silence: Silence): NextTime {

@@ -1,4 +1,7 @@
-/** Whether maintenance or a silence applies to a failure. The marks in the event log and notifications both follow from it. */
+/**
+ * Decides whether maintenance or a silence applies to a failure. This determines both the `Suppressed` field of events
+ * and whether the failure is notified.
+ */
 import { labelsOf } from '../../../proto/schema/check-labels.ts';
 import { nodeMaintenance, serviceMaintenancePrefix } from '../../../proto/schema/constants.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
@@ -9,15 +12,21 @@ import { activeUntil, matchesSubject, type Subject } from './match.ts';
 export interface PlannedSuppression {
   readonly kind: 'silence' | 'maintenance';
   readonly reason: string;
-  /** Unix milliseconds; missing for maintenance. */
+  /** End of the silence in Unix milliseconds; not set for maintenance. */
   readonly untilWallMs?: number;
 }
 
-/** A node or a check. `name` is that of the check. The optional fields are for one that the catalog no longer has. */
+/**
+ * Identifies a node or a check; `name` is the check's name. The optional fields serve as a fallback if the catalog no
+ * longer contains the node or service.
+ */
 export type Named = Pick<Subject, 'node' | 'service' | 'check' | 'labels'> &
   Partial<Pick<Subject, 'serviceName' | 'tags'>> & { readonly name: string; readonly datacenter?: string };
 
-/** Not for the state machine, because it uses time zone data. `nowWallMs` is in Unix milliseconds. */
+/**
+ * Returns the maintenance or silence that applies at `nowWallMs` (Unix milliseconds), or null. The state machine must not
+ * call this, because it uses time zone data, which may differ between servers.
+ */
 export function plannedOf(
   state: Readonly<State>,
   alert: Named,
@@ -26,7 +35,10 @@ export function plannedOf(
   return maintenanceOf(state, alert) ?? silenceOf(state, alert, (silence) => activeUntil(silence, nowWallMs));
 }
 
-/** Consul's maintenance mode of the node or of the service. It lasts while the node is shut down. */
+/**
+ * Returns the maintenance mode that applies to the node or service, or null. Maintenance remains in effect while the
+ * node is shut down.
+ */
 export function maintenanceOf(
   { catalog, absentNodes }: Readonly<State>,
   { node, service }: Named,
@@ -37,7 +49,10 @@ export function maintenanceOf(
   return reason === undefined ? null : { kind: 'maintenance', reason };
 }
 
-/** `endOf`: when a silence ends that applies now, Unix milliseconds; null if it does not apply. Of several, the one that ends last. */
+/**
+ * Returns the active silence that matches the alert; if there are several, the one that ends last. `endOf` returns the
+ * end of an active silence in Unix milliseconds, and null for an inactive one.
+ */
 function silenceOf(
   state: Readonly<State>,
   alert: Named,
@@ -47,7 +62,7 @@ function silenceOf(
   let untilWallMs = 0;
   const subject = state.silences.size === 0 ? null : subjectOf(state, alert);
   for (const silence of subject === null ? [] : state.silences.values()) {
-    // Times of recurring silences take longer to compute than patterns.
+    // Match the patterns first, because computing the times of a recurring silence is slower.
     const endWallMs = matchesSubject(silence.match, subject!) ? (endOf(silence) ?? 0) : 0;
     if (endWallMs <= untilWallMs) continue;
     untilWallMs = endWallMs;
@@ -57,8 +72,9 @@ function silenceOf(
 }
 
 /**
- * The mark of a failure in the event log, or null. The state machine calls it, so it must not use time zone data: `recurring` has the ids of
- * the recurring silences that apply now.
+ * Returns the text for the `Suppressed` field of a failure event, or null if no maintenance or silence applies. The
+ * state machine calls this function, so it must not evaluate schedules with time zone data, which may differ between
+ * servers. Instead, the leader passes the ids of the active recurring silences in `recurring`.
  */
 export function markOf(
   state: Readonly<State>,

@@ -1,4 +1,7 @@
-/** Silences of notifications. Ended ones stay in the table until their place is needed. */
+/**
+ * The state machine's table for silences. A silence that has ended is deleted only when the table is full and a new
+ * silence needs the room.
+ */
 
 import { type Silence, type SilenceDraft, silence } from '../../../proto/schema/rpc/silences.ts';
 import type { Change } from '../change.ts';
@@ -7,7 +10,7 @@ import { sharedLimits, tooMany } from '../shared-limits.ts';
 import { defineTable } from '../table.ts';
 
 export interface SilencesState {
-  /** By id, oldest first. Commands replace it as a whole. */
+  /** The silences by id, oldest first. Commands replace the whole map instead of modifying it. */
   silences: Map<string, Silence>;
 }
 
@@ -21,7 +24,7 @@ export const silencesTable = defineTable({
       load: ({ silences }, row) => silences.set(row.id, row),
     },
   },
-  /** Of two silences with the same id, the current one stays. */
+  /** Adds the snapshot's silences. If both have a silence with the same id, the current silence is kept. */
   restore({ state }, saved) {
     state.silences = new Map([...saved.silences, ...state.silences]);
   },
@@ -53,7 +56,10 @@ function applySilenceRemove(change: Change<SilencesState>, { id }: { id: string 
   return {};
 }
 
-/** Without the cron expression: servers with different time zone data would otherwise remove different silences. */
+/**
+ * Returns the latest time at which the silence can end. It does not evaluate the cron expression, because servers with
+ * different time zone data would then delete different silences.
+ */
 export function lastEnd({ startWallMs, durationMs, recurring }: Silence): number {
   return (recurring === null ? startWallMs : (recurring.endWallMs ?? Number.POSITIVE_INFINITY)) + durationMs;
 }

@@ -1,4 +1,6 @@
-/** Who has acknowledged which failure. An acknowledged failure is not repeated or escalated. */
+/**
+ * Stores who has acknowledged which failure. rollcall sends no reminders or escalations for an acknowledged failure.
+ */
 import { z } from 'zod';
 import type { Change } from '../change.ts';
 import { type ApplyResult, unchanged } from '../outcome.ts';
@@ -6,14 +8,17 @@ import type { ProblemsState } from '../problems/state.ts';
 import { count, defineTable } from '../table.ts';
 
 const acknowledgement = z.object({
-  /** Id of an incident or of a problem; '' for a check or node. */
+  /** Id of the acknowledged incident or problem; '' if a check or node was acknowledged by name. */
   incident: z.string(),
   node: z.string(),
   check: z.string(),
   by: z.string(),
-  /** Unix milliseconds. */
+  /** Time of the acknowledgement, in Unix milliseconds. */
   atWallMs: z.number(),
-  /** Last offset of the event log at that time. A later failure is a new one, and is notified. */
+  /**
+   * Last offset of the event log at the time of the acknowledgement. A failure with a later offset is new, and is
+   * notified again.
+   */
   offset: count,
 });
 export type Acknowledgement = Readonly<z.infer<typeof acknowledgement>>;
@@ -22,7 +27,7 @@ export type Acknowledgement = Readonly<z.infer<typeof acknowledgement>>;
 export type AckTarget = Pick<Acknowledgement, 'incident' | 'node' | 'check'>;
 
 export interface AcknowledgementsState {
-  /** By `ackKey`, oldest first. */
+  /** The acknowledgements by `ackKey`, oldest first. */
   acknowledgements: Map<string, Acknowledgement>;
 }
 
@@ -36,7 +41,10 @@ export const acknowledgementsTable = defineTable({
       load: ({ acknowledgements }, row) => acknowledgements.set(ackKey(row), row),
     },
   },
-  /** Offsets of another log say nothing about the failures of this one. */
+  /**
+   * Restores acknowledgements only from a snapshot of the same event log, because offsets from another log are
+   * meaningless here.
+   */
   restore({ state }, saved, { isSameLog }) {
     if (isSameLog) state.acknowledgements = new Map([...saved.acknowledgements, ...state.acknowledgements]);
   },
@@ -49,7 +57,10 @@ export function ackKey({ incident, node, check }: AckTarget): string {
   return incident === '' ? JSON.stringify([node, check]) : incident;
 }
 
-/** With more, the oldest is forgotten and its failure may be notified again. */
+/**
+ * Maximum number of stored acknowledgements. Beyond that the oldest is forgotten, and its failure may be notified
+ * again.
+ */
 export const acknowledgementsMax = 2_000;
 
 function applyAcknowledge(
@@ -60,7 +71,7 @@ function applyAcknowledge(
   const { incident, node, check, by } = body;
   const key = ackKey(body);
   const known = acknowledgements.get(key);
-  // The command was repeated.
+  // Ignore a retry: the same person has already acknowledged this, and no event was written since.
   if (known?.by === by && known.offset === events.last) return unchanged;
   const row = change.catalog.check(node, check);
   change.emit({
@@ -73,11 +84,12 @@ function applyAcknowledge(
     Cause: 'operator',
     Evidence: { Incident: incident, By: by },
   });
-  // The problem keeps its id when a scheduler registers the check again with another one.
+  // Also acknowledge the problem by its id, which stays the same when a scheduler registers the check again under a new
+  // check id.
   const problem = change.state.problems.get(node)?.get(check);
   for (const id of problem === undefined ? [incident] : [incident, problem.id]) {
     const added = { incident: id, node, check, by, atWallMs: change.wallMs, offset: events.last };
-    // The newest is the last one.
+    // Delete the entry before setting it, so that it moves to the end of the map as the newest.
     acknowledgements.delete(ackKey(added));
     acknowledgements.set(ackKey(added), added);
     const [oldest] = acknowledgements.keys();

@@ -8,7 +8,7 @@ import { count, defineTable } from '../table.ts';
 const storedConfig = z.object({ config: autopilotConfig, createIndex: count, modifyIndex: count });
 
 export interface AutopilotState {
-  /** Null while no operator has set it. */
+  /** The stored autopilot settings; null until an operator has set them. */
   autopilot: Readonly<z.infer<typeof storedConfig>> | null;
 }
 
@@ -32,7 +32,10 @@ export const autopilotTable = defineTable({
   },
 });
 
-/** With `ifIndex`, only if the configuration still has this index (0: it was never set). */
+/**
+ * Stores the autopilot settings. If `ifIndex` is given, this is a check-and-set: the settings must still have that
+ * index, where 0 means that they were never set.
+ */
 function applyAutopilotConfig(
   change: Change<AutopilotState>,
   body: { config: AutopilotConfig; ifIndex: number | null },

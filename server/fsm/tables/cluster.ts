@@ -1,4 +1,7 @@
-/** Elections, banned servers and the command level of the running cluster. */
+/**
+ * The state machine's table for elections and banned servers. It also raises the command level, a version number that
+ * determines which Raft commands the servers may use.
+ */
 import { z } from 'zod';
 import type { ServerId } from '../../../proto/raft.ts';
 import type { Change } from '../change.ts';
@@ -9,7 +12,10 @@ import { count, defineTable } from '../table.ts';
 export interface ClusterState {
   /** Newest term with a `leader.elected` event. */
   electedTerm: number;
-  /** The last long times without a leader, oldest first, in Unix milliseconds. Absences of nodes in them may be reported late. */
+  /**
+   * The most recent periods of at least 5 s without a leader, oldest first, in Unix milliseconds. Agents may report
+   * late that a node was down during such a period.
+   */
   leaderless: ReadonlyArray<readonly [fromWallMs: number, untilWallMs: number]>;
   /** Servers that an operator removed; autopilot does not add them again. Oldest first. */
   readonly bannedServers: Set<ServerId>;
@@ -51,15 +57,17 @@ export interface LeaderElected {
   readonly node: string;
   readonly nodeId: string;
   readonly term: number;
-  /** Start of the period without a leader, at the earliest. Unix milliseconds of the new leader's clock. */
+  /**
+   * Earliest time at which the period without a leader can have begun, in Unix milliseconds on the new leader's clock.
+   */
   readonly leaderlessSinceWallMs?: number;
 }
 
-/** An ordinary election is shorter. */
+/** Minimum length of a period without a leader for it to be recorded. An ordinary election takes less time. */
 const leaderlessMsMin = 5_000;
 const leaderlessMax = 16;
 
-/** Emits one event per term, also when the leader proposes the command twice. */
+/** Emits the `leader.elected` event, only once per term even if the leader proposes the command twice. */
 function applyLeaderElected(change: Change<ClusterState>, body: LeaderElected): ApplyResult {
   if (body.term <= change.state.electedTerm) return unchanged;
   change.state.electedTerm = body.term;
@@ -83,7 +91,10 @@ function applyLeaderElected(change: Change<ClusterState>, body: LeaderElected): 
   return {};
 }
 
-/** When there are more, the oldest is deleted; autopilot would add that server again if it still ran. */
+/**
+ * Maximum number of banned servers. Beyond that the oldest ban is deleted, and autopilot would add that server again if
+ * it were still running.
+ */
 const bannedMax = 1_000;
 
 function applyBan(
@@ -97,7 +108,10 @@ function applyBan(
   return {};
 }
 
-/** All servers support commands of this level. */
+/**
+ * Raises the cluster's command level, the version number that determines which Raft commands may be used. The leader
+ * proposes this once all servers support the new level.
+ */
 function applyLevelRaise({ state, index }: Change<ClusterState>, { level }: { level: number }): ApplyResult {
   checkLevel(level, `Raft log entry ${index}`);
   state.level = Math.max(state.level, level);

@@ -8,7 +8,7 @@ import { sharedLimits, tooMany } from '../shared-limits.ts';
 import { count, defineTable, sortedEntries } from '../table.ts';
 
 export interface CursorsState {
-  /** By name. */
+  /** The acknowledged offset of each cursor, by cursor name. */
   readonly cursors: Map<string, number>;
 }
 
@@ -22,7 +22,11 @@ export const cursorsTable = defineTable({
       load: ({ cursors }, row) => cursors.set(...row),
     },
   },
-  /** A cursor never moves back. One of another log moves to the end of this log, so that its subscriber gets the gap. */
+  /**
+   * Merges the snapshot's cursors, without ever moving a cursor back. If the snapshot is from another event log, its
+   * offsets mean nothing here. A new cursor is then set to where this log ended before the restore, so that its
+   * subscriber is told about the offsets that the restore skips.
+   */
   restore({ state: { cursors } }, saved, { isSameLog, offsetBefore }) {
     for (const [name, offset] of saved.cursors) {
       const current = cursors.get(name);
@@ -35,7 +39,10 @@ export const cursorsTable = defineTable({
   },
 });
 
-/** A cursor never moves back, so a late acknowledgement has no effect. */
+/**
+ * Stores a cursor's acknowledged offset. A cursor never moves back, so an acknowledgement that arrives late has no
+ * effect.
+ */
 function applyCursorPut(change: Change<CursorsState>, body: { name: string; offset: number }): ApplyResult {
   const { cursors, events } = change.state;
   const known = cursors.get(body.name);

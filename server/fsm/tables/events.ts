@@ -1,4 +1,7 @@
-/** Commands that trim the event log or skip offsets. The offsets are in `StateHead`, because every table can emit events. */
+/**
+ * Commands that trim the event log or skip offsets. This table has no state of its own: the offsets are in `StateHead`,
+ * because every table can emit events.
+ */
 
 import type { Change } from '../change.ts';
 import { nextOffsetAfterGap } from '../offset-gaps.ts';
@@ -16,7 +19,10 @@ export const eventsTable = defineTable({
   },
 });
 
-/** Removes the events before `firstKept`. The first offset only rises, at most to the end of the log. */
+/**
+ * Removes the events before `firstKept`. The log's first offset never decreases, and never moves beyond the end of the
+ * log.
+ */
 function applyTrim(change: Change, body: { firstKept: number }): ApplyResult {
   const { events } = change.state;
   const first = nextOffsetAfterGap(events.gaps, Math.min(body.firstKept, events.last + 1));

@@ -1,7 +1,7 @@
 /**
- * Results of writes that had an Idempotency-Key. A retry gets the result of the first attempt from any server, because the
- * table is part of the state machine. Results expire by the time of the cluster, so all servers delete the same ones at the
- * same entry.
+ * Stores the results of writes that had an Idempotency-Key. Because the table is replicated, any server can answer a
+ * retry with the result of the first attempt. Results expire by cluster time, so that all servers delete the same
+ * results at the same Raft entry.
  */
 
 import { z } from 'zod';
@@ -12,15 +12,15 @@ import { count, defineTable } from '../table.ts';
 
 export interface StoredResult {
   readonly idempotencyKey: IdempotencyKey;
-  /** Time of the cluster at the command, in milliseconds. */
+  /** Cluster time of the command, in milliseconds. */
   readonly clusterMs: number;
   readonly result: CommandResult;
 }
 
 export interface IdempotencyLimits {
-  /** Default 24 h. */
+  /** How long a result is kept. Default: 24 h. */
   readonly retentionMs: number;
-  /** Default 100,000; the oldest results are deleted first. */
+  /** Maximum number of stored results; the oldest are deleted first. Default: 100,000. */
   readonly resultsMax: number;
 }
 
@@ -28,7 +28,7 @@ export const idempotencyLimits: IdempotencyLimits = { retentionMs: 24 * 60 * 60 
 
 export class IdempotencyKeys {
   readonly #limits: IdempotencyLimits;
-  /** Oldest first: a Map keeps the order of insertion, which is the order of the Raft log. */
+  /** The stored results, oldest first. A Map keeps its insertion order, which is the order of the Raft log. */
   readonly #results = new Map<string, StoredResult>();
 
   constructor(limits: IdempotencyLimits = idempotencyLimits) {
@@ -52,7 +52,7 @@ export class IdempotencyKeys {
     this.#forget(result.clusterMs);
   }
 
-  /** Oldest first, for a snapshot. */
+  /** Returns all stored results, oldest first, for a snapshot. */
   all(): StoredResult[] {
     return [...this.#results.values()];
   }
@@ -69,7 +69,10 @@ export class IdempotencyKeys {
   }
 }
 
-/** HTTP headers cannot contain a zero byte, so two different pairs never get the same key. */
+/**
+ * Joins client and key with a zero byte. HTTP headers cannot contain that byte, so two different pairs never produce
+ * the same string.
+ */
 function keyOf(idempotencyKey: IdempotencyKey): string {
   return `${idempotencyKey.client}\0${idempotencyKey.key}`;
 }
@@ -95,7 +98,10 @@ export const idempotencyTable = defineTable({
       load: ({ idempotencyKeys }, row) => idempotencyKeys.add(row),
     },
   },
-  /** Keeps the results of both: a retry of either write must not be applied again. */
+  /**
+   * Keeps both the snapshot's results and the current results, so that no retry of an earlier write is applied a second
+   * time.
+   */
   restore({ state }, saved, { shiftMs }) {
     const shifted = saved.idempotencyKeys
       .all()

@@ -1,4 +1,7 @@
-/** All tables. The state, the commands and the snapshot follow from this list. */
+/**
+ * Lists all tables of the state machine. The state, the set of commands and the snapshot format are derived from this
+ * list.
+ */
 
 import { aclTable } from '../acl/table.ts';
 import { availabilityTable } from '../availability/table.ts';
@@ -22,7 +25,7 @@ import { outagesTable } from './outages.ts';
 import { restoreTable } from './restore.ts';
 import { serverWarningsTable } from './server-warnings.ts';
 
-/** Tables are saved, are restored and get events in this order. */
+/** The tables in the order in which they are saved, restored and told about events. */
 export const tableList = [
   catalogTable,
   nodeExitsTable,
@@ -39,7 +42,8 @@ export const tableList = [
   notifyTable,
   linkKeyTable,
   serverWarningsTable,
-  // Before the problems, which forget at `node.left` that a node leaves for good.
+  // The sessions table must come before the problems table. Both handle `node.left`, and the sessions table needs
+  // `retiringNodes` (the nodes that are leaving for good) before the problems table removes the node from it.
   sessionsTable,
   keysTable,
   problemsTable,

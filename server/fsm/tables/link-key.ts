@@ -5,7 +5,7 @@ import { type ApplyResult, unchanged } from '../outcome.ts';
 import { defineTable } from '../table.ts';
 
 export interface LinkKeyState {
-  /** '' until a leader has created it. Must not be shown. */
+  /** The signing key; '' until a leader has created it. It is a secret and must never be shown. */
   linkKey: string;
 }
 
@@ -29,7 +29,7 @@ export const linkKeyTable = defineTable({
   },
 });
 
-/** The first key stays, so that links in old messages remain valid. */
+/** Stores the signing key unless one exists already, so that the links in old notifications remain valid. */
 function applyLinkKey({ state }: Change<LinkKeyState>, { key }: { key: string }): ApplyResult {
   if (state.linkKey !== '') return unchanged;
   state.linkKey = key;

@@ -26,7 +26,7 @@ const nodeExit = z.object({
 export type NodeExit = Readonly<z.infer<typeof nodeExit>>;
 
 export interface NodeExitsState {
-  /** By node name. */
+  /** The last failure or leave of each node, by node name. */
   nodeExits: Map<string, NodeExit>;
 }
 
@@ -43,7 +43,7 @@ export const nodeExitsTable = defineTable({
     },
   },
   restore({ state }: TableChange, saved, { isSameLog, shiftMs, catalogBefore }) {
-    // As in the catalog, agents that the cluster knows keep their rows.
+    // As in the catalog, agents that this cluster already knows keep their current rows instead of the snapshot's.
     const isKept = (node: string) => catalogBefore.node(node)?.external === false;
     state.nodeExits = new Map([...state.nodeExits].filter(([node]) => isKept(node)));
     for (const [node, exit] of saved.nodeExits) {

@@ -1,4 +1,7 @@
-/** What the leader has notified and still has to notify. `server/notify/records.ts` lists the keys. Only incidents are restored. */
+/**
+ * The state machine's table for what the leader has notified and still has to notify. `server/notify/records.ts` lists
+ * its keys. When an operator restores a snapshot, only the incidents are taken from it.
+ */
 
 import { z } from 'zod';
 import { boundedMap, customLimits, shortenedTo } from '../../../proto/schema/bounded.ts';
@@ -6,9 +9,12 @@ import type { Change } from '../change.ts';
 import type { ApplyResult } from '../outcome.ts';
 import { count, defineTable, sortedEntries } from '../table.ts';
 
-/** The leader writes these records and must never be refused, so the limits are wide. */
+/**
+ * Schema of a text in the saved notification state. The length limit is generous, because only the leader writes this
+ * state and its writes must never be refused.
+ */
 export const text = shortenedTo(1024 * 1024);
-/** A time can be infinite, which means never. */
+/** Schema of a number that may also be infinite, because an infinite time stands for "never". */
 export const number = z.custom<number>((value) => typeof value === 'number', 'must be a number');
 customLimits.add(number);
 export const texts = boundedMap(text, 1_024);
@@ -29,57 +35,78 @@ export const alertFields = {
 
 const severity = z.enum(['critical', 'warning']);
 
-/** A node, check or service that a receiver knows as failing. It stays until its recovery was notified. */
+/**
+ * A member of an incident: a node, check or service that the receiver has been told is failing. It stays in the
+ * incident until its recovery has been notified.
+ */
 const member = z.object({
-  /** Key and id of its problem. */
+  /** Key that identifies the failing node, check or service. `problem` below is the id of its problem. */
   key: text,
   problem: text,
   alert: z.object(alertFields),
-  /** What the receiver was told. */
+  /** The severity with which this failure was notified to the receiver. */
   severity,
-  /** What is true now; null after the recovery. */
+  /** The severity that the problem has now; null once it has recovered. */
   current: severity.nullable(),
   /** Cluster time at which `current` changed, in milliseconds. */
   changedClusterMs: number,
-  /** Cluster time and newest event when the failure was notified. */
+  /**
+   * Cluster time at which the failure was notified. `notifiedOffset` is the offset of the newest event at that time.
+   */
   notifiedClusterMs: number,
   notifiedOffset: count,
-  /** The receiver was told of an acknowledgement. */
+  /** Whether the receiver was told that someone has acknowledged the problem. */
   isAcknowledged: z.boolean(),
-  /** Short recoveries are not notified, unless it is `no`. `lasting`: a long failure was notified since. */
+  /**
+   * Whether the node, check or service is flapping, in which case short recoveries are not notified. `lasting` means
+   * that it was flapping, then kept failing, and the receiver has been told about that continuous failure.
+   */
   flapping: z.enum(['no', 'yes', 'lasting']),
-  /** `resolved` of the route by which it was notified. */
+  /**
+   * Whether the receiver is told when the problem ends. This is the `resolved` setting of the route that notified the
+   * failure.
+   */
   notifiesEnd: z.boolean(),
 });
 export type Member = Readonly<z.infer<typeof member>>;
 
-/** What one receiver was told under one id. It begins with its first notification. */
+/**
+ * An incident: the problems that one receiver was told about under one incident id. It is created with its first
+ * notification.
+ */
 export const incident = z.object({
   id: text,
   receiver: text,
-  /** See `Notice`. */
+  /** Name of the queue that keeps this incident's notifications in order. See `Notice.lane`. */
   lane: text,
-  /** One problem, those with the same values of `group`, or many that began at the same time. */
+  /**
+   * How the incident groups problems. `single` holds one problem. `group` holds the problems that have the same values
+   * in the fields that the route's `group` setting lists. `combined` holds many problems that began at about the same
+   * time.
+   */
   kind: z.enum(['single', 'group', 'combined']),
-  /** Of an outage, such as `datacenter dc1`; otherwise ''. */
+  /** Scope of the outage that the incident reports, such as `datacenter dc1`; '' if it is not an outage. */
   scope: text,
   hasEnded: z.boolean(),
-  /** Number of the newest notification. */
+  /** Number of the incident's newest notification, counted from 1. */
   number: count,
-  /** Time of the cluster when that was made, in milliseconds. */
+  /** Cluster time at which the newest notification was created, in milliseconds. */
   notifiedClusterMs: number,
   members: z.array(member).max(1_000_000).readonly(),
 });
 export type Incident = Readonly<z.infer<typeof incident>>;
 
-/** For a restore, which takes over only incidents. `server/notify/record-schemas.ts` has the schemas of the other records. */
+/**
+ * Schema of one key-value pair of the notification state in a snapshot. It validates only incidents, because a restore
+ * uses nothing else. The schemas of the other values are in `server/notify/record-schemas.ts`.
+ */
 const savedRecord: z.ZodType<[string, unknown]> = z.union([
   z.tuple([z.string().startsWith('incident/'), incident]),
   z.tuple([z.string().regex(/^(?!incident\/)/), z.unknown()]),
 ]);
 
 export interface NotifyState {
-  /** By key. */
+  /** The saved notification state as key-value pairs. `server/notify/records.ts` lists the keys. */
   notify: Map<string, unknown>;
 }
 
@@ -101,7 +128,7 @@ export const notifyTable = defineTable({
   },
 });
 
-/** The body of one Raft command. */
+/** The changes to the saved notification state that one Raft command makes. */
 export interface RecordBatch {
   readonly put: Array<[string, unknown]>;
   readonly remove: string[];
@@ -120,7 +147,7 @@ export function recordsOf<T>(records: SavedRecords, prefix: string): T[] {
   return entriesOf<T>(records, prefix).map(([, value]) => value);
 }
 
-/** As `recordsOf`, with the rest of each key. */
+/** Returns the records whose key starts with `prefix/`, each as a pair of the rest of the key and the value. */
 export function entriesOf<T>(records: SavedRecords, prefix: string): Array<[string, T]> {
   const start = `${prefix}/`;
   return [...records]
@@ -133,8 +160,9 @@ export function incidentKey({ receiver, id }: Pick<Incident, 'receiver' | 'id'>)
 }
 
 /**
- * The records after a restore. Those of the running cluster are newer than those of its snapshot. A new cluster takes over only the
- * incidents whose first notification was delivered: they are not notified twice, and the other problems are notified as new ones.
+ * Returns the notification state to use after a restore. A cluster that restores its own snapshot keeps its current
+ * state, which is newer. A new cluster takes from the snapshot only the incidents whose first notification was
+ * delivered, so that their receivers are not notified twice. All other problems are notified as new.
  */
 function mergeRecords(
   present: SavedRecords,
@@ -142,7 +170,8 @@ function mergeRecords(
   isSameLog: boolean,
 ): Map<string, unknown> {
   if (isSameLog && present.size > 0) return new Map(present);
-  // A restore validates incidents only.
+  // Find the incidents whose first notification was still undelivered. Check the field types here, because a restore
+  // validates only the incidents and not the queued notifications.
   const undelivered = recordsOf<Record<string, unknown> | null>(restored, 'notice').flatMap((notice) =>
     notice?.number === 1 && typeof notice.receiver === 'string' && typeof notice.incident === 'string'
       ? incidentKey({ receiver: notice.receiver, id: notice.incident })
@@ -150,7 +179,7 @@ function mergeRecords(
   );
   const merged = new Map<string, unknown>();
   for (const saved of recordsOf<Incident>(restored, 'incident')) {
-    // Offsets and cluster times of another log have no meaning in this one.
+    // Reset the offsets and cluster times, because values from another event log are meaningless in this one.
     const members = saved.members.map((member) => ({
       ...member,
       notifiedOffset: 0,

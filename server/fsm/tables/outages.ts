@@ -1,28 +1,34 @@
-/** Outages of a large share of a datacenter or tag, as `server/notify/suppression/outage-guard.ts` detects them. */
+/**
+ * The state machine's table for outages, in which a large share of the nodes in a datacenter or with a service tag
+ * fails at once. `server/notify/suppression/outage-guard.ts` detects them.
+ */
 import { z } from 'zod';
 import type { Change } from '../change.ts';
 import { type ApplyResult, unchanged } from '../outcome.ts';
 import { count, defineTable } from '../table.ts';
 
-/** `datacenter NAME`, `tag NAME`, `targets` or `cron jobs`. */
+/**
+ * The set of nodes that an outage affects: `datacenter NAME`, `tag NAME`, `targets` (hosts and URLs without an agent)
+ * or `cron jobs`.
+ */
 export type OutageScope = string;
 
 const outage = z.object({
   scope: z.string(),
-  /** Unix milliseconds. */
+  /** When the outage was detected, in Unix milliseconds. */
   startWallMs: z.number(),
-  /** Failures from this time on belong to it: `startWallMs` minus `withinMs`. */
+  /** Failures after this time belong to this outage. It is `startWallMs` minus the setting `withinMs`. */
   sinceWallMs: z.number(),
-  /** Offset of its event. */
+  /** Offset of the `outage.started` event. */
   offset: count,
-  /** At its start. */
+  /** Number of failing nodes when the outage was detected, out of `total` nodes in its scope. */
   failing: count,
   total: count,
 });
 export type Outage = Readonly<z.infer<typeof outage>>;
 
 export interface OutagesState {
-  /** Those that last now. */
+  /** The ongoing outages, by scope. */
   readonly outages: Map<OutageScope, Outage>;
 }
 
@@ -43,12 +49,12 @@ export const outagesTable = defineTable({
   },
 });
 
-/** Further ones wait until one ends. */
+/** Maximum number of simultaneous outages. A further outage is recorded only after another has ended. */
 export const outagesMax = 10;
 
 type Counts = Pick<Outage, 'scope' | 'failing' | 'total'>;
 
-/** `members`: names of the nodes that have failed within `withinMs`. */
+/** Records the start of an outage. `members` lists the nodes that failed within `withinMs`. */
 function applyOutageBegin(
   change: Change<OutagesState>,
   body: Counts & { members: string[]; withinMs: number },

@@ -19,13 +19,16 @@ import { count, defineTable } from '../table.ts';
 
 export interface PendingRestore {
   readonly id: string;
-  /** Number of pieces received. */
+  /** Number of chunks of the snapshot that have been received so far. */
   pieces: number;
-  /** Time of the cluster at the newest piece, in milliseconds. */
+  /** Cluster time at which the newest chunk of the snapshot arrived, in milliseconds. */
   clusterMs: number;
-  /** All records but the keys. */
+  /** The snapshot's records that have been received so far, except the keys of the KV store. */
   readonly records: StateRecord[];
-  /** Built piece by piece: there can be too many for the last command. */
+  /**
+   * The KV store's keys received so far. They are added to a `KeyStore` as each chunk of the snapshot arrives, because
+   * adding all of them in the final command could take too long.
+   */
   readonly keys: KeyStore;
 }
 
@@ -83,17 +86,20 @@ export const restoreTable = defineTable({
   },
 });
 
-/** An unfinished restore is deleted after this time without a new piece. */
+/** An unfinished restore is deleted if no further chunk of the snapshot arrives for this long. */
 export const restoreIdleMs = 10 * 60 * 1000;
 
-/** A repeated `begin` with the same id changes nothing. */
+/** Starts a restore. Repeating `begin` with the same id changes nothing. */
 function applyRestoreBegin({ state }: Change<RestoreState>, { id }: { id: string }): ApplyResult {
   if (state.pendingRestore?.id === id || state.lastRestoreId === id) return unchanged;
   state.pendingRestore = { id, pieces: 0, clusterMs: state.clusterMs, records: [], keys: new KeyStore() };
   return {};
 }
 
-/** Pieces arrive in order, numbered from 1; repeated ones are ignored. */
+/**
+ * Adds one chunk (piece) of the snapshot that is being restored. Chunks are numbered from 1 and must arrive in order;
+ * duplicates are ignored.
+ */
 function applyRestorePiece(
   { state }: Change<RestoreState>,
   body: { id: string; number: number; records: Uint8Array },
@@ -114,7 +120,10 @@ function applyRestorePiece(
   return {};
 }
 
-/** Rejected unless all pieces have arrived. */
+/**
+ * Completes the restore, so that the snapshot is merged into all tables. The command is rejected unless all chunks of
+ * the snapshot have arrived.
+ */
 function applyRestoreFinish(change: Change<RestoreState>, body: { id: string; pieces: number }): ApplyResult {
   const { state } = change;
   if (state.lastRestoreId === body.id) return unchanged;
@@ -132,7 +141,10 @@ function applyRestoreFinish(change: Change<RestoreState>, body: { id: string; pi
   return {};
 }
 
-/** Called with each command, so that all servers delete an idle restore at the same entry. */
+/**
+ * Deletes an unfinished restore that has been idle for too long. Called for every command, so that all servers delete
+ * it at the same Raft entry.
+ */
 export function forgetIdleRestore(state: StateHead & RestoreState): void {
   const { pendingRestore, clusterMs } = state;
   if (pendingRestore !== null && clusterMs - pendingRestore.clusterMs > restoreIdleMs)

@@ -1,4 +1,7 @@
-/** Warnings about the servers themselves. They are no checks, so they never affect service discovery. They are not restored. */
+/**
+ * Warnings about the servers themselves, such as a full disk. They are not checks, so they never affect service
+ * discovery. They are not restored from an operator's snapshot.
+ */
 import { z } from 'zod';
 import type { Change } from '../change.ts';
 import { type ApplyResult, unchanged } from '../outcome.ts';
@@ -7,16 +10,21 @@ import { count, defineTable } from '../table.ts';
 
 export const serverWarning = z.object({
   kind: z.enum(['voter', 'disk', 'delivery', 'notify', 'config', ...limitNames]),
-  /** Id of the server, name of the receiver, or '' for the whole cluster. Only one warning of a kind is open for it. */
+  /**
+   * What the warning is about: the id of a server, the name of a receiver, or '' for the whole cluster. At most one
+   * warning of each kind is open per subject.
+   */
   subject: z.string(),
   node: z.string(),
   output: z.string(),
-  /** Of the event `server.warning`. */
+  /** Offset of the `server.warning` event. */
   offset: count,
-  /** Unix milliseconds. */
+  /** When the warning began, in Unix milliseconds. */
   sinceWallMs: z.number(),
   endedWallMs: z.number().nullable(),
-  /** `sent` is 0 at first, 1 after the warning was delivered, and 2 after its end was delivered. */
+  /**
+   * The receivers to notify. `sent` is 0 at first, 1 once the warning was delivered, and 2 once its end was delivered.
+   */
   receivers: z.array(z.object({ name: z.string(), sent: count })).readonly(),
 });
 export type ServerWarning = Readonly<z.infer<typeof serverWarning>>;
@@ -25,7 +33,10 @@ export type WarningDraft = Pick<ServerWarning, 'kind' | 'subject' | 'node' | 'ou
 };
 
 export interface ServerWarningsState {
-  /** By offset, oldest first. One that has ended stays until all its receivers know that. */
+  /**
+   * The warnings by event offset, oldest first. A warning that has ended is kept until all its receivers have been told
+   * about the end.
+   */
   serverWarnings: Map<number, ServerWarning>;
 }
 

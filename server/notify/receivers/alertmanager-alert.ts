@@ -4,27 +4,38 @@ import { isoTime } from '../../../proto/text/iso-time.ts';
 import type { Alert, Notification } from '../notification.ts';
 import { phaseOf } from './common/phase.ts';
 
-/** Alertmanager ends an alert that was not posted for this time. Without a quorum, the servers post nothing. */
+/**
+ * Time after which Alertmanager resolves an alert by itself if rollcall has not posted the alert again. The time is
+ * long so that alerts stay open while the servers have no quorum and cannot post.
+ */
 const expiryMs = 1_800_000;
-/** The loss of the quorum is posted once. */
+/**
+ * Lifetime of the alert about a lost quorum. It is a whole day because this alert is posted only once and never
+ * refreshed.
+ */
 const quorumExpiryMs = 86_400_000;
 
 export type Labels = Readonly<Record<string, string>>;
 
-/** Each post has all of it, because it replaces the one before. */
+/**
+ * An alert as it is posted to Alertmanager. Every post must contain all fields, because it replaces the previous post.
+ */
 export interface PostableAlert {
   readonly labels: Labels;
   readonly annotations: Labels;
   readonly startsAt: string;
   readonly endsAt: string;
-  /** Must be absolute: with a relative URL, the whole request is rejected. */
+  /** Link to the web page about the alert. The URL must be absolute, or Alertmanager rejects the whole request. */
   readonly generatorURL?: string;
 }
 
-/** Part of an alert that Alertmanager returns. */
+/** The fields that rollcall reads from an alert that Alertmanager returns. */
 export type KnownAlert = Pick<PostableAlert, 'labels' | 'startsAt'>;
 
-/** One for each node and check, and one for those that the notification does not list. */
+/**
+ * Converts a notification to Alertmanager alerts, one for each node or check that it lists. If the notification is
+ * about more nodes or checks than it lists, one extra alert represents the rest.
+ */
 export function alertsOf(
   notification: Notification,
   more: Labels,
@@ -78,7 +89,7 @@ function postable(
   { labels, description, sinceWallMs, resolvedWallMs }: Draft,
 ): PostableAlert {
   const annotations = { summary: title, description, acknowledge: ackUrl };
-  // The clocks of agents may differ, and Alertmanager rejects an end before the start.
+  // The agent's clock may be ahead of this server's, and Alertmanager rejects an alert that ends before it starts.
   const startWallMs = Math.min(sinceWallMs, nowWallMs);
   const expiresWallMs = nowWallMs + (kind === 'quorum_lost' ? quorumExpiryMs : expiryMs);
   const endWallMs =
@@ -93,10 +104,12 @@ function postable(
 }
 
 /**
- * What has to be posted, given the alerts that Alertmanager has about the same problem:
- *
- * - There is one alert per set of labels, so an end that arrives late must not end a newer alert.
- * - The severity is a label. When it has changed, the alert with the old one ends.
+ * Returns the alerts to post for `alert`, given the `known` alerts that Alertmanager already holds for the same
+ * problem:
+ * - If `alert` is resolved and Alertmanager holds an alert that started later, nothing is posted. Alertmanager keeps
+ *   one alert per set of labels, so the post would resolve the newer alert.
+ * - If the severity has changed, the alert with the old severity is posted as resolved. The severity is a label, so
+ *   Alertmanager treats the two as different alerts.
  */
 export function withKnown(
   alert: PostableAlert,
@@ -113,7 +126,10 @@ export function withKnown(
   ];
 }
 
-/** Alertmanager 0.25 stores only the valid alerts of a request, and answers with an error. */
+/**
+ * Makes label names valid for Alertmanager. Given an invalid name, Alertmanager 0.25 stores only the other alerts of
+ * the request and returns an error.
+ */
 function withValidNames(labels: Labels): Labels {
   return Object.fromEntries(
     Object.entries(labels).map(([name, value]) => [

@@ -1,6 +1,7 @@
 /**
- * Alertmanager's API v2. It keeps alerts in memory only, and its peers do not share them. So every peer gets everything, and alerts are
- * posted again every minute, also for some time after their end.
+ * Sends notifications to Alertmanager's API v2. Alertmanager keeps alerts only in memory, and the instances of an
+ * Alertmanager cluster do not share them. So rollcall posts every alert to every instance, and posts it again every
+ * minute, even for a while after the alert is resolved.
  */
 import { NetworkError } from '../../../proto/check-host.ts';
 import type { ReceiverOf } from '../../../proto/schema/notify/receivers.ts';
@@ -11,7 +12,10 @@ import { type HttpOptions, post, request } from './common/http-post.ts';
 import type { MakeReceiver } from './host.ts';
 
 const refreshMs = 60_000;
-/** As long as in Prometheus. An Alertmanager that restarts before `group_interval` has passed forgets an end that it has not sent on. */
+/**
+ * How long rollcall keeps posting a resolved alert; Prometheus uses the same time. Alertmanager forwards the resolution
+ * only after its `group_interval`. If it restarts before then, the resolution would be lost without these repeats.
+ */
 const refreshResolvedMs = 900_000;
 
 interface Options extends HttpOptions {
@@ -29,7 +33,10 @@ export const alertmanager: MakeReceiver<'alertmanager'> = (config, ports) => ({
   },
 });
 
-/** One peer is enough: the next refresh reaches the others. */
+/**
+ * Merges the delivery results of all Alertmanager instances. Delivery to one instance counts as success, because the
+ * alert is posted to all instances again every minute anyway.
+ */
 function combined(results: readonly DeliveryResult[], urls: readonly string[]): DeliveryResult {
   const failures = results.flatMap((result, index) =>
     result.kind === 'delivered' ? [] : [`${new URL(urls[index]!).host}: ${result.reason}`],
@@ -67,8 +74,8 @@ async function sendToPeer(
 }
 
 /**
- * Alerts that Alertmanager has about the same problem, with any severity. An error is not reported: the request that follows has the
- * same.
+ * Asks Alertmanager for its alerts about the same problem, with any severity. Errors are ignored here, because the POST
+ * that follows will run into the same error and report it.
  */
 async function findKnown(
   alert: PostableAlert,

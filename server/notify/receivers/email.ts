@@ -1,4 +1,4 @@
-/** Sends mail over SMTP. All mail about one incident is one thread. */
+/** Sends notifications as mail over SMTP. All mails about one incident form one thread in the mail client. */
 import { domainToASCII } from 'node:url';
 import type { NodemailerError, SendMailOptions } from 'nodemailer';
 import { lazyImport } from '../../../proto/lazy-import.ts';
@@ -17,20 +17,23 @@ const loadNodemailer = lazyImport(() => import('nodemailer'));
 const submissionPort = 587;
 const implicitTlsPort = 465;
 const relayPort = 25;
-/** The server does not accept a message of this size. */
+/** SMTP reply code for a message that exceeds the server's size limit. */
 const tooLarge = 552;
-/** A long word cannot be folded, and Exim 4.96 does not pass on a mail with a line of more than 998 bytes. */
+/**
+ * Maximum length of the subject. A long word in a header cannot be folded, and Exim 4.96 does not forward a mail that
+ * has a line of more than 998 bytes.
+ */
 const subjectCharsMax = 250;
 const refusalCharsMax = 500;
 
-/** Errors of OpenSSL when the other side does not speak TLS. */
+/** The OpenSSL error codes that occur when the mail server does not speak TLS on this port. */
 const notTls = /^ERR_SSL_(?:WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG)$/;
 
 type Config = ReceiverOf<'email'>;
 
 export const email: MakeReceiver<'email'> = (config, ports) => ({
   async send(notification, signal) {
-    // The library has limits for each step, but none for all of them.
+    // Nodemailer has a timeout for each step of the SMTP dialog, but none for the whole delivery.
     const timeout = AbortSignal.timeout(timeoutMsOf(config));
     const options = { config, ports, signal: AbortSignal.any([signal, timeout]) };
     try {
@@ -65,7 +68,8 @@ async function sendMail(
   const mode = config.tls ?? defaultTls(server.port, config);
   const tls = tlsSettingsOf(config);
   const secureContext = await ports.secureContext(tls);
-  // No pool: Exim 4.96 delivers ten mails of a connection at once, and the others with its next queue run.
+  // Open a new connection for each mail. Exim 4.96 delivers only ten mails per connection immediately, and leaves the
+  // rest for its next queue run.
   const connection = await ports.connect(server, signal);
   const close = () => connection.destroy();
   signal.addEventListener('abort', close, { once: true });
@@ -77,11 +81,13 @@ async function sendMail(
       secure: mode === 'implicit',
       requireTLS: mode === 'starttls',
       ignoreTLS: mode === 'off',
-      // Postfix offers STARTTLS also when it cannot read its key, and then refuses the command.
+      // With `tls: optional`, continue unencrypted if STARTTLS fails. Postfix, for example, offers STARTTLS even when
+      // it cannot read its private key, and then refuses the command.
       opportunisticTLS: mode === 'optional',
       tls: {
         secureContext,
-        // Without a required encryption, a wrong certificate is better than none. Many local relays have a self-signed one.
+        // If TLS is optional and no CA file is set, accept any certificate, which is still better than no encryption.
+        // Many local relays use a self-signed certificate.
         rejectUnauthorized: !tls.skipVerify && (mode !== 'optional' || tls.caFile !== ''),
         ...(tls.serverName === '' ? {} : { servername: tls.serverName }),
       },
@@ -119,7 +125,7 @@ function composeMail(
     envelope: { from: config.from, to: [...recipients] },
     subject: truncated(title, subjectCharsMax),
     ...mailBody(notification),
-    // A second attempt has the same id, so that mailboxes can drop a copy.
+    // A retry uses the same Message-ID, so that mailboxes can drop the duplicate.
     messageId: messageId(config, notification, number),
     ...(number > 1 ? { inReplyTo: first, references: first } : {}),
     ...(severity === 'critical' && kind !== 'resolved' ? { priority: 'high' } : {}),
@@ -132,25 +138,32 @@ function messageId({ from, name }: Config, { incident }: Notification, number: n
   return `<${incident}.${number}.${name}@${domainOf(from)}>`;
 }
 
-/** In lower case and ASCII. */
+/** Returns the domain of a mail address, in lower case and converted to ASCII. */
 function domainOf(mailbox: string): string {
   const domain = /@([^\s>@]+)>?\s*$/.exec(mailbox)?.[1] ?? '';
   return domainToASCII(domain) || domain;
 }
 
-/** Without the display name, and in one spelling, so that addresses can be compared. */
+/** Returns a mail address without its display name and with a normalized domain, so that addresses can be compared. */
 function addressOf(mailbox: string): string {
   const user = mailbox.slice(mailbox.lastIndexOf('<') + 1, mailbox.lastIndexOf('@')).trim();
   return `${user}@${domainOf(mailbox)}`;
 }
 
-/** Strict relays refuse a name without a dot, and also `[127.0.0.1]`, which the library would send instead. */
+/**
+ * Returns the host name to send in EHLO. Strict relays refuse a name without a dot, and also refuse `[127.0.0.1]`,
+ * which Nodemailer would send in place of such a name.
+ */
 function helloName(hostname: string, { from }: Config): string {
   const name = hostname.replace(/[^A-Za-z0-9.-]/g, '-');
   return name.includes('.') ? name : `${name}.${domainOf(from)}`;
 }
 
-/** A recipient with 4xx is tried again. One with 5xx is given up, unless nobody has the mail. */
+/**
+ * Returns the delivery result for a mail whose recipients the mail server has refused, all or in part. The mail is
+ * retried if a refusal was temporary (4xx), or if no recipient has received it. Otherwise the mail counts as delivered,
+ * with a warning.
+ */
 function refusalResult(
   refusals: readonly NodemailerError[],
   accepted: readonly string[],
@@ -163,7 +176,10 @@ function refusalResult(
   return { kind: 'delivered', detail: reason, warning: reason };
 }
 
-/** Only an error about the content is final: a wrong password or recipient can be corrected. */
+/**
+ * Maps an SMTP or connection error to a delivery result. Only an error about the mail's content is final, because an
+ * operator can correct a wrong password or recipient.
+ */
 function failure(error: NodemailerError, ports: ReceiverContext): DeliveryResult {
   const { message, response, responseCode = 0, command, code = '', originalCode = code } = error;
   if (response !== undefined) {

@@ -7,10 +7,13 @@ import { timeoutMsOf } from './common/settings.ts';
 import type { MakeReceiver } from './host.ts';
 
 const killAfterMs = 2_000;
-/** Much more than is shown, so that a long secret is still complete when it is hidden. */
+/**
+ * Maximum number of bytes that are read from the program's output. Error messages show far less, but a secret in the
+ * output can only be recognized and hidden if it was read completely.
+ */
 const outputBytesMax = 65_536;
 const defaultPath = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
-/** Other variables of this process may have secrets. */
+/** The only environment variables that the program inherits from the agent. Other variables may contain secrets. */
 const inheritedVariables = ['PATH', 'HOME', 'USER', 'LOGNAME', 'LANG', 'TZ', 'TMPDIR'];
 
 export const exec: MakeReceiver<'exec'> = (config, ports) => ({
@@ -56,7 +59,7 @@ function environment(all: Readonly<Record<string, string | undefined>>): Record<
   return env;
 }
 
-/** For scripts that do not read JSON. */
+/** Returns the main fields of the notification as environment variables, for scripts that do not parse the JSON. */
 function variables(notification: Notification): Record<string, string> {
   const [first] = notification.alerts;
   const values = {
@@ -71,7 +74,7 @@ function variables(notification: Notification): Record<string, string> {
     ROLLCALL_SERVICE: first?.service || first?.serviceName || '',
     ROLLCALL_CHECK: first?.check ?? '',
   };
-  // Outputs of checks may have a NUL, with which no program can be started.
+  // Check output may contain a NUL character, and a program cannot be started with a NUL in its environment.
   return Object.fromEntries(
     Object.entries(values).map(([name, value]) => [name, value.replaceAll('\0', '')]),
   );

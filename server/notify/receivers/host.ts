@@ -1,4 +1,4 @@
-/** What receivers need from the host. */
+/** The interfaces through which notification receivers use the network, the clock and the processes of this machine. */
 import type { Socket } from 'node:net';
 import type { SecureContext } from 'node:tls';
 import type { Clock, Endpoint, Spawner } from '../../../proto/host.ts';
@@ -15,11 +15,11 @@ import type { Receiver } from '../notification.ts';
 
 export interface ReceiverRequest {
   readonly method: 'GET' | 'POST';
-  /** Its user and password are sent as Basic authorization. */
+  /** URL to request. A user name and password in the URL are sent as Basic authorization. */
   readonly url: string;
   readonly headers: Readonly<Record<string, string>>;
   readonly body: string;
-  /** From the DNS lookup to the end of the body. */
+  /** Timeout of the whole request, from the DNS lookup to the end of the response body. */
   readonly timeoutMs: number;
   readonly tls?: TlsSettings;
   readonly signal?: AbortSignal;
@@ -27,9 +27,9 @@ export interface ReceiverRequest {
 
 export interface ReceiverResponse {
   readonly status: number;
-  /** Names in lower case. */
+  /** Response headers, with names in lower case. */
   readonly headers: Readonly<Record<string, string>>;
-  /** What has arrived within the timeout, up to 1 MiB. */
+  /** The part of the response body that arrived within the timeout, up to 1 MiB. */
   readonly body: string;
 }
 
@@ -37,25 +37,31 @@ export interface ReceiverHost {
   readonly clock: Pick<Clock, 'wallMs'>;
   /** Sends an HTTP request, and follows no redirect. Rejects with a NetworkError. */
   request(request: ReceiverRequest): Promise<ReceiverResponse>;
-  /** Those of the current configuration. */
+  /** Returns the secrets in the agent's current configuration, which must be hidden in error messages. */
   secrets(): readonly string[];
   /** Name of this host, with or without a domain. */
   readonly hostname: string;
   readonly spawner: Spawner;
-  /** Opens a TCP connection. Rejects when the signal aborts. */
+  /** Opens a TCP connection. Rejects when the AbortSignal is aborted. */
   connect(target: Endpoint, signal: AbortSignal): Promise<Socket>;
-  /** Certificates for SMTP, so that mail trusts the same authorities as HTTP. */
+  /** Creates the TLS context for SMTP, so that mail trusts the same certificate authorities as HTTP requests do. */
   secureContext(tls: TlsSettings): Promise<SecureContext>;
-  /** Environment of this process. Programs get only PATH and a few others of it. */
+  /** Environment variables of the agent. The programs of `exec` receivers inherit only PATH and a few others. */
   readonly environment: Readonly<Record<string, string | undefined>>;
 }
 
 export interface ReceiverContext extends ReceiverHost {
-  /** Must be applied to text of the other side before it is shortened. */
+  /**
+   * Hides secrets in text that came from the remote side. Apply it before shortening the text, because a secret that
+   * was cut off may not be recognized.
+   */
   readonly redact: Redact;
 }
 
-/** For one receiver or heartbeat. A reload adds the new secrets, and the old ones stay hidden. */
+/**
+ * Creates the context for one receiver or heartbeat URL. The context's `redact` function hides the secrets that are
+ * known now, and also those that a later configuration reload adds.
+ */
 export function receiverContext(destination: Destination, host: ReceiverHost): ReceiverContext {
   const proxies = Object.entries(host.environment).filter(([name]) => /^https?_proxy$/i.test(name));
   const atStart = [
@@ -67,7 +73,7 @@ export function receiverContext(destination: Destination, host: ReceiverHost): R
   return { ...host, redact: (text, cuts) => redactor([...atStart, ...host.secrets()])(text, cuts) };
 }
 
-/** Creates a receiver of one type. `index.ts` adds its name, and removes secrets from its answers. */
+/** Creates a receiver of one type. `index.ts` then adds the receiver's name, and removes secrets from its results. */
 export type MakeReceiver<Type extends ReceiverType> = (
   config: ReceiverOf<Type>,
   ports: ReceiverContext,

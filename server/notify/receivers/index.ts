@@ -27,7 +27,10 @@ const makers: { readonly [Type in ReceiverType]: MakeReceiver<Type> } = {
   exec,
 };
 
-/** `config` must be valid. No answer of the receiver has a secret of the configuration. */
+/**
+ * Creates a receiver from a validated `config`. The results that the receiver returns never contain secrets from the
+ * configuration.
+ */
 export function makeReceiver(config: ReceiverConfig, host: ReceiverHost): Receiver {
   const make = makers[config.type] as MakeReceiver<ReceiverType>;
   const context = receiverContext(config, host);

@@ -1,4 +1,7 @@
-/** Publishes to a topic of ntfy, as JSON, because its headers allow no line breaks. */
+/**
+ * Publishes notifications to an ntfy topic. It uses ntfy's JSON format, because the header-based format allows no line
+ * breaks.
+ */
 import type { ReceiverOf } from '../../../proto/schema/notify/receivers.ts';
 import type { DeliveryResult, Notification } from '../notification.ts';
 import { type Message, post } from './common/http-post.ts';
@@ -11,7 +14,7 @@ import type { MakeReceiver } from './host.ts';
 const messageBytesMax = 4_000;
 const titleCharsMax = 250;
 
-/** From 1 to 5. 5 ignores "do not disturb" of the phone. */
+/** The ntfy priority (1 to 5) for each severity. Priority 5 overrides the phone's "do not disturb" setting. */
 const priorities = { critical: 5, warning: 4, info: 3 } as const;
 /** Names of emojis that ntfy shows before the title. */
 const tags = {
@@ -33,7 +36,7 @@ export const ntfy: MakeReceiver<'ntfy'> = (config, ports) => ({
 function compose(config: ReceiverOf<'ntfy'>, notification: Notification): Message {
   const { title, text, kind, severity, url, ackUrl } = notification;
   const phase = phaseOf(kind);
-  // JSON is sent to the address of the server, and names the topic.
+  // ntfy expects JSON at the server's base URL, with the topic in the body instead of in the path.
   const server = new URL(config.url);
   const topic = server.pathname.split('/').at(-1)!;
   server.pathname = server.pathname.slice(0, -topic.length);
@@ -59,7 +62,8 @@ function acknowledge(url: string) {
 
 function interpret(answer: Answer, result: DeliveryResult): DeliveryResult {
   const { event, code } = fieldsOf(answer);
-  // A proxy or another server on this address may also answer with status 200.
+  // Check that the response really comes from ntfy, because a proxy or another server at this address may also respond
+  // with status 200.
   if (result.kind === 'delivered') return event === 'message' ? result : unconfirmed(answer, 'from ntfy');
   if (code === codes.tooManyWrongTokens) return { kind: 'retry', reason: result.reason, unauthorized: true };
   if (code !== codes.invalidTopic && code !== codes.reservedTopic) return result;

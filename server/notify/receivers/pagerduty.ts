@@ -1,4 +1,7 @@
-/** PagerDuty's Events API v2. Each incident is an alert with the same `dedup_key` from its start to its end. */
+/**
+ * Sends notifications to PagerDuty's Events API v2. Each rollcall incident becomes one PagerDuty alert, which keeps the
+ * same `dedup_key` from start to end.
+ */
 import type { ReceiverOf } from '../../../proto/schema/notify/receivers.ts';
 import type { Notification } from '../notification.ts';
 import { type Message, post } from './common/http-post.ts';
@@ -8,7 +11,7 @@ import { phaseOf } from './common/phase.ts';
 import type { MakeReceiver } from './host.ts';
 
 const defaultUrl = 'https://events.pagerduty.com/v2/enqueue';
-/** Limits of the API. */
+/** Length limits of PagerDuty's API. */
 const summaryCharsMax = 1_024;
 const keyCharsMax = 255;
 
@@ -16,7 +19,8 @@ const actions = { firing: 'trigger', acknowledged: 'acknowledge', resolved: 'res
 
 export const pagerduty: MakeReceiver<'pagerduty'> = (config, ports) => ({
   async send(notification, signal) {
-    // A trigger describes the open alert, so it must name what still fails and not what has recovered.
+    // A `partly_resolved` notification is sent as a PagerDuty trigger event, whose text describes the alert that stays
+    // open. So send the problems that are still failing (`open`), not those that have recovered.
     const { kind, open } = notification;
     if (kind === 'partly_resolved' && open === undefined)
       return { kind: 'delivered', detail: 'nothing to send: the alert stays open' };

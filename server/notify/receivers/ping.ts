@@ -1,4 +1,4 @@
-/** The request of the heartbeat. */
+/** Requests the heartbeat URL, which tells an external service that the cluster is working. */
 import { messageOf } from '../../../proto/errors.ts';
 import { type ReceiverHost, receiverContext } from './host.ts';
 

@@ -1,6 +1,6 @@
 /**
- * Incoming webhooks of Slack and of programs with the same format: Mattermost, Rocket.Chat, and Discord with `/slack` at the end of the
- * URL.
+ * Sends notifications to incoming webhooks of Slack, and of programs that accept the same format: Mattermost,
+ * Rocket.Chat, and Discord with `/slack` at the end of the URL.
  */
 import type { ReceiverOf } from '../../../proto/schema/notify/receivers.ts';
 import type { DeliveryResult, Notification } from '../notification.ts';
@@ -11,7 +11,7 @@ import { truncated } from './common/one-line.ts';
 import { phaseOf } from './common/phase.ts';
 import type { MakeReceiver } from './host.ts';
 
-/** Discord rejects messages with longer parts. */
+/** Length limits for the parts of a message. Discord rejects messages that exceed them. */
 const titleCharsMax = 250;
 const textCharsMax = 3_500;
 const linkCharsMax = 1_000;
@@ -40,7 +40,7 @@ function compose({ url, channel, username }: ReceiverOf<'slack'>, notification: 
       ...(username === undefined ? {} : { username }),
       attachments: [
         {
-          // For clients that show no attachments.
+          // Plain text for chat clients that cannot show attachments.
           fallback: heading,
           color: phaseOf(kind) === 'resolved' ? resolvedColor : colors[severity],
           text: [body, links].filter((part) => part !== '').join('\n'),
@@ -50,7 +50,9 @@ function compose({ url, channel, username }: ReceiverOf<'slack'>, notification: 
   };
 }
 
-/** Output of checks must not become a link, or a mention that alerts a whole channel. */
+/**
+ * Escapes text for Slack, so that check output cannot turn into a link, or into a mention that alerts a whole channel.
+ */
 function escaped(text: string): string {
   return text
     .replaceAll('&', '&amp;')
@@ -59,18 +61,22 @@ function escaped(text: string): string {
     .replace(/@(?=(?:all|channel|everyone|here)\b)/g, '@\u200b');
 }
 
-/** The limit applies to the escaped text. An entity is not cut in two. */
+/** Escapes the text and then cuts it to `charsMax`, without splitting an entity such as `&amp;`. */
 function fitted(text: string, charsMax: number): string {
   return truncated(escaped(text), charsMax).replace(/&[a-z]*…$/, '…');
 }
 
-/** Teams' connectors confirm with `1`, Rocket.Chat with `success`, and older versions of Zulip with `result`. */
+/**
+ * Checks that a successful response contains a confirmation. Slack responds with `ok`, Teams' connectors with `1`,
+ * Rocket.Chat with `success`, and older versions of Zulip with `result`.
+ */
 function interpret(answer: Answer, result: DeliveryResult): DeliveryResult {
   if (result.kind !== 'delivered' || /^(?:ok|1|)$/i.test(answer.body.trim())) return result;
   const fields = fieldsOf(answer);
   if (fields.ok === true || fields.success === true || fields.result === 'success') return result;
   const failure = unconfirmed(answer, '"ok"');
   if (failure.kind === 'retry' || isPage(answer)) return failure;
-  // Many programs accept this format, each with its own confirmation.
+  // Count an unknown response as delivered, because many programs accept Slack's format and each confirms in its own
+  // way.
   return { kind: 'delivered', detail: failure.reason, warning: failure.reason };
 }

@@ -7,7 +7,11 @@ import { truncated, truncatedBytes } from './common/one-line.ts';
 import { phaseOf } from './common/phase.ts';
 import type { MakeReceiver } from './host.ts';
 
-/** Far below the 28 KB of Teams: it counts more than was sent, and a larger card fails only after the workflow has accepted it. */
+/**
+ * Maximum size of the card's text. It is far below Teams' limit of 28 KB, because Teams measures a card as larger than
+ * the bytes that were sent. An oversized card also fails unnoticed, after the workflow has already accepted the
+ * request.
+ */
 const textBytesMax = 4_000;
 const titleCharsMax = 250;
 const linesMax = 40;
@@ -58,7 +62,7 @@ function cardOf(notification: Notification) {
   };
 }
 
-/** A TextBlock would read the output of a check as Markdown. */
+/** Builds one line of the card as a RichTextBlock, because a TextBlock would interpret check output as Markdown. */
 function plainLine(text: string, style: Readonly<Record<string, string>> = {}) {
   return { type: 'RichTextBlock', spacing: 'None', inlines: [{ type: 'TextRun', text, ...style }] };
 }
@@ -68,7 +72,7 @@ function interpret(answer: Answer, result: DeliveryResult): DeliveryResult {
     const failure = unconfirmed(answer, 'a confirmation of a workflow');
     return failure.kind === 'retry' || isPage(answer) ? failure : result;
   }
-  // A workflow that is turned off, or an incomplete URL, can be corrected.
+  // Retry if the workflow is turned off or the URL is incomplete, because an operator can correct that.
   const { code } = (fieldsOf(answer).error ?? {}) as { code?: unknown };
   const isAboutWorkflow = answer.status === 400 && /Workflow|ApiVersion/.test(String(code));
   return isAboutWorkflow ? { kind: 'retry', reason: result.reason } : result;

@@ -1,4 +1,7 @@
-/** `sendMessage` of Telegram's Bot API. The text is plain, so that no output of a check can be invalid markup. */
+/**
+ * Sends notifications with `sendMessage` of Telegram's Bot API. Messages are plain text, so that check output cannot
+ * cause a markup error.
+ */
 import type { ReceiverOf } from '../../../proto/schema/notify/receivers.ts';
 import type { DeliveryResult, Notification } from '../notification.ts';
 import { type Message, post } from './common/http-post.ts';
@@ -8,7 +11,7 @@ import { truncated } from './common/one-line.ts';
 import type { MakeReceiver } from './host.ts';
 
 const defaultUrl = 'https://api.telegram.org';
-/** Limit of the API. */
+/** Maximum length of a message in Telegram's API. */
 const messageCharsMax = 4_096;
 const titleCharsMax = 250;
 const linkCharsMax = 1_000;
@@ -30,7 +33,7 @@ function compose(config: ReceiverOf<'telegram'>, notification: Notification): Me
       chat_id: config.chat_id,
       message_thread_id: config.message_thread_id,
       text: `${truncated(text, messageCharsMax - links.length)}${links}`,
-      // For a preview, Telegram would request the links.
+      // Turn off link previews, because Telegram would request the links to build them.
       link_preview_options: { is_disabled: true },
     },
   };
@@ -47,7 +50,7 @@ function interpret(answer: Answer, result: DeliveryResult): DeliveryResult {
   }
   if (typeof newId === 'number')
     return { kind: 'retry', reason: `the group has a new id; set chat_id: ${newId}` };
-  // Status 400 is also the answer to errors that an operator can correct.
+  // Telegram also responds with 400 to errors that an operator can correct, such as a wrong chat id. Retry those.
   const isAboutChat = answer.status === 400 && /chat|thread|topic|rights|peer/i.test(String(description));
   return isAboutChat ? { kind: 'retry', reason } : result;
 }

@@ -1,4 +1,4 @@
-/** The body of a webhook's request: its own template, or the standard JSON. */
+/** Builds the request body of a webhook, from the receiver's `body` template or else as the standard JSON. */
 import type { ReceiverOf } from '../../../proto/schema/notify/receivers.ts';
 import { type BodyFormat, bodyFormatOf, templateText } from '../../../proto/schema/notify/webhook-body.ts';
 import { replacePlaceholders } from '../../../proto/text/placeholders.ts';
@@ -14,7 +14,7 @@ const encoders: Readonly<Record<BodyFormat, (value: string) => string>> = {
   text: (value) => value,
 };
 
-/** `nowWallMs` is in Unix milliseconds. */
+/** Returns the request body for a notification. `nowWallMs` is in Unix milliseconds. */
 export function webhookBody(
   { body, headers }: ReceiverOf<'webhook'>,
   notification: Notification,

@@ -1,6 +1,6 @@
 /**
- * Posts to a URL. With a secret, requests are signed as in the Standard Webhooks specification, for which there are libraries in
- * most languages (https://www.standardwebhooks.com).
+ * Posts notifications to a URL. If a secret is configured, requests are signed according to the Standard Webhooks
+ * specification, for which most languages have a library (https://www.standardwebhooks.com).
  */
 import { createHmac } from 'node:crypto';
 import type { ReceiverOf } from '../../../proto/schema/notify/receivers.ts';
@@ -30,7 +30,7 @@ function compose(config: ReceiverOf<'webhook'>, notification: Notification, nowW
   };
 }
 
-/** The secret is base64, and may begin with `whsec_`. */
+/** Returns the HMAC-SHA256 of `text`. The secret is encoded in base64 and may begin with `whsec_`. */
 function sign(secret: string, text: string): string {
   const key = Buffer.from(secret.replace(/^whsec_/, ''), 'base64');
   return createHmac('sha256', key).update(text).digest('base64');

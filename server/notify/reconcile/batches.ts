@@ -1,4 +1,7 @@
-/** Which new problems share a notification, and how long they wait for each other. Times are cluster time in milliseconds. */
+/**
+ * Decides which new problems are sent together in one notification, which the code calls a batch. Also decides how long
+ * a batch waits for further problems. Times are cluster time in milliseconds.
+ */
 import type { Incident } from '../../fsm/tables/notify.ts';
 import { earliest, never } from '../now.ts';
 import { defaultDelayMs, groupOf } from '../routing.ts';
@@ -9,23 +12,42 @@ import type { ReceiverInput } from './types.ts';
 
 export interface Batch extends Pick<Incident, 'kind' | 'lane' | 'scope'> {
   readonly news: readonly News[];
-  /** Undefined: it opens one. */
+  /** The open incident that the batch's problems are added to; undefined if the batch opens a new incident. */
   readonly incident: Incident | undefined;
 }
 
 const combinedLane = '*';
-/** A burst: half of `outage.min` nodes have failed within this time. It may be the start of an outage. */
+/**
+ * Time window for detecting a burst of failures. When half of `outage.min` nodes (that is 3 nodes by default) fail
+ * within this time, an outage may be starting. Notifications are then held back so that they can be combined into one.
+ */
 const burstMs = 5_000;
-/** A problem that has nothing to do with the burst cannot be told from the others, and must not be late. */
+/**
+ * Maximum time for which a notification is held back during a burst of failures. The time is short because an unrelated
+ * problem that occurs during the burst is held back too, and must not be reported late.
+ */
 const holdMs = 9_500;
-/** After some notifications about a burst, the next one waits while nodes fail at this rate. Gossip needs a minute for 200. */
+/**
+ * Settings for holding notifications back longer while many nodes keep failing. Once 3 notifications about such a burst
+ * were sent, the next one may be held back for 500 ms per failing node, up to a minute. Gossip needs about a minute to
+ * detect 200 failed nodes.
+ */
 const longHold = { afterNumber: 3, perNodeMs: 500, maxMs: 60_000 };
-/** A later burst is another incident, so that it pages again. */
+/**
+ * A burst of failures is reported as one combined incident. New problems are added to that incident for this long after
+ * its last notification. A later burst opens a new incident, so that people are paged again.
+ */
 const joinMs = 120_000;
-/** The record of an incident has to fit into one Raft command. */
+/**
+ * Maximum number of problems in one incident. The limit exists because an incident is saved as a whole and must fit
+ * into one Raft command.
+ */
 export const membersMax = 2_000;
 
-/** What to notify now. No two batches have the same incident. */
+/**
+ * Groups the receiver's new problems into batches, each of which becomes one notification. Returns the batches that
+ * should be sent now. No two batches belong to the same incident.
+ */
 export function batchesOf(
   pass: Pass,
   receiver: ReceiverInput,
@@ -42,7 +64,9 @@ export function batchesOf(
   const ready = routed.filter((batch) => pass.hasReached(groupReadyClusterMs(batch)));
   const updates = ready.filter((batch) => batch.news.some(({ known }) => known !== undefined));
   const fresh = ready.filter((batch) => batch.news.every(({ known }) => known === undefined));
-  // The outbox itself combines the notifications for people.
+  // If the receiver's queue would overflow, combine the new problems into one incident. This is not needed for
+  // receivers that people read, such as a chat, because their queue is replaced with one summary when it grows too
+  // long.
   if (!receiver.isForPeople && receiver.outbox.count + fresh.length > receiver.waitingMax) {
     if (receiver.outbox.isWaiting(combinedLane)) return [];
     return merged([...updates, ...fresh.map((batch) => combine(pass, combined, batch.news, ''))]);
@@ -96,7 +120,8 @@ function groupReadyClusterMs({ kind, incident, news }: Batch): number {
     if (kind === 'single') return atClusterMs;
     if (incident === undefined) return atClusterMs + route.groupWaitMs;
     if (kind !== 'group') return Math.max(atClusterMs, incident.notifiedClusterMs + burstMs);
-    // Reminders and acknowledgements that are sent meanwhile must not make it wait longer.
+    // Wait `group_interval` after the incident's last notification, or after the problem became due if that was
+    // earlier. Otherwise each reminder or acknowledgement sent in the meantime would restart the wait.
     return Math.max(atClusterMs, Math.min(atClusterMs, incident.notifiedClusterMs) + route.groupIntervalMs);
   });
 }
@@ -105,19 +130,28 @@ function isRecent({ now }: Pass, atClusterMs: number): boolean {
   return atClusterMs >= Math.max(0, now.clusterMs - joinMs) && atClusterMs <= now.clusterMs + defaultDelayMs;
 }
 
-/** If many nodes or one check on many nodes have failed: the ids of the few other problems. They do not wait. */
+/**
+ * Returns the ids of problems that are unrelated to a mass failure, so that they can be notified without waiting for it
+ * to end. For example, one disk check fails while 200 nodes are failing. A mass failure means that many nodes, or the
+ * same check on many nodes, have failed. The set is empty if there is no mass failure, or if the other problems are
+ * many too.
+ */
 function unrelatedOf(pass: Pass, times: FoundNews['times']): Set<string> {
   const { min } = pass.input.config.outage;
   const byName = groupBy(times, ({ problem }) => problem.checkName);
   const [most = [], ...others] = [...byName.values()].sort((a, b) => b.length - a.length);
   const ids = others.flat().map(({ problem }) => problem.id);
-  // In the first seconds, the other checks of the same outage are few too.
+  // Treat the other problems as unrelated only once the mass failure has lasted for `holdMs`. In its first seconds,
+  // checks that fail because of it are still few and would look unrelated.
   const hasLasted =
     most.length >= 2 * min && pass.hasReached(earliest(most, ({ atClusterMs }) => atClusterMs) + holdMs);
   return new Set(hasLasted && ids.length < min ? ids : []);
 }
 
-/** When the newest burst ends unless more nodes fail; `-never` if there was none. */
+/**
+ * Returns the time at which the latest burst of failures will be over, assuming that no more nodes fail. Returns
+ * `-never` (minus infinity) if there was no burst.
+ */
 function burstEndClusterMs({ input }: Pass, times: FoundNews['times']): number {
   const byNode = new Map(times.map(({ problem, atClusterMs }) => [problem.node, atClusterMs]));
   const sorted = [...byNode.values()].sort((a, b) => a - b);
@@ -128,7 +162,10 @@ function burstEndClusterMs({ input }: Pass, times: FoundNews['times']): number {
   );
 }
 
-/** Nothing while the batches wait for the end of a burst; then they are combined if they are many. */
+/**
+ * Holds new notifications (`batches`) back during a burst of failures, by returning an empty list. When the wait is
+ * over, returns the batches, combined into one incident if there are many or if they belong to an outage.
+ */
 function afterBurst(
   pass: Pass,
   receiver: ReceiverInput,
@@ -150,7 +187,9 @@ function afterBurst(
     isReported ? firstClusterMs + Math.min(count * longHold.perNodeMs, longHold.maxMs) : 0,
   );
   if (!pass.hasReached(Math.min(endClusterMs, limitClusterMs))) return [];
-  // A program gets each problem by itself, unless this looks like an outage that is not detected yet.
+  // Decide whether to combine the problems into one message. For a receiver that people read, they are combined once
+  // `outage.min` nodes are affected. A receiver that is a program is sent each problem separately, unless the failures
+  // look like an outage that has not been detected yet.
   const isGrowing = endClusterMs > pass.now.clusterMs && count >= 2 * config.outage.min;
   const isMany = isGrowing || continued.length > 0 || (receiver.isForPeople && count >= config.outage.min);
   return batches.map((batch) => {
@@ -166,7 +205,10 @@ function combine({ now }: Pass, combined: readonly Incident[], news: readonly Ne
   return { kind: 'combined', lane: combinedLane, scope, news, incident };
 }
 
-/** Scopes of the outages that were detected in the last minute, and are not notified as such. */
+/**
+ * Finds the outages that began in the last minute and that the receiver has not been told about. Returns their scopes,
+ * such as `datacenter dc1`.
+ */
 function newOutages(pass: Pass, open: readonly Incident[]): string[] {
   const { state, now } = pass.input;
   const unknown = [...state.outages.values()].filter(
@@ -174,7 +216,8 @@ function newOutages(pass: Pass, open: readonly Incident[]): string[] {
       now.wallMs - startWallMs < longHold.maxMs && !open.some((each) => each.scope === scope),
   );
   if (unknown.length === 0) return [];
-  // Nothing is urgent about it, so it waits for the final number.
+  // The outage message is not urgent, because the receiver was already told about the individual problems. Wait until
+  // no more problems appear, so that the message reports the final count.
   const isGrowing = pass.input.problems.some(
     ({ kind, sinceWallMs }) =>
       kind !== 'server' && !pass.hasReached(now.clusterMs + sinceWallMs + burstMs - now.wallMs),

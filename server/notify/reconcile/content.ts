@@ -1,4 +1,7 @@
-/** What a notification says about the members of an incident. */
+/**
+ * Builds the content of a notification from the failing nodes, checks and services that an incident covers. The code
+ * calls these the incident's members.
+ */
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import type { Incident, Member } from '../../fsm/tables/notify.ts';
 import { type Alert, alertsMax, type NotificationKind } from '../notification.ts';
@@ -9,13 +12,17 @@ import type { NewNotice } from './types.ts';
 
 type Content = Pick<Notice, 'kind' | 'severity' | 'alerts' | 'total' | 'note' | 'context' | 'open'>;
 
-/** The record of a large incident has to stay small. */
+/**
+ * Maximum length of a check's output in each kind of incident. The limit is lower for incidents that can cover many
+ * problems, so that they stay small when they are saved in Raft.
+ */
 const outputLengthMax = { single: 2_000, group: 200, combined: 200 };
 const cutMark = '… (truncated)';
 
 export function shortOutput(output: string, kind: Incident['kind']): string {
   const max = outputLengthMax[kind];
-  // The list of problems has cut a longer output to exactly this length.
+  // An output of exactly `max` characters is marked as truncated too, because the list of problems cuts longer outputs
+  // to that length.
   return output.length < max ? output : `${output.slice(0, max - cutMark.length)}${cutMark}`;
 }
 
@@ -48,22 +55,28 @@ export function alertOf(problem: Problem, kind: Incident['kind']): Alert {
   };
 }
 
-/** For a notification that lists the member: once it has shown a warning, becoming critical is news again. */
+/**
+ * Updates the stored state of one failure in an incident after a notification has listed that failure. If the
+ * notification showed it as a warning, the stored severity drops to warning, so that a return to critical causes a new
+ * notification.
+ */
 export function asListed(member: Member): Member {
   return member.current === 'warning' ? { ...member, severity: 'warning' } : member;
 }
 
 export function contentOf(kind: NotificationKind, members: readonly Member[]): Content {
-  // The title is made from the listed alerts, and must not say that all have recovered if some have not.
+  // List the nodes and checks that are still unhealthy first. The title is built from the listed alerts only, and must
+  // not claim that all have recovered when some have not.
   const isHealthy = ({ alert }: Member) => Number(alert.status === 'passing' || alert.status === 'alive');
   const listed = members.toSorted((a, b) => isHealthy(a) - isHealthy(b)).slice(0, alertsMax);
   const alerts = listed.map(({ alert }) => alert);
-  // Not the current severity: the end of a problem has the same one as its start.
+  // Use the severity that the receiver was told about rather than the current one, so that the notification about the
+  // end of a problem has the same severity as the one about its start.
   const isCritical = members.some(({ severity }) => severity === 'critical');
   return { kind, severity: isCritical ? 'critical' : 'warning', alerts, total: members.length };
 }
 
-/** `firing` or `outage`, with what is known about the cause. */
+/** Builds the content of a `firing` or `outage` notification, including what is known about the cause. */
 export function failingContent(pass: Pass, { scope }: Incident, members: readonly Member[]): Content {
   const { state } = pass.input;
   const only = members.length === 1 ? pass.problems.get(members[0]!.problem) : undefined;
@@ -92,7 +105,7 @@ export function noticeOf(
   return { ...content, receiver, lane, number, incident: id, createdWallMs: now.wallMs };
 }
 
-/** Adds the next notification of the incident to the result, and returns the incident after it. */
+/** Adds the incident's next notification to `pass.notices`, and returns the updated incident. */
 export function notify(pass: Pass, incident: Incident, content: Content): Incident {
   const next = { ...incident, number: incident.number + 1, notifiedClusterMs: pass.now.clusterMs };
   pass.notices.push(noticeOf(pass, next, content));

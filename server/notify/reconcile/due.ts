@@ -1,4 +1,7 @@
-/** Which problems a receiver should know and does not. */
+/**
+ * Finds the problems that a receiver must be notified of now: problems that have lasted for the route's delay and that
+ * the receiver has not been told about yet. The code calls such a problem "due".
+ */
 import type { Severity } from '../../../proto/schema/notify/settings.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import { earliest, never } from '../now.ts';
@@ -7,30 +10,48 @@ import { hasParent } from '../suppression/dependencies.ts';
 import type { Membership, Pass } from './pass.ts';
 import type { Due, Progress } from './types.ts';
 
-/** A problem with `depends_on` waits at least this long, because the failure of its parent may be detected later. */
+/**
+ * Minimum delay before notifying the problem of a check or node that has `depends_on`. The failure of the dependency
+ * would suppress the notification, but may be detected some seconds later.
+ */
 export const beforeParentMs = 10_000;
-/** After its parent has recovered, a problem has this time to recover too. */
+/**
+ * Time that a check or node with `depends_on` is given to recover after its dependency has recovered. Its problem is
+ * notified only if it is still failing after this time.
+ */
 const afterParentMs = 30_000;
 
-/** A failure that the receiver has to be told. */
+/** A failure that the receiver must now be told about. */
 export interface News {
   readonly problem: Problem;
-  /** Worse than that of the problem if it has improved before it could be notified. */
+  /**
+   * Severity to report in the notification. It is worse than `problem.severity` if the problem improved before the
+   * notification was created.
+   */
   readonly severity: Severity;
   readonly recipient: Recipient;
-  /** Cluster time since which it is due. */
+  /** Cluster time at which the notification became due. */
   readonly atClusterMs: number;
-  /** Set if the receiver knows it as a warning, or as acknowledged. */
+  /**
+   * The existing incident that already contains this problem, and the problem's entry in it. Set if the receiver was
+   * told about the problem before, but as a mere warning or as acknowledged, and so must be notified again.
+   */
   readonly known?: Membership | undefined;
 }
 
 export interface FoundNews {
   readonly news: readonly News[];
-  /** When problems became due or will, whether notified or not. It shows how fast nodes are failing. */
+  /**
+   * The time at which the notification of each problem became or will become due, including problems that are already
+   * notified. `batches.ts` uses these times to detect bursts of failures.
+   */
   readonly times: ReadonlyArray<Pick<News, 'problem' | 'severity' | 'atClusterMs'>>;
 }
 
-/** Null for a problem whose end an earlier call has dealt with. */
+/**
+ * Computes the problem's current notification state, such as whether it is suppressed or acknowledged. Returns null if
+ * the problem has ended and an earlier call of `reconcile` has finished handling it.
+ */
 export function progressOf(pass: Pass, problem: Problem): Progress | null {
   const before = pass.before.progress.get(problem.id);
   const isOpen = problem.ended === null;
@@ -39,7 +60,9 @@ export function progressOf(pass: Pass, problem: Problem): Progress | null {
   const earlier = before?.suppressedBy ?? (problem.isMarked && isUnseen(pass, problem) ? 'silence' : null);
   const isGone =
     !isOpen || problem.paused === 'deregistered' || (problem.kind === 'service' && problem.paused !== '');
-  // What was suppressed until its end or deregistration stays so. The problem itself says whether it outlasted its start period.
+  // If a problem was suppressed (by a silence, for example) until it ended or its check was deregistered, keep it
+  // suppressed, so that it is not notified afterwards. Suppression by a check's start period is not kept, because
+  // `problem.isStarting` already tells whether the problem ended within that period.
   const suppressedBy = suppression?.kind ?? (isGone && earlier !== 'start_period' ? earlier : null);
   const isAcknowledged = pass.acknowledgedBy(problem) !== null;
   const isReleased =
@@ -56,12 +79,15 @@ export function progressOf(pass: Pass, problem: Problem): Progress | null {
   };
 }
 
-/** It began to fail, or became critical, after the previous call. */
+/** Whether the problem began to fail, or became critical, after the previous call of `reconcile`. */
 function isUnseen({ input }: Pass, { severityOffset }: Problem): boolean {
   return severityOffset > input.previous.offset;
 }
 
-/** At most one for each node, check and service. `memberships` are those of this receiver. */
+/**
+ * Finds the failures that the receiver must be told about now, at most one for each node, check or service.
+ * `memberships` maps the key of each node, check or service to this receiver's open incidents that contain it.
+ */
 export function findNews(
   pass: Pass,
   receiver: string,
@@ -79,7 +105,8 @@ export function findNews(
     times.push({ problem, severity, atClusterMs });
     if (!pass.hasReached(atClusterMs)) continue;
     const earlier = news.get(problem.key);
-    // While a notification waits, one past failure stands for the later ones. Otherwise they would have no limit.
+    // If a check fails repeatedly while the notification about its first failure is still waiting, drop the later
+    // failures that have already ended. Otherwise they would pile up without limit.
     if (earlier?.severity === severity && problem.ended !== null && earlier.atClusterMs < atClusterMs)
       continue;
     pass.progress.set(id, { ...progress, due: [...progress.due, due] });
@@ -95,7 +122,10 @@ export function findNews(
   return { news: [...news.values()], times };
 }
 
-/** The incident is about an earlier problem, and this call resolves it. */
+/**
+ * Whether the incident in `known` is about an earlier problem of the same check or node, which has already recovered.
+ * That incident is about to be resolved, so `problem` needs a new incident.
+ */
 function isEnding(problem: Problem, known: Membership | undefined): boolean {
   if (known === undefined || known.member.current !== null) return false;
   return (
@@ -103,7 +133,11 @@ function isEnding(problem: Problem, known: Membership | undefined): boolean {
   );
 }
 
-/** The worst severity that is due or notified; otherwise when the current one will be due. */
+/**
+ * Determines with which severity and when this receiver is notified of the problem. Returns the worst severity whose
+ * notification is due or was already created. If there is no such severity, returns the current severity with the
+ * future time at which it becomes due. Returns null if waiting alone will not lead to a notification.
+ */
 function dueOf(pass: Pass, problem: Problem, receiver: string, known: Membership | undefined): Due | null {
   const { clusterMs } = pass.now;
   const { severityOffset } = problem;
@@ -115,7 +149,8 @@ function dueOf(pass: Pass, problem: Problem, receiver: string, known: Membership
     const same = before?.severity === severity ? before : undefined;
     const isWaiting = same?.isNotified === false;
     const wasNotified = same?.isNotified === true && same.severityOffset === severityOffset;
-    // It was over before this call could see it last, for example while there was no leader.
+    // A failure can end between two calls of `reconcile`, for example while there is no leader. It must still be
+    // notified if it lasted long enough.
     const isMissed = !wasNotified && (progress?.severity === severity || isUnseenAs(pass, problem, severity));
     if (!isCurrent && !isWaiting && !isMissed) continue;
     if (knows(pass, problem, severity, known))
@@ -132,7 +167,9 @@ function dueOf(pass: Pass, problem: Problem, receiver: string, known: Membership
 function isUnseenAs(pass: Pass, problem: Problem, severity: Severity): boolean {
   if (!isUnseen(pass, problem)) return false;
   if (severity === problem.severity) return true;
-  // A problem that returns as a warning still has the critical time of its earlier failures.
+  // The problem is a warning now, but was critical at some earlier time. That may have been long ago, because a problem
+  // that recurs keeps the critical time of its earlier failures. So assume that `reconcile` missed a critical phase
+  // only if the problem is new, or was a warning at the previous call.
   return (
     problem.offset > pass.input.previous.offset ||
     pass.before.progress.get(problem.id)?.severity === 'warning'
@@ -146,25 +183,31 @@ function knows(pass: Pass, problem: Problem, severity: Severity, known: Membersh
   return member.severity === 'critical' || severity === 'warning';
 }
 
-/** Cluster time from which the receiver should know the problem with this severity; `never` if waiting is not enough. */
+/**
+ * Returns the cluster time at which the receiver should be notified of the problem with this severity. Returns `never`
+ * (infinity) if waiting alone will not lead to a notification, for example while the problem is silenced or
+ * acknowledged.
+ */
 export function readyClusterMsOf(pass: Pass, problem: Problem, receiver: string, severity: Severity): number {
   const recipient = pass.recipient(problem, receiver, severity);
   const progress = pass.progress.get(problem.id);
   if (recipient === undefined || progress?.suppressedBy !== null) return never;
   if (pass.acknowledgedBy(problem) !== null || notifiedCause(pass, problem, recipient) !== undefined)
     return never;
-  // Its instances are gone or in maintenance. What is still wrong with them is a problem of its own.
+  // Do not notify the problem of a whole service while it is paused, that is, while the service's instances are gone or
+  // in maintenance. If something is still wrong with an instance, that instance has a problem of its own.
   if (problem.kind === 'service' && problem.paused !== '') return never;
   const { route, escalatesAfterMs } = recipient;
   const isCurrent = problem.ended === null && severity === problem.severity;
-  // Nobody could have acknowledged a failure that was over before it was notified.
+  // Do not escalate a failure that ended before it was notified, because nobody had a chance to acknowledge it.
   if (escalatesAfterMs > 0 && !isCurrent && !wasDue(pass, problem, receiver)) return never;
   const leftMs = Math.max(
     delayLeftMs(pass, problem, recipient, severity) + (isCurrent ? 0 : route.groupWaitMs),
     stoppingLeftMs(pass, problem, recipient),
   );
   const lastedClusterMs = leftMs > 0 && problem.paused !== '' ? never : pass.now.clusterMs + leftMs;
-  // An incident that stays open escalates, however short each of its failures is.
+  // Also escalate once the escalation time has passed since the route's direct receivers were notified. This way an
+  // incident that stays open escalates even if it consists of many short failures.
   const openedClusterMs = earliest(
     escalatesAfterMs > 0 ? pass.memberships(problem) : [],
     ({ incident, member }) =>
@@ -179,7 +222,11 @@ export function readyClusterMsOf(pass: Pass, problem: Problem, receiver: string,
   );
 }
 
-/** Earlier failures have used up the delay, but the newest one may be a part of stopping the instance. */
+/**
+ * Returns how much longer the newest failure of a recurring problem must last before it is notified. The earlier
+ * failures may already add up to the route's delay. The newest failure still gets a short delay of its own, because it
+ * may only mean that the service instance is being stopped.
+ */
 function stoppingLeftMs(pass: Pass, problem: Problem, { receiver, delayMs }: Recipient): number {
   const { failingMs, earlierMs } = problem;
   if (earlierMs === 0 || wasDue(pass, problem, receiver)) return -never;
@@ -190,7 +237,10 @@ function wasDue({ before }: Pass, { id }: Problem, receiver: string): boolean {
   return before.progress.get(id)?.due.some((due) => due.receiver === receiver && !due.isNotified) === true;
 }
 
-/** How much longer the problem has to last. Its time as a warning counts only for a route that also selects warnings. */
+/**
+ * Returns how much longer the problem must last until the route's `delay` is over. Time spent as a warning counts
+ * toward the delay only if the route also matches warnings.
+ */
 function delayLeftMs(pass: Pass, problem: Problem, recipient: Recipient, severity: Severity): number {
   const { route, delayMs, escalatesAfterMs } = recipient;
   const { failingMs, criticalMs } = problem;
@@ -203,7 +253,11 @@ function delayLeftMs(pass: Pass, problem: Problem, recipient: Recipient, severit
   return Math.max(failingLeftMs, criticalMinMs - criticalMs);
 }
 
-/** A cause of a service's problem that the receiver gets no later. A route that asks for services gets both. */
+/**
+ * Decides whether the notification about a whole service can be skipped because the receiver is told about its cause (a
+ * failed check or node) at least as early. Returns that cause, or undefined if the service must be notified. If a route
+ * to the receiver matches on `kind`, the result is always undefined, and the receiver is told about both.
+ */
 export function notifiedCause(pass: Pass, problem: Problem, recipient: Recipient): Problem | undefined {
   if (problem.causes.length === 0) return undefined;
   const recipients = activeRecipients(pass.recipients(problem), recipient.receiver, pass.now.wallMs);
@@ -215,15 +269,20 @@ export function notifiedCause(pass: Pass, problem: Problem, recipient: Recipient
     if (isOver || pass.memberships(cause).some(({ incident }) => incident.receiver === recipient.receiver))
       return true;
     if (cause.ended !== null || cause.paused !== '' || pass.suppression(cause) !== null) return false;
-    // It may be a part of stopping the instance.
+    // If the check or node that causes the service's problem has been failing for only a few seconds, an instance may
+    // merely be stopping. Hold the service's notification back until that is clear.
     if (!pass.hasReached(pass.now.clusterMs + defaultDelayMs - cause.failingMs)) return true;
-    // Causes can follow each other so that none of them outlasts its delay.
+    // Skip the service's notification only if the failed check or node will itself be notified soon. Otherwise a series
+    // of check failures, each too short to be notified, would keep the service from ever being notified.
     const ownLeftMs = Math.max(0, delayLeftMs(pass, problem, recipient, 'critical'));
     return delayLeftMs(pass, cause, other, cause.severity) <= ownLeftMs + beforeParentMs;
   });
 }
 
-/** The cause with which the service went down, and later ones. A message about an earlier one did not tell of that. */
+/**
+ * Returns the check or node failure that finally took the service down, and the failures after it. Earlier failures are
+ * left out, because the service was still up then, so their notifications did not tell the receiver that it went down.
+ */
 function decisiveCauses(pass: Pass, problem: Problem): Problem[] {
   const causes = pass.causes(problem);
   const sinceWallMs = (cause: Problem) => cause.criticalSinceWallMs ?? cause.sinceWallMs;

@@ -1,4 +1,4 @@
-/** Adds new problems to an incident, and makes its notification. */
+/** Adds new problems to a new or existing incident, and creates the notification about them. */
 import { createHash } from 'node:crypto';
 import type { Incident, Member } from '../../fsm/tables/notify.ts';
 import { outageOf } from '../suppression/outage-guard.ts';
@@ -8,7 +8,11 @@ import type { News } from './due.ts';
 import { groupBy, type Pass } from './pass.ts';
 import type { ReceiverInput } from './types.ts';
 
-/** The incident after the notification; `[]` for an outage of which the receiver knows only a few problems. */
+/**
+ * Creates the notification about a batch of new problems, and returns the updated incident in a list. Returns `[]` and
+ * creates nothing if the notification would only announce an outage, and fewer than `outage.min` of the outage's
+ * problems are routed to this receiver.
+ */
 export function fire(pass: Pass, receiver: ReceiverInput, batch: Batch): Incident[] {
   const before = batch.incident?.members ?? [];
   const knownCount = batch.news.filter(({ known }) => known !== undefined).length;
@@ -34,7 +38,10 @@ export function fire(pass: Pass, receiver: ReceiverInput, batch: Batch): Inciden
   return [notify(pass, incident, { ...content, kind })];
 }
 
-/** A notification lists only its first alerts. One full disk must not be hidden among 200 failed nodes. */
+/**
+ * Sorts critical problems first, and then the rarest check names first. A notification lists only its first alerts, and
+ * one full disk must not be hidden among 200 failed nodes.
+ */
 function rareFirst(news: readonly News[]): News[] {
   const byName = groupBy(news, ({ problem }) => problem.checkName);
   const sorted = [...byName.values()].sort((a, b) => a.length - b.length).flat();
@@ -67,7 +74,11 @@ function memberOf(pass: Pass, receiver: ReceiverInput, { kind }: Batch, news: Ne
   };
 }
 
-/** An outage also counts the problems that were notified before it was detected, and the consequences of an unplanned failure. */
+/**
+ * Returns the problems that an outage notification includes in addition to the new ones. These are problems that were
+ * notified separately before the outage was detected, and problems that are suppressed because a node that they depend
+ * on has failed. The latter are left out if that node is silenced or in maintenance.
+ */
 function restOfOutage(
   pass: Pass,
   receiver: string,
@@ -100,7 +111,8 @@ function newIncident(
   { kind, lane, scope }: Batch,
   first: Member,
 ): Incident {
-  // Ids are sent in HTTP and mail headers, which do not allow all characters.
+  // Use a hash instead of the names of the group (`lane`) and the outage (`scope`), because the incident id is sent in
+  // HTTP and mail headers, which do not allow all characters.
   const digest = createHash('sha256').update(`${lane} ${scope} ${input.previous.sequence}`).digest('hex');
   const id = `${input.logId.slice(0, 8)}-${first.alert.offset}-${digest.slice(0, 8)}`;
   return { id, receiver, kind, lane, scope, hasEnded: false, number: 0, notifiedClusterMs: 0, members: [] };

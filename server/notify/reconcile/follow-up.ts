@@ -1,4 +1,7 @@
-/** What a receiver is told about problems that it knows: recoveries, acknowledgements, reminders. Times are cluster time. */
+/**
+ * Creates the follow-up notifications for problems that a receiver already knows: recoveries, acknowledgements and
+ * reminders. Times are cluster time.
+ */
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import type { Incident, Member } from '../../fsm/tables/notify.ts';
 import { earliest, never } from '../now.ts';
@@ -9,16 +12,28 @@ import { alertOf, asListed, contentOf, failingContent, noticeOf, notify, shortOu
 import type { Pass } from './pass.ts';
 import type { ReceiverInput } from './types.ts';
 
-/** Flapping ends after this time without a change. */
+/** Time without a status change after which a check or node stops counting as flapping. */
 const steadyMs = 300_000;
-/** A critical problem is notified as a warning after this time, so that a value near its limit does not send every change. */
+/**
+ * How long a critical problem must stay a warning before the improvement is notified. Without this wait, a value that
+ * hovers around its threshold would cause a notification at every change.
+ */
 const improvedMs = 30_000;
-/** In place of `group_interval`, for problems of several routes. */
+/**
+ * Replaces `group_interval` for an incident that combines problems from several routes, and so has no single route to
+ * take the interval from.
+ */
 const combinedIntervalMs = 60_000;
-/** While members keep recovering, `partly_resolved` waits for at most this number of intervals. */
+/**
+ * The `partly_resolved` notification is postponed while more nodes or checks of the incident keep recovering, but by at
+ * most this many times `group_interval`.
+ */
 const recoveryIntervalsMax = 5;
 
-/** Sets `current` and `alert` of the members from the problems. Returns the same object if nothing has changed. */
+/**
+ * Brings the stored state of each node, check or service in the incident (its `current` and `alert` fields) up to date
+ * with the current problems. Returns the same object if nothing has changed.
+ */
 export function withCurrentState(pass: Pass, receiver: ReceiverInput, incident: Incident): Incident {
   if (incident.hasEnded) return incident;
   const members = incident.members
@@ -27,7 +42,11 @@ export function withCurrentState(pass: Pass, receiver: ReceiverInput, incident: 
   return members.every((member, n) => member === incident.members[n]) ? incident : { ...incident, members };
 }
 
-/** Ends the member and detaches it from its problem, which then opens a new incident. */
+/**
+ * If the acknowledgement of a failure has expired, marks the failure as ended in its incident and unlinks it from its
+ * problem. The problem then opens a new incident. That is necessary because PagerDuty never pages again for an incident
+ * that was acknowledged.
+ */
 function withoutEndedAcknowledgement(pass: Pass, member: Member): Member {
   if (!member.isAcknowledged || member.current === null) return member;
   const problem = problemOf(pass, member);
@@ -40,10 +59,12 @@ function currentMember(pass: Pass, { receiver, kind }: Incident, member: Member)
   const { clusterMs, wallMs } = pass.now;
   const own = pass.problems.get(member.problem);
   const newest = pass.newest.get(member.key);
-  // While its recovery is not notified, the next failure continues it.
+  // A check or node may fail again before its recovery was notified. If the incident covers a group, or the check or
+  // node is flapping, treat the new failure as a continuation of the old one.
   const continues = own === undefined || kind !== 'single' || member.flapping !== 'no';
   const problem = continues && newest?.ended === null && !newest.isStarting ? newest : own;
-  // For example, it is a warning now, and the receiver gets only critical problems.
+  // An open problem counts as ended for this receiver if no route selects its new severity. For example, the problem is
+  // now a warning and the receiver gets only critical problems.
   const isSelected = (open: Problem) =>
     open.severity === member.severity ||
     pass.recipients(open).some((recipient) => recipient.receiver === receiver);
@@ -72,26 +93,37 @@ function currentMember(pass: Pass, { receiver, kind }: Incident, member: Member)
   };
 }
 
-/** The text of a failure must not read as the state after its end. That of a missing node is only advice. */
+/**
+ * Returns the output to show for a problem. If the problem has ended without a new output, its last failure text gets
+ * the prefix "Before:", so that it is not mistaken for the current state. That text is dropped for a node that was
+ * reported as missing, because it only contains advice.
+ */
 function currentOutput({ ended, output, status }: Problem): string {
   if (ended === null) return output;
   if (ended.output !== '' || ended.status === 'passing') return ended.output;
   return output === '' || status === 'missing' ? '' : `Before: ${output}`;
 }
 
-/** Of a member that is failing. */
+/**
+ * Returns the problem that an entry of an incident refers to. Call it only for an entry that is still failing, because
+ * only then does the problem always exist.
+ */
 function problemOf(pass: Pass, member: Member): Problem {
   return pass.problems.get(member.problem)!;
 }
 
-/** Makes at most one notification. Returns the incident after it; null if it can be deleted. */
+/**
+ * Creates at most one follow-up notification for the incident. Returns the updated incident, or null if the incident
+ * can be deleted.
+ */
 export function followUp(pass: Pass, receiver: ReceiverInput, incident: Incident): Incident | null {
   const isWaiting = receiver.outbox.isWaiting(incident.lane);
   if (incident.hasEnded) {
     if (!isWaiting) refresh(pass, receiver, incident);
     return pass.hasReached(incident.notifiedClusterMs + receiver.refreshResolvedMs) ? null : incident;
   }
-  // This limits the queue of a receiver that is down.
+  // Create no further notification for an incident that combines many problems while its previous notification is still
+  // queued. This keeps the queue short when the receiver is down.
   if (isWaiting && incident.kind === 'combined') return incident;
   const recovered = incident.members.filter(
     ({ current, flapping, changedClusterMs, alert }) =>
@@ -110,7 +142,11 @@ export function followUp(pass: Pass, receiver: ReceiverInput, incident: Incident
   return changed ?? incident;
 }
 
-/** Such a check cannot flap any more. A later `steady` would be taken for news about the instance that has replaced it. */
+/**
+ * Whether the alert's service instance was deregistered. If so, its check cannot flap any more, and the incident can
+ * end without the usual wait for flapping to stop. A `steady` notification after that wait would seem to be about the
+ * instance that replaced it.
+ */
 function isDeregistered({ input }: Pass, { node, service }: Member['alert']): boolean {
   const { catalog } = input.state;
   return (
@@ -121,9 +157,6 @@ function isDeregistered({ input }: Pass, { node, service }: Member['alert']): bo
 function resolve(pass: Pass, receiver: ReceiverInput, incident: Incident): Incident | null {
   const members = incident.members.filter(({ notifiesEnd }) => notifiesEnd);
   if (members.length === 0) return null;
-  // A host that returns may say that it went away earlier than the servers knew.
-  const realStartWallMs = status === 'alive' ? problem!.sinceWallMs : Number.POSITIVE_INFINITY;
-  const sinceWallMs = Math.min(member.alert.sinceWallMs, realStartWallMs);
   const isSteady = members.every(
     ({ flapping, alert }) => flapping === 'yes' && ['passing', 'alive'].includes(alert.status),
   );
@@ -132,7 +165,10 @@ function resolve(pass: Pass, receiver: ReceiverInput, incident: Incident): Incid
   return receiver.refreshResolvedMs > 0 ? ended : null;
 }
 
-/** Without this, one host that stays down would hide the recovery of all others. */
+/**
+ * Sends `partly_resolved` when some nodes or checks of an incident have recovered while others still fail. Without this
+ * notification, one host that stays down would hide the recovery of all other hosts.
+ */
 function resolvePartly(
   pass: Pass,
   incident: Incident,
@@ -161,7 +197,10 @@ function resolvePartly(
   });
 }
 
-/** Notifies an acknowledgement, unless another member still needs attention. */
+/**
+ * Tells the receiver that someone has acknowledged the incident. Sends nothing while any failure in the incident is
+ * neither acknowledged nor suppressed.
+ */
 function acknowledge(pass: Pass, incident: Incident, failing: readonly Member[]): Incident | null {
   const by = (member: Member) => pass.acknowledgedBy(problemOf(pass, member));
   const added = new Set(failing.filter((member) => !member.isAcknowledged && by(member) !== null));
@@ -179,7 +218,10 @@ function needsAttention(pass: Pass, member: Member): boolean {
   return pass.suppression(problem) === null && pass.acknowledgedBy(problem) === null;
 }
 
-/** The last notification is no longer true: a critical problem is a warning now, or a flapping check keeps failing. */
+/**
+ * Sends a correction when the last notification has become untrue: a critical problem is now only a warning, or a
+ * flapping check now fails continuously.
+ */
 function correct(pass: Pass, incident: Incident, failing: readonly Member[]): Incident | null {
   const isOutdated = (member: Member) => {
     const { severity, current, flapping, changedClusterMs } = member;
@@ -235,7 +277,10 @@ function repeat(pass: Pass, incident: Incident, failing: readonly Member[]): Inc
   );
 }
 
-/** At each multiple of `refreshMs` after the newest notification, and in the first call of a leader. */
+/**
+ * Repeats the incident's current notification for a receiver that needs periodic repeats (Alertmanager). The repeat is
+ * created every `refreshMs` after the newest notification, and also in a new leader's first call of `reconcile`.
+ */
 function refresh(pass: Pass, { refreshMs }: ReceiverInput, incident: Incident): void {
   if (refreshMs === null) return;
   const { notifiedClusterMs, hasEnded, members } = incident;

@@ -1,4 +1,7 @@
-/** The working data of one call of `reconcile`. */
+/**
+ * Holds the inputs, caches and intermediate results of one call of `reconcile`, the function that decides which
+ * notifications to send.
+ */
 import type { Severity } from '../../../proto/schema/notify/settings.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import type { Incident, Member } from '../../fsm/tables/notify.ts';
@@ -17,9 +20,12 @@ export class Pass {
   readonly input: ReconcileInput;
   readonly now: Now;
   readonly before: Notified;
-  /** By id, oldest first. Without the ended ones that nothing refers to. */
+  /** The problems by id, oldest first. Ended problems that nothing refers to any more are left out. */
   readonly problems: ReadonlyMap<string, Problem>;
-  /** By key: the open problem, or else the last one. */
+  /**
+   * The newest problem of each node, check or service, by problem key. An open problem takes precedence over ended
+   * ones.
+   */
   readonly newest = new Map<string, Problem>();
   readonly progress = new Map<string, Progress>();
   readonly flap: Map<string, Flap>;
@@ -32,7 +38,10 @@ export class Pass {
     critical: new Map<Problem, Recipient[]>(),
   };
   readonly #suppressions = new Map<Problem, Suppression | null>();
-  /** By service name: the checks that were deregistered in their start period. */
+  /**
+   * Failed starts by service name: the problems of checks that were deregistered while they were still in their start
+   * period (the grace time of a new check).
+   */
   readonly #failedStarts: ReadonlyMap<string, readonly Problem[]>;
 
   constructor(input: ReconcileInput, before: Notified) {
@@ -40,7 +49,8 @@ export class Pass {
     this.now = input.now;
     this.before = before;
     const kept = [...before.progress.values()].flatMap(({ ended }) => ended ?? []);
-    // `server/self-monitoring` sends the warnings about servers, because they must not depend on this code.
+    // Leave out warnings about the rollcall servers themselves. `server/self-monitoring` sends those separately,
+    // because they must arrive even if this notification code hangs.
     const all = [...kept, ...input.problems].filter(({ kind }) => kind !== 'server');
     const relevant = relevantProblems(all, input, before).sort((a, b) => a.offset - b.offset);
     this.problems = new Map(relevant.map((each) => [each.id, each]));
@@ -52,7 +62,10 @@ export class Pass {
     this.#memberships = membershipsOf(before.incident.values());
   }
 
-  /** Whether this cluster time has come. If not, `reconcile` asks to be called then. */
+  /**
+   * Whether the cluster time `atClusterMs` has been reached. If not, also schedules the next call of `reconcile` for no later
+   * than that time.
+   */
   hasReached(atClusterMs: number): boolean {
     if (atClusterMs <= this.now.clusterMs) return true;
     this.dueClusterMs = Math.min(this.dueClusterMs, atClusterMs);
@@ -69,7 +82,10 @@ export class Pass {
     return activeRecipient(this.recipients(problem, severity), receiver, this.now.wallMs);
   }
 
-  /** The open incidents of all receivers that had this node, check or service before this call. */
+  /**
+   * Returns the open incidents, of all receivers, that contain the problem's node, check or service, each together with
+   * its entry in the incident. The result shows the state before this call of `reconcile`.
+   */
   memberships({ key }: Problem): readonly Membership[] {
     return this.#memberships.get(key) ?? [];
   }
@@ -87,7 +103,11 @@ export class Pass {
     return this.#suppressions.get(problem)!;
   }
 
-  /** A service is suppressed if all its causes are, but not by the start period of an instance that replaces one that never passed. */
+  /**
+   * The problem of a whole service is suppressed if all the check and node failures that cause it are suppressed.
+   * Returns that suppression, or null. The start period (grace time) of a new instance does not count as a suppression
+   * if an earlier instance already failed to start. Otherwise a crash loop would never be notified.
+   */
   #suppressionOfCauses(problem: Problem): Suppression | null {
     if (problem.causes.length === 0) return null;
     const failedWallMs = earliest(
@@ -102,7 +122,10 @@ export class Pass {
     return all.includes(null) ? null : (all[0] ?? null);
   }
 
-  /** The problem of a service is also acknowledged when all its causes are. */
+  /**
+   * Returns who has acknowledged the problem, or null. The problem of a whole service also counts as acknowledged when
+   * all the check and node failures that cause it are acknowledged.
+   */
   acknowledgedBy(problem: Problem): string | null {
     const isLasting = ({ current, changedClusterMs }: Member) =>
       current !== null && this.hasReached(changedClusterMs + lastingMs);
@@ -111,10 +134,13 @@ export class Pass {
     return by(problem) ?? (inherited.includes(null) ? null : (inherited[0] ?? null));
   }
 
-  /** Counts a failure or recovery, once per call. Returns whether the subject is flapping for this receiver. */
+  /**
+   * Records a failure or recovery for flap detection, at most once per call of `reconcile`. Returns whether the node,
+   * check or service is now flapping for this receiver.
+   */
   countChange(receiver: string, key: string): boolean {
     const name = `${receiver}/${key}`;
-    // It may have become steady since its last change.
+    // First account for the quiet time since the last change, in which the flapping may have ended.
     const before = updateFlap(this.before.flap.get(name) ?? null, this.now.clusterMs, false);
     const flap = updateFlap(before, this.now.clusterMs, true)!;
     this.flap.set(name, flap);
@@ -122,7 +148,10 @@ export class Pass {
   }
 }
 
-/** In a large cluster, nearly all problems have ended and were dealt with. Sorting and indexing them would be most of the work. */
+/**
+ * Returns the problems without those that have ended and need no further notification. In a large cluster nearly all
+ * problems are of that kind, and sorting and indexing them would take most of the time.
+ */
 function relevantProblems(
   all: readonly Problem[],
   { previous }: ReconcileInput,
@@ -143,14 +172,17 @@ function isFailedStart({ kind, isStarting, paused, ended }: Problem): boolean {
   return kind === 'check' && isStarting && (paused === 'deregistered' || ended?.status === '');
 }
 
-/** By key of the problem. One that was notified before its outage was detected is in two incidents of a receiver. */
+/**
+ * Maps the key of each node, check or service to the open incidents that contain it. There can be two such incidents
+ * for one receiver, if a problem was first notified on its own and later as part of an outage.
+ */
 export function membershipsOf(incidents: Iterable<Incident>): Map<string, Membership[]> {
   const open = [...incidents].filter(({ hasEnded }) => !hasEnded);
   const all = open.flatMap((incident) => incident.members.map((member) => ({ incident, member })));
   return groupBy(all, ({ member }) => member.key);
 }
 
-/** `Map.groupBy` needs Node.js 21. */
+/** Replaces `Map.groupBy`, which needs Node.js 21. */
 export function groupBy<T, Key>(items: Iterable<T>, keyOf: (item: T) => Key): Map<Key, T[]> {
   const groups = new Map<Key, T[]>();
   for (const item of items) {

@@ -1,6 +1,7 @@
 /**
- * Compares what each receiver should know, by the current problems and routes, with what it was told, and returns the difference.
- * It is a pure function. No route, deadline or acknowledgement is kept from an earlier call, so none can be out of date.
+ * Compares what each receiver should know, according to the current problems and routes, with what the receiver has
+ * been told, and returns the missing notifications. `reconcile` is a pure function. It keeps no route, deadline or
+ * acknowledgement from an earlier call, so none of them can be out of date.
  */
 import type { Incident } from '../../fsm/tables/notify.ts';
 import { earliest, never } from '../now.ts';
@@ -12,7 +13,10 @@ import { groupBy, membershipsOf, Pass } from './pass.ts';
 import type { Notified, ReceiverInput, Reconciled, ReconcileInput } from './types.ts';
 
 const minuteMs = 60_000;
-/** While a receiver has a queue, an answer can let further notifications follow. */
+/**
+ * Interval between calls of `reconcile` while a receiver has undelivered notifications. Some notifications are created
+ * only after the previous one was delivered, so `reconcile` must check regularly.
+ */
 const sendingMs = 1_000;
 
 export function reconcile(input: ReconcileInput, before: Notified): Reconciled {
@@ -30,7 +34,8 @@ export function reconcile(input: ReconcileInput, before: Notified): Reconciled {
     if (ended !== null && due.every(({ isNotified }) => isNotified)) progress.delete(id);
   }
   const incident = new Map(incidents.map((each) => [`${each.receiver}/${each.id}`, each]));
-  // A problem that was notified just now may have ended already.
+  // If a notification was created, call `reconcile` again at once. The problem may have ended already, in which case
+  // its `resolved` notification must follow.
   const dueClusterMs = Math.min(
     pass.dueClusterMs,
     input.now.clusterMs + (notices.length > 0 ? 0 : unchangedMs(pass)),
@@ -38,11 +43,15 @@ export function reconcile(input: ReconcileInput, before: Notified): Reconciled {
   return { notified: { incident, progress, flap }, notices, refreshes, dueClusterMs };
 }
 
-/** Milliseconds until a silence or a start period ends, or hours of routes can change. None of these changes the state. */
+/**
+ * Returns the milliseconds until `reconcile` must run again even if the state does not change. That is when a silence
+ * or a check's start period ends, or at the next full minute, because a route's `hours` can begin or end then.
+ */
 function unchangedMs(pass: Pass): number {
   const { now, state, receivers } = pass.input;
   const isSending = pass.refreshes.length > 0 || receivers.some(({ outbox }) => outbox.count > 0);
-  // Start periods are given by the clock of the newest command.
+  // The end of a check's start period is measured against the timestamps of Raft commands, not against this server's
+  // wall clock. So estimate the current time from the newest command's timestamp.
   const stateWallMs = state.events.wallMs + now.clusterMs - state.clusterMs;
   const suppressedMs = earliest([...pass.progress.keys()], (id) => {
     const problem = pass.problems.get(id)!;
@@ -61,7 +70,8 @@ function reconcileReceiver(pass: Pass, receiver: ReceiverInput, before: readonly
   const fired = batchesOf(pass, receiver, current, found).flatMap((batch) => fire(pass, receiver, batch));
   const ids = new Set(fired.map(({ id }) => id));
   const lanes = new Set(fired.map(({ lane }) => lane));
-  // The end of an incident must not be refreshed over the next one.
+  // Drop an ended incident if a new incident about the same check or group (`lane`) has just been notified. Otherwise
+  // the periodic repeat of the old `resolved` notification could resolve the new alert in Alertmanager.
   const others = current.filter(({ id, lane, hasEnded }) => !ids.has(id) && !(hasEnded && lanes.has(lane)));
   return [...others.flatMap((incident) => followUp(pass, receiver, incident) ?? []), ...fired];
 }

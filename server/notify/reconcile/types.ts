@@ -8,74 +8,104 @@ import type { Notice } from '../records.ts';
 import type { Flap } from '../suppression/flapping.ts';
 import type { Suppression } from '../suppression/suppression.ts';
 
-/** See `Receiver`. */
+/**
+ * The properties of a receiver that `reconcile` needs. `refreshMs`, `refreshResolvedMs` and `ungrouped` are explained
+ * in the `Receiver` interface.
+ */
 export interface ReceiverTraits {
   readonly name: string;
-  /** Hash of where it sends to. It identifies a receiver that was renamed. */
+  /** Hash of the receiver's destination, such as its URL. Used to recognize a receiver that was renamed. */
   readonly destination?: string;
-  /** Null: the receiver needs no refresh. */
+  /** Interval at which open incidents are sent again; null if the receiver does not need that. */
   readonly refreshMs: number | null;
   readonly refreshResolvedMs: number;
   readonly ungrouped: boolean;
-  /** People read its messages, so they are combined sooner. */
+  /** Whether people read this receiver's messages (chat, mail, ntfy). Such messages are combined sooner. */
   readonly isForPeople: boolean;
-  /** It pages nobody for an incident that was acknowledged (PagerDuty). */
+  /** Whether the receiver never pages again for an incident once it was acknowledged (PagerDuty). */
   readonly staysAcknowledged?: boolean;
-  /** When this many notifications wait, they are combined. */
+  /** Once this many notifications are queued for the receiver, rollcall combines notifications into one. */
   readonly waitingMax: number;
 }
 
 export interface ReceiverInput extends ReceiverTraits {
-  /** Its notifications that are not delivered yet. */
+  /** The receiver's queue of undelivered notifications. */
   readonly outbox: { readonly count: number; isWaiting(lane: string): boolean };
 }
 
 export interface ReconcileInput {
-  /** Open and recently ended. */
+  /** The open problems, and those that ended recently. */
   readonly problems: readonly Problem[];
-  /** For silences, dependencies, acknowledgements and outages. */
+  /** The replicated state, from which silences, dependencies, acknowledgements and outages are read. */
   readonly state: Readonly<State>;
   readonly config: Pick<NotifyConfig, 'routes' | 'outage'>;
   readonly receivers: readonly ReceiverInput[];
   readonly logId: string;
   readonly now: Now;
-  /** Time of the previous call, and the newest event and notice after it. */
+  /**
+   * Facts about the previous call of `reconcile`: its time, the offset of the newest event it saw, and the sequence
+   * number of the newest notification after that call.
+   */
   readonly previous: { readonly atClusterMs: number; readonly offset: number; readonly sequence: number };
 }
 
-/** A failure has lasted long enough for a receiver. From then on it is notified even if it ends first. */
+/**
+ * Records that a failure has lasted long enough to be notified to one receiver. From then on the failure is notified
+ * even if it ends before the notification is created.
+ */
 export interface Due {
   readonly receiver: string;
   readonly severity: Severity;
-  /** See `Problem`. */
+  /**
+   * Offset of the event with which the problem last began to fail or became critical. Copied from
+   * `Problem.severityOffset`.
+   */
   readonly severityOffset: number;
-  /** -1 if the receiver knew it from an earlier problem. */
+  /**
+   * Cluster time at which the notification became due. It is -1 if no notification was needed, because the receiver had
+   * already been told that this check or node is failing.
+   */
   readonly atClusterMs: number;
   readonly isNotified: boolean;
 }
 
-/** How far the notification of a problem has come. It is kept until the problem has ended and nothing is due. */
+/**
+ * The notification state of one problem. It is kept until the problem has ended and no notification about it is
+ * outstanding.
+ */
 export interface Progress {
-  /** At the last call; null if it had ended. */
+  /** Severity of the problem at the last call of `reconcile`; null if the problem had ended. */
   readonly severity: Severity | null;
   readonly suppressedBy: Suppression['kind'] | null;
   readonly isAcknowledged: boolean;
-  /** When it could first be notified after a suppression or an acknowledgement; null if it had none. */
+  /**
+   * Earliest cluster time at which the problem may be notified after its suppression or acknowledgement has ended; null
+   * if no suppression or acknowledgement of this problem has ended.
+   */
   readonly releasedClusterMs: number | null;
-  /** The failed parent that it waits or has waited for, such as `node router-1`, or ''. */
+  /**
+   * The failed parent (from `depends_on`) that suppresses or has suppressed the problem, such as `node router-1`; '' if
+   * there is none.
+   */
   readonly parent: string;
   readonly due: readonly Due[];
-  /** Set after its end, because a notification can wait longer than the list of problems keeps it. */
+  /**
+   * A copy of the problem once it has ended; null before. The copy is needed because the server drops ended problems
+   * after a while, possibly before this notification is created.
+   */
   readonly ended: Problem | null;
 }
 
 /** What the receivers were told. All of it is saved in Raft. */
 export interface Notified {
-  /** By `RECEIVER/ID`. */
+  /** The incidents, keyed by `RECEIVER/ID`. */
   readonly incident: ReadonlyMap<string, Incident>;
-  /** By id of the problem. */
+  /** The notification state of each problem, by problem id. */
   readonly progress: ReadonlyMap<string, Progress>;
-  /** By `RECEIVER/KEY`: only the changes that concern this receiver count as flapping. */
+  /**
+   * The flap detection state, keyed by `RECEIVER/KEY`, where KEY identifies the node, check or service. Flapping is
+   * detected separately for each receiver, counting only the status changes that are routed to that receiver.
+   */
   readonly flap: ReadonlyMap<string, Flap>;
 }
 
@@ -92,8 +122,11 @@ export type NewNotice = Omit<Notice, 'sequence'>;
 export interface Reconciled {
   readonly notified: Notified;
   readonly notices: readonly NewNotice[];
-  /** See `Attempt.isRefresh`. */
+  /**
+   * Periodic repeats of the newest notification of an incident, for receivers such as Alertmanager. See
+   * `Attempt.isRefresh`.
+   */
   readonly refreshes: readonly NewNotice[];
-  /** When to call it again if the state does not change. */
+  /** Cluster time at which `reconcile` must be called again if the state does not change. */
   readonly dueClusterMs: number;
 }

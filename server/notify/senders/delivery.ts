@@ -1,6 +1,8 @@
 /**
- * Chooses the server that sends to a receiver, and knows which receivers fail. The leader begins. When an error repeats, or after three
- * failures, it is the turn of the next server. It adds no attempts, so keys and order stay as they are.
+ * Chooses which server sends the notifications for each receiver, and tracks which receivers are failing. The leader
+ * sends first. When the same error occurs twice in a row, or after three failures, the next server takes over. This
+ * class never retries by itself and only routes each attempt to a server, so idempotency keys and the order of
+ * notifications are unaffected.
  */
 import { isExpected } from '../../../proto/errors.ts';
 import type { Clock } from '../../../proto/host.ts';
@@ -14,21 +16,21 @@ import type { NotifyPorts } from '../notify-task.ts';
 import { PartialDeliveries } from './partial-deliveries.ts';
 import { relayMsMax } from './relay.ts';
 
-/** The attempts since the last success. Times are of the monotonic clock. */
+/** The state of the attempts to reach one receiver since its last success. Times come from the monotonic clock. */
 export interface ReceiverHealth {
   /** The server that makes the next attempt. */
   sender: ServerId;
-  /** Start of the first of them; null if there is none. */
+  /** Start time of the first attempt after the last successful delivery; null if there has been no such attempt. */
   sinceMs: number | null;
-  /** End of the last of them. */
+  /** When the most recent attempt ended. */
   lastMs: number;
-  /** Of `sender`, in this turn. */
+  /** Number of failed attempts of `sender` since that server took over. */
   failures: number;
   readonly failedSenders: Set<ServerId>;
   lastFailure: Exclude<DeliveryResult, { kind: 'delivered' }> | null;
 }
 
-/** What the choice of a sender needs from the leader. */
+/** The parts of the leader that `Delivery` needs in order to choose the server that sends a notification. */
 interface Leader {
   readonly id: ServerId;
   readonly clock: Clock;
@@ -37,21 +39,21 @@ interface Leader {
   rpc(server: ServerId): Rpc;
 }
 
-/** The last probe of each voter. `problem` is '' if the voter works. */
+/** The result of the leader's latest health probe of each voter. `problem` is '' if the voter is healthy. */
 interface VoterProbes {
   readonly results: ReadonlyMap<ServerId, { readonly problem: string; readonly clockOffsetMs: number }>;
 }
 
 const failuresMax = 3;
-/** Time for a request to reach another server. */
+/** Time allowed for the leader's request to reach the server that is asked to send a notification. */
 const transitMs = 3_000;
 
-/** For one term. */
+/** Chooses the sending server for each receiver during one term of the leader. */
 export class Delivery {
   readonly #leader: Leader;
   readonly #probes: VoterProbes;
   readonly #partial: PartialDeliveries;
-  /** By receiver, from its first attempt on. */
+  /** The state of each receiver, by name. An entry is created at the receiver's first attempt. */
   readonly #health = new Map<string, ReceiverHealth>();
 
   constructor(leader: Leader, probes: VoterProbes) {
@@ -68,7 +70,7 @@ export class Delivery {
     this.#health.delete(receiver);
   }
 
-  /** The leader, then the other voters that work. */
+  /** Returns the servers that can send: first the leader, then the other healthy voters. */
   senders(): ServerId[] {
     const { id } = this.#leader;
     const others = [...this.#probes.results].filter(([voter, { problem }]) => voter !== id && problem === '');
@@ -86,7 +88,8 @@ export class Delivery {
       const result = await (sender === id
         ? local.send(notification, signal)
         : this.#relay(sender, config, notification, signal));
-      // Greylisting expects the next attempt from the same address.
+      // Keep the same sender if a mail was deferred for some recipients, because greylisting expects the retry to come
+      // from the same IP address.
       const isPartial = result.kind === 'retry' && result.accepted !== undefined;
       if (result.kind === 'delivered' || isPartial) this.#reset(config.name, sender);
       else this.#noteFailure(health, sender, result);
@@ -117,12 +120,14 @@ export class Delivery {
     sender: ServerId,
     result: NonNullable<ReceiverHealth['lastFailure']>,
   ): void {
-    // Another error may mean that this server gets further than the last one.
+    // If the same error occurs twice in a row, the next server takes over at once. After a different error this server
+    // may try again, because it may be getting further than the previous attempt did.
     const isRepeated = result.reason === health.lastFailure?.reason;
     health.failedSenders.add(sender);
     health.lastFailure = result;
     health.lastMs = this.#leader.clock.nowMs();
-    // A rejection and `Retry-After` prove that this server reaches the receiver.
+    // A rejection or a `Retry-After` proves that this server can reach the receiver, so another server would not do
+    // better.
     const isReached = result.kind === 'rejected' || result.afterMs !== undefined;
     if (isReached || health.sender !== sender) return;
     health.failures += 1;
@@ -147,7 +152,8 @@ export class Delivery {
       return await rpc(sender).call('notify.relay', params, { timeoutMs, signal });
     } catch (error) {
       if (!isExpected(error) && !signal.aborted) throw error;
-      // That server may still be sending, and the next notification must not arrive before this one.
+      // Wait for the full timeout. The other server may still be sending, and the next notification must not overtake
+      // this one.
       await sleep(clock, Math.max(0, startMs + timeoutMs - clock.nowMs()), signal);
       return {
         kind: 'retry',

@@ -1,24 +1,35 @@
 /**
- * Remembers who has got a mail that was deferred for other recipients, so that the next attempt leaves them out, whichever server makes
- * it. It is kept in memory: after a change of leader they get a copy.
+ * Remembers which recipients already have a mail when the mail server has temporarily refused its other recipients. The
+ * next attempt skips the recipients that have the mail, whichever rollcall server makes that attempt. The list is kept
+ * only in memory, so those recipients receive a duplicate after a change of leader.
  */
 import type { Clock } from '../../../proto/host.ts';
 import type { DeliveryResult, Notification } from '../notification.ts';
 
-/** Longer than usual greylisting. */
+/**
+ * How long a mail is retried for recipients that the mail server has temporarily refused. This is longer than
+ * greylisting usually lasts.
+ */
 const retryMinutes = 15;
 const entriesMax = 1_000;
 
 export class PartialDeliveries {
   readonly #clock: Pick<Clock, 'nowMs'>;
-  /** By key of the notification, oldest first. One that was given up stays, for `rollcall notify failed --retry`. */
+  /**
+   * The mail addresses that have already received a notification, by its idempotency key, oldest entry first. An entry
+   * is kept even after its notification was given up, because `rollcall notify failed --retry` may send the
+   * notification again.
+   */
   readonly #entries = new Map<string, { readonly accepted: readonly string[]; readonly sinceMs: number }>();
 
   constructor(clock: Pick<Clock, 'nowMs'>) {
     this.#clock = clock;
   }
 
-  /** Calls `send` once. The result is `rejected` when some recipients have been deferred for too long. */
+  /**
+   * Makes one attempt with `send`, leaving out the recipients that already have the mail. Returns `rejected` if the
+   * mail server is still deferring the remaining recipients after `retryMinutes`.
+   */
   async attempt(
     notification: Notification,
     send: (notification: Notification) => Promise<DeliveryResult>,

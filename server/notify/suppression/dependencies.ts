@@ -5,27 +5,31 @@ import type { Catalog } from '../../catalog/catalog.ts';
 import { maintenanceOf } from '../../fsm/silences/planned-suppression.ts';
 import type { State } from '../../fsm/state.ts';
 
-/** Key in the metadata of a node: names of nodes that it depends on, separated by commas. */
+/** Node metadata key whose value lists the nodes that this node depends on, separated by commas. */
 export const nodeDependenciesKey = 'depends_on';
 
-/** Dependencies that are looked at for one failure. With more, the failure is notified. */
+/**
+ * Maximum number of failed dependencies that are examined for one failure. If no root cause is found within this limit,
+ * the failure is notified.
+ */
 const visitsMax = 500;
 
 /** What has failed: a check, or a node if `check` is ''. */
 export interface Failure {
   readonly node: string;
   readonly check: string;
-  /** It counts as down because the node, or the service on it, is in maintenance. */
+  /** True if the dependency counts as down only because the node, or the service on it, is in maintenance. */
   readonly isMaintenance?: boolean;
 }
 
 /**
- * The failure at the root: something down that itself depends on nothing that is down. Null if the failure has no such cause, also when
- * failures only depend on each other.
+ * Follows `depends_on` to the root cause of a failure: a dependency that is down and does not itself depend on anything
+ * that is down. Returns null if there is no such cause, which includes failures that only depend on each other in a
+ * cycle.
  */
 export function causeOf(state: Readonly<State>, failure: Failure): Failure | null {
   const { catalog } = state;
-  // The usual case, which is asked for each open problem.
+  // Fast path for the usual case of no dependencies, because this function is called for every open problem.
   if (catalog.node(failure.node)?.state === 'alive' && !hasParent(catalog, failure)) return null;
   const seen = new Set([keyOf(failure)]);
   const causesOf = (each: Failure) =>
@@ -33,7 +37,7 @@ export function causeOf(state: Readonly<State>, failure: Failure): Failure | nul
       .map((dependency) => failuresOf(state, dependency, each.node))
       .filter((causes) => causes.length > 0);
   const open = causesOf(failure);
-  // The list grows while it is read.
+  // Breadth-first search: the loop appends to `open` while it iterates over it.
   for (const causes of open) {
     for (const cause of causes) {
       if (seen.has(keyOf(cause))) continue;
@@ -53,7 +57,10 @@ export function hasParent(catalog: Catalog, { node, check }: Failure): boolean {
   return ofNode !== '' || dependenciesOf(catalog.check(node, check)).length > 0;
 }
 
-/** Names of the nodes in `depends_on` that were shut down. Without maintenance they suppress nothing. */
+/**
+ * Returns the names of the nodes in `depends_on` that were shut down gracefully (state `left`). Unlike a failed node,
+ * such a node does not suppress the notifications of its dependents, unless it is in maintenance.
+ */
 export function stoppedParents(catalog: Catalog, failure: Failure): string[] {
   const names = new Set(dependenciesOfFailure(catalog, failure).map(({ node }) => node));
   return [...names].filter((name) => name !== failure.node && catalog.node(name)?.state === 'left');
@@ -67,7 +74,10 @@ function keyOf({ node, check }: Failure): string {
   return JSON.stringify([node, check]);
 }
 
-/** A check also depends on its node, and on what that depends on. */
+/**
+ * Returns what the failed node or check depends on. Besides its own `depends_on`, a check depends on its node and on
+ * that node's dependencies.
+ */
 function dependenciesOfFailure(catalog: Catalog, { node, check }: Failure): readonly Dependency[] {
   const row = catalog.node(node);
   const names = (row?.meta?.[nodeDependenciesKey] ?? '').split(',').map((name) => name.trim());
@@ -76,7 +86,7 @@ function dependenciesOfFailure(catalog: Catalog, { node, check }: Failure): read
   return check === '' ? nodes : [...dependenciesOf(catalog.check(node, check)), ...nodes];
 }
 
-/** What makes the dependency count as down; [] while it is up or unknown. */
+/** Returns the failures that make the dependency count as down; [] while the dependency is up or unknown. */
 function failuresOf(state: Readonly<State>, dependency: Dependency, ownNode: string): readonly Failure[] {
   const { catalog } = state;
   const { node, service, check } = dependency;
@@ -89,7 +99,10 @@ function failuresOf(state: Readonly<State>, dependency: Dependency, ownNode: str
   return isDown(row) ? [{ node: name, check }] : nodeFailures(state, name);
 }
 
-/** An external node has no agent, so its own checks show whether it is down. */
+/**
+ * Returns the failure that makes a node count as down, if any. An external node has no agent, so its node checks decide
+ * whether it is down.
+ */
 function nodeFailures(state: Readonly<State>, name: string): readonly Failure[] {
   const { catalog } = state;
   if (isInMaintenance(state, name, '')) return [{ node: name, check: '', isMaintenance: true }];
@@ -100,7 +113,10 @@ function nodeFailures(state: Readonly<State>, name: string): readonly Failure[] 
   return failed === undefined ? [] : [{ node: name, check: failed.id }];
 }
 
-/** Thousands of checks can depend on one service with hundreds of instances. Valid for one Raft index. */
+/**
+ * Caches the failures of each service until the Raft index changes, because thousands of checks can depend on one
+ * service with hundreds of instances.
+ */
 const caches = new WeakMap<Readonly<State>, { index: number; failures: Map<string, readonly Failure[]> }>();
 
 function cachedServiceFailures(state: Readonly<State>, name: string, onNode: string): readonly Failure[] {
@@ -112,7 +128,7 @@ function cachedServiceFailures(state: Readonly<State>, name: string, onNode: str
   return failures.get(key)!;
 }
 
-/** One failure of each instance if all of them are down. */
+/** Returns one failure for each instance of the service if all instances are down, and otherwise []. */
 function serviceFailures(state: Readonly<State>, name: string, onNode: string): readonly Failure[] {
   const { catalog } = state;
   const failures: Failure[] = [];

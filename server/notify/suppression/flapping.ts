@@ -1,17 +1,25 @@
 /**
- * Detects checks and nodes that change their status too often, as Nagios does: from the 20 newest samples, each of which is a change or
- * not. The newest change counts 1.25 times and the oldest 0.75 times. From 20 % on it is flapping, and from 5 % down it is steady again
- * (`check_for_service_flapping` in Nagios' `base/flapping.c`, and the thresholds in its `nagios.cfg`).
+ * Detects checks and nodes that change their status too often, with the algorithm of Nagios. It looks at the 20 newest
+ * samples, each of which is either a change or no change. The weight of a change falls from 1.25 for the newest sample
+ * to 0.75 for the oldest. Flapping starts at 20 % changes and ends at 5 % (`check_for_service_flapping` in Nagios'
+ * `base/flapping.c`, and the thresholds in its `nagios.cfg`).
  *
- * Nagios takes a sample with each result. The servers get only changes, so a sample is a change, or a minute without one. A status
- * changes only after `failures_before_critical` results, so short failures do not count.
+ * Nagios takes a sample with each result. rollcall's servers receive only status changes, so here a sample is either a
+ * change or a minute without a change. A status changes only after `failures_before_critical` results, so short
+ * failures do not count.
  */
 
-/** Small enough to be stored for each check that has changed in the last 20 minutes. */
+/**
+ * The flap detection state of one check or node. It is small, because it is stored for every check that has changed in
+ * the last 20 minutes.
+ */
 export interface Flap {
   /** Time of the newest sample, in milliseconds. */
   readonly atClusterMs: number;
-  /** Samples as bits, the newest in the lowest one; 1 is a change. */
+  /**
+   * The recent history as a bit field with one bit per sample, the newest in the lowest bit. A 1 is a status change,
+   * and a 0 is a minute without a change.
+   */
   readonly samples: number;
   readonly flapping: boolean;
 }
@@ -20,12 +28,16 @@ const samplesMax = 20;
 const sampleMs = 60_000;
 const flappingPercent = 20;
 const steadyPercent = 5;
-/** A flapping check that has failed for this time without a break is notified as failing. */
+/**
+ * Once a flapping check has been failing for this long without interruption, it is notified as failing instead of as
+ * flapping.
+ */
 export const lastingMs = 60_000;
 
 /**
- * The state at this time, after a change of status if `hasChanged`. A first result is no change. Null when there is nothing left to
- * remember. Compare `flapping` with the value before: the difference is what to notify.
+ * Advances the flap detection state to `nowClusterMs`, and adds a status change if `hasChanged`. A check's first result does
+ * not count as a change. Returns null when there is nothing left to remember. To see whether flapping has started or
+ * ended, compare `flapping` with its previous value.
  */
 export function updateFlap(before: Flap | null, nowClusterMs: number, hasChanged: boolean): Flap | null {
   const { atClusterMs, samples, flapping } = before ?? {
@@ -38,12 +50,13 @@ export function updateFlap(before: Flap | null, nowClusterMs: number, hasChanged
   const percent = percentOf(next);
   const isFlapping = flapping ? percent > steadyPercent : percent >= flappingPercent;
   if (next === 0 && !isFlapping) return null;
-  // A clock that was set back must not stop the time until it has caught up.
+  // Cap the sample time at `nowClusterMs`. If the clock was set back, a sample time in the future would keep minutes without a
+  // change from being counted until the clock had caught up.
   const sampledClusterMs = hasChanged ? nowClusterMs : Math.min(nowClusterMs, atClusterMs + quiet * sampleMs);
   return { atClusterMs: sampledClusterMs, samples: next, flapping: isFlapping };
 }
 
-/** Adds samples without a change. */
+/** Appends `count` samples that represent no change. */
 function shift(samples: number, count: number): number {
   return count >= samplesMax ? 0 : (samples << count) & ((1 << samplesMax) - 1);
 }

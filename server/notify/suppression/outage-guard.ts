@@ -1,6 +1,7 @@
 /**
- * Detects that a large share of a datacenter, or of the services with one tag, has failed within a short time. That is one problem and
- * not hundreds: it is notified once, and nothing is deregistered automatically while it lasts.
+ * Detects an outage: a large share of the nodes in a datacenter, or of the nodes that run services with one tag, fails
+ * within a short time. rollcall treats an outage as one problem instead of hundreds. It is notified once, and nothing
+ * is deregistered automatically while it lasts.
  */
 
 import type { CheckRow, NodeRow } from '../../../proto/schema/catalog.ts';
@@ -15,28 +16,32 @@ import { outagesMax } from '../../fsm/tables/outages.ts';
 import type { Alert } from '../notification.ts';
 
 export interface OutageSettings {
-  /** From this share on, from 0 to 1. */
+  /** Share of the nodes that must fail for an outage, from 0 to 1. */
   readonly share: number;
-  /** At least this number of nodes or services. */
+  /** Minimum number of nodes that must fail for an outage. */
   readonly min: number;
-  /** They failed within this time, milliseconds. */
+  /** Time window in which the failures must occur, in milliseconds. */
   readonly withinMs: number;
 }
 
 export const outageDefaults: OutageSettings = { share: 0.3, min: 5, withinMs: 60_000 };
 
-/** It ends when fewer than this part of the nodes that it needed still fail, or after a day: then it is the normal state. */
+/**
+ * An outage ends when the number of failing nodes drops below this fraction of the number needed to start it. For
+ * example, if 30 failing nodes start an outage, it ends when fewer than 15 are failing. After a day (`outageMsMax`) it
+ * ends anyway, since the failures are then the normal state.
+ */
 const endShare = 0.5;
 const outageMsMax = 24 * 3_600_000;
 
-/** The nodes of a datacenter, or those that run a service with a tag. */
+/** The total number of nodes, and the names of the failing nodes, in one datacenter or with one service tag. */
 interface Members {
   readonly total: number;
   readonly failing: Set<string>;
 }
 
 export interface OutageReport {
-  /** `members`: names of the failing nodes. */
+  /** The outages that begin now. `members` lists the names of the failing nodes. */
   readonly begun: ReadonlyArray<{ scope: OutageScope; total: number; members: readonly string[] }>;
   readonly ended: ReadonlyArray<{ scope: OutageScope; total: number; failing: number }>;
 }
@@ -44,8 +49,8 @@ export interface OutageReport {
 type Input = Pick<State, 'catalog' | 'nodeExits' | 'outages'>;
 
 /**
- * Which outages begin and end now. It reads the nodes that have a failure, and counts all nodes only for a scope in which enough of them
- * fail. It yields often, so that other work can run in between.
+ * Determines which outages begin and end now. To save work, it reads only the nodes that have a failure, and counts all
+ * nodes of a datacenter or tag only if enough of them fail. It yields often, so that other work can run in between.
  */
 export function* surveyOutages(
   input: Input,
@@ -83,15 +88,16 @@ export function* surveyOutages(
     const [scope, { total, failing }] = best;
     const members = [...failing].sort();
     begun.push({ scope, total, members });
-    // What one outage explains does not count for another one.
+    // Nodes that belong to this outage must not count toward a second outage.
     for (const other of found.values()) for (const member of members) other.failing.delete(member);
   }
   return { begun, ended };
 }
 
 /**
- * When the service `web` fails on all its nodes, that is an outage of its tag and not of the datacenter. So of those that explain nearly
- * all failures, it is the one of which the largest share fails.
+ * Picks the scope (a datacenter or a service tag) that best describes the failures. Among the scopes that cover nearly
+ * all failing nodes, it picks the one in which the largest share of nodes is failing. For example, if a service with
+ * the tag `web` fails on all its nodes, that is an outage of the tag `web` and not of the datacenter.
  */
 function mostSpecific(
   large: ReadonlyArray<readonly [OutageScope, Members]>,
@@ -103,7 +109,11 @@ function mostSpecific(
     .toSorted((a, b) => shareOf(b) - shareOf(a) || (a[0] < b[0] ? -1 : 1))[0];
 }
 
-/** The datacenter and tags in which the node has failed since their outage began, or since `fromWallMs`. */
+/**
+ * Returns the scopes (the datacenter and service tags) in which the node counts toward an outage. If a scope already
+ * has an outage, the node counts if it failed after that outage began. In other scopes it counts if it failed after
+ * `fromWallMs`.
+ */
 function failingScopes(
   { catalog, nodeExits, outages }: Input,
   node: NodeRow,
@@ -120,11 +130,11 @@ function failingScopes(
     .map(([scope]) => scope);
 }
 
-/** Nodes that have left do not count. */
+/** Counts the nodes in a datacenter or with a tag, except nodes that have left. */
 function* countNodes(catalog: Catalog, scope: OutageScope): Work<number> {
   const name = scope.slice(scope.indexOf(' ') + 1);
   const isTag = scope === scopeOfTag(name);
-  // The index ignores case.
+  // The tag index ignores case, so it only yields candidates. The loop below compares the exact tag.
   const names = isTag ? [...catalog.lookups.serviceTag.nodes(name.toLowerCase()).keys()] : catalog.names();
   let total = 0;
   yield* forEachSliced(names, (each) => {
@@ -141,7 +151,11 @@ function* countNodes(catalog: Catalog, scope: OutageScope): Work<number> {
 
 const never = Number.NEGATIVE_INFINITY;
 
-/** When the node last failed as a member of its datacenter and of each tag, Unix milliseconds, or `never`. */
+/**
+ * Returns the time of the latest failure on this node, in Unix milliseconds. The map has one entry for the node's
+ * datacenter, which covers all its checks, and one for each service tag, which covers the services with that tag. The
+ * time is `never` if nothing there is failing.
+ */
 function failuresOf(
   catalog: Catalog,
   node: NodeRow,
@@ -149,7 +163,7 @@ function failuresOf(
 ): ReadonlyMap<OutageScope, number> {
   const nodeWallMs = node.state === 'failed' ? (exit?.current?.goneWallMs ?? 0) : never;
   let anyWallMs = nodeWallMs;
-  /** By service id. */
+  /** Time at which a check of the service last became critical, by service id. */
   const failedWallMs = new Map<string, number>();
   for (const check of catalog.checksOf(node.name)) {
     if (!isCritical(check)) continue;
@@ -168,7 +182,12 @@ function failuresOf(
   return failures;
 }
 
-/** Thousands of targets must not hide the loss of all hosts, and some targets that fail are no outage of the datacenter. */
+/**
+ * Returns the set of nodes with which this node is counted when detecting an outage. Normally that is its datacenter.
+ * Nodes that `rollcall apply` created, such as targets (hosts or URLs without an agent), are counted separately.
+ * Otherwise thousands of healthy targets could hide the loss of all real hosts, and failing targets could look like an
+ * outage of the datacenter.
+ */
 const scopeOfNode = ({ datacenter, appliedAs }: NodeRow): OutageScope =>
   appliedAs?.replace('_', ' ') ?? `datacenter ${datacenter}`;
 const scopeOfTag = (tag: string): OutageScope => `tag ${tag}`;
@@ -184,7 +203,7 @@ export function outageOf(
 ): Outage | null {
   const node = outages.size === 0 ? undefined : catalog.node(alert.node);
   if (node === undefined) return null;
-  // A failed node is missing in the tags of all its services.
+  // A failed node affects the tags of all its services. A failed check affects only the tags of its own service.
   const services = catalog
     .servicesOf(node.name)
     .filter(({ id }) => (alert.check === '' ? true : id === alert.service));

@@ -1,6 +1,6 @@
 /**
- * Why a problem is not notified at this time. Its events are in the log in any case, and a receiver that got a failure is also
- * notified of its end.
+ * Finds out why a problem must not be notified right now. A suppressed problem still writes its events to the event
+ * log, and a receiver that was told about a failure is still told about its end.
  */
 import { labelsOf } from '../../../proto/schema/check-labels.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
@@ -12,17 +12,23 @@ import { causeOf } from './dependencies.ts';
 
 export interface Suppression {
   readonly kind: 'silence' | 'maintenance' | 'start_period' | 'parent';
-  /** For people, such as `consequence of the failure of node router-1`. */
+  /** Explanation for display, such as `consequence of the failure of node router-1`. */
   readonly reason: string;
   /** End of a silence, Unix milliseconds. */
   readonly untilWallMs?: number;
-  /** The failure at the root, and whether a silence or maintenance applies to it. */
+  /**
+   * The failed dependency (from `depends_on`) that is the root cause, and whether a silence or maintenance applies to
+   * that dependency. Set only for the kind `parent`.
+   */
   readonly parent?: { readonly name: string; readonly node: string; readonly isSilenced: boolean };
 }
 
 const starting: Suppression = { kind: 'start_period', reason: 'it is new and has not passed yet' };
 
-/** What applies to the problem itself, or null. `nowWallMs`: Unix milliseconds. */
+/**
+ * Returns the reason why the problem must not be notified: a silence, maintenance, a failed dependency, or the start
+ * period (grace time) of a new check. Returns null if there is no such reason. `nowWallMs` is in Unix milliseconds.
+ */
 export function suppressionOf(
   state: Readonly<State>,
   problem: Problem,
@@ -33,14 +39,18 @@ export function suppressionOf(
   return suppressedBy(state, named, nowWallMs) ?? (problem.isStarting ? starting : null);
 }
 
-/** The silence, maintenance or failed parent that applies to a node or check, whether it fails or not. */
+/**
+ * Returns the silence, maintenance or failed dependency that would suppress notifications about a node or check, or
+ * null. The node or check need not be failing.
+ */
 export function suppressedBy(state: Readonly<State>, subject: Named, nowWallMs: number): Suppression | null {
   return plannedOf(state, subject, nowWallMs) ?? dependencyOf(state, subject, nowWallMs);
 }
 
 /**
- * Who has acknowledged the problem or an incident of any receiver that has it; null if nobody has. An acknowledgement ends when the
- * problem becomes critical, or fails again without being known as flapping.
+ * Returns the name of the person who acknowledged the problem, either directly or through an incident that contains it.
+ * Returns null if nobody has. An acknowledgement ends when the problem becomes critical. It also ends when the check or
+ * node recovers and fails again, unless it is known to be flapping.
  */
 export function acknowledgedBy(
   { acknowledgements }: Readonly<State>,
@@ -53,7 +63,7 @@ export function acknowledgedBy(
     ({ member }) =>
       member.flapping !== 'no' &&
       member.isAcknowledged &&
-      // The person has acknowledged short failures, not one that began later and lasts.
+      // Acknowledging a flapping check covers its further short failures, but not a later failure that persists.
       !isLasting(member) &&
       (member.severity === 'critical' || problem.severity === 'warning'),
   );
@@ -81,7 +91,8 @@ function dependencyOf(state: Readonly<State>, subject: Named, nowWallMs: number)
   const named = { node, check, service: row?.serviceId ?? '', name: row?.name ?? '', labels: labelsOf(row) };
   const name = check === '' ? `node ${node}` : `check ${check} on ${node}`;
   const failure = check === '' ? `the failure of ${name}` : name;
-  // Nobody can end the maintenance of an agent that does not run.
+  // Maintenance cannot be turned off on an agent that is not running, so tell the operator how to remove a node that
+  // will not come back.
   const advice = state.absentNodes.has(node)
     ? `, which is down; if it will not return, run \`rollcall force-leave ${node}\``
     : '';

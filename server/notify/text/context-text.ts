@@ -1,4 +1,7 @@
-/** The lines of `${context}`: the cause of the problems in a notification, or what still fails. */
+/**
+ * Builds the text for the `${context}` placeholder of notification templates. The text names the cause of the problems,
+ * or what is still failing.
+ */
 
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import { durationText } from '../../../proto/text/duration.ts';
@@ -9,7 +12,7 @@ import { nodeDependenciesKey, stoppedParents } from '../suppression/dependencies
 import { subjectOf } from './message-text.ts';
 
 interface Causes {
-  /** For each problem its failed parent, or ''. */
+  /** The name of the failed dependency (from `depends_on`) of each problem, or '' for a problem without one. */
   readonly parents: readonly string[];
   /** Metadata that the failing nodes have in common. */
   readonly meta: readonly string[];
@@ -17,13 +20,16 @@ interface Causes {
 }
 
 const namesMax = 5;
-/** From this age on, a notification says how old its output is. */
+/** A notification mentions the age of the check output if the output is at least this old. */
 const oldOutputMs = 30_000;
-/** Fewer nodes often have something in common by chance. */
+/**
+ * A notification names the metadata that the failing nodes have in common only if at least this many nodes are failing.
+ * Fewer nodes often have something in common by chance.
+ */
 const commonNodesMin = 3;
 const commonShare = 0.8;
 
-/** Empty if nothing is known about the cause. */
+/** Returns the lines that describe the cause of the problems; [] if nothing is known about the cause. */
 export function causeLines({ parents, meta, isOutage }: Causes): string[] {
   const names = listOf([...new Set(parents)].filter((name) => name !== ''));
   const lines: string[] = [];
@@ -38,7 +44,7 @@ const pausedLines = {
   pending: 'The check has no new result yet',
 };
 
-/** For a notification about one problem. `wallMs` is in Unix milliseconds. */
+/** Returns the additional context lines for a notification about a single problem. `wallMs` is in Unix milliseconds. */
 export function problemLines(
   { catalog, problems }: Readonly<State>,
   problem: Problem,
@@ -50,14 +56,15 @@ export function problemLines(
   if (problem.ended !== null) return lines;
   if (problem.paused !== '') lines.push(pausedLines[problem.paused]);
   if (problem.kind === 'check' && problem.service === '') {
-    // The services get no notification of their own, and nothing else in this one names them.
+    // Name the services that this node check takes down, because they get no notification of their own and would not be
+    // mentioned anywhere else.
     const names = [...new Set(catalog.servicesOf(problem.node).map(({ name }) => name))].filter((name) => {
       const service = problems.get('')?.get(name);
       return service?.ended === null && service.causes.includes(problem.key);
     });
     if (names.length > 0) lines.push(`Services that fail because of it: ${listOf(names)}`);
   }
-  // Agents send an output to the servers only with a change of status.
+  // The output may be old, because agents send it to the servers only when the status changes.
   const row = problem.paused === '' ? catalog.check(problem.node, problem.check) : undefined;
   const ageMs = wallMs - (Date.parse(row?.lastChange ?? '') || problem.sinceWallMs);
   if (problem.kind === 'check' && problem.output !== '' && ageMs >= oldOutputMs) {
@@ -66,7 +73,10 @@ export function problemLines(
   return lines;
 }
 
-/** Metadata that nearly all of these nodes have and few others, as `name=value`. It may point to the cause. */
+/**
+ * Returns the metadata, as `name=value`, that nearly all of the given nodes share and that few other nodes have. Such
+ * metadata, for example a rack, may point to the cause.
+ */
 export function commonMeta(catalog: Catalog, nodes: ReadonlySet<string>): string[] {
   if (nodes.size < commonNodesMin) return [];
   const counts = new Map<string, { all: number; failing: number }>();

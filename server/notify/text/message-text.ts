@@ -1,24 +1,28 @@
-/** What notifications say about their alerts. */
+/** Builds the phrases with which notifications describe their alerts: subject, state and duration. */
 import { durationText } from '../../../proto/text/duration.ts';
 import type { Alert, Notification } from '../notification.ts';
 
-/** What is known before title and text are made. */
+/** The fields of a notification from which its title and text are rendered. */
 export type Content = Omit<Notification, 'key' | 'title' | 'text'>;
 
 type Headline = Pick<Content, 'kind' | 'alerts' | 'total' | 'note'>;
 
-/** Nodes that the title of a group names, and alerts that its text lists. */
+/**
+ * Maximum number of nodes named in the title of a group. `membersMax` is the maximum number of alerts listed in its
+ * text.
+ */
 const titleNodesMax = 3;
 const membersMax = 10;
 const memberOutputCharsMax = 100;
 
 /**
- * What and where in one line: `[Critical] Disk on web-1`. Gmail ignores brackets when it compares subjects, so that a problem and its end
- * are one thread there too.
+ * Returns the one-line headline, such as `[Critical] Disk on web-1`. The state is in brackets because Gmail ignores
+ * bracketed text when it compares subjects. The mails about a problem and about its end therefore stay in one thread.
  */
 export function summaryOf(content: Headline): string {
   const { alerts, total, kind, note } = content;
-  // The sender may be cut off from a majority that works, so these say only what it sees.
+  // The sending server may merely be cut off from a majority that still works, so these titles state only what this
+  // server sees.
   const sender = note ? `Server ${note}` : 'A server';
   if (kind === 'quorum_lost') return `${sender} cannot reach a working quorum: failures may not be notified`;
   if (kind === 'quorum_back') return `${sender} reaches a working quorum again`;
@@ -27,7 +31,7 @@ export function summaryOf(content: Headline): string {
   return `[${stateOf(content)}] ${subject}`;
 }
 
-/** `node web-1`, `service shop` or `Disk on web-1` */
+/** Names what an alert is about: `node web-1`, `service shop` or `Disk on web-1`. */
 export function subjectOf({ node, service: id, serviceName, check, name }: Alert): string {
   const service = serviceName || id;
   if (node === '' && service !== '') return `service ${service}`;
@@ -38,7 +42,7 @@ export function subjectOf({ node, service: id, serviceName, check, name }: Alert
     : `${title} (${service}) on ${node}`;
 }
 
-/** `14 nodes (web-1, web-2, web-3, …)`, `Disk on 14 nodes (…)`, or `14 checks on web-1` */
+/** Names a group of alerts: `14 nodes (web-1, web-2, web-3, …)`, `Disk on 14 nodes (…)` or `14 checks on web-1`. */
 function groupOf(alerts: readonly Alert[], total: number): string {
   const nodes = [...new Set(alerts.map((alert) => alert.node || subjectOf(alert)))];
   const [name, ...otherNames] = new Set(
@@ -55,7 +59,11 @@ function groupOf(alerts: readonly Alert[], total: number): string {
 
 const stateWords: Readonly<Record<string, string>> = { stale: 'no new results' };
 
-/** A problem also ends for a receiver when its route does not match the new severity. */
+/**
+ * The word with which a title describes the end of a problem, by the problem's last status. The table includes failing
+ * statuses, because a receiver is also told that a problem has ended when its route does not match the problem's new
+ * severity.
+ */
 const endWords: Readonly<Record<string, string>> = {
   '': 'Removed',
   left: 'Retired',
@@ -95,7 +103,10 @@ function stateOf({ kind, alerts, note = '' }: Headline): string {
   return capitalized(kind === 'repeat' ? `still ${word}` : word);
 }
 
-/** `Recovered` only if all of them are healthy. */
+/**
+ * Returns the word for how the alerts ended, or `Ended` if they ended in different ways. It is `Recovered` only if all
+ * alerts are healthy.
+ */
 function endWordOf(alerts: readonly Alert[]): string {
   const [word = 'Ended', ...others] = new Set(alerts.map(({ status }) => endWords[status]));
   return others.length === 0 ? word : 'Ended';
@@ -105,7 +116,10 @@ function capitalized(text: string): string {
   return text.charAt(0).toUpperCase() + text.slice(1);
 }
 
-/** `Since 03:12 UTC (12 min)`, or `From 03:12 to 03:24 UTC (12 min)`; '' without alerts. */
+/**
+ * Formats the time span of the alerts: `Since 03:12 UTC (12 min)` or `From 03:12 to 03:24 UTC (12 min)`. Returns '' if
+ * there are no alerts.
+ */
 export function timeOf({ alerts, kind }: Content, atWallMs: number): string {
   if (alerts.length === 0 || kind === 'quorum_back') return '';
   const { startWallMs, endWallMs } = spanOf(alerts);
@@ -118,7 +132,10 @@ export function timeOf({ alerts, kind }: Content, atWallMs: number): string {
   return `From ${start} to ${clockTime(endWallMs, atWallMs)} UTC (${duration})`;
 }
 
-/** Time from the first start to the last end, or to `atWallMs` while it lasts; '' without alerts. */
+/**
+ * Formats the time from the first alert's start to the last alert's end, or to `atWallMs` while an alert is still open.
+ * Returns '' if there are no alerts.
+ */
 export function durationOf(alerts: readonly Alert[], atWallMs: number): string {
   if (alerts.length === 0) return '';
   const { startWallMs, endWallMs } = spanOf(alerts);
@@ -140,14 +157,14 @@ function spanOf(alerts: readonly Alert[]): { startWallMs: number; endWallMs: num
   };
 }
 
-/** `03:12`, with the date if it is another day than that of `atWallMs`. */
+/** Formats a time as `03:12` in UTC, preceded by the date if that differs from the date of `atWallMs`. */
 function clockTime(ms: number, atWallMs: number): string {
   const [date, time = ''] = new Date(ms).toISOString().split('T');
   const isToday = new Date(atWallMs).toISOString().startsWith(`${date}`);
   return `${isToday ? '' : `${date} `}${time.slice(0, 5)}`;
 }
 
-/** A line for each of the first alerts of a group, and the number of the others. */
+/** Lists the first alerts of a group, one per line, followed by the number of alerts that were left out. */
 export function memberLines({ alerts, total, kind }: Content): string {
   const showsState =
     kind === 'summary' ||

@@ -1,4 +1,7 @@
-/** Makes the notification that a receiver gets from a saved notice. All attempts, also those of another leader, get the same one. */
+/**
+ * Builds the notification that is sent to a receiver from its stored form (`Notice`), by applying the templates. Every
+ * attempt produces the same notification, even on another leader.
+ */
 import type { NotifyConfig } from '../../../proto/schema/notify/settings.ts';
 import { ackUrl } from '../ack-links.ts';
 import { type Alert, alertsMax, type Notification } from '../notification.ts';
@@ -27,14 +30,18 @@ export function notificationOf(
   });
   return {
     ...content,
-    // A summary has more alerts than it lists, and its title is about all of them.
+    // Render the texts from the full list of alerts, because a summary stores more alerts than it lists and its title
+    // must describe all of them.
     ...texts({ ...content, alerts }),
     key: `${logId}/${receiver}/${incident}/${number}`,
     ...(open && { open: { ...open, ...texts({ ...content, ...open, kind: 'firing', context: '' }) } }),
   };
 }
 
-/** The page about the only alert, or the list of events. */
+/**
+ * Returns the path of the web page to link to: the page of the node, service or check if there is exactly one alert,
+ * and otherwise the list of events.
+ */
 function pathOf([first, ...more]: readonly Alert[]): string {
   if (first === undefined || more.length > 0) return '/ui/events';
   if (first.node === '') return `/ui/services/${encodeURIComponent(first.service)}`;

@@ -7,7 +7,7 @@ import { type Content, durationOf, memberLines, summaryOf, timeOf } from './mess
 
 export type { Content } from './message-text.ts';
 
-/** Valid templates; see `findTemplateError`. */
+/** The configured templates, which `findTemplateError` has already validated. */
 export interface Templates {
   readonly title?: string;
   readonly text?: string;
@@ -15,7 +15,7 @@ export interface Templates {
 
 const defaults = { title: `\${summary}`, text: `\${time}\n\${context}\n\${output}\n\${members}` };
 
-/** One line. `atWallMs` is the time of the notification, in Unix milliseconds. */
+/** Renders the title as one line. `atWallMs` is the time of the notification, in Unix milliseconds. */
 export function renderTitle(content: Content, templates: Templates, atWallMs: number): string {
   return render(templates.title ?? defaults.title, content, atWallMs).replace(/\s+/g, ' ');
 }
@@ -24,7 +24,7 @@ export function renderText(content: Content, templates: Templates, atWallMs: num
   return render(templates.text ?? defaults.text, content, atWallMs);
 }
 
-/** Colors of terminals, and control characters except line breaks and tabs. */
+/** Matches terminal color codes, and all control characters except line breaks and tabs. */
 const controls = /(?![\t\n])\p{Cc}(?:\[[\d;]*[A-Za-z])?/gu;
 
 function render(template: string, content: Content, atWallMs: number): string {
@@ -58,7 +58,7 @@ const values: Readonly<Record<NotificationPlaceholder, (content: Content, atWall
   ack_url: ({ ackUrl }) => ackUrl,
 };
 
-/** The value that all alerts have; '' if they differ. */
+/** Returns the value of a field if it is the same in all alerts, and otherwise ''. */
 function common({ alerts }: Content, read: (alert: Content['alerts'][number]) => string): string {
   const [value = '', ...others] = new Set(alerts.map(read));
   return others.length === 0 ? value : '';

@@ -32,22 +32,31 @@ export interface ProgressOptions {
 export class Progress {
   readonly id: ServerId;
   /**
-   * Index of the membership that added this peer. Appends and their responses carry it, so that a response from before a
-   * removal is not counted for a server that was added again with the same id.
+   * Log index of the membership entry that added this peer. Appends and their responses carry this value. If a server
+   * is removed and added again with the same ID, the leader can thus ignore its responses from before the removal.
    */
   readonly session: number;
   match = 0;
   next: number;
   state: PeerStatus['state'] = 'probe';
-  /** Newest heartbeat round that it answered. */
+  /** Sequence number of the newest heartbeat that this peer has answered. */
   round = 0;
-  /** Tick of its last message. A new peer counts as active, otherwise adding it could cost the leader its quorum. */
+  /**
+   * Tick at which the last message from this peer arrived. For a new peer, this is the tick at which it was added. If a
+   * new peer counted as silent, the leader could conclude that it has lost its quorum and step down.
+   */
   lastActiveTicks: number;
-  /** Highest commit index sent to it. */
+  /** The highest commit index that the leader has sent to this peer. */
   sentCommit = 0;
-  /** Tick of its removal. It still gets messages for a while, but counts for no quorum. */
+  /**
+   * Tick at which this peer was removed, or null while it is a member. A removed peer still receives messages for a
+   * while, but does not count toward a quorum.
+   */
   removedTicks: number | null = null;
-  /** It answered a heartbeat while appends are unacknowledged: an empty append will show whether one was lost. */
+  /**
+   * Set when the peer answers a heartbeat while appends are still unacknowledged. The leader then sends an empty append
+   * to find out whether an append was lost.
+   */
   mayHaveLost = false;
   pendingSnapshot: PendingSnapshot | null = null;
   #paused = false;
@@ -82,7 +91,10 @@ export class Progress {
     this.#inflight.clear();
   }
 
-  /** The follower has lost entries that it had acknowledged. Its log is probed as after an election. */
+  /**
+   * Starts over after the follower has lost entries that it had acknowledged. The leader probes its log again, as after
+   * an election.
+   */
   reset(): void {
     this.becomeProbe(this.match + 1);
     this.match = 0;
@@ -103,7 +115,10 @@ export class Progress {
     this.#inflight.clear();
   }
 
-  /** Sends nothing more until the next response, after a probe or a failure. */
+  /**
+   * Stops sending appends to this peer until its next response. Used after an append that probes where the peer's log
+   * ends, and after a failure.
+   */
   pause(): void {
     this.#paused = true;
   }
@@ -112,14 +127,14 @@ export class Progress {
     this.#paused = false;
   }
 
-  /** Entries up to `lastIndex` have been sent. */
+  /** Records that entries up to `lastIndex` have been sent to the follower. */
   sent(lastIndex: number, bytes: number): void {
     assert(this.state === 'replicate', 'only a replicating follower gets entries before it responds');
     this.next = lastIndex + 1;
     this.#inflight.add(lastIndex, bytes);
   }
 
-  /** The follower has all entries up to `index`. Late acknowledgements have no effect. */
+  /** Records that the follower has all entries up to `index`. An outdated acknowledgement has no effect. */
   acknowledge(index: number): void {
     if (index < this.match) return;
     this.match = index;
@@ -128,8 +143,8 @@ export class Progress {
   }
 
   /**
-   * The follower rejected an append after `rejectedIndex`; the logs may agree at `suggestion`. Returns false for an outdated
-   * rejection.
+   * Handles the follower's rejection of an append whose `prevIndex` was `refusedIndex`. `suggestion` is the last index
+   * at which the logs may agree. Returns false if the rejection is outdated.
    */
   reject(refusedIndex: number, suggestion: number): boolean {
     if (this.state === 'snapshot' || refusedIndex <= this.match) return false;

@@ -1,4 +1,7 @@
-/** Sends entries and heartbeats to followers. It runs once per batch, so all proposals of a batch share one append. */
+/**
+ * Sends entries and heartbeats to followers. Entries are sent once per `Ready` batch, so all proposals since the
+ * previous batch share one append.
+ */
 import { assert } from '../../../proto/assert.ts';
 import type { LeaderState } from '../leader-state.ts';
 import { sizeOf } from '../log.ts';
@@ -6,12 +9,15 @@ import type { RaftState } from '../state.ts';
 import type { Progress } from './progress.ts';
 
 /**
- * Bytes of entries in a probe. A probe is repeated while a follower is busy, for example with installing a snapshot, and a
- * full append would be wasted each time.
+ * Maximum bytes of entries in an append that probes where a follower's log matches. Such appends are repeated while a
+ * follower is busy, for example installing a snapshot, so a full-size append would be wasted each time.
  */
 const probeBytesMax = 64 * 1024;
 
-/** Sends each follower what its state allows. */
+/**
+ * Sends each follower the entries that it can take. A follower whose matching index is not known yet is sent one append
+ * as a probe. Other followers are sent appends up to the limit for unacknowledged appends.
+ */
 export function replicate(state: RaftState, leaderState: LeaderState): void {
   for (const peer of leaderState.peers) {
     if (peer.state === 'probe') probe(state, peer);
@@ -19,11 +25,12 @@ export function replicate(state: RaftState, leaderState: LeaderState): void {
   }
 }
 
-/** Sends a numbered heartbeat round to all peers, with the commit index. */
+/** Sends a heartbeat with the next sequence number and the commit index to all peers. */
 export function sendHeartbeats(state: RaftState, leaderState: LeaderState): void {
   const round = leaderState.reads.startRound(state.ticks);
   for (const peer of leaderState.peers) {
-    // The follower may commit only entries that it has acknowledged: its later ones may be from an older leader.
+    // Cap the commit index at what the follower has acknowledged, because its later entries may come from an older
+    // leader.
     const commit = Math.min(peer.match, state.log.commit);
     peer.sentCommit = Math.max(peer.sentCommit, commit);
     state.send({ type: 'heartbeat', to: peer.id, commit, round });
@@ -51,8 +58,11 @@ function probe(state: RaftState, peer: Progress): void {
 }
 
 /**
- * A new commit index alone is sent only when no write is pending. During a write new proposals arrive, and the append with
- * them carries the commit index too. Under load this halves the number of messages.
+ * Sends appends to a follower in the `replicate` state, up to the limit for unacknowledged appends.
+ *
+ * An append that would only announce a new commit index is held back while a disk write is pending. New proposals
+ * arrive during the write, and their append carries the commit index anyway. Under load, this halves the number of
+ * messages.
  */
 function stream(state: RaftState, peer: Progress): void {
   const { log } = state;
@@ -89,7 +99,10 @@ function sendAppend(state: RaftState, peer: Progress, bytesMax: number): boolean
   return true;
 }
 
-/** Called when the follower needs an entry that was compacted. Inactive and removed peers get no snapshot. */
+/**
+ * Offers a snapshot to a follower that needs an entry that was compacted. A peer that was removed, or has not responded
+ * for an election timeout, is offered nothing until it responds again.
+ */
 function offerSnapshot(state: RaftState, peer: Progress): void {
   const lastContactTicks = state.ticks - peer.lastActiveTicks;
   if (lastContactTicks >= state.config.electionTicks || peer.removedTicks !== null) {

@@ -1,4 +1,7 @@
-/** Acknowledging failures. */
+/**
+ * The RPC method with which an operator acknowledges a problem (a failing node or check), or an incident (a group of
+ * failures that are notified together).
+ */
 
 import { ExpectedError } from '../../../proto/errors.ts';
 import { serfHealth } from '../../../proto/schema/constants.ts';
@@ -13,7 +16,8 @@ import { defineMethods } from '../method.ts';
 export const acknowledgementMethods = defineMethods(acknowledgementRpc, {
   'notify.acknowledge': {
     access: ({ signature, node, check }, { caller }) => {
-      // A signature takes the place of a token, but covers only the incident. The leader verifies it.
+      // The signed acknowledgement link in a notification works without an ACL token, but only for the incident that it
+      // names. The leader verifies the link's signature.
       if (signature === null || node !== '' || check !== '') caller.access().require('operator:write');
     },
     runsOn: 'leader',
@@ -26,7 +30,8 @@ export const acknowledgementMethods = defineMethods(acknowledgementRpc, {
         throw new ExpectedError('BAD_REQUEST', 'This link is not valid.', { status: 403 });
       }
       const open = listOpenProblems(fsm.state, raftNode);
-      // A target or cron job fails by its checks.
+      // A node that was defined with `rollcall apply` (a cron job, or a host or URL that other agents check) has no
+      // agent that could fail, only checks. Acknowledging such a node therefore acknowledges all its failing checks.
       if (
         body.incident === '' &&
         body.check === '' &&
@@ -59,7 +64,9 @@ export const acknowledgementMethods = defineMethods(acknowledgementRpc, {
   },
 });
 
-/** A typing error must not look like success. */
+/**
+ * Returns the error for acknowledging a node or check that has no problem, so that a typo does not look like success.
+ */
 function noProblemError({ catalog }: Readonly<State>, { node, check }: AckTarget): ExpectedError {
   const row = catalog.node(node);
   const status = check === '' ? row?.state : catalog.check(node, check)?.status;

@@ -13,15 +13,16 @@ import type { AclState } from '../../fsm/acl/state.ts';
 import { defineMethods, leaderRead } from '../method.ts';
 import type { MethodContext } from './context.ts';
 
-/** A write that first reads the state. */
+/** Settings for a write that first reads the leader's state. */
 const leaderWrite = { ...leaderRead, idempotency: 'notIdempotent' } as const;
 
 export const aclMethods = defineMethods(aclRpc, {
-  // The secret in the parameters is the proof, here, in `acl.self` and in `acl.logout`.
+  // `acl.resolve`, `acl.self` and `acl.logout` need no token, because the secret in their parameters is the proof of
+  // access.
   'acl.resolve': {
     access: 'anyone',
     ...leaderRead,
-    // A token that this server does not have may be new.
+    // Ask the leader about a token that this server does not know, because it may not have been replicated yet.
     runsOn: ({ secret }, { context }) => (hasToken(context, secret) ? 'any' : 'leader'),
     handle: ({ secret }, { context }) => tokensOf(context).resolve(secret),
   },
@@ -60,7 +61,7 @@ export const aclMethods = defineMethods(aclRpc, {
       return { index, methods: [...authMethods.values()], rules: [...bindingRules.values()] };
     },
   },
-  // The JWT is the proof.
+  // A login needs no token, because the JWT is the proof of access.
   'acl.login': {
     access: 'anyone',
     ...leaderWrite,
@@ -83,7 +84,7 @@ export const aclMethods = defineMethods(aclRpc, {
         local: method.tokenLocality !== 'global',
         expiresInMs: method.maxTokenTtlMs,
       };
-      // Without the signature, of which a client can make other valid forms.
+      // Hash the JWT without its signature, because a client could turn the signature into other valid forms.
       const jwtHash = hashSecret(jwt.slice(0, jwt.lastIndexOf('.')));
       const methodIndex = method.modifyIndex;
       await consensus.raftNode.propose({ kind: 'acl.login', v: 1, token, authMethod, methodIndex, jwtHash });
@@ -120,7 +121,7 @@ export const aclMethods = defineMethods(aclRpc, {
       return {};
     },
   },
-  // There is no token yet. The state machine allows it only once.
+  // Bootstrapping needs no token, because none exists yet. The state machine allows it only once.
   'acl.bootstrap': {
     access: 'anyone',
     runsOn: 'leader',
@@ -151,7 +152,7 @@ function hasToken(context: MethodContext, secret: string): boolean {
   }
 }
 
-/** Throws TOKEN_UNKNOWN. */
+/** Returns a token with its policies and roles, without the hash of its secret. Throws TOKEN_UNKNOWN. */
 function linkedToken({ tokens, policies, roles, index }: AclState, accessorId: string): LinkedToken {
   const row = tokens.get(accessorId);
   if (row === undefined) throw new ExpectedError('TOKEN_UNKNOWN');

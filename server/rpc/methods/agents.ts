@@ -1,6 +1,7 @@
 /**
- * Passes requests on to the agent of a node, for what only that agent has or can do: newest outputs, measured values, runs, maintenance. Each agent is connected to one of the servers, so a server without that
- * connection asks the other servers.
+ * Forwards requests to a node's agent, for things that only the agent knows or can do: newest outputs, measured values,
+ * running a check, and maintenance. Each agent is connected to one server, so a server that lacks the connection asks
+ * the other servers.
  */
 
 import { ExpectedError, isExpected } from '../../../proto/errors.ts';
@@ -23,15 +24,18 @@ type AgentParams<M extends AgentMethod> = RpcCalls[M]['params'] & AgentName;
 /** With a node id, the agent is found even if the catalog no longer has its node. */
 type AgentName = { readonly node: string; readonly nodeId?: string };
 
-/** A running agent answers from memory; waiting longer would not help. */
+/** Timeout for reads from an agent. A running agent answers from memory, so waiting longer would not help. */
 const agentTimeoutMs = 1_500;
-/** For a run, which may take as long as the check allows, and for a write to its disk. */
+/**
+ * Timeout for running a check, which may take as long as the check's timeout, and for maintenance, which writes to the
+ * agent's disk.
+ */
 const workTimeoutMs = 60_000;
-/** Added when another server passes the request on. */
+/** Extra timeout when the request goes through another server. */
 const detourMs = 500;
 
 export const agentMethods = defineMethods(agentRpc, {
-  // For the agent of this server, which rejects another name.
+  // A ping to a server goes to the agent in the same process, which rejects the ping if it names another node.
   'agent.ping': {
     access: 'servers',
     runsOn: 'any',
@@ -44,7 +48,7 @@ export const agentMethods = defineMethods(agentRpc, {
       return firstOf(calls, params.node);
     },
   },
-  // Only agents have a token.
+  // A server has no token of its own, so it answers with an empty secret.
   'agent.token': { access: 'servers', runsOn: 'any', idempotency: 'read', handle: () => ({ secret: '' }) },
   'agent.output': {
     access: ({ node, checks }, request) => requireChecksRead(node, checks, request),
@@ -57,7 +61,8 @@ export const agentMethods = defineMethods(agentRpc, {
     runsOn: 'any',
     idempotency: 'read',
     handle: ({ node, check }, request) => {
-      // Of a target, they are those of its first agent.
+      // If the node is a target (a host or URL without an agent, which other agents check), ask the first agent that is
+      // assigned to check it.
       const [agent] = request.consensus.fsm.state.targetAgents.get(node) ?? [];
       const params =
         agent === undefined ? { node, check } : { node: agent, check: targetCheckId(node, check) };
@@ -78,7 +83,7 @@ export const agentMethods = defineMethods(agentRpc, {
   },
   'agent.maintenance': {
     access: requireOperator,
-    // Only the catalog has the maintenance mode of a node without an agent.
+    // A node without an agent keeps its maintenance mode only in the catalog, so the leader must write it.
     runsOn: (params, request) => (isFleetNode(params, request) ? 'leader' : 'any'),
     idempotency: 'idempotent',
     handle: async (params, request) => {
@@ -90,7 +95,10 @@ export const agentMethods = defineMethods(agentRpc, {
   },
 });
 
-/** A request from another server is not passed to further servers, because that server asks all of them itself. */
+/**
+ * Forwards a request to the node's agent. A request from another server is not passed on to further servers, because
+ * that server already asks all of them.
+ */
 function passOn<M extends AgentMethod>(
   method: M,
   params: AgentParams<M>,
@@ -101,7 +109,10 @@ function passOn<M extends AgentMethod>(
     : askAgent(method, params, context);
 }
 
-/** Rejects with NOT_FOUND when no server has a verified connection to the agent, and with TIMEOUT when the agent does not answer. */
+/**
+ * Calls a method on a node's agent, through whichever server is connected to it. Rejects with NOT_FOUND if no server
+ * has a verified connection to the agent, and with TIMEOUT if the agent does not answer.
+ */
 export async function askAgent<M extends AgentMethod>(
   method: M,
   params: AgentParams<M>,
@@ -110,13 +121,15 @@ export async function askAgent<M extends AgentMethod>(
   const timeoutMs = timeoutOf(method);
   const { nodeId, agent } = await findAgent(params, context);
   if (agent !== null) return agent.call(method, params, { timeoutMs });
-  // The agent of a server is connected to that server only.
+  // If the node is a server, ask only that server, because its agent is connected to no other.
   const others = consensusOf(context).fsm.state.servers.has(nodeId) ? [nodeId] : context.otherServers();
   const asked = others.map((id) => context.rpc(id).call(method, params, { timeoutMs: timeoutMs + detourMs }));
   return firstOf(asked, params.node);
 }
 
-/** As `askAgent`, but only on a connection to this server. */
+/**
+ * Calls a method on a node's agent if it is connected to this server. Unlike `askAgent`, it does not ask other servers.
+ */
 export async function askConnectedAgent<M extends AgentMethod>(
   method: M,
   params: AgentParams<M>,
@@ -131,7 +144,10 @@ function timeoutOf(method: AgentMethod): number {
   return method === 'agent.run' || method === 'agent.maintenance' ? workTimeoutMs : agentTimeoutMs;
 }
 
-/** `agent` is the verified connection of the node to this server, or null. Rejects with NOT_FOUND for a node without an agent. */
+/**
+ * Finds a node's id and its verified connection to this server; `agent` is null if there is no such connection. Rejects
+ * with NOT_FOUND for an unknown node or a node without an agent.
+ */
 async function findAgent({ node: name, nodeId: givenId }: AgentName, context: MethodContext) {
   const row = consensusOf(context).fsm.state.catalog.node(name);
   const nodeId = givenId ?? row?.id;
@@ -145,7 +161,8 @@ async function findAgent({ node: name, nodeId: givenId }: AgentName, context: Me
   const node = { node: row?.name ?? name, nodeId };
   const verified = context.agents(nodeId).map((each) => verifyAgent(context, each, node));
   const agent = await firstOf(verified, node.node).catch((error: unknown) => {
-    // Also after a timeout: a silent connection that was never verified says nothing about the agent.
+    // Treat a timeout as "no connection" too. An unverified connection that does not answer may not belong to the
+    // node's real agent at all.
     if (isExpected(error)) return null;
     throw error;
   });
@@ -169,7 +186,7 @@ function isFleetNode(
   return service === '' && consensus.fsm.state.catalog.node(node)?.appliedAs !== undefined;
 }
 
-/** As in the HTTP API. The token of an agent is not enough. */
+/** Requires `operator:write` and `node:write`, as the HTTP API does. An agent's own token is not enough. */
 function requireOperator({ node }: { node: string }, { caller }: MethodRequest): void {
   caller.access().require('operator:write');
   caller.access().require('node:write', node);

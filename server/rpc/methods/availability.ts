@@ -1,10 +1,13 @@
-/** Reads the recorded availability. */
+/** RPC methods that read the recorded availability (uptime) of nodes and services. */
 import { availabilityRpc } from '../../../proto/schema/rpc/availability.ts';
 import { runSliced, runStep } from '../../../proto/slices/scheduler.ts';
 import { readAvailability, readReport } from '../../fsm/availability/read.ts';
 import { defineMethods, type MethodRequest } from '../method.ts';
 
-/** The leader's clock gives the times. Without a leader, any server answers, and the time since then is unknown. */
+/**
+ * Runs a method on the leader, whose clock the recorded times are based on. Without a leader, any server answers, and
+ * reports the time since the last leader as unknown.
+ */
 const onLeaderIfAny = {
   runsOn: (_: unknown, { consensus }: MethodRequest) =>
     consensus.raftNode.softState.leader === null ? 'any' : 'leader',
@@ -14,7 +17,7 @@ const onLeaderIfAny = {
 export const availabilityMethods = defineMethods(availabilityRpc, {
   'availability.read': {
     ...onLeaderIfAny,
-    // The answer for a service names no nodes.
+    // `service:read` is enough for a service, because the answer names no nodes.
     access: ({ kind, name }, { caller }) => caller.access().require(`${kind}:read`, name),
     handle: (query, { consensus, context }) =>
       runStep(context.clock, () => readAvailability(consensus.fsm.state, query, consensus.now())),
@@ -24,7 +27,7 @@ export const availabilityMethods = defineMethods(availabilityRpc, {
     access: 'filtered',
     handle: (query, { consensus, context, caller }) => {
       const access = caller.access();
-      // An empty report would look like a month without failures.
+      // Reject a token that may read nothing, because its empty report would look like a month without failures.
       if (!access.allowsAny('service:read') && !access.allowsAny('node:read'))
         throw access.denied('service:read', 'any service');
       return runSliced(

@@ -6,7 +6,10 @@ import { hasReservedId } from '../../catalog/reserved-writes.ts';
 import { sameTexts } from '../../fsm/catalog/nodes.ts';
 import type { MethodRequest } from '../method.ts';
 
-/** What a registration replaces needs the right too. Throws PERMISSION_DENIED. */
+/**
+ * Throws PERMISSION_DENIED unless the caller may make this catalog write. A registration also needs permission for any
+ * service or check that it replaces.
+ */
 export function requireWrite({ body }: ParamsOf<'catalog.write'>, request: MethodRequest): void {
   const access = request.caller.access();
   if (access.isUnrestricted) return;
@@ -16,7 +19,7 @@ export function requireWrite({ body }: ParamsOf<'catalog.write'>, request: Metho
     name === undefined || name === ''
       ? access.require('node:write', node)
       : access.require('service:write', name);
-  // A fleet check belongs to the node, also if it checks a service.
+  // A check that was distributed with `rollcall apply` needs `node:write`, even if it checks a service.
   const requireCheck = (check: CheckRow) =>
     requireOwner(check.node, check.definition.FleetCheck ? undefined : check.serviceName);
   switch (body.kind) {
@@ -24,7 +27,9 @@ export function requireWrite({ body }: ParamsOf<'catalog.write'>, request: Metho
       const { node, service, checks } = body;
       if (hasReservedId(body)) access.require('node:write', node.name);
       const row = catalog.node(node.name);
-      // Without `node:read`, the answer must not confirm a guess of the node's address or metadata.
+      // A registration that leaves the node unchanged needs no `node:write`. The caller must then have `node:read`,
+      // though. Otherwise it could guess the node's address or metadata, and a successful registration would confirm
+      // the guess.
       const keepsNode =
         row !== undefined &&
         (node.skipUpdate || (access.allows('node:read', node.name) && isUnchanged(row, node)));
@@ -47,7 +52,7 @@ export function requireWrite({ body }: ParamsOf<'catalog.write'>, request: Metho
       const { node, serviceId, checkId } = body;
       if (hasReservedId(body)) access.require('node:write', node);
       const check = catalog.check(node, checkId);
-      // As in Consul, the right to the node is enough.
+      // As in Consul, `node:write` is enough to deregister anything on the node.
       if (access.allows('node:write', node)) return;
       requireOwner(node, serviceName(node, serviceId) ?? check?.serviceName);
       const isRemoved = (row: CheckRow) => (serviceId === '' ? row === check : row.serviceId === serviceId);
@@ -59,7 +64,10 @@ export function requireWrite({ body }: ParamsOf<'catalog.write'>, request: Metho
   }
 }
 
-/** A caller without `node:write` must not undo a change of the node that is committed between the check of its rights and its command. */
+/**
+ * Sets `skipUpdate` on a registration by a caller without `node:write`. Otherwise the registration could undo a change
+ * of the node that is committed between the permission check and the registration itself.
+ */
 export function limitedToRights(body: CatalogCommand, caller: MethodRequest['caller']): CatalogCommand {
   if (body.kind !== 'catalog.register' || caller.access().allows('node:write', body.node.name)) return body;
   return { ...body, node: { ...body.node, skipUpdate: true } };

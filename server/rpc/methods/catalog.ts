@@ -7,7 +7,7 @@ import { indexesMethod, queryMethod, versionsMethod } from '../read-methods.ts';
 import { limitedToRights, requireWrite } from './catalog-access.ts';
 import { leaderTasksOf } from './context.ts';
 
-/** Maximum bytes of one registration, as Consul's limit for a value. */
+/** Maximum size of one registration in bytes, equal to Consul's limit for a KV value. */
 const writeBytesMax = 512 * 1024;
 
 export const catalogMethods = defineMethods(catalogRpc, {
@@ -34,7 +34,8 @@ export const catalogMethods = defineMethods(catalogRpc, {
       const command = allowed.kind === 'catalog.register' ? { ...allowed, limit: sizeLimit } : allowed;
       const [node, events] =
         body.kind === 'catalog.register' ? [body.node.name, body.checks.length + 2] : [body.node, 1];
-      // A token for a service must not use up what the agent of the node needs to report its failures.
+      // A token without `node:write` has its own rate limit, so that it cannot use up the limit that the node's agent
+      // needs to report failures.
       const access = caller.access();
       const writer: Writer = access.allows('node:write', node)
         ? { kind: 'node', node }

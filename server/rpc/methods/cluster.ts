@@ -6,7 +6,8 @@ import { defineMethods } from '../method.ts';
 import { leaderTasksOf, type MethodContext } from './context.ts';
 
 export const clusterMethods = defineMethods(clusterRpc, {
-  // As in Consul. It also tells why there is no leader, when no token can be resolved.
+  // As in Consul, the status needs no token. Operators need it to find out why there is no leader, and without a leader
+  // no token can be resolved.
   status: {
     access: 'anyone',
     runsOn: 'any',
@@ -49,7 +50,7 @@ export const clusterMethods = defineMethods(clusterRpc, {
       return {};
     },
   },
-  // Clock checks and `rollcall doctor` must also be right on an agent that has no token yet.
+  // This needs no token, because clock checks and `rollcall doctor` must also work on an agent that has no token yet.
   'leader.time': {
     access: 'anyone',
     runsOn: 'leader',
@@ -59,7 +60,7 @@ export const clusterMethods = defineMethods(clusterRpc, {
   'raft.messages': {
     access: 'servers',
     handle: ({ messages }, { context, caller }) => {
-      // Raft trusts the sender in a message, so it must match the connection.
+      // Drop messages whose sender is not the connected server, because Raft trusts the `from` field.
       const own = messages.filter((message) => message?.from === caller.nodeId);
       context.receive(own);
     },

@@ -27,7 +27,7 @@ export interface MethodContext {
   readonly gossip: GossipView;
   readonly leader: ForwardToLeader;
   readonly keyWrites: KeyWrites;
-  /** Null while this server is in no cluster. */
+  /** Returns this server's Raft node and state machine, or null while the server is in no cluster. */
   consensus(): Consensus | null;
   /** Passes the messages of another server to Raft. */
   receive(messages: readonly RaftMessage[]): void;
@@ -37,20 +37,28 @@ export interface MethodContext {
   /** All other servers, the leader first. */
   otherServers(): readonly ServerId[];
   rpc(server: ServerId): Rpc;
-  /** Whether this server has a connection to that one. Otherwise a call may wait for one. */
+  /** Whether this server is connected to the given server. If not, a call to it may have to wait for a connection. */
   isConnected(server: ServerId): boolean;
-  /** Connections that state this node id, newest first. More than one when a data directory was copied. */
+  /**
+   * Returns the agent connections that claim this node id, newest first. There is more than one if a data directory was
+   * copied.
+   */
   agents(nodeId: string): readonly AgentConnection[];
   bootstrapStatus(): BootstrapStatus;
   acceptIdentity(identity: ClusterIdentity): Promise<{ clusterId: string }>;
-  /** See `server.refill`. */
+  /**
+   * Resets this server after its log was found corrupt, so that it joins like a new server. See the RPC method
+   * `server.refill`.
+   */
   refill(identity: ClusterIdentity): Promise<void>;
-  /** Null while access control is off. */
+  /** Resolves tokens to their permissions; null while access control is off. */
   readonly tokens: TokenAccess | null;
   readonly jwts: JwtVerifier;
   /** The file with which an operator allows another bootstrap of access control. */
   readonly aclReset: AclReset;
-  /** Null unless this server was set up with `rollcall init` or `rollcall enroll`. */
+  /**
+   * The cluster's certificate authority; null unless this server was set up with `rollcall init` or `rollcall enroll`.
+   */
   readonly authority: Authority | null;
   readonly testPorts: PortTester;
   /** Aborted when this server stops. */
@@ -58,8 +66,8 @@ export interface MethodContext {
 }
 
 /**
- * Runs a stream that ends when its reader cancels it or when this server stops. Not `AbortSignal.any`: the server's signal lives
- * long and would keep a reference to every stream.
+ * Runs a stream that ends when its reader cancels it or when this server stops. It avoids `AbortSignal.any`, because
+ * the server's long-lived AbortSignal would then keep a reference to every stream.
  */
 export async function* untilStopped<Item>(
   { stopping }: MethodContext,
@@ -79,7 +87,7 @@ export async function* untilStopped<Item>(
   if (stopping.aborted) throw new ExpectedError('STOPPING');
 }
 
-/** Throws NO_LEADER while there is no cluster. */
+/** Returns this server's Raft node and state machine. Throws NO_LEADER while the server is in no cluster. */
 export function consensusOf(context: MethodContext): Consensus {
   const consensus = context.consensus();
   if (consensus === null)

@@ -1,4 +1,4 @@
-/** Cursors of subscribers. */
+/** RPC methods for cursors, which store how far each subscriber has read the event log. */
 import { cursorRpc } from '../../../proto/schema/rpc/cursors.ts';
 import { defineMethods, leaderRead } from '../method.ts';
 import { leaderTasksOf } from './context.ts';

@@ -15,10 +15,11 @@ import type { MethodContext } from './context.ts';
 
 type Hosts = Array<ListedJoinToken['hosts'][number]>;
 
-/** More addresses would make a token too long to copy. */
+/** Maximum number of server addresses in a join token. More would make the token too long to copy. */
 const addressesMax = 5;
 
-// A join token creates ACL tokens, and one for a server gives all rights. So `operator:write` is not enough.
+// Managing join tokens needs `acl:write` instead of `operator:write`, because enrolling creates ACL tokens, and a join
+// token for a server grants all permissions.
 export const enrollmentMethods = defineMethods(enrollmentRpc, {
   'joinToken.create': {
     access: 'acl:write',
@@ -102,7 +103,8 @@ export const enrollmentMethods = defineMethods(enrollmentRpc, {
       return { refusal: rejoinRefusalOf(fsm.state, host) };
     },
   },
-  // The certificate is of no use without the private key that the host has enrolled. Servers sign their own.
+  // `node:write` is enough, because the certificate is useless without the host's enrolled private key. Only client
+  // agents use this method; servers sign their own certificates.
   'enrollment.renew': {
     access: ({ node }, { caller }) => caller.access().require('node:write', node),
     runsOn: 'any',

@@ -25,7 +25,8 @@ export const eventMethods = defineMethods(eventRpc, {
   'events.read': {
     access: ({ cursor }, { caller }) => {
       requireEventRead(caller.access());
-      // Reading creates the cursor, and keeps other subscribers from using it.
+      // Reading with a cursor (a named read position that the servers store) needs write permission, because it creates
+      // the cursor and locks other subscribers out of it.
       if (cursor !== undefined) caller.access().require('event:write', cursor);
     },
     runsOn: ({ cursor }) => (cursor === undefined ? 'any' : 'leader'),
@@ -46,7 +47,10 @@ export const eventMethods = defineMethods(eventRpc, {
   },
 });
 
-/** A server that lacks older events, for example after it has joined, asks one that has them. If none has, they are a gap. */
+/**
+ * Searches the event log. If this server lacks older events, for example because it joined later, it forwards the
+ * search to a server that has them. If no server has them, they are reported as a gap.
+ */
 async function searchWholeLog(
   search: EventSearch,
   { consensus: { history, fsm, events }, context, caller }: MethodRequest,
@@ -101,7 +105,7 @@ function subscribeHere(
   const matches = (event: HealthEvent) => {
     const access = caller.access();
     if (canReadEvent(access, event)) return isWanted(event);
-    // A token that has lost its rights must not move past the event.
+    // If the token has lost its permission to read events, end the stream instead of silently skipping the event.
     requireEventRead(access);
     return false;
   };
@@ -121,8 +125,8 @@ function recordOf(item: SubscriptionItem): Read['item'] {
 }
 
 /**
- * A server without a leader gets no new events. It ends the streams of remote agents after a while, so that they connect to
- * another server.
+ * Streams events to a remote agent while this server has a leader. A server without a leader receives no new events, so
+ * after a while it ends the stream with NO_LEADER, and the agent connects to another server.
  */
 async function* readWhileLed(
   context: MethodContext,
@@ -147,12 +151,16 @@ async function* readWhileLed(
     stopWatching();
   }
   if (!isLeft) return;
-  // Shows the agent that the connection works, even when there is no leader in the whole cluster.
+  // Send the current offset before the error. It shows the agent that the stream had started, so that the agent keeps
+  // retrying even if the whole cluster has no leader.
   if (at !== null) yield { Position: at };
   throw new ExpectedError('NO_LEADER');
 }
 
-/** On the leader: one subscriber at a time reads with a cursor. */
+/**
+ * Streams events to a subscriber that uses a cursor, a named read position that the servers store. It runs on the
+ * leader, which lets only one subscriber use a cursor at a time.
+ */
 async function* readWithCursor(
   context: MethodContext,
   consensus: Consensus,
@@ -165,15 +173,16 @@ async function* readWithCursor(
   const lease = await cursors.claim(cursor, signal, params.after);
   if (lease === null) return;
   try {
-    // Make sure that this server still leads and has applied all acknowledgements.
+    // Make sure that this server is still the leader and has applied all earlier acknowledgements of this cursor.
     await consensus.raftNode.readBarrier('default');
     const { last } = consensus.events;
-    // Stored also when the subscriber sends a position, so that the next subscriber without one continues there.
+    // Create the cursor even if the subscriber sent its own start offset, so that a later subscriber without an offset
+    // continues from there.
     const confirmed = await cursors.begin(cursor, Math.min(last, params.after ?? last));
-    // Acknowledged events are not delivered again, even when a subscriber reconnects with an old position.
+    // Acknowledged events are not delivered again, even when a subscriber reconnects with an older offset.
     const after = Math.max(params.after ?? 0, confirmed);
     if (params.confirms) lease.acknowledge(after);
-    // The subscriber can continue from here after an election, even when no event followed.
+    // Send the start offset, so that the subscriber can resume from it after an election, even if no event follows.
     yield { Position: after };
     for await (const item of subscribeHere(context, consensus, { ...params, after }, caller, signal)) {
       lease.deliver('event' in item ? item.event.offset : undefined);
@@ -186,8 +195,8 @@ async function* readWithCursor(
 }
 
 /**
- * Null when there is no reachable leader. The leader confirms its leadership first: one that was restarted may have fewer
- * events than the subscriber has seen.
+ * Returns the offset of the leader's last event, or null if no leader is reachable. The leader confirms its leadership
+ * first, because a restarted leader may have fewer events than the subscriber has seen.
  */
 async function leaderLast(context: MethodContext, { raftNode, fsm }: Consensus): Promise<number | null> {
   const { leader } = raftNode.softState;

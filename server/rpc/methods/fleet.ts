@@ -1,4 +1,7 @@
-/** `rollcall apply`, the work of each agent, targets and cron jobs. */
+/**
+ * RPC methods for `rollcall apply` and for what it defines: checks that run on many hosts (fleet checks), hosts or URLs
+ * without an agent that other agents check (targets), and cron jobs.
+ */
 
 import { ExpectedError } from '../../../proto/errors.ts';
 import { fleetKinds } from '../../../proto/schema/constants.ts';
@@ -24,7 +27,7 @@ export const fleetMethods = defineMethods(fleetRpc, {
   'fleet.put': {
     access: 'operator:write',
     runsOn: 'leader',
-    // A second attempt finds no differences.
+    // Repeating the call is harmless, because the second attempt finds no differences.
     idempotency: 'idempotent',
     readBarrier: 'default',
     handle: async ({ definitions, prune, dryRun, by }, { context, consensus, caller }) => {
@@ -38,7 +41,7 @@ export const fleetMethods = defineMethods(fleetRpc, {
       return { ...answer, offset: event };
     },
   },
-  // Definitions may contain passwords, so the right to read them is that to change them.
+  // Listing needs write permission, because the definitions may contain passwords.
   'fleet.list': {
     access: 'operator:write',
     ...leaderRead,
@@ -55,7 +58,7 @@ export const fleetMethods = defineMethods(fleetRpc, {
         consensus.indexNotifier.indexes({ topics: () => workTopics(node) }, null, 0, ended.signal),
       ),
   },
-  // On the leader, because a follower that is behind would make the agent remove its checks.
+  // This runs on the leader, because an outdated answer from a lagging follower could make the agent remove its checks.
   'fleet.work': {
     access: ofOwnNode,
     ...leaderRead,
@@ -70,11 +73,13 @@ export const fleetMethods = defineMethods(fleetRpc, {
     idempotency: 'idempotent',
     handle: (report, request) => {
       const { state } = request.consensus.fsm;
-      // Otherwise a caller without access control could fill the memory under ever new names.
+      // Only accept reports from nodes in the catalog. Without access control, a caller could otherwise fill the memory
+      // with reports under ever new names.
       if (state.catalog.node(report.node)?.id !== report.nodeId) {
         throw new ExpectedError('NOT_FOUND', `the catalog has no agent ${report.node} with this node id`);
       }
-      // Only what can be used is kept: results for checks that exist, and outputs for the targets of this agent.
+      // Keep only what can be used: results for checks that exist, and outputs only for the targets (hosts or URLs
+      // without an agent) that this agent is assigned to check.
       const assigned = state.agentTargets.get(report.node);
       const results = report.results
         .filter(({ target, check }) => state.fleet.targets.has(target) && state.catalog.check(target, check))
@@ -83,7 +88,8 @@ export const fleetMethods = defineMethods(fleetRpc, {
         (result) =>
           assigned?.has(result.target) &&
           state.catalog.check(result.target, result.check)?.status !== result.status &&
-          // An agent that is in the minority repeats its result with each new output, which causes no event.
+          // Do not charge a repeated result to the agent's rate limit. An agent that disagrees with the other agents
+          // that run this check resends its result with each new output, but that causes no event.
           !monitorOf(request).isRepetition(report.node, result),
       );
       leaderTasksOf(request.context).rateLimits.take(
@@ -137,7 +143,7 @@ export const fleetMethods = defineMethods(fleetRpc, {
       ),
     }),
   },
-  // The secret is the credential, so that a job needs no token.
+  // A cron job needs no token, because the secret in its ping is the credential.
   'cron.ping': {
     access: 'anyone',
     runsOn: 'leader',
@@ -148,7 +154,9 @@ export const fleetMethods = defineMethods(fleetRpc, {
       if (ping === null) return {};
       const { cronSecrets, catalog } = consensus.fsm.state;
       const node = cronSecrets.get(ping.secret)!;
-      // A change of the status pays only with an event, so that many equal reports cannot keep a failure out.
+      // The rate limit has separate allowances for events and for bytes. A ping that changes the job's status is
+      // charged as one event and no bytes, while other pings are charged only bytes. Many repeated pings therefore
+      // cannot use up the allowance that a failure report needs.
       const isChange = ping.status !== 'started' && ping.status !== catalog.check(node, cronCheckId)?.status;
       const cost = isChange ? { events: 1, bytes: 0 } : costOf(ping, 0);
       await leaderTasksOf(context).rateLimits.write({ kind: 'cron', node }, cost, () =>
@@ -159,7 +167,10 @@ export const fleetMethods = defineMethods(fleetRpc, {
   },
 });
 
-/** Throws NO_LEADER until the leader has started its tasks. */
+/**
+ * Returns the leader's task that collects the results for targets (hosts or URLs without an agent, which other agents
+ * check). Throws NO_LEADER until the leader has started its tasks.
+ */
 function monitorOf({ context }: MethodRequest) {
   const { targets } = leaderTasksOf(context);
   if (targets === null) throw new ExpectedError('NO_LEADER');

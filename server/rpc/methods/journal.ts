@@ -1,4 +1,7 @@
-/** Journals of agents, and the comparisons of anti-entropy. */
+/**
+ * RPC methods that receive the changes that each agent has queued in its journal, and that compare an agent's services
+ * and checks with the catalog (anti-entropy).
+ */
 
 import { ExpectedError, isExpected } from '../../../proto/errors.ts';
 import type { ParamsOf } from '../../../proto/rpc.ts';
@@ -17,9 +20,16 @@ import { proposeForNode } from './limited-write.ts';
 
 type Delivery = ParamsOf<'journal.deliver'>;
 
-/** See `sentAtWallMs` of `journal.deliver`. */
+/**
+ * Maximum difference between the send time of an agent's batch of changes (`sentAtWallMs`) and the leader's clock. The
+ * batch says how old each change is, and those ages are wrong if the batch arrives later than this. The agent must then
+ * send it again with fresh ages.
+ */
 const lateMsMax = 500;
-/** Keeps the Raft entries of one host small. An agent splits a larger batch. The largest output of a check has 1 MiB. */
+/**
+ * Maximum size of one batch of changes from an agent, which keeps the resulting Raft entries small. An agent splits a
+ * larger batch. The limit leaves room for the largest check output, which is 1 MiB.
+ */
 const deliveryBytesMax = 2 * 1024 * 1024;
 
 export const journalMethods = defineMethods(journalRpc, {
@@ -69,11 +79,12 @@ export const journalMethods = defineMethods(journalRpc, {
     handle: async (params, request) => {
       const { context, consensus, caller } = request;
       const { identity } = params;
-      // The node may have been revoked during the read barrier, and `ensureNode` would let it back in.
+      // Check the permission again. The node may have been revoked during the read barrier, and `ensureNode` would let
+      // it back in.
       requireOwnNode(context, caller, identity);
       await leaderTasksOf(context).liveness().ensureNode(identity);
-      // Its services and checks were removed when it left. The comparison makes sense only after gossip has reported it as
-      // alive.
+      // The services and checks of a node that has left were removed from the catalog. Comparing them only makes sense
+      // once gossip reports the node as alive again.
       if (consensus.fsm.state.catalog.node(identity.node)?.state === 'left') {
         const text = `${identity.node} has left, and gossip does not report it as alive yet`;
         throw new ExpectedError('BUSY', text);
@@ -90,7 +101,10 @@ export const journalMethods = defineMethods(journalRpc, {
   },
 });
 
-/** An agent that has to wait does reach the servers, so it must not get the warning `_agent_sync` as well. */
+/**
+ * Proposes an agent's command within its rate limit. A rate-limited agent still counts as synced, because it does reach
+ * the servers and must not also get the `_agent_sync` warning.
+ */
 async function proposeForAgent<Body extends Extract<CommandBody, { kind: 'journal' | 'sync' }>>(
   request: MethodRequest,
   current: () => Body,
@@ -105,7 +119,10 @@ async function proposeForAgent<Body extends Extract<CommandBody, { kind: 'journa
   }
 }
 
-/** The request as the agent would have sent it `waitedMs` later. */
+/**
+ * Returns the request as the agent would have sent it `waitedMs` later: the send time and the age of each change are
+ * increased by `waitedMs`.
+ */
 function afterWait(params: Delivery, waitedMs: number): Delivery {
   if (waitedMs === 0) return params;
   const { records, sentAtWallMs } = params;

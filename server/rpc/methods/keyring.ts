@@ -1,6 +1,7 @@
 /**
- * Runs an operation on the gossip keys of an enrolled cluster. The leader calls each agent on its RPC connection, on which the agent
- * has shown the token of its node. So a host that has only the gossip key can neither change the keys nor learn a new one.
+ * Runs a gossip keyring operation in a cluster that was set up with `rollcall init`. Instead of using gossip, the
+ * leader calls each agent over its RPC connection, on which the agent has presented its node's token. A host that only
+ * has the gossip key can therefore neither change the keys nor learn a new key.
  */
 import { ExpectedError, isExpected } from '../../../proto/errors.ts';
 import { keyFromBase64 } from '../../../proto/gossip/encryption.ts';
@@ -12,7 +13,7 @@ import { askAgent, askConnectedAgent } from './agents.ts';
 
 type Answers = ReadonlyMap<string, RpcCalls['agent.keyring']['answer']>;
 
-/** Calls to agents that are open at the same time. */
+/** Maximum number of concurrent calls to agents. */
 const callsMax = 256;
 
 export const keyringMethods = defineMethods(keyringRpc, {
@@ -21,7 +22,7 @@ export const keyringMethods = defineMethods(keyringRpc, {
       caller.access().require(operation === 'list' ? 'keyring:read' : 'keyring:write'),
     runsOn: 'leader',
     idempotency: 'idempotent',
-    // A former leader may not know that a host was removed.
+    // Confirm leadership first. A deposed leader may not know that a host was removed, and would send it the key.
     readBarrier: 'consistent',
     handle: async (params, request) => {
       const { catalog, enrolledNodes } = request.consensus.fsm.state;
@@ -30,7 +31,8 @@ export const keyringMethods = defineMethods(keyringRpc, {
       if (params.operation !== 'list') keyFromBase64(params.key);
       const answers = await askAllAgents(params, request);
       requireMajority(answers, request);
-      // An enrolled host that is down gets the keys when it returns, and a member that is not enrolled must not block a rotation.
+      // Only enrolled nodes that are alive count as not responding. An enrolled host that is down fetches the keys when
+      // it returns, and a member that is not enrolled must not block a rotation.
       const silent = [...enrolledNodes.keys()].filter(
         (node) => catalog.node(node)?.state === 'alive' && !answers.has(node),
       );
@@ -45,7 +47,10 @@ export const keyringMethods = defineMethods(keyringRpc, {
   },
 });
 
-/** By node name. Agents that are not connected or do not answer are left out. */
+/**
+ * Sends the key operation to all agents, and returns their answers by node name. Agents that are not connected or do
+ * not answer are left out.
+ */
 async function askAllAgents(
   { operation, key }: RpcCalls['keyring.run']['params'],
   { context, consensus: { fsm, raftNode } }: MethodRequest,
@@ -68,7 +73,10 @@ async function askAllAgents(
   return answers;
 }
 
-/** Otherwise the other servers could form a quorum with the old key, and hand that key out again. */
+/**
+ * Throws QUORUM unless a majority of the voters has answered. Otherwise the remaining servers could form a quorum with
+ * the old key, and hand that key out again.
+ */
 function requireMajority(answers: Answers, { consensus: { fsm, raftNode } }: MethodRequest): void {
   const { voters } = raftNode.status().membership;
   const answering = voters.filter((id) => answers.has(fsm.state.catalog.nodeById(id)?.name ?? ''));

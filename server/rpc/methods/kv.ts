@@ -1,4 +1,4 @@
-/** Keys and transactions. */
+/** RPC methods for the key-value store and its transactions. */
 import type { Access } from '../../../proto/acl/access.ts';
 import { ExpectedError } from '../../../proto/errors.ts';
 import type { KeyOperation, OperationError, TransactionResult } from '../../../proto/rpc.ts';
@@ -10,7 +10,7 @@ import { defineMethods } from '../method.ts';
 import { byReadMode, indexesMethod, queryMethod, versionsMethod } from '../read-methods.ts';
 import { leaderTasksOf } from './context.ts';
 
-/** The largest value in base64, with its key. */
+/** Maximum size of a `kv.write` command. It leaves room for the largest value in base64, plus its key. */
 const commandBytesMax = 2 * kvBytesMax;
 
 export const kvMethods = defineMethods(kvRpc, {
@@ -26,7 +26,8 @@ export const kvMethods = defineMethods(kvRpc, {
       const access = caller.access();
       const errors = deniedOperations(access, operations);
       if (errors.length > 0) return { results: [], errors };
-      // Reads need no right, but they would fill the Raft log.
+      // Require some write permission. A transaction of only reads needs no permission, so anybody could use it to fill
+      // the Raft log.
       if (!access.allowsAny('key:write')) throw access.denied('key:write', 'any key');
       const command = {
         kind: 'kv.write',
@@ -58,7 +59,7 @@ function deniedOperations(access: Access, operations: readonly KeyOperation[]): 
   if (access.isUnrestricted) return [];
   return operations.flatMap((operation, at) => {
     const { verb, key } = operation;
-    // As in Consul, their results are filtered instead.
+    // As in Consul, `get` operations are never denied. Their results are filtered instead.
     if (verb.startsWith('get')) return [];
     const permission = isWrite(operation) ? 'key:write' : 'key:read';
     const isTree = verb === 'delete-tree';

@@ -5,8 +5,10 @@ import type { MethodRequest } from '../method.ts';
 import { leaderTasksOf } from './context.ts';
 
 /**
- * `events` is the most that the command is expected to cause. The write may have to wait, so `current` can update the times in the
- * command just before it is proposed. Rejects with RATE_LIMITED, or as `RaftNode.propose`.
+ * Proposes a Raft command and charges it to the node's rate limit. `events` is the highest number of events that the
+ * command is expected to cause. The write may have to wait for the rate limit, so `current` is called just before
+ * proposing, to get the command with up-to-date times. Rejects with RATE_LIMITED, or with the errors of
+ * `RaftNode.propose`.
  */
 export function proposeForNode<Body extends CommandBody>(
   { context, consensus }: MethodRequest,

@@ -1,4 +1,7 @@
-/** Pages of lists. Any server answers for the catalog, so that the web page has data without a leader. */
+/**
+ * RPC methods that return paginated lists. Any server answers for the catalog, so that the web page shows data even
+ * without a leader.
+ */
 import { isExpectedProblem } from '../../../proto/problem-summary.ts';
 import type { PageQuery } from '../../../proto/rpc.ts';
 import { listRpc } from '../../../proto/schema/rpc/lists.ts';
@@ -28,7 +31,7 @@ export const listMethods = defineMethods(listRpc, {
     ...anyServer,
     handle: async (query, request) => {
       const hosts = hostsOf(request.consensus.fsm.state, query, request.caller.access());
-      // Problems and counts of a service are about all its nodes.
+      // A service's problems and counts cover all its nodes, so they are left out when the list is limited to one node.
       const { problems, services } =
         query.node === ''
           ? await readProblems(request, ({ kind }) => kind === 'service')

@@ -10,7 +10,7 @@ import { defineMethods } from '../method.ts';
 import { leaderTasksOf, type MethodContext } from './context.ts';
 import { proposeForNode } from './limited-write.ts';
 
-/** A running agent answers from memory. */
+/** Timeout for pinging an agent over RPC. It is short because a running agent answers from memory. */
 const agentTimeoutMs = 1_000;
 
 export const livenessMethods = defineMethods(livenessRpc, {
@@ -75,7 +75,10 @@ export const livenessMethods = defineMethods(livenessRpc, {
   },
 });
 
-/** One call on each connection of the node to this server. The agent of another server has that server's connection. */
+/**
+ * Pings a node over each of its connections to this server. If the node is another server, that includes the connection
+ * between the two servers.
+ */
 function pingConnections(
   context: MethodContext,
   target: { node: string; nodeId: string },
@@ -86,7 +89,10 @@ function pingConnections(
   return context.isConnected(nodeId) ? [...calls, ping(context.rpc(nodeId))] : calls;
 }
 
-/** Any agent may report on any node, but not in the name of another agent. */
+/**
+ * Throws PERMISSION_DENIED unless the caller is the agent that each report names as its author (`observer`). Any agent
+ * may report the failure or leave of any node, but not in the name of another agent.
+ */
 function requireOwnObservations(caller: Caller, observations: readonly Observation[]): void {
   requireAgent(caller);
   for (const { observer, evidence } of observations) {

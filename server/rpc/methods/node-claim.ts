@@ -8,12 +8,15 @@ import { defineMethods, type MethodRequest } from '../method.ts';
 
 type Claim = RpcCalls['node.claim'];
 
-/** A running process answers at once. */
+/**
+ * Timeout for asking an agent whether it uses a given node id. It is short because a running process answers at once.
+ */
 const agentTimeoutMs = 1_000;
 const serverTimeoutMs = 1_500;
 
 export const nodeClaimMethods = defineMethods(nodeClaimRpc, {
-  // A copied host may have no token for this node, and must still learn that it is a copy. Only verified agents answer.
+  // This needs no token, because a copied host may have no token for this node and must still learn that it is a copy.
+  // Only agents whose token allows them to write the node are asked whether they use the id.
   'node.claim': {
     access: 'anyone',
     runsOn: 'any',
@@ -34,7 +37,9 @@ async function findHolder(
     rpc.call('node.claim', { claim, isVerified }, { timeoutMs });
   const state = context.consensus()?.fsm.state;
   const owner = state?.catalog.nodeById(nodeId);
-  // A copied or renamed client agent with a token for only its own name could never write under this id, even if the owner has stopped.
+  // The caller's token may cover only the caller's own node name, while the catalog lists the id under another name.
+  // Then answer that the other node holds the id, even if that node has stopped. The caller is a copied or renamed
+  // client agent, and could never write under this id anyway.
   const ownsOnlyName =
     !wasForwarded && !isVerified && ownsNode(context, caller, { node: claim.node, nodeId: '' });
   if (ownsOnlyName && owner !== undefined && !state?.servers.has(nodeId))
@@ -53,7 +58,10 @@ async function findHolder(
   return { holder: holders.find((holder) => holder !== null) ?? null };
 }
 
-/** Null also when there is no answer in time, or no connection yet: only a running process counts. */
+/**
+ * Awaits the answer to whether an agent uses a node id, and returns that agent, or null if none does. A late or failed
+ * answer also yields null, because only a running process can hold an id.
+ */
 async function holderOf(
   asked: Promise<Claim['answer']>,
   clock: Clock,

@@ -53,7 +53,7 @@ export const operatorMethods = defineMethods(operatorRpc, {
     handle: async (which, { context, consensus }) => {
       const id = serverOf(consensus, which, 'server.remove');
       const ban = (banned: boolean) => consensus.raftNode.propose({ kind: 'server.ban', v: 1, id, banned });
-      // Before the removal: otherwise autopilot could add the server again in between.
+      // Ban the server before removing it, or autopilot could add it again in between.
       await ban(true);
       try {
         await leaderTasksOf(context).autopilot.remove(id);

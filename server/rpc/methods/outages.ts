@@ -1,4 +1,4 @@
-/** Outages of many hosts that last now. */
+/** The RPC method that lists the ongoing outages, in which many hosts have failed at once. */
 import { outageRpc } from '../../../proto/schema/rpc/outages.ts';
 import { requireAgent } from '../caller.ts';
 import { defineMethods, leaderRead } from '../method.ts';

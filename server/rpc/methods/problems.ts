@@ -1,4 +1,7 @@
-/** The list of problems, with who was notified of each. */
+/**
+ * RPC methods that list the open problems with who was notified of each, and that retire a node, that is, stop
+ * expecting it back.
+ */
 
 import type { Access } from '../../../proto/acl/access.ts';
 import { canReadService, requireEventRead } from '../../../proto/acl/event-access.ts';
@@ -63,7 +66,10 @@ export const problemMethods = defineMethods(problemsRpc, {
   },
 });
 
-/** A server that has left keeps its vote, because it may return. With a revoked certificate it cannot. */
+/**
+ * Removes a server whose certificate was revoked from the Raft configuration. A server that has merely left keeps its
+ * vote because it may return, but a revoked server cannot return.
+ */
 async function removeFromRaft({ context, consensus }: MethodRequest, node: string): Promise<void> {
   const { catalog, servers } = consensus.fsm.state;
   const id = catalog.node(node)?.id ?? '';
@@ -77,12 +83,18 @@ async function removeFromRaft({ context, consensus }: MethodRequest, node: strin
   }
 }
 
-/** Throws PERMISSION_DENIED if the token may read nothing, because an empty list means that all is well. */
+/**
+ * Throws PERMISSION_DENIED if the token may not read any problems, because an empty list would look as if all were
+ * well.
+ */
 export function requireProblemRead(access: Access): void {
   if (!access.allowsAny('service:read')) requireEventRead(access);
 }
 
-/** What the caller may read. `isWanted` selects problems, and does not change the counts. */
+/**
+ * Returns the open problems that the caller may read, with counts of nodes and services. `isWanted` filters the
+ * problems, but not the counts.
+ */
 export async function readProblems(
   { caller, consensus, context }: MethodRequest,
   isWanted: (problem: Problem) => boolean,
@@ -97,7 +109,8 @@ export async function readProblems(
       ? names.size
       : [...names.keys()].filter((name) => access.allows('node:read', name)).length;
   const count = (wanted: NodeState) => countReadable(state.catalog.lookups.nodeState.nodes(wanted));
-  // Targets and cron jobs have the state `alive` also while they are down.
+  // Do not count targets (hosts or URLs without an agent) and cron jobs as alive nodes. They are catalog nodes whose
+  // state stays `alive` even while they are down.
   const alive = count('alive') - countReadable(state.fleet.targets) - countReadable(state.fleet.cron_jobs);
   const counts = {
     nodes: { alive, expected: alive + count('failed') + countReadable(state.absentNodes) },
@@ -108,7 +121,11 @@ export async function readProblems(
   return { problems: await runSliced(context.clock, openProblems(open, access, notifications)), ...counts };
 }
 
-/** The problems are those of one index. Why one is not notified may be newer by some slices. */
+/**
+ * Filters and sorts the problems and adds their notification status, pausing now and then so that other work can run.
+ * The problems all come from one Raft index, while the notification status may be slightly newer because of these
+ * pauses.
+ */
 function* openProblems(
   open: readonly Problem[],
   access: Access,
@@ -124,7 +141,10 @@ function* openProblems(
   );
 }
 
-/** After its first line, the output of a service names nodes and their checks. */
+/**
+ * Removes the details about nodes from a service's problem unless the caller may read all nodes. This includes the
+ * output after its first line, which names nodes and their checks.
+ */
 function withReadableCauses(access: Access, problem: Problem): Problem {
   if (problem.kind !== 'service' || access.allowsAll('node:read')) return problem;
   return {

@@ -1,4 +1,7 @@
-/** What servers ask of each other to find out whether the cluster can record and deliver. */
+/**
+ * RPC methods with which servers check each other, to find out whether the cluster can still record events and deliver
+ * notifications.
+ */
 import { selfMonitoringRpc } from '../../../proto/schema/rpc/self-monitoring.ts';
 import { defineMethods } from '../method.ts';
 import { monitorOf } from './context.ts';

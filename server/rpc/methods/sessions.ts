@@ -1,4 +1,7 @@
-/** Sessions. The rule `session "NODE"` decides who may create, renew and destroy those of a node. */
+/**
+ * RPC methods for sessions. The ACL rule `session "NODE"` decides who may create, renew and destroy the sessions of a
+ * node.
+ */
 import { ExpectedError } from '../../../proto/errors.ts';
 import { sessionRpc } from '../../../proto/schema/rpc/sessions.ts';
 import { makeUuid } from '../../../proto/text/uuid.ts';
@@ -24,7 +27,7 @@ export const sessionMethods = defineMethods(sessionRpc, {
   'session.renew': {
     access: 'filtered',
     ...leaderRead,
-    // It must not wait behind large reads.
+    // A renewal must not wait behind large reads, or the session could expire.
     isCheap: () => true,
     async handle({ id }, request) {
       const { sessions } = leaderTasksOf(request.context);
@@ -44,7 +47,7 @@ export const sessionMethods = defineMethods(sessionRpc, {
   },
 });
 
-/** False if there is no such session. Throws PERMISSION_DENIED. */
+/** Whether the session exists. Throws PERMISSION_DENIED if it does and the caller may not write it. */
 function mayWrite(id: string, { consensus, caller }: MethodRequest): boolean {
   const session = consensus.fsm.state.sessions.get(id);
   if (session !== undefined) caller.access().require('session:write', session.node);

@@ -58,7 +58,7 @@ export const silenceMethods = defineMethods(silenceRpc, {
   },
 });
 
-/** Shows an operator whether the patterns match what was meant. */
+/** Counts the nodes and checks that a silence matches, so that the operator can see whether its patterns are right. */
 async function countAffected(
   state: Readonly<State>,
   match: SilenceMatch,

@@ -34,8 +34,8 @@ export const snapshotMethods = defineMethods(snapshotRpc, {
 });
 
 /**
- * Sends the metadata, then the bytes. The state is encoded twice, because an archive begins with its size. Other work runs
- * between two pieces.
+ * Streams a snapshot: first its metadata, then its bytes. The state is encoded twice, because the size and checksum
+ * must be sent before the content. The encoding pauses now and then, so that other work can run in between.
  */
 async function* save(
   { context, consensus }: MethodRequest,
@@ -48,7 +48,8 @@ async function* save(
   }));
   function* records(): Generator<StateRecord, void, undefined> {
     for (const record of view.records) {
-      // Availability is known until now, however old the last command is.
+      // `recordTime` is the time up to which the availability history is known. Save the current time there, because
+      // the history is known up to now even if the last Raft command is old.
       if (isRestored(record)) yield record[0] === 'recordTime' ? ['recordTime', time] : record;
     }
   }

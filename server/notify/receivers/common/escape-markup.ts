@@ -1,4 +1,4 @@
-/** For text and for attributes in double quotes, in HTML and XML. */
+/** Escapes a string for use in HTML or XML, as text or as an attribute value in double quotes. */
 export function escapeMarkup(text: string): string {
   return text
     .replaceAll('&', '&amp;')

@@ -12,7 +12,7 @@ import { shortened } from './shortened.ts';
 export interface Message {
   readonly url: string;
   readonly headers?: Readonly<Record<string, string>>;
-  /** Text, or a value to be encoded as JSON. */
+  /** The request body. A string is sent as it is, and any other value is encoded as JSON. */
   readonly body: unknown;
 }
 
@@ -20,13 +20,15 @@ export interface HttpOptions {
   readonly config: Exclude<ReceiverConfig, { type: 'email' | 'exec' }>;
   readonly ports: ReceiverContext;
   readonly signal: AbortSignal;
-  /** Corrects `result`, which follows from the status, by the body of the answer. */
+  /**
+   * Lets a receiver type inspect the response body and override `result`, which is derived from the HTTP status alone.
+   */
   readonly interpret?: (answer: Answer, result: DeliveryResult) => DeliveryResult;
 }
 
 const excerptSourceCharsMax = 16_384;
 
-/** Sends the message, and a second time with less text if it is too large. */
+/** Posts the notification. If the receiver responds that it is too large (413), posts it once more with less text. */
 export async function post(
   notification: Notification,
   options: HttpOptions,
@@ -44,8 +46,8 @@ export async function post(
 }
 
 /**
- * Rejects with a NetworkError. Redirects are not followed: the message and its secrets would go to an address that is not
- * configured.
+ * Sends one HTTP request to the receiver, and rejects with a NetworkError if that fails. Redirects are not followed,
+ * because the message and its secrets would go to an address that is not configured.
  */
 export async function request(
   method: 'GET' | 'POST',

@@ -1,19 +1,19 @@
-/** What an HTTP answer means for a notification. */
+/** Decides from an HTTP response whether a notification was delivered, should be retried, or was rejected for good. */
 import { tryParseJson } from '../../../../proto/text/try-parse-json.ts';
 import type { DeliveryResult } from '../../notification.ts';
 import type { ReceiverResponse } from '../host.ts';
 
 export interface Answer extends ReceiverResponse {
-  /** The beginning of the body for people: one line, without secrets. */
+  /** Returns the beginning of the body for error messages, as one line and with secrets removed. */
   excerpt(): string;
 }
 
-/** A longer `Retry-After` would hold back an alert for too long. */
+/** Upper limit for a receiver's `Retry-After`. Waiting longer would delay an alert too much. */
 export const retryAfterMsMax = 900_000;
 
 /**
- * Only errors about the content are final. All others, such as a wrong token, end when an operator corrects the configuration or the
- * other side, and the notification is still needed then.
+ * Maps an HTTP status to a delivery result. Only errors about the message's content are final. Other errors, such as a
+ * wrong token, are retried, because an operator can fix them and the notification is still needed then.
  */
 export function resultOf({ status, headers, excerpt }: Answer, nowWallMs: number): DeliveryResult {
   if (status >= 200 && status < 300) return { kind: 'delivered', detail: `HTTP ${status}` };
@@ -37,7 +37,7 @@ export function resultOf({ status, headers, excerpt }: Answer, nowWallMs: number
   };
 }
 
-/** The fields of an answer in JSON; none for any other answer. */
+/** Returns the fields of a JSON response, or an empty object if the response is not JSON. */
 export function fieldsOf({ body }: Answer): Readonly<Record<string, unknown>> {
   const value = tryParseJson(body);
   return typeof value === 'object' ? { ...value } : {};
@@ -47,13 +47,14 @@ export function isPage({ body }: Answer): boolean {
   return body.trimStart().startsWith('<');
 }
 
-/** In the errors of chat servers and the pages of proxies. */
+/** Words that indicate a failure in the error texts of chat servers, and in the error or login pages of proxies. */
 const failureWords =
   /error|fail|invalid|denied|not.found|no_|unavailable|maintenance|(?:log|sign).?(?:in|on)\b|password/i;
 
 /**
- * For status 2xx without the expected confirmation, such as `"ok"`. Only an answer that names a failure is retried: after any other one,
- * each attempt may add a copy.
+ * Returns the result for a 2xx response that lacks the expected confirmation, such as `"ok"`. The notification is
+ * retried only if the response mentions a failure. Otherwise it may have arrived, and each retry could create a
+ * duplicate.
  */
 export function unconfirmed(
   answer: Answer,
@@ -69,12 +70,15 @@ export function unconfirmed(
   return { kind: hasFailed ? 'retry' : 'rejected', reason };
 }
 
-/** Without the path, which may contain a token. */
+/** Describes the URL of a redirect for an error message. The path is left out because it may contain a token. */
 function targetOf(location = ''): string {
   return URL.canParse(location) ? ` to ${new URL(location).origin}` : '';
 }
 
-/** The header has seconds, of Discord also with fractions, or a date. */
+/**
+ * Parses a `Retry-After` header into milliseconds, or returns null. The header holds either a date or seconds, which
+ * Discord sends with fractions.
+ */
 function retryAfterMs(value: string | undefined, nowWallMs: number): number | null {
   if (value === undefined) return null;
   const ms = /^\s*\d+(?:\.\d+)?\s*$/.test(value) ? Number(value) * 1_000 : Date.parse(value) - nowWallMs;

@@ -1,4 +1,7 @@
-/** The JSON that webhooks and programs get. Its keys are written as those of events. */
+/**
+ * The JSON form of a notification that webhooks and `exec` programs receive. Its keys are capitalized like the keys of
+ * events.
+ */
 
 import { isoTime } from '../../../../proto/text/iso-time.ts';
 import type { Alert, Notification } from '../../notification.ts';

@@ -1,6 +1,8 @@
-/** Shortens texts of others for people. */
+/** Shortens text from outside, such as responses and program output, for display in messages. */
 
-/** The beginning of an answer or output as one line, without control characters and repeated spaces. */
+/**
+ * Returns the beginning of a response or of program output as one line, without control characters and repeated spaces.
+ */
 export function oneLine(text: string, charsMax = 200): string {
   const plain = text
     .slice(0, 16_384)
@@ -9,20 +11,20 @@ export function oneLine(text: string, charsMax = 200): string {
   return truncated(plain, charsMax);
 }
 
-/** As `oneLine`, for an answer that may be a web page. */
+/** Shortens a response to one line like `oneLine`, but first removes the markup if the response is an HTML page. */
 export function oneLineOfPage(text: string): string {
   if (!text.trimStart().startsWith('<')) return oneLine(text);
   const body = text.slice(0, 16_384).replace(/<(style|script|head)\b[\s\S]*?<\/\1>/gi, ' ');
   return oneLine(body.replace(/<[^>]*>/g, ' '));
 }
 
-/** At most `charsMax` characters; does not cut a character in two. */
+/** Cuts the text to at most `charsMax` characters, without splitting a surrogate pair. */
 export function truncated(text: string, charsMax: number): string {
   if (text.length <= charsMax) return text;
   return `${text.slice(0, charsMax - 1).replace(/[\ud800-\udbff]$/, '')}…`;
 }
 
-/** At most `bytesMax` bytes in UTF-8. */
+/** Cuts the text to at most `bytesMax` bytes of UTF-8. */
 export function truncatedBytes(text: string, bytesMax: number): string {
   if (Buffer.byteLength(text) <= bytesMax) return text;
   const { read } = new TextEncoder().encodeInto(text, new Uint8Array(bytesMax - 3));

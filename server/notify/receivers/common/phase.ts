@@ -1,4 +1,4 @@
-/** What a notification means for a receiver that keeps a state per incident. */
+/** Maps each kind of notification to a state of its incident, for receivers such as PagerDuty that track incidents. */
 import type { NotificationKind } from '../../notification.ts';
 
 export type Phase = 'firing' | 'acknowledged' | 'resolved';

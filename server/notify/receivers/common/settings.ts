@@ -5,12 +5,12 @@ import { parseDuration } from '../../../../proto/text/duration.ts';
 
 const timeoutDefault = '10s';
 
-/** Time for one attempt, as in the configuration. */
+/** Returns the timeout of one attempt as it is written in the configuration, such as `10s`. */
 export function timeoutTextOf({ timeout = timeoutDefault }: ReceiverConfig): string {
   return timeout;
 }
 
-/** Time for one attempt, in milliseconds. */
+/** Returns the timeout of one delivery attempt in milliseconds. */
 export function timeoutMsOf(config: ReceiverConfig): number {
   const parsed = parseDuration(timeoutTextOf(config));
   if (!parsed.ok) throw new Error(parsed.message);

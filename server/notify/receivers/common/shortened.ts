@@ -1,4 +1,4 @@
-/** The notification with less text, for a receiver that has answered that it is too large. */
+/** Shortens a notification after a receiver has refused it as too large. */
 import type { Notification } from '../../notification.ts';
 import { truncated } from './one-line.ts';
 
