@@ -25,10 +25,14 @@ export class NetworkError extends Error {
 /** Describes the certificate that expires first in the chain of the checked server. */
 export interface CertificateFacts {
   readonly subject: string;
+  /** When the certificate became valid, in Unix milliseconds. */
+  readonly validFromWallMs: number;
   /** When the certificate expires, in Unix milliseconds. */
   readonly validToWallMs: number;
   /** True if it is an intermediate certificate, not the server's own. Default: false. */
   readonly isAuthority?: boolean;
+  /** Host and port of the URL whose server presented the certificate. Only set if a redirect was followed. */
+  readonly host?: string;
 }
 
 export interface HttpRequest {
@@ -77,8 +81,8 @@ export interface HttpResponse {
    */
   readonly bodyError?: NetworkError | null;
   /**
-   * The certificate in the server's chain that expires first. Null unless the request used TLS and set
-   * `needsCertificate`.
+   * The certificate that expires first, among the chains of all servers that the request and its redirects reached.
+   * Null unless one of these connections used TLS and the request set `needsCertificate`.
    */
   readonly certificate: CertificateFacts | null;
 }
@@ -98,10 +102,14 @@ export interface DialRequest {
   readonly signal?: LightAbortSignal;
 }
 
-/** A UDP socket that is connected to one address. */
+/** A UDP socket that sends to one address. */
 export interface DatagramSocket {
   send(datagram: Uint8Array): void;
-  onDatagram(listener: (datagram: Uint8Array) => void): void;
+  /**
+   * `isFromTarget` is false for a datagram from another address or port. It may be the response of a device with
+   * several addresses, or have nothing to do with the request.
+   */
+  onDatagram(listener: (datagram: Uint8Array, isFromTarget: boolean) => void): void;
   /** Aborts when the exchange has ended, for whatever reason. */
   readonly closed: LightAbortSignal;
 }
@@ -110,7 +118,10 @@ export type DatagramExchange<Result> = (socket: DatagramSocket) => Promise<Resul
 
 /** Opens connections only to test them. Expected failures reject with a NetworkError. */
 export interface Dialer {
-  /** Connects, does the TLS handshake if `tls` is given, and closes. For `needsCertificate`, see `HttpRequest`. */
+  /**
+   * Connects, does the TLS handshake if `tls` is given, and closes. With `needsCertificate` it connects twice, because a
+   * server can have both an RSA and an ECDSA certificate, and returns the certificate that expires first.
+   */
   tcp(
     request: DialRequest & Pick<HttpRequest, 'needsCertificate'>,
   ): Promise<{ readonly certificate: CertificateFacts | null }>;

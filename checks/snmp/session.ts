@@ -27,13 +27,26 @@ export function openSession(
   timeoutMs: number,
 ): SnmpSession {
   let fail: (error: unknown) => void = () => {};
+  const events = asDgramSocket(socket);
   const session = createSession(credentials, {
-    dgramModule: { createSocket: () => asDgramSocket(socket, (error) => fail(error)) },
+    dgramModule: { createSocket: () => events },
     timeout: Math.ceil(timeoutMs / tries),
     retries: tries - 1,
     reportOidMismatchErrors: true,
   });
-  session.on('error', (error) => fail(new Error(`the response is not valid SNMP: ${error.message}`)));
+  // `net-snmp` reports a datagram that it cannot parse with an `error` event. Throwing here brings that error to the
+  // `catch` below, which knows the sender.
+  session.on('error', (error) => {
+    throw error;
+  });
+  socket.onDatagram((datagram, isFromTarget) => {
+    try {
+      events.emit('message', datagram);
+    } catch (error) {
+      // A datagram from another address counts only if it is a valid response with the id of a request.
+      if (isFromTarget) fail(new Error(`the response is not valid SNMP: ${messageOf(error)}`));
+    }
+  });
   const request = <Result>(send: (done: (error: unknown, result: Result) => void) => void) =>
     new Promise<Result>((resolve, reject) => {
       fail = (error) => reject(networkErrorOf(error));
@@ -48,7 +61,7 @@ export function openSession(
 /** Maps rollcall's names of the encryption protocols to the names in `net-snmp`. */
 const privProtocols = { aes: 'aes', aes256: 'aes256b', aes256c: 'aes256r' } as const;
 
-/** Creates an SNMP v2c or v3 session. The target address is left empty, because the socket is already connected. */
+/** Creates an SNMP v2c or v3 session. The target address is left empty, because the socket knows it. */
 function createSession(credentials: SnmpCredentials, options: object): Session {
   if ('community' in credentials) {
     return snmp.createSession('', credentials.community, { ...options, version: snmp.Version2c });
@@ -86,19 +99,9 @@ function requireAuthentication(session: Session): void {
       : request.responseCb(new Error('the response is not authenticated'));
 }
 
-/**
- * Wraps the socket in the part of the `dgram.Socket` interface that `net-snmp` uses. If the package throws while it
- * parses a datagram, the error goes to `onError` instead of crashing the agent.
- */
-function asDgramSocket(socket: DatagramSocket, onError: (error: Error) => void): EventEmitter {
+/** Wraps the socket in the part of the `dgram.Socket` interface that `net-snmp` uses. The caller emits `message`. */
+function asDgramSocket(socket: DatagramSocket): EventEmitter {
   const events = new EventEmitter();
-  socket.onDatagram((datagram) => {
-    try {
-      events.emit('message', datagram);
-    } catch (error) {
-      onError(new Error(`the response is not valid SNMP: ${messageOf(error)}`));
-    }
-  });
   // The `close` event makes `net-snmp` stop the timers of its pending requests.
   socket.closed.addEventListener('abort', () => events.emit('close'));
   return Object.assign(events, {

@@ -1,5 +1,7 @@
 /** Checks that a name has DNS records, and that the expected ones are among them. */
-import type { Resolver } from '../../proto/check-host.ts';
+import { isIPv6, SocketAddress } from 'node:net';
+import { domainToASCII } from 'node:url';
+import type { RecordType, Resolver } from '../../proto/check-host.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
 import { truncateOutput } from '../output-buffer.ts';
 import { type CheckType, critical, passing } from './check-type.ts';
@@ -13,8 +15,8 @@ export function dnsCheck(resolver: Resolver): CheckType<SpecOf<'dns'>> {
         const records = await resolver.resolve(name, recordType, { server, timeoutMs, signal });
         if (records.length === 0) return critical(`${title}: no records`);
         const output = truncateOutput(`${title}: ${records.toSorted().join(', ')}`, outputBytesMax);
-        const found = new Set(records.map(normalize));
-        const missing = expect.filter((record) => !found.has(normalize(record)));
+        const found = new Set(records.map((record) => normalize(recordType, record)));
+        const missing = expect.filter((record) => !found.has(normalize(recordType, record)));
         return missing.length === 0 ? passing(output) : critical(`${output}; missing: ${missing.join(', ')}`);
       } catch (error) {
         return networkFailure(error, (message) => `${title}: ${message}`);
@@ -23,7 +25,20 @@ export function dnsCheck(resolver: Resolver): CheckType<SpecOf<'dns'>> {
   };
 }
 
-/** Normalizes a record for comparison, because DNS names are case-insensitive and may end with a dot. */
-function normalize(record: string): string {
-  return record.toLowerCase().replace(/\.$/, '');
+/**
+ * Converts all ways to write the same record to one text. For example, `2001:0DB8:0:0:0:0:0:1` becomes `2001:db8::1`,
+ * and `10  Mail.Example.org.` becomes `10 mail.example.org`. A TXT record may be in quotes, as `dig` prints it.
+ */
+function normalize(type: RecordType, record: string): string {
+  if (type === 'TXT') return /^".*"$/s.test(record) ? record.slice(1, -1).replaceAll('" "', '') : record;
+  const fields = record.trim().split(/\s+/);
+  return fields.map(normalizeField).join(' ').trim();
+}
+
+/** Normalizes an address, a number or a name in a record. */
+function normalizeField(field: string): string {
+  if (isIPv6(field)) return new SocketAddress({ address: field, family: 'ipv6' }).address;
+  if (/^\d+$/.test(field)) return String(Number(field));
+  const name = /[^ -~]/.test(field) ? domainToASCII(field) || field : field;
+  return name.toLowerCase().replace(/\.$/, '');
 }

@@ -4,9 +4,9 @@ import type { HttpResponse } from '../../proto/check-host.ts';
 import type { HttpAssertion, JsonExpectation } from '../../proto/schema/definitions.ts';
 import { matchesStars } from '../../proto/text/glob.ts';
 import { ownValue } from '../../proto/type-guards.ts';
-import { textOf } from '../output-buffer.ts';
+import { daysLeft, validityText } from './certificate-expiry.ts';
+import { bodyText, headerText } from './http-text.ts';
 
-const dayMs = 86_400_000;
 /** Maximum number of characters of a header, body or JSON value that are quoted in the check's output. */
 const shownLengthMax = 200;
 export const bodyAssertedBytesMax = 1_048_576;
@@ -68,8 +68,9 @@ function statusFailures({ statuses }: HttpAssertion, { status }: HttpResponse): 
 
 function headerFailures({ headers }: HttpAssertion, response: HttpResponse): Failure[] {
   return headers.flatMap(({ name, pattern }) => {
-    const value = ownValue(response.headers, name);
-    if (value === undefined) return [failure(`header ${name} is missing`)];
+    const received = ownValue(response.headers, name);
+    if (received === undefined) return [failure(`header ${name} is missing`)];
+    const value = headerText(received);
     // Compare case-insensitively, because case does not matter in most header values.
     return matchesStars(pattern.toLowerCase(), value.toLowerCase())
       ? []
@@ -79,7 +80,7 @@ function headerFailures({ headers }: HttpAssertion, response: HttpResponse): Fai
 
 function bodyFailures({ bodyContains, bodyLacks }: HttpAssertion, response: HttpResponse): Failure[] {
   if (bodyContains.length + bodyLacks.length === 0) return [];
-  const body = textOf(response.body);
+  const body = bodyText(response);
   const isTooLong = response.body.length > bodyAssertedBytesMax;
   const missing = bodyContains.filter((text) => !body.includes(text));
   const unwanted = bodyLacks.filter((text) => body.includes(text));
@@ -94,7 +95,7 @@ function bodyFailures({ bodyContains, bodyLacks }: HttpAssertion, response: Http
 function wholeBodyFailures(assertion: HttpAssertion, response: HttpResponse): Failure[] {
   const { bodyIsOneOf, bodyIsNoneOf, bodyPatterns } = assertion;
   if (bodyIsOneOf.length + bodyIsNoneOf.length + bodyPatterns.length === 0) return [];
-  const body = textOf(response.body).trim();
+  const body = bodyText(response).trim();
   const isTooLong = response.body.length > bodyAssertedBytesMax;
   const is = `body is ${truncate(JSON.stringify(body))}`;
   const texts: string[] = [];
@@ -119,7 +120,7 @@ function jsonFailures({ json }: HttpAssertion, response: HttpResponse): Failure[
   if (response.body.length > bodyAssertedBytesMax) return [failure(tooLong)];
   let root: unknown;
   try {
-    root = JSON.parse(textOf(response.body));
+    root = JSON.parse(bodyText(response));
   } catch {
     return [failure('body is not JSON')];
   }
@@ -189,9 +190,10 @@ function certificateFailures(
   if (!needsCertificate(assertion)) return [];
   const { certificateWarningDays, certificateCriticalDays } = assertion;
   if (certificate === null) return [failure('there is no certificate')];
-  const days = (certificate.validToWallMs - wallMs) / dayMs;
+  const days = daysLeft(certificate, wallMs);
   const owner = certificate.isAuthority ? ` of the authority ${certificate.subject}` : '';
-  const text = `the certificate${owner} is valid for ${Math.floor(days)} more days`;
+  const place = certificate.host === undefined ? '' : ` at ${certificate.host}`;
+  const text = `the certificate${owner}${place} ${validityText(days)}`;
   if (certificateCriticalDays !== null && days <= certificateCriticalDays) return [failure(text)];
   const isWarning = certificateWarningDays !== null && days <= certificateWarningDays;
   return isWarning ? [{ status: 'warning', text }] : [];

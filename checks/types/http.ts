@@ -8,10 +8,11 @@ import {
 } from '../../proto/check-host.ts';
 import type { Clock } from '../../proto/host.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
-import { firstBytes, textOf } from '../output-buffer.ts';
+import { firstBytes } from '../output-buffer.ts';
 import type { ResultStatus } from '../status-machine.ts';
 import { type CheckResult, type CheckType, critical, type RunContext } from './check-type.ts';
 import { assertResponse, bodyAssertedBytesMax, needsBody, needsCertificate } from './http-assertion.ts';
+import { bodyText } from './http-text.ts';
 import { withAdvice } from './network-failure.ts';
 
 /** Maximum number of redirects to follow, as in Go. */
@@ -50,7 +51,7 @@ export function httpCheck(http: HttpClient, clock: Pick<Clock, 'nowMs' | 'wallMs
         if (!(error instanceof NetworkError)) throw error;
         // Go's format: Get "http://…": reason
         const method = spec.method.charAt(0).toUpperCase() + spec.method.slice(1).toLowerCase();
-        return critical(`${method} "${spec.url}": ${wrongScheme(spec.url, error) ?? withAdvice(error)}`);
+        return critical(`${method} "${spec.url}": ${explain(spec, error) ?? withAdvice(error)}`);
       }
     },
   };
@@ -60,15 +61,19 @@ export function httpCheck(http: HttpClient, clock: Pick<Clock, 'nowMs' | 'wallMs
 const notTls = ['ERR_SSL_WRONG_VERSION_NUMBER', 'ERR_SSL_PACKET_LENGTH_TOO_LONG'];
 
 /**
- * Explains an error that suggests a wrong URL scheme: `https` for a port without TLS, or `http` for a port with TLS.
- * Uses Go's wording, and returns null for other errors.
+ * Explains an error that suggests a wrong URL scheme (`https` for a port without TLS, or `http` for a port with TLS) or a
+ * missing client certificate. Uses Go's wording, and returns null for other errors.
  */
-function wrongScheme(url: string, { code, message }: NetworkError): string | null {
+function explain({ url, tls }: HttpSpec, { code, message }: NetworkError): string | null {
   if (/^https:/i.test(url) && notTls.includes(code)) {
     return 'http: server gave HTTP response to HTTPS client (the port has no TLS: use http://)';
   }
   if (/^http:/i.test(url) && code === 'EOF') {
     return `${message} (the server closed the connection without a response: if the port has TLS, use https://)`;
+  }
+  // In TLS 1.3, a server rejects a client without a certificate only after the client has finished its handshake.
+  if (code === 'EOF' && tls.certFile === '') {
+    return `${message} (the server closed the connection without a response: if it requires a client certificate, set tls_cert_file)`;
   }
   return null;
 }
@@ -88,7 +93,7 @@ function resultOf(
 ): CheckResult {
   const { status, statusText, bodyError } = response;
   const failures = assertResponse(assertion, { response, latencyMs, wallMs });
-  const kept = textOf(firstBytes(response.body, outputBytesMax));
+  const kept = bodyText(response, firstBytes(response.body, outputBytesMax));
   const body = response.body.length >= outputBytesMax ? redact(kept, /$/g) : kept;
   const lines = [
     ...failures.map((failure) => redact(failure.text, /….*/g)),

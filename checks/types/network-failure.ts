@@ -7,22 +7,30 @@ export function networkFailure(error: unknown, toOutput = (message: string) => m
   return critical(toOutput(withAdvice(error)), { details: { error: error.code } });
 }
 
-const unknownIssuer = [
-  'DEPTH_ZERO_SELF_SIGNED_CERT',
-  'SELF_SIGNED_CERT_IN_CHAIN',
-  'UNABLE_TO_GET_ISSUER_CERT',
-  'UNABLE_TO_GET_ISSUER_CERT_LOCALLY',
-  'UNABLE_TO_VERIFY_LEAF_SIGNATURE',
+const setCaFile = 'set tls_ca_file to the certificate of its CA';
+const setCertFile = 'if the server requires a client certificate, set tls_cert_file';
+const allowLegacy = 'for an old device with TLS 1.0, TLS 1.1 or SHA-1, set tls_allow_legacy: true';
+
+/** Advice for the error codes of Node.js. Some codes differ between versions of OpenSSL, so these are patterns. */
+const advice: ReadonlyArray<readonly [code: RegExp, text: string]> = [
+  [/SELF_SIGNED_CERT/, setCaFile],
+  [
+    /^UNABLE_TO_(?:GET_ISSUER_CERT|VERIFY_LEAF_SIGNATURE)/,
+    `${setCaFile}; or the chain is incomplete, and the server has to send its intermediate certificate`,
+  ],
+  [/^ERR_TLS_CERT_ALTNAME_INVALID$/, 'set tls_server_name to a name of the certificate'],
+  [/ALERT_(?:CERTIFICATE_REQUIRED|BAD_CERTIFICATE)$/, setCertFile],
+  [/ALERT_HANDSHAKE_FAILURE$/, `${setCertFile}; ${allowLegacy}`],
+  [
+    /^ERR_SSL_.*(?:UNSUPPORTED_PROTOCOL|PROTOCOL_VERSION|WRONG_SIGNATURE_TYPE|LEGACY_SIGALG|KEY_TOO_SMALL)/,
+    allowLegacy,
+  ],
 ];
-const advice: Readonly<Record<string, string>> = {
-  ...Object.fromEntries(unknownIssuer.map((code) => [code, 'set tls_ca_file to the certificate of its CA'])),
-  ERR_TLS_CERT_ALTNAME_INVALID: 'set tls_server_name to a name of the certificate',
-};
 
 /**
  * Returns the error's message. For common TLS errors, it adds which key in the check's definition usually fixes them.
  */
 export function withAdvice({ code, message }: NetworkError): string {
-  const key = advice[code];
-  return key === undefined ? message : `${message} (${key})`;
+  const text = advice.find(([pattern]) => pattern.test(code))?.[1];
+  return text === undefined ? message : `${message} (${text})`;
 }

@@ -13,7 +13,7 @@ import { metric } from './thresholds.ts';
 
 type Spec = SpecOf<'snmp'>;
 
-/** The previous reading of a counter, from which the next run computes the rate. */
+/** The previous reading and its status. A rate is computed from it, and a run that cannot judge keeps its status. */
 interface Sample {
   readonly reading: Reading;
   readonly atMs: number;
@@ -40,7 +40,8 @@ export function snmpCheck(dialer: Dialer, clock: Pick<Clock, 'nowMs'>): CheckTyp
         if (reading instanceof NetworkError) throw reading;
         const atMs = clock.nowMs();
         result = resultOf(spec, reading, atMs, samples.get(spec));
-        if (spec.isRate) samples.set(spec, { reading, atMs, status: result.status });
+        samples.set(spec, { reading, atMs, status: result.status });
+        result = { ...result, output: result.output + otherRowsText(reading) };
       } catch (error) {
         const isSilent = wasAsked && error instanceof NetworkError && error.code === 'ETIMEDOUT';
         result = networkFailure(error, (message) => (isSilent ? noResponse(spec) : message));
@@ -62,9 +63,43 @@ function noResponse({ credentials }: Spec): string {
   return `no response: ${causes.join(', or ')}`;
 }
 
+/** Tells the user that `snmp_row` matches several rows, because the others may be in another state. */
+function otherRowsText({ row }: Reading): string {
+  if (row === null || row.otherIndexes.length === 0) return '';
+  const shown = row.otherIndexes.slice(0, 5).join(', ') + (row.otherIndexes.length > 5 ? ', …' : '');
+  return `; more rows match and are not checked (index ${shown}): choose one with snmp_row.and`;
+}
+
+/**
+ * The columns of the Printer MIB (RFC 3805) with the level of a paper tray, an output bin or a supply such as toner.
+ * Negative values in them are codes, not amounts.
+ */
+const printerLevel = /^1\.3\.6\.1\.2\.1\.43\.(?:8\.2\.1\.10|9\.2\.1\.5|11\.1\.1\.9)\./;
+
+/** Judges a printer's level if the level or the capacity is a code. Returns null for ordinary amounts. */
+function printerResult(
+  spec: Spec,
+  { value, total }: Reading,
+  is: string,
+  last: Sample | undefined,
+): CheckResult | null {
+  if (value.number === -1) return passing(`${is}: the printer has no limit for it`);
+  if (value.number === -3) return passing(`${is}: some remains`);
+  const hasNoCapacity = total?.number === -1 || total?.number === -2;
+  if (value.number === 0 && hasNoCapacity) return compare(spec, 0, '%', `${is}: nothing remains`);
+  if (value.number !== -2 && !hasNoCapacity) return null;
+  const output = `${is}: the printer does not know the ${value.number === -2 ? 'level' : 'capacity'}`;
+  // Some printers never know. If every such run were inconclusive, the check could not recover after an outage.
+  if (last === undefined) return passing(output, { isInconclusive: true });
+  return {
+    status: last.status,
+    output: last.status === 'passing' ? output : `${output}, so the status stays`,
+  };
+}
+
 function resultOf(spec: Spec, reading: Reading, atMs: number, last: Sample | undefined): CheckResult {
-  const { expect, limits, isRate, row } = spec;
-  const { oid, value, total } = reading;
+  const { expect, limits, isRate } = spec;
+  const { oid, row, value, total } = reading;
   const subject = row === null ? oid : `${oid} (${row.name})`;
   const is = `${subject} is ${value.number === null ? `"${value.text}"` : value.text}`;
   const isExpected = (each: string | number) => each === value.text || each === value.number;
@@ -74,9 +109,11 @@ function resultOf(spec: Spec, reading: Reading, atMs: number, last: Sample | und
     const needsNumber = isRate || total !== null || (limits.warning ?? limits.critical) !== null;
     return needsNumber ? critical(`${is}, expected a number`) : passing(is);
   }
+  const ofPrinter = printerLevel.test(oid) ? printerResult(spec, reading, is, last) : null;
+  if (ofPrinter !== null) return ofPrinter;
   if (total !== null) {
-    // Printers report negative numbers for levels that they do not know.
-    if (total.number === null || total.number <= 0 || value.number < 0) {
+    const hasOtherUnit = value.unit !== undefined && total.unit !== undefined && value.unit !== total.unit;
+    if (total.number === null || total.number <= 0 || value.number < 0 || hasOtherUnit) {
       return critical(`${is} of ${total.text}, which is not a percentage`);
     }
     const percent = (100 * value.number) / total.number;
@@ -95,12 +132,13 @@ function resultOf(spec: Spec, reading: Reading, atMs: number, last: Sample | und
 
 /**
  * Returns the counter's increase per second between two readings. Returns null if the readings cannot be compared,
- * because the counter has wrapped, the device has restarted, or the row has moved.
+ * because the counter has wrapped, the device has restarted, the row has moved, or the unit has changed.
  */
 function rateOf({ reading: before, atMs: beforeMs }: Sample, now: Reading, nowMs: number): number | null {
   const hasRestarted = before.uptime !== null && now.uptime !== null && now.uptime < before.uptime;
   if (hasRestarted || before.oid !== now.oid || before.value.number === null) return null;
   const [from, to] = [before.value, now.value];
+  if (from.unit !== to.unit) return null;
   // Subtract integers as BigInt, because a JavaScript number cannot hold all digits of a Counter64.
   const increase = /^\d+ \d+$/.test(`${from.text} ${to.text}`)
     ? Number(BigInt(to.text) - BigInt(from.text))

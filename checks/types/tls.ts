@@ -1,16 +1,15 @@
 /** Checks that the certificate of a server is trusted, and for how many days it is still valid. */
-import type { Dialer } from '../../proto/check-host.ts';
+import type { CertificateFacts, Dialer } from '../../proto/check-host.ts';
 import type { Clock } from '../../proto/host.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
 import { formatAddress } from '../../proto/text/address.ts';
+import { dayMs, daysLeft, validityText } from './certificate-expiry.ts';
 import { type CheckType, critical, passing, warning } from './check-type.ts';
 import { networkFailure } from './network-failure.ts';
 
-const dayMs = 86_400_000;
-
 export function tlsCheck(dialer: Dialer, clock: Pick<Clock, 'wallMs'>): CheckType<SpecOf<'tls'>> {
   return {
-    async run({ target, tls, starttls, warningDays, criticalDays }, { timeoutMs, signal }) {
+    async run({ target, tls, starttls, limits }, { timeoutMs, signal }) {
       const title = `TLS ${formatAddress(target)}`;
       try {
         const { certificate } = await dialer.tcp({
@@ -23,10 +22,11 @@ export function tlsCheck(dialer: Dialer, clock: Pick<Clock, 'wallMs'>): CheckTyp
         });
         if (certificate === null) return critical(`${title}: the server presented no certificate`);
         const { validToWallMs, isAuthority, subject } = certificate;
-        const days = (validToWallMs - clock.wallMs()) / dayMs;
+        const days = daysLeft(certificate, clock.wallMs());
+        const { warningDays, criticalDays } = limitsInDays(limits, certificate);
         const owner = isAuthority ? `the authority ${subject}` : subject;
         const date = new Date(validToWallMs).toISOString().slice(0, 10);
-        const output = `${title}: the certificate of ${owner} is valid for ${Math.floor(days)} more days, until ${date}`;
+        const output = `${title}: the certificate of ${owner} ${validityText(days)}, ${days < 0 ? 'on' : 'until'} ${date}`;
         const range = { warning: `${warningDays}:`, critical: `${criticalDays}:`, min: null, max: null };
         const metrics = [{ name: 'days', value: days, unit: 'd', ...range }];
         if (days <= criticalDays) return critical(output, { metrics });
@@ -36,4 +36,20 @@ export function tlsCheck(dialer: Dialer, clock: Pick<Clock, 'wallMs'>): CheckTyp
       }
     },
   };
+}
+
+/**
+ * Converts the check's limits to days for this certificate, and fills in the defaults. ACME clients renew a certificate
+ * when a third of its lifetime is left, so the defaults are below that: 21 and 7 days for a certificate of 90 days, and
+ * 1.5 and 0.6 days for one of 6 days. The default of `critical` is at most half of `warning`, so that a low `warning`
+ * still comes first.
+ */
+function limitsInDays(limits: SpecOf<'tls'>['limits'], { validFromWallMs, validToWallMs }: CertificateFacts) {
+  const lifetimeDays = Math.max(0, validToWallMs - validFromWallMs) / dayMs;
+  const inDays = (limit: typeof limits.warning) =>
+    limit && (limit.unit === 'days' ? limit.amount : (lifetimeDays * limit.amount) / 100);
+  const warningDays = inDays(limits.warning) ?? Math.min(21, lifetimeDays / 4);
+  const criticalDays = inDays(limits.critical) ?? Math.min(7, lifetimeDays / 10, warningDays / 2);
+  const rounded = (days: number) => Number(days.toFixed(5));
+  return { warningDays: rounded(Math.max(warningDays, criticalDays)), criticalDays: rounded(criticalDays) };
 }

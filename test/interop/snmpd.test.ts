@@ -21,6 +21,9 @@ const ifHCInOctets = '1.3.6.1.2.1.31.1.1.1.6';
 /** Rises by one with each request. */
 const snmpInPkts = '1.3.6.1.2.1.11.1.0';
 
+/** prtMarkerSuppliesEntry of the Printer MIB: column 8 has the capacities, and column 9 the levels. */
+const supplies = '1.3.6.1.2.1.43.11.1.1';
+
 const users = [
   ['md5', 'MD5', 'aes', 'AES'],
   ['sha', 'SHA', 'aes256', 'AES-256'],
@@ -51,6 +54,32 @@ override .${own}.3.2.7 integer 10
 override .${own}.3.2.9 integer 850
 override .${own}.3.3.7 integer 0
 override .${own}.3.3.9 integer 1000
+override .${own}.4.0 octet_str "44.40 degrees C"
+override .${own}.5.0 octet_str "21,5"
+override .${own}.6.0 octet_str "500 MB"
+override .${own}.7.0 octet_str "2 GB"
+${[
+  ['wwan0', 'spare', 2],
+  ['wwan0', 'uplink', 1],
+  ['C: Label:System 4a1f', 'disk', 1],
+]
+  .map(
+    ([name, alias, state], row) => `override .${own}.8.1.${row + 1} octet_str "${name}"
+override .${own}.8.2.${row + 1} octet_str "${alias}"
+override .${own}.8.3.${row + 1} integer ${state}`,
+  )
+  .join('\n')}
+${[
+  [100, -3],
+  [100, -2],
+  [-2, 40],
+  [-2, 0],
+]
+  .map(
+    ([capacity, level], row) => `override .${supplies}.8.1.${row + 1} integer ${capacity}
+override .${supplies}.9.1.${row + 1} integer ${level}`,
+  )
+  .join('\n')}
 `;
 
 describeWithPeers('snmp checks against snmpd', ['snmpd'], () => {
@@ -114,6 +143,17 @@ describeWithPeers('snmp checks against snmpd', ['snmpd'], () => {
     snmp_row: { oid: `${own}.3.1`, name },
     snmp_percent_of: `${own}.3.3`,
   });
+  const stateOf = (name: string, alias?: string) => ({
+    snmp_oid: `${own}.8.3`,
+    snmp_row: { oid: `${own}.8.1`, name, ...(alias && { and: { oid: `${own}.8.2`, name: alias } }) },
+    snmp_expect: 1,
+  });
+  const toner = (row: number) => ({
+    snmp_oid: `${supplies}.9.1.${row}`,
+    snmp_percent_of: `${supplies}.8.1.${row}`,
+    snmp_lower_is_worse: true,
+    critical: 5,
+  });
   const location = { snmp_oid: '.1.3.6.1.2.1.1.6.0' };
   const v3 = (user: string) => ({
     snmp_user: user,
@@ -156,6 +196,21 @@ describeWithPeers('snmp checks against snmpd', ['snmpd'], () => {
       'critical: the device has no value OWN.1.0, or does not allow reading it',
     ],
     [{ snmp_oid: '1.3.6.1.2.1.1.6' }, /^critical: the device has no value .* ends with \.0$/],
+    [{ snmp_oid: `${own}.4.0`, warning: 40 }, 'warning: OWN.4.0 is 44.40 degrees C (warning: 40 or more)'],
+    [{ snmp_oid: `${own}.5.0`, warning: 21.4 }, 'critical: OWN.5.0 is "21,5", expected a number'],
+    [{ snmp_oid: `${own}.5.0`, warning: 21.4, snmp_decimal_comma: true }, /^warning: OWN.5.0 is 21,5 /],
+    [
+      { snmp_oid: `${own}.6.0`, snmp_percent_of: `${own}.7.0` },
+      /^critical: .* 2 GB, which is not a percentage$/,
+    ],
+    [stateOf('wwan0'), /^critical: OWN.8.3.1 \(wwan0\) is 2, expected 1; more rows match .*\(index 2\)/],
+    [stateOf('wwan0', 'up*'), 'passing: OWN.8.3.2 (wwan0) is 1'],
+    [stateOf('wwan0', 'disk'), 'critical: no row with the name "wwan0" has "disk" in OWN.8.2'],
+    [stateOf('C:*'), 'passing: OWN.8.3.3 (C: Label:System 4a1f) is 1'],
+    [toner(1), /^passing: .* is -3: some remains$/],
+    [{ ...toner(1), snmp_percent_of: undefined }, /^passing: .* is -3: some remains$/],
+    [toner(3), /^passing: .* is 40: the printer does not know the capacity$/],
+    [toner(4), /^critical: .* is 0: nothing remains/],
     [{ snmp_user: 'open' }, /^passing/],
     [{ snmp_user: 'signed', snmp_auth_password: 'authsecret' }, /^passing/],
     [{ ...v3('cisco'), snmp_priv_protocol: 'aes256c' }, /^passing/],
@@ -199,6 +254,34 @@ describeWithPeers('snmp checks against snmpd', ['snmpd'], () => {
     onTestFinished(() => void socket.close());
     return `127.0.0.1:${socket.address().port}`;
   }
+
+  test('a level that the printer does not know is inconclusive once, and then keeps the status', async () => {
+    const spec = specOf(toner(2));
+    expect(await type.run(spec, context())).toMatchObject({ status: 'passing', isInconclusive: true });
+    expect(await type.run(spec, context())).toEqual({
+      status: 'passing',
+      output: expect.stringContaining('does not know the level'),
+    });
+  });
+
+  test('a response from another address is accepted, and other datagrams from there are ignored', async () => {
+    const [front, back] = [dgram.createSocket('udp4'), dgram.createSocket('udp4')];
+    onTestFinished(() => void [front.close(), back.close()]);
+    await once(front.bind(0, '127.0.0.1'), 'listening');
+    await once(back.bind(0, '127.0.0.2'), 'listening');
+    let client = 0;
+    front.on('message', (datagram, from) => {
+      if (from.port === port) {
+        back.send('hello', client, '127.0.0.1');
+        back.send(datagram, client, '127.0.0.1');
+      } else {
+        client = from.port;
+        front.send(datagram, port, '127.0.0.1');
+      }
+    });
+    const snmp = `127.0.0.1:${front.address().port}`;
+    expect(await run(specOf({ snmp, ...inRow('/var') }), 3_000)).toMatch(/^passing/);
+  });
 
   test('a request is repeated when its response is lost', async () => {
     let responses = 0;

@@ -1,64 +1,152 @@
 /** Expiry of the certificates that a TLS server presents. */
 import { X509Certificate } from 'node:crypto';
-import type { PeerCertificate, TLSSocket } from 'node:tls';
+import type { DetailedPeerCertificate, TLSSocket } from 'node:tls';
+import { LRUCache } from 'lru-cache';
 import type { CertificateFacts } from '../../../proto/check-host.ts';
 import type { TlsSettings } from '../../../proto/schema/definitions.ts';
-import { trustedIssuerOf } from './trusted-cas.ts';
+import { trustedCertificates } from './trusted-cas.ts';
 
-/** Maximum number of certificates that are read from a chain. Real chains have at most five. */
+/** Maximum number of certificates that are read from a server. Real chains have at most five. */
 const certificatesMax = 20;
 
 /**
- * Returns the certificate in the server's chain that expires first, or null if the server presented no certificate.
- * A server may send certificates that clients do not need, because verification stops as soon as it reaches a trusted
- * authority. Since 2021, for example, many servers have sent a certificate from the expired "DST Root CA X3" and still
- * work. To avoid reporting such a certificate, this function considers all paths to a trusted authority, and uses the
- * path that stays valid longest.
+ * Returns the certificate whose expiry will make clients reject the server, or null if the server presented none.
+ *
+ * There can be several paths from the server's certificate to a trusted authority, for example after an authority was
+ * renewed with the same key, or was signed by two roots. A client needs only one valid path, so the result is the first
+ * certificate to expire on the path that stays valid longest. If no path leads to a trusted authority, which
+ * `tls_skip_verify` allows, the paths end where the server's certificates end.
+ *
+ * Call this function only once for a socket, because Node.js 20 forgets the certificates when all of them are read.
  */
 export async function certificateOf(socket: TLSSocket, tls: TlsSettings): Promise<CertificateFacts | null> {
-  const chain = chainOf(socket);
-  if (chain.length === 0) return null;
-  const whole = firstToExpire(chain);
-  if (!whole.isAuthority) return whole;
-  const paths = [whole];
-  for (const [index, certificate] of chain.entries()) {
-    const issuer = await trustedIssuerOf(certificate, tls);
-    if (issuer !== undefined) paths.push(firstToExpire([...chain.slice(0, index + 1), issuer]));
-  }
-  return paths.reduce((best, path) => (path.validToWallMs > best.validToWallMs ? path : best));
+  const [own, ...chain] = linkedChainOf(socket);
+  if (own === undefined) return null;
+  const trusted = await trustedCertificates(tls);
+  // OpenSSL prefers a trusted issuer to a copy of the server's own certificate in the CA file.
+  const isTrusted = (certificate: X509Certificate) =>
+    certificate !== own &&
+    trusted.some(({ fingerprint256 }) => fingerprint256 === certificate.fingerprint256);
+  const onLinkedChain = firstToExpireOnBestPath(own, [...chain, ...trusted], isTrusted);
+  // No path lasts longer than the server's own certificate, so the usual chain needs no further search.
+  const outlastsOwn = chain.every((authority) => endOf(authority) >= endOf(own));
+  if (onLinkedChain === own || (!socket.authorized && outlastsOwn)) return factsOf(own, false);
+  const sent = [...chain, ...sentAuthoritiesOf(socket, [own, ...chain])];
+  const isLast = (certificate: X509Certificate) =>
+    certificate.checkIssued(certificate) || !sent.some((issuer) => hasIssued(issuer, certificate));
+  const first =
+    firstToExpireOnBestPath(own, [...sent, ...trusted], isTrusted) ??
+    firstToExpireOnBestPath(own, sent, isLast) ??
+    own;
+  return factsOf(first, first !== own);
+}
+
+/** Returns the certificate that expires first. Null stands for a connection without a certificate. */
+export function earlierOf(
+  one: CertificateFacts | null,
+  other: CertificateFacts | null,
+): CertificateFacts | null {
+  return one === null || (other !== null && other.validToWallMs < one.validToWallMs) ? other : one;
 }
 
 /**
- * Returns the server's certificate chain. It begins with the server's own certificate, and each certificate is signed
- * by the next.
+ * Finds the path that stays valid longest among those that lead from `own`, through `authorities`, to a certificate for
+ * which `isEnd` is true. Returns the first certificate to expire on that path, or undefined if there is no path.
  */
-function chainOf(socket: TLSSocket): X509Certificate[] {
+function firstToExpireOnBestPath(
+  own: X509Certificate,
+  authorities: readonly X509Certificate[],
+  isEnd: (certificate: X509Certificate) => boolean,
+): X509Certificate | undefined {
+  const unvisited = new Set(authorities);
+  const paths = [{ last: own, firstToExpire: own }];
+  // This is Dijkstra's algorithm: the best path is always extended first, so each authority is visited only once.
+  for (let path = paths.pop(); path !== undefined; path = paths.pop()) {
+    const { last, firstToExpire } = path;
+    if (isEnd(last)) return firstToExpire;
+    for (const issuer of unvisited) {
+      if (!hasIssued(issuer, last)) continue;
+      unvisited.delete(issuer);
+      paths.push({
+        last: issuer,
+        firstToExpire: endOf(issuer) < endOf(firstToExpire) ? issuer : firstToExpire,
+      });
+    }
+    paths.sort((a, b) => endOf(a.firstToExpire) - endOf(b.firstToExpire));
+  }
+  return undefined;
+}
+
+/** Whether `issuer` has signed the certificate. An authority that is not valid yet is of no use to clients. */
+function hasIssued(issuer: X509Certificate, certificate: X509Certificate): boolean {
+  return (
+    certificate.checkIssued(issuer) &&
+    Date.parse(issuer.validFrom) <= Date.now() &&
+    certificate.verify(issuer.publicKey)
+  );
+}
+
+function endOf({ validTo }: X509Certificate): number {
+  return Date.parse(validTo);
+}
+
+/**
+ * Returns one chain of the server. It begins with the server's own certificate, and continues with the first issuer that
+ * Node.js finds for each certificate.
+ */
+function linkedChainOf(socket: TLSSocket): X509Certificate[] {
   const chain: X509Certificate[] = [];
-  let next: PeerCertificate | undefined = socket.getPeerCertificate(true);
+  let next: DetailedPeerCertificate | undefined = socket.getPeerCertificate(true);
   while (next?.raw !== undefined && chain.length < certificatesMax) {
-    const { issuerCertificate } = next as { issuerCertificate?: PeerCertificate };
     chain.push(new X509Certificate(next.raw));
     // A root certificate is its own issuer.
-    next = issuerCertificate === next ? undefined : issuerCertificate;
+    next = next.issuerCertificate === next ? undefined : next.issuerCertificate;
   }
   return chain;
 }
 
-function firstToExpire(chain: readonly X509Certificate[]): CertificateFacts {
-  const facts = chain.map((certificate, index) => ({
+/**
+ * The results of `sentAuthoritiesOf`, for Node.js before version 24. In Node.js 20, each call of
+ * `getPeerX509Certificate` leaks about 5 kB for each authority, so it is called at most once an hour for a server.
+ */
+const recentlySent =
+  Number.parseInt(process.versions.node, 10) < 24
+    ? new LRUCache<string, X509Certificate[]>({ max: 256, ttl: 3_600_000 })
+    : null;
+
+/** Returns all certificates that the server has sent after its own, including those that are not in `linkedChain`. */
+function sentAuthoritiesOf(socket: TLSSocket, linkedChain: readonly X509Certificate[]): X509Certificate[] {
+  const key = [
+    socket.remoteAddress,
+    socket.remotePort,
+    ...linkedChain.map((each) => each.fingerprint256),
+  ].join();
+  const known = recentlySent?.get(key);
+  if (known !== undefined) return known;
+  const sent: X509Certificate[] = [];
+  // Despite its name, `issuerCertificate` is here the next certificate that the server has sent.
+  let next = socket.getPeerX509Certificate()?.issuerCertificate;
+  for (; next !== undefined && sent.length < certificatesMax; next = next.issuerCertificate) sent.push(next);
+  recentlySent?.set(key, sent);
+  return sent;
+}
+
+function factsOf(certificate: X509Certificate, isAuthority: boolean): CertificateFacts {
+  return {
     subject: nameOf(certificate),
-    validToWallMs: Date.parse(certificate.validTo),
-    isAuthority: index > 0,
-  }));
-  return facts.reduce((first, other) => (other.validToWallMs < first.validToWallMs ? other : first));
+    validFromWallMs: Date.parse(certificate.validFrom),
+    validToWallMs: endOf(certificate),
+    isAuthority,
+  };
 }
 
 /**
- * Returns the certificate's common name. Some authorities have no common name, so the fallback is the last part of the
- * subject.
+ * Returns the certificate's common name. Without one, it returns the first alternative name or the last part of the
+ * subject. The subject can be missing altogether, as in the profile `tlsserver` of Let's Encrypt.
  */
-function nameOf({ subject }: X509Certificate): string {
+function nameOf({ subject = '', subjectAltName, serialNumber }: X509Certificate): string {
   const parts = subject.split('\n');
-  const part = parts.find((text) => text.startsWith('CN=')) ?? parts.at(-1)!;
-  return part.replace(/^[^=]*=/, '');
+  const name =
+    parts.find((text) => text.startsWith('CN=')) ?? subjectAltName?.split(', ')[0] ?? parts.at(-1)!;
+  return name.replace(/^[^=:]*[=:]/, '') || `serial number ${serialNumber}`;
 }

@@ -49,6 +49,35 @@ export function startTls(
   return withTimeoutText('TLS handshake timeout', signal, secured);
 }
 
+/** Longest time to wait for a server to close its side of a TLS connection. */
+const closeWaitMs = 500;
+
+/**
+ * Sends `lastText`, if any, closes the TLS connection, and waits briefly for the server to close it too. Never rejects.
+ * Destroying the socket instead would make the server log an error: in TLS 1.3 the client's last handshake message is
+ * not sent yet at `secureConnect`, and data that the server sends afterwards would be answered with a reset.
+ */
+export function closeTls(
+  socket: tls.TLSSocket,
+  lastText: string | undefined,
+  signal: LightAbortSignal,
+): Promise<void> {
+  return new Promise((resolve) => {
+    const finish = () => {
+      clearTimeout(timer);
+      signal.removeEventListener('abort', finish);
+      socket.destroy();
+      resolve();
+    };
+    const timer = setTimeout(finish, closeWaitMs);
+    if (signal.aborted || socket.destroyed) return finish();
+    signal.addEventListener('abort', finish, { once: true });
+    socket.once('close', finish).once('error', finish).resume();
+    if (lastText !== undefined) socket.write(lastText);
+    socket.end();
+  });
+}
+
 /**
  * Awaits `step`. If the step times out, throws an error with `text`, so that the check's output names the step that
  * hung.

@@ -3,28 +3,33 @@
 import dgram from 'node:dgram';
 import type net from 'node:net';
 import type tls from 'node:tls';
-import type { Dialer, DialRequest, NetworkError } from '../../../proto/check-host.ts';
+import {
+  type CertificateFacts,
+  type Dialer,
+  type DialRequest,
+  NetworkError,
+} from '../../../proto/check-host.ts';
 import type { LightAbortSignal } from '../../../proto/light-abort.ts';
+import type { TlsSettings } from '../../../proto/schema/definitions.ts';
 import type { Address, Lookup } from '../dns/lookup.ts';
-import { certificateOf } from './certificates.ts';
-import { connectTcp, nextAddressMs, startTls } from './connect.ts';
+import { certificateOf, earlierOf } from './certificates.ts';
+import { closeTls, connectTcp, nextAddressMs, startTls } from './connect.ts';
 import { exchangeWith } from './datagrams.ts';
 import { withinDeadline } from './deadline.ts';
 import { firstSuccess } from './first-success.ts';
-import { networkError, timeoutError } from './network-error.ts';
-import { requestTls } from './starttls.ts';
+import { isCertificateError, networkError, timeoutError } from './network-error.ts';
+import { quitCommands, requestTls } from './starttls.ts';
 import { tlsOptions } from './tls-options.ts';
+import type { KeyKind } from './trusted-cas.ts';
 
 export function hostDialer(lookup: Lookup): Dialer {
   return {
     tcp: (request) =>
       dial(request, 'tcp', async (signal) => {
-        const socket = await connect(request, lookup, signal);
         const { tls } = request;
-        const certificate =
-          tls !== null && request.needsCertificate ? await certificateOf(socket as tls.TLSSocket, tls) : null;
-        socket.destroy();
-        return { certificate };
+        if (tls !== null) return { certificate: await testTls({ ...request, tls }, lookup, signal) };
+        (await connect(request, lookup, signal)).destroy();
+        return { certificate: null };
       }),
     udp: (request) => dial(request, 'udp', (signal) => sendEmptyDatagram(request, lookup, signal)),
     exchangeDatagrams: (request, exchange) =>
@@ -53,16 +58,50 @@ async function dial<Result>(
 }
 
 /**
+ * Completes a TLS handshake and closes the connection. With `needsCertificate`, it returns the certificate that expires
+ * first. A server can have an RSA and an ECDSA certificate, and different clients get different ones, so a second
+ * handshake then asks for the kind of key that the first one did not get.
+ */
+async function testTls(
+  request: DialRequest & { readonly tls: TlsSettings; readonly needsCertificate?: boolean },
+  lookup: Lookup,
+  signal: LightAbortSignal,
+): Promise<CertificateFacts | null> {
+  const handshake = async (preferred?: KeyKind) => {
+    const socket = (await connect(request, lookup, signal, [], preferred)) as tls.TLSSocket;
+    try {
+      if (!request.needsCertificate) return { certificate: null, isRsa: false };
+      const isRsa = socket.getPeerCertificate()?.modulus !== undefined;
+      return { certificate: await certificateOf(socket, request.tls), isRsa };
+    } finally {
+      await closeTls(socket, request.starttls && quitCommands[request.starttls], signal);
+    }
+  };
+  const { certificate, isRsa } = await handshake();
+  if (certificate === null) return null;
+  const otherKind = isRsa ? 'ECDSA' : 'RSA';
+  try {
+    return earlierOf(certificate, (await handshake(otherKind)).certificate);
+  } catch (error) {
+    const { code, message } = networkError(error, 'tcp', request.target);
+    // The server has just answered, so it is no failure if it refuses a second connection, for example by a rate limit.
+    if (!isCertificateError(code)) return certificate;
+    throw new NetworkError(code, `for clients that prefer ${otherKind} keys: ${message}`);
+  }
+}
+
+/**
  * Opens a TCP connection, with TLS if the request has TLS settings. `alpn` lists the protocols to offer in the
- * handshake.
+ * handshake, and `preferred` is the kind of key to ask for first.
  */
 export async function connect(
   { target, tls, starttls }: Pick<DialRequest, 'target' | 'tls' | 'starttls'>,
   lookup: Lookup,
   signal: LightAbortSignal,
   alpn: readonly string[] = [],
+  preferred?: KeyKind,
 ): Promise<net.Socket> {
-  const options = tls === null ? null : await tlsOptions(tls, target.host);
+  const options = tls === null ? null : await tlsOptions(tls, target.host, preferred);
   const socket = await connectTcp(target, lookup, signal);
   if (starttls !== undefined) await requestTls(socket, starttls, signal);
   return options === null ? socket : startTls(socket, { ...options, ALPNProtocols: [...alpn] }, signal);

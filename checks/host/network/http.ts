@@ -7,6 +7,7 @@ import { once } from 'node:events';
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import {
+  type CertificateFacts,
   type HttpClient,
   type HttpRequest,
   type HttpResponse,
@@ -16,7 +17,7 @@ import type { LightAbortSignal } from '../../../proto/light-abort.ts';
 import type { TlsSettings } from '../../../proto/schema/definitions.ts';
 import type { Lookup } from '../dns/lookup.ts';
 import { lookupAt } from '../dns/lookup-at.ts';
-import { certificateOf } from './certificates.ts';
+import { certificateOf, earlierOf } from './certificates.ts';
 import { connectUnix } from './connect.ts';
 import { unlessAborted, withinDeadline } from './deadline.ts';
 import { readBody } from './http-body.ts';
@@ -54,11 +55,17 @@ const redirectStatuses = new Set([301, 302, 303, 307, 308]);
 
 async function followRedirects(first: HttpRequest, context: Context): Promise<HttpResponse> {
   let request = first;
+  let certificate: CertificateFacts | null = null;
   for (let redirects = 0; ; redirects++) {
     const response = await send(request, context);
-    if (!redirectStatuses.has(response.status) || first.redirectsMax === 0) return response;
-    const next = redirected(request, response);
-    if (next === null) return response;
+    const isRedirect = redirectStatuses.has(response.status) && first.redirectsMax > 0;
+    const next = isRedirect ? redirected(request, response) : null;
+    if (next === null && redirects === 0) return response;
+    // A visitor passes through every server, so the certificate that expires first on any of them counts.
+    if (response.certificate !== null) {
+      certificate = earlierOf(certificate, { ...response.certificate, host: new URL(request.url).host });
+    }
+    if (next === null) return { ...response, certificate };
     if (redirects === first.redirectsMax) {
       throw new NetworkError('TOO_MANY_REDIRECTS', `stopped after ${first.redirectsMax} redirects`);
     }
@@ -87,8 +94,13 @@ function redirected(request: HttpRequest, response: HttpResponse): HttpRequest |
   if (!/^https?:$/.test(to.protocol)) {
     throw new NetworkError('BAD_LOCATION', `unsupported protocol scheme "${to.protocol.slice(0, -1)}"`);
   }
-  const isPrivate = /^(?:host|authorization|cookie|proxy-authorization)$/i;
-  const headers = request.headers.filter(([name]) => to.host === from.host || !isPrivate.test(name));
+  const isSameHost = to.host === from.host;
+  // Credentials are sent neither to another host, nor without encryption after they were meant for https.
+  const keepsCredentials = isSameHost && (to.protocol === 'https:' || from.protocol === 'http:');
+  const headers = request.headers.filter(([name]) => {
+    if (/^(?:authorization|cookie|proxy-authorization)$/i.test(name)) return keepsCredentials;
+    return isSameHost || !/^host$/i.test(name);
+  });
   if (repeats) return { ...request, url: to.href, headers };
   return {
     ...request,

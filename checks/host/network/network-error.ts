@@ -50,7 +50,8 @@ export function timeoutError(network: string, target: Endpoint | string): Networ
   return new NetworkError('ETIMEDOUT', `dial ${network} ${textOf(target)}: i/o timeout`);
 }
 
-function isCertificateError(code: string): boolean {
+/** Whether an error code of Node.js means that the server's certificate was rejected. */
+export function isCertificateError(code: string): boolean {
   return (
     /^(?:CERT_|UNABLE_TO_|SELF_SIGNED_|DEPTH_ZERO_|ERR_TLS_CERT_)/.test(code) ||
     code === 'INVALID_CA' ||

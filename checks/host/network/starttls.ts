@@ -32,6 +32,17 @@ export async function requestTls(
   }
 }
 
+/**
+ * The command that ends a session in each protocol that expects one. Without it, Postfix logs "lost connection", which
+ * fail2ban can count as an attack.
+ */
+export const quitCommands: Readonly<Partial<Record<StarttlsProtocol, string>>> = {
+  smtp: 'QUIT\r\n',
+  imap: 'b LOGOUT\r\n',
+  pop3: 'QUIT\r\n',
+  ftp: 'QUIT\r\n',
+};
+
 const dialogs: Readonly<Record<StarttlsProtocol, (reader: Reader, socket: Socket) => Promise<void>>> = {
   // RFC 3207
   async smtp(reader, socket) {

@@ -2,18 +2,22 @@
 import { isIP } from 'node:net';
 import type { ConnectionOptions } from 'node:tls';
 import type { TlsSettings } from '../../../proto/schema/definitions.ts';
-import { secureContext } from './trusted-cas.ts';
+import { type KeyKind, secureContext } from './trusted-cas.ts';
 
 /**
  * Builds the options for a TLS connection. The server's certificate must be valid for `settings.serverName` if that is
- * set, and otherwise for `host`.
+ * set, and otherwise for `host`. `preferred` is the kind of key to ask the server for first.
  */
-export async function tlsOptions(settings: TlsSettings, host: string): Promise<ConnectionOptions> {
+export async function tlsOptions(
+  settings: TlsSettings,
+  host: string,
+  preferred?: KeyKind,
+): Promise<ConnectionOptions> {
   return {
     host,
     rejectUnauthorized: !settings.skipVerify,
     // SNI does not allow IP addresses. Without a server name, Node verifies the certificate against `host`.
     servername: settings.serverName || (isIP(host) === 0 ? host.replace(/\.$/, '') : ''),
-    secureContext: await secureContext(settings),
+    secureContext: await secureContext(settings, preferred),
   };
 }

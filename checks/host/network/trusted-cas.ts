@@ -44,58 +44,91 @@ async function trustedPems(caFile: string): Promise<readonly [main: string, extr
   return [builtIn, extra];
 }
 
-/**
- * TLS options that make OpenSSL accept some servers that it rejects by default, but that Go, and therefore Consul,
- * accepts.
- */
-const asGo: tls.SecureContextOptions = {
-  // Trust intermediate authorities in the file, too.
-  allowPartialTrustChain: true,
-  // Allow 1024-bit keys, which Node rejects since version 24.
-  ciphers: `${tls.DEFAULT_CIPHERS}:@SECLEVEL=1`,
-  // Allow servers without secure renegotiation (RFC 5746). Checks never renegotiate.
-  secureOptions: constants.SSL_OP_LEGACY_SERVER_CONNECT,
-};
+/** The kinds of key for which one server can have a certificate each. */
+export type KeyKind = 'RSA' | 'ECDSA';
+
+/** The signature algorithms and the TLS 1.2 ciphers with which a client asks for each kind of key. */
+const algorithms = {
+  RSA: {
+    signatures:
+      'rsa_pss_rsae_sha256:rsa_pss_rsae_sha384:rsa_pss_rsae_sha512:RSA+SHA256:RSA+SHA384:RSA+SHA512',
+    ciphers: 'ECDHE+aRSA+AESGCM',
+  },
+  ECDSA: { signatures: 'ECDSA+SHA256:ECDSA+SHA384:ECDSA+SHA512', ciphers: 'ECDHE+aECDSA+AESGCM' },
+} as const;
+/** Signature algorithms for rare kinds of key, which stay acceptable whatever kind is preferred. */
+const rareSignatures = 'ed25519:ed448:rsa_pss_pss_sha256:rsa_pss_pss_sha384:rsa_pss_pss_sha512';
 
 /**
- * Cache of TLS contexts, each with the PEM texts that it was built from. Building a context is slow: loading a host's
+ * Returns the options that decide which servers OpenSSL accepts. It accepts some servers that it rejects by default,
+ * because Go, and therefore Consul, accepts them.
+ */
+function handshakeOptions(allowLegacy: boolean, preferred: KeyKind | undefined): tls.SecureContextOptions {
+  // Level 1 allows 1024-bit keys, which Node rejects since version 24. TLS 1.0, TLS 1.1 and SHA-1 need level 0.
+  const ciphers = `${tls.DEFAULT_CIPHERS}:@SECLEVEL=${allowLegacy ? 0 : 1}`;
+  const options: tls.SecureContextOptions = {
+    // Trust intermediate authorities in the file, too.
+    allowPartialTrustChain: true,
+    ciphers,
+    // Allow servers without secure renegotiation (RFC 5746). Checks never renegotiate.
+    secureOptions: constants.SSL_OP_LEGACY_SERVER_CONNECT,
+    ...(allowLegacy && { minVersion: 'TLSv1' }),
+  };
+  if (preferred === undefined && !allowLegacy) return options;
+  // The other kind is still offered. Otherwise a server with only one certificate would log a failed handshake.
+  const { RSA, ECDSA } = algorithms;
+  const [first, second] = preferred === 'RSA' ? [RSA, ECDSA] : [ECDSA, RSA];
+  // Even at level 0, Node.js offers SHA-1 only if it is listed.
+  const sha1 = allowLegacy ? ':RSA+SHA1:ECDSA+SHA1' : '';
+  return {
+    ...options,
+    ciphers: `${first.ciphers}:${ciphers}`,
+    sigalgs: `${first.signatures}:${second.signatures}:${rareSignatures}${sha1}`,
+  };
+}
+
+/**
+ * Cache of TLS contexts, each with the PEM texts and options that it was built from. Building a context is slow: loading a host's
  * 150 authorities takes 0.1 s.
  */
-const contexts = new LRUCache<tls.SecureContext, ReadonlyArray<string | undefined>>({ max: 16 });
+const contexts = new LRUCache<tls.SecureContext, readonly unknown[]>({ max: 32 });
 
 /**
  * Returns the TLS context for these settings. The files are read on every run, so that a renewed certificate is used at
- * once.
+ * once. `preferred` is the kind of key to ask for first; by default OpenSSL's order applies.
  */
-export async function secureContext({
-  caFile,
-  caPem,
-  certFile,
-  keyFile,
-}: TlsSettings): Promise<tls.SecureContext> {
+export async function secureContext(
+  { caFile, caPem, certFile, keyFile, allowLegacy = false }: TlsSettings,
+  preferred?: KeyKind,
+): Promise<tls.SecureContext> {
   const pems = caPem ? [caPem, ''] : await trustedPems(caFile);
   const cert = certFile === '' ? undefined : await readText(certFile);
   const key = certFile === '' ? undefined : await readText(keyFile || certFile);
-  const texts = [...pems, cert, key];
-  const [known] = [...contexts].find(([, its]) => its.every((text, at) => text === texts[at])) ?? [];
-  const context = known ?? tls.createSecureContext({ ca: pems.join('\n'), cert, key, ...asGo });
-  contexts.set(context, texts);
+  const inputs = [...pems, cert, key, allowLegacy, preferred];
+  const [known] = [...contexts].find(([, its]) => its.every((input, at) => input === inputs[at])) ?? [];
+  const context =
+    known ??
+    tls.createSecureContext({ ca: pems.join('\n'), cert, key, ...handshakeOptions(allowLegacy, preferred) });
+  contexts.set(context, inputs);
   return context;
 }
 
-let lastTrusted: { readonly pem: string; readonly certificates: readonly X509Certificate[] } | undefined;
+/** Cache of the certificates in each PEM text, because parsing a host's 150 authorities is slow. */
+const parsedPems = new LRUCache<string, readonly X509Certificate[]>({
+  max: 16,
+  memoMethod: (pem) =>
+    (pem.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? []).flatMap((text) => {
+      try {
+        return [new X509Certificate(text)];
+      } catch {
+        // A damaged entry in the bundle does not fail the handshake, so it must not fail the check here either.
+        return [];
+      }
+    }),
+});
 
-/** The trusted authority that has signed the certificate, if there is one. */
-export async function trustedIssuerOf(
-  certificate: X509Certificate,
-  { caFile }: TlsSettings,
-): Promise<X509Certificate | undefined> {
-  const pem = (await trustedPems(caFile)).join('\n');
-  if (lastTrusted?.pem !== pem) {
-    const texts = pem.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [];
-    lastTrusted = { pem, certificates: texts.map((text) => new X509Certificate(text)) };
-  }
-  return lastTrusted.certificates.find(
-    (issuer) => certificate.checkIssued(issuer) && certificate.verify(issuer.publicKey),
-  );
+/** Returns the certificates of the authorities that a check with these settings trusts. */
+export async function trustedCertificates({ caFile, caPem }: TlsSettings): Promise<X509Certificate[]> {
+  const pems = caPem ? [caPem] : await trustedPems(caFile);
+  return pems.flatMap((pem) => parsedPems.memo(pem));
 }

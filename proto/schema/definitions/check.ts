@@ -1,6 +1,7 @@
 /** Check definitions: Consul's fields and our own, with defaults. */
 
 import { z } from 'zod';
+import { isLoopback } from '../../text/address.ts';
 import { parseCron } from '../../text/cron.ts';
 import { boundedCheckId, boundedName } from '../bounded.ts';
 import { isReservedCheckId, reservedIdText } from '../built-in-checks.ts';
@@ -170,6 +171,11 @@ export function parseCheckDefinition(
   return { ok: true, definition: definition!, warnings: found.warnings };
 }
 
+const mysqlPort = 3306;
+const mysqlBlocksHost =
+  'MariaDB blocks all clients of a host after 100 connections in a row without a login (max_connect_errors), and ' +
+  'this check would still pass: check 127.0.0.1 on the database host, or use a script that logs in';
+
 /**
  * Builds a check definition from `raw`, which is found at path `at` in the decoded input. Errors and warnings are added
  * to `found`. Returns null if `raw` selects no check type.
@@ -204,6 +210,9 @@ export function buildCheck(
   const spec = (schema.spec as (raw: CheckInput, refuse: Refuse) => CheckSpec)(raw, refuse);
   for (const [key, message] of unusedKeys(spec, isGiven(raw.cron))) {
     if (isGiven(raw[key as keyof CheckInput])) refuse(key, message);
+  }
+  if (spec.type === 'tcp' && spec.target.port === mysqlPort && !isLoopback(spec.target.host)) {
+    found.warnings.push(problem(place('tcp'), mysqlBlocksHost));
   }
   const failuresBeforeCritical = Math.max(1, raw.failures_before_critical ?? 1);
   const failuresBeforeWarning = Math.max(1, raw.failures_before_warning ?? failuresBeforeCritical);

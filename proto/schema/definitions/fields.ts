@@ -45,6 +45,7 @@ export type Limit = z.output<typeof limit>;
 /** Reports an invalid value. `consul` is Consul's message, if it has one. */
 export type Refuse = (key: string | Path, message: string, consul?: string) => void;
 
+/** The TLS keys that checks and receivers of notifications share. */
 export const tlsKeys = {
   tls_server_name: z.string().optional().describe('Name to ask for (SNI) and to verify; default: the host.'),
   tls_skip_verify: z.boolean().optional().describe('Accept any certificate.'),
@@ -53,10 +54,20 @@ export const tlsKeys = {
   tls_key_file: z.string().optional().describe('File with its private key (PEM).'),
 };
 
+export const checkTlsKeys = {
+  ...tlsKeys,
+  tls_allow_legacy: z
+    .boolean()
+    .optional()
+    .describe('Also accept TLS 1.0, TLS 1.1, SHA-1 and short keys, which are not secure, for old devices.'),
+};
+
 /** TLS settings of a check. A string field is '' if it is not set. */
 export interface TlsSettings {
   readonly serverName: string;
   readonly skipVerify: boolean;
+  /** Whether TLS 1.0, TLS 1.1, SHA-1 and short keys are accepted. Default: false. */
+  readonly allowLegacy?: boolean;
   readonly caFile: string;
   /** Trusted CA certificates in PEM format, used instead of `caFile`. */
   readonly caPem?: string | undefined;
@@ -64,13 +75,14 @@ export interface TlsSettings {
   readonly keyFile: string;
 }
 
-export function tlsSettings(raw: z.output<z.ZodObject<typeof tlsKeys>>, refuse: Refuse): TlsSettings {
+export function tlsSettings(raw: z.output<z.ZodObject<typeof checkTlsKeys>>, refuse: Refuse): TlsSettings {
   if ((raw.tls_cert_file ?? '') === '' && (raw.tls_key_file ?? '') !== '') {
     refuse('tls_key_file', 'needs tls_cert_file as well');
   }
   return {
     serverName: raw.tls_server_name ?? '',
     skipVerify: raw.tls_skip_verify ?? false,
+    ...(raw.tls_allow_legacy && { allowLegacy: true }),
     caFile: raw.tls_ca_file ?? '',
     certFile: raw.tls_cert_file ?? '',
     keyFile: raw.tls_key_file ?? '',
@@ -167,6 +179,39 @@ function durationLimit<Fallback>(
   if (parsed.ok && parsed.ms > 0) return parsed.ms;
   refuse(key, parsed.ok ? 'must be longer than 0' : `must be a duration such as "10s" (${parsed.message})`);
   return fallback;
+}
+
+/** The time that a certificate has left, either in days or as a percentage of the certificate's lifetime. */
+export interface ExpiryLimit {
+  readonly amount: number;
+  readonly unit: 'days' | 'percent';
+}
+
+/**
+ * Parses the thresholds of a certificate's remaining time, each written as days (`14`), as a duration (`"48h"`) or as a
+ * percentage of the lifetime (`"25%"`). A threshold that is not set is null, because its default depends on the
+ * certificate.
+ */
+export function expiryLimits(given: GivenLimits, refuse: Refuse): LimitPair<ExpiryLimit | null> {
+  const [warning = null, critical = null] = (['warning', 'critical'] as const).map(
+    (key): ExpiryLimit | null => {
+      const value = given[key];
+      if (value === undefined) return null;
+      if (typeof value === 'number') return { amount: numberLimit(key, value, 0, refuse), unit: 'days' };
+      if (value.endsWith('%')) return { amount: percentLimit(key, value, 0, refuse), unit: 'percent' };
+      const parsed = parseDuration(value);
+      if (parsed.ok && parsed.ms >= 0) return { amount: parsed.ms / 86_400_000, unit: 'days' };
+      refuse(
+        key,
+        'must be a number of days, a duration such as "48h", or a percentage of the lifetime such as "25%"',
+      );
+      return null;
+    },
+  );
+  if (warning !== null && warning.unit === critical?.unit) {
+    orderedLimits('lower', given, { warning: warning.amount, critical: critical.amount }, refuse);
+  }
+  return { warning, critical };
 }
 
 export interface LimitPair<Value> {

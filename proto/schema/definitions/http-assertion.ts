@@ -74,7 +74,9 @@ export const assertion = z
         critical: z.number().optional().describe('Threshold for critical, in days.'),
       })
       .optional()
-      .describe('The certificate has to be good for more days than this.'),
+      .describe(
+        'The certificates of the URL and of all its redirects have to be good for more days than this.',
+      ),
   })
   .describe('Requirements for the response.');
 

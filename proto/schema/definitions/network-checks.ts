@@ -4,12 +4,11 @@ import { isHost } from '../../text/address.ts';
 import { checkTypeSchema, networkTimeoutMs } from './check-type.ts';
 import {
   checkTarget,
+  checkTlsKeys,
   durationLimits,
   endpointField,
+  expiryLimits,
   limit,
-  numberLimit,
-  orderedLimits,
-  tlsKeys,
   tlsSettings,
 } from './fields.ts';
 import { assertion, assertionOf } from './http-assertion.ts';
@@ -41,7 +40,7 @@ export const http = checkTypeSchema({
         'Proxy for this check, http[s]://[USER:PASSWORD@]HOST:PORT, or "none"; default: HTTP_PROXY, HTTPS_PROXY and NO_PROXY of the agent.',
       ),
     dns_server: dnsServerKey,
-    ...tlsKeys,
+    ...checkTlsKeys,
     assert: assertion.optional(),
   },
   spec(raw, refuse) {
@@ -87,7 +86,7 @@ export const tcp = checkTypeSchema({
   keys: {
     tcp: z.string().optional().describe('HOST:PORT that has to accept a connection.'),
     tcp_use_tls: z.boolean().optional().describe('Also complete a TLS handshake.'),
-    ...tlsKeys,
+    ...checkTlsKeys,
   },
   spec(raw, refuse) {
     return {
@@ -116,7 +115,7 @@ export const grpc = checkTypeSchema({
   keys: {
     grpc: z.string().optional().describe('HOST:PORT[/SERVICE] that answers the gRPC health protocol.'),
     grpc_use_tls: z.boolean().optional().describe('Connect with TLS.'),
-    ...tlsKeys,
+    ...checkTlsKeys,
   },
   spec(raw, refuse) {
     const [address = '', ...service] = (raw.grpc ?? '').split('/');
@@ -135,7 +134,7 @@ export const h2ping = checkTypeSchema({
   keys: {
     h2ping: z.string().optional().describe('HOST:PORT that answers a PING of HTTP/2.'),
     h2ping_use_tls: z.boolean().optional().describe('Connect with TLS; default: true.'),
-    ...tlsKeys,
+    ...checkTlsKeys,
   },
   spec(raw, refuse) {
     return {
@@ -156,7 +155,12 @@ export const dns = checkTypeSchema({
       .optional()
       .describe('Record type; default: A.'),
     dns_server: dnsServerKey,
-    dns_expect: z.array(z.string()).optional().describe('Answers that must all be there.'),
+    dns_expect: z
+      .array(z.string())
+      .optional()
+      .describe(
+        'Answers that must all be there. Addresses and names match however they are written; TXT records must match exactly.',
+      ),
   },
   spec(raw, refuse) {
     const name = raw.dns ?? '';
@@ -193,22 +197,24 @@ export const tls = checkTypeSchema({
       .describe(
         'Protocol in which to ask for TLS first, on a port that begins without it. Sets the default port.',
       ),
-    warning: limit.optional(),
-    critical: limit.optional(),
-    ...tlsKeys,
+    warning: limit
+      .optional()
+      .describe(
+        'Time left from which the check warns: days (14), a duration ("48h") or a part of the lifetime ("25%"). Default: 21 days, or a quarter of the lifetime if that is less.',
+      ),
+    critical: limit
+      .optional()
+      .describe(
+        'Time left from which the check is critical, written like warning. Default: the least of 7 days, a tenth of the lifetime and half of warning.',
+      ),
+    ...checkTlsKeys,
   },
   spec(raw, refuse) {
-    const limits = {
-      warning: numberLimit('warning', raw.warning, 21, refuse),
-      critical: numberLimit('critical', raw.critical, 7, refuse),
-    };
-    const { warning, critical } = orderedLimits('lower', raw, limits, refuse);
     return {
       target: endpointField('tls', raw.tls ?? '', refuse, raw.starttls ? starttlsPorts[raw.starttls] : 443),
       ...(raw.starttls && { starttls: raw.starttls }),
       tls: tlsSettings(raw, refuse),
-      warningDays: warning,
-      criticalDays: critical,
+      limits: expiryLimits(raw, refuse),
     };
   },
 });

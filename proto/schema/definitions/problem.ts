@@ -22,7 +22,7 @@ export type ParsedDefinition<Definition> =
   | {
       readonly ok: true;
       readonly definition: Definition;
-      /** Warnings about input that was accepted but has no effect. */
+      /** Warnings about input that was accepted, but has no effect or can do harm. */
       readonly warnings: readonly DefinitionProblem[];
     }
   | { readonly ok: false; readonly errors: readonly DefinitionProblem[] };

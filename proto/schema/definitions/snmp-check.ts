@@ -33,7 +33,16 @@ const keys = {
   snmp_row: z
     .strictObject({
       oid: z.string().describe('Column with the names, such as 1.3.6.1.2.1.31.1.1.1.1 (ifName).'),
-      name: z.string().describe('Name of the row, such as eth0.'),
+      name: z.string().describe('Name of the row, such as eth0; * matches any text.'),
+      and: z
+        .strictObject({
+          oid: z
+            .string()
+            .describe('Another column with the same indexes, such as 1.3.6.1.2.1.31.1.1.1.18 (ifAlias).'),
+          name: z.string().describe('Value of the row in that column; * matches any text.'),
+        })
+        .optional()
+        .describe('A second column that has to match, if several rows have the same name.'),
     })
     .optional()
     .describe('Finds the first row of a table with this name, in each run, because indexes can change.'),
@@ -49,6 +58,10 @@ const keys = {
     .boolean()
     .optional()
     .describe('The value is the increase of a counter per second since the last run. The first run passes.'),
+  snmp_decimal_comma: z
+    .boolean()
+    .optional()
+    .describe('The device writes numbers with a decimal comma, such as "21,5".'),
   snmp_lower_is_worse: z
     .boolean()
     .optional()
@@ -97,13 +110,19 @@ export const snmp = checkTypeSchema({
     );
     if (second !== undefined) refuse(second, `cannot be combined with ${first}`);
     const { snmp_row: row, snmp_percent_of: total } = raw;
+    const columnOf = (path: string[], { oid, name }: { oid: string; name: string }) => ({
+      oid: oidOf(['snmp_row', ...path, 'oid'], oid, refuse),
+      name,
+    });
     const worse = raw.snmp_lower_is_worse ? 'lower' : 'higher';
     const limits = { warning: limitOf('warning', raw, refuse), critical: limitOf('critical', raw, refuse) };
     return {
       target: endpointField('snmp', raw.snmp ?? '', refuse, 161),
       credentials: credentialsOf(raw, refuse),
       oid: oidOf('snmp_oid', raw.snmp_oid ?? defaultOid, refuse),
-      row: row === undefined ? null : { oid: oidOf(['snmp_row', 'oid'], row.oid, refuse), name: row.name },
+      row:
+        row === undefined ? null : { ...columnOf([], row), and: row.and ? columnOf(['and'], row.and) : null },
+      hasDecimalComma: raw.snmp_decimal_comma ?? false,
       totalOid: total === undefined ? null : oidOf('snmp_percent_of', total, refuse),
       isRate: raw.snmp_rate ?? false,
       expect: [raw.snmp_expect ?? []].flat(),

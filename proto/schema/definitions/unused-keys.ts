@@ -33,7 +33,7 @@ export const consulTypeKeys: ReadonlySet<string> = new Set([
 /** Keys that change the interval after a bad result. */
 export const intervalKeys = ['retry_interval', 'recovery_interval', 'recovery_interval_max'] as const;
 const scheduleKeys = ['cron', 'timezone', 'stale_after', ...intervalKeys];
-const certificateKeys = ['tls_ca_file', 'tls_cert_file', 'tls_key_file'];
+const tlsOnlyKeys = ['tls_allow_legacy', 'tls_ca_file', 'tls_cert_file', 'tls_key_file'];
 
 /**
  * Returns the rollcall-only keys that would have no effect on this check, each with its error message. For example,
@@ -50,6 +50,6 @@ export function unusedKeys(spec: CheckSpec, hasCron: boolean): ReadonlyMap<strin
     add(scheduleKeys, 'for an alias of this node, which follows each change at once');
   else if (hasCron) add(intervalKeys, 'with cron: the check runs only at those times');
   else add(['timezone'], 'without cron');
-  if ('tls' in spec && spec.tls === null) add(certificateKeys, `without TLS: set ${spec.type}_use_tls: true`);
+  if ('tls' in spec && spec.tls === null) add(tlsOnlyKeys, `without TLS: set ${spec.type}_use_tls: true`);
   return unused;
 }

@@ -33,7 +33,8 @@ export function closeServers(): void {
   for (const close of closers.splice(0)) close();
 }
 
-async function listening(server: net.Server): Promise<number> {
+/** Starts the server on a free port of 127.0.0.1, and returns the port. `closeServers` stops it. */
+export async function listening(server: net.Server): Promise<number> {
   const sockets = new Set<net.Socket>();
   server.on('connection', (socket) => {
     sockets.add(socket);

@@ -14,7 +14,7 @@ const response: HttpResponse = {
   statusText: 'OK',
   headers: { 'content-type': 'application/json; charset=utf-8' },
   body: Buffer.from('{"status":"green","queue":[{"depth":7}],"ready":true,"none":null}'),
-  certificate: { subject: 'x', validToWallMs: 10 * day },
+  certificate: { subject: 'x', validFromWallMs: 0, validToWallMs: 10 * day },
 };
 
 /** Failures as `status: text`. */
@@ -103,3 +103,46 @@ test.each([{ body_equals: 'OK' }, { body_pattern: '*K' }])(
     ]);
   },
 );
+
+const latin1 = (text: string) => Buffer.from(text, 'latin1');
+
+test.each([
+  ['the header', 'text/html; charset=ISO-8859-1', latin1('Übersicht'), 'Übersicht'],
+  ['a quoted name in the header', 'text/plain;Charset="windows-1252"', latin1('5 \x80'), '5 €'],
+  [
+    'the header, with two bytes for a character',
+    'text/html; charset=Shift_JIS',
+    latin1('\x93\xfa\x96\x7b'),
+    '日本',
+  ],
+  ['a meta element', 'text/html', latin1('<meta charset="iso-8859-15">5 \xa4'), '5 €'],
+  [
+    'http-equiv',
+    'text/html',
+    latin1('<META http-equiv=Content-Type content="text/html; charset=latin1">Ü'),
+    'Ü',
+  ],
+  [
+    'an XML declaration',
+    'application/xml',
+    latin1('<?xml version="1.0" encoding="ISO-8859-1"?><a>Ü</a>'),
+    'Ü',
+  ],
+  ['a byte order mark', 'text/plain; charset=latin1', Buffer.from('\ufeffÜbersicht', 'utf16le'), 'Übersicht'],
+  ['the header and not the page', 'text/html; charset=utf-8', Buffer.from('<meta charset=latin1>Ü'), 'Ü'],
+  ['UTF-8 for an unknown name', 'text/html; charset=none', Buffer.from('Übersicht'), 'Übersicht'],
+  ['UTF-8 for JSON with a wrong header', 'application/json; charset=latin1', Buffer.from('"Ü"'), 'Ü'],
+])('the charset of the body is taken from %s', (_, type, body, text) => {
+  const page = { headers: { 'content-type': type }, body };
+  expect(failures({ body: text, body_pattern: `*${text}*` }, page)).toEqual([]);
+  expect(failures({ body_not: text }, page)).toEqual([`critical: body contains "${text}"`]);
+});
+
+test('JSON in another charset and headers in UTF-8 are compared as text', () => {
+  const headers = {
+    'content-type': 'application/json; charset=ISO-8859-1',
+    'x-site': Buffer.from('Köln').toString('latin1'),
+  };
+  const assert = { json: { state: 'grün' }, header: { 'X-Site': 'Köln' } };
+  expect(failures(assert, { headers, body: latin1('{"state":"grün"}') })).toEqual([]);
+});

@@ -8,7 +8,7 @@ import { h2pingCheck } from '../../../checks/types/h2ping.ts';
 import { tcpCheck } from '../../../checks/types/tcp.ts';
 import { tlsCheck } from '../../../checks/types/tls.ts';
 import { udpCheck } from '../../../checks/types/udp.ts';
-import type { CheckTypeName, SpecOf } from '../../../proto/schema/definitions.ts';
+import { type CheckTypeName, parseCheckDefinition, type SpecOf } from '../../../proto/schema/definitions.ts';
 import { define } from '../fakes.ts';
 import {
   closedPort,
@@ -120,5 +120,30 @@ test('h2ping: a server that responds is passing', async () => {
   expect(await run(await closedPort())).toMatchObject({
     status: 'critical',
     output: expect.stringContaining('refused'),
+  });
+});
+
+test.each([
+  ['AAAA', '2001:db8::1', '2001:0DB8:0:0:0:0:0:1', 'passing'],
+  ['AAAA', '::ffff:192.0.2.1', '::ffff:c000:201', 'passing'],
+  ['AAAA', '2001:db8::1', '2001:db8::10', 'critical'],
+  ['MX', '10 mail.example.test', '10  Mail.Example.test.', 'passing'],
+  ['MX', '10 mail.example.test', '20 mail.example.test', 'critical'],
+  ['CNAME', 'xn--bcher-kva.test', 'bücher.test', 'passing'],
+  ['TXT', 'v=spf1 -all', '"v=spf1 " "-all"', 'passing'],
+  ['TXT', 'key=AbC', 'key=abc', 'critical'],
+])('dns: the %s record %s with dns_expect %s is %s', async (dns_type, record, expected, status) => {
+  const checkType = dnsCheck({ resolve: async () => [record] });
+  const keys = { dns: 'web.test', dns_type, dns_expect: [expected] };
+  expect(await checkType.run(spec(keys), context())).toMatchObject({ status });
+});
+
+test.each([
+  ['db.test:3306', 1],
+  ['127.0.0.1:3306', 0],
+  ['db.test:5432', 0],
+])('tcp: %s has %i warnings that MariaDB blocks the host', (tcp, count) => {
+  expect(parseCheckDefinition({ name: 'db', tcp, interval: '10s' })).toMatchObject({
+    warnings: Array(count).fill({ path: ['tcp'], message: expect.stringContaining('MariaDB blocks') }),
   });
 });

@@ -225,7 +225,7 @@ test.each([
   ],
   [
     { tls: 'example.test' },
-    { type: 'tls', target: { host: 'example.test', port: 443 }, warningDays: 21, criticalDays: 7 },
+    { type: 'tls', target: { host: 'example.test', port: 443 }, limits: { warning: null, critical: null } },
   ],
   [
     { icmp: '127.0.0.1', warning: '100ms' },
@@ -311,6 +311,7 @@ test.each([
   [{ file_age: '/x', warning: '2h', critical: '1h' }, 'warning: must not be above critical (1h)'],
   [{ icmp: 'x', warning: '2s', critical: '1s' }, 'warning: must not be above critical (1s)'],
   [{ tls: 'x:443', warning: 7, critical: 30 }, 'warning: must not be below critical (30)'],
+  [{ tls: 'x:443', warning: '48h', critical: 3 }, 'warning: must not be below critical (3)'],
   [{ file_age: '/x' }, 'file_age: needs a limit: warning or critical'],
   [{ docker_container_id: 'x' }, 'docker_container_id: needs args: what to run in the container'],
   [

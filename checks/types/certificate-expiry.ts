@@ -1,0 +1,22 @@
+/** How long a certificate is still valid, for the `tls` check and for `assert.certificate_days` of the `http` check. */
+import type { CertificateFacts } from '../../proto/check-host.ts';
+
+export const dayMs = 86_400_000;
+
+/** Returns the days, with a fraction, from `wallMs` until the certificate expires. Negative after it has expired. */
+export function daysLeft({ validToWallMs }: CertificateFacts, wallMs: number): number {
+  return (validToWallMs - wallMs) / dayMs;
+}
+
+/**
+ * Describes the result of `daysLeft`, such as `is valid for 30 more days` or `expired 5 hours ago`. Less than two days
+ * are given in hours, and less than two hours in minutes.
+ */
+export function validityText(days: number): string {
+  const hours = Math.abs(days) * 24;
+  const [amount, unit] =
+    hours >= 48 ? [hours / 24, 'days'] : hours >= 2 ? [hours, 'hours'] : [hours * 60, 'minutes'];
+  return days < 0
+    ? `expired ${Math.floor(amount)} ${unit} ago`
+    : `is valid for ${Math.floor(amount)} more ${unit}`;
+}
