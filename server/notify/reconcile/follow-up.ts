@@ -121,9 +121,6 @@ function isDeregistered({ input }: Pass, { node, service }: Member['alert']): bo
 function resolve(pass: Pass, receiver: ReceiverInput, incident: Incident): Incident | null {
   const members = incident.members.filter(({ notifiesEnd }) => notifiesEnd);
   if (members.length === 0) return null;
-  // A host that returns may say that it went away earlier than the servers knew.
-  const realStartWallMs = status === 'alive' ? problem!.sinceWallMs : Number.POSITIVE_INFINITY;
-  const sinceWallMs = Math.min(member.alert.sinceWallMs, realStartWallMs);
   const isSteady = members.every(
     ({ flapping, alert }) => flapping === 'yes' && ['passing', 'alive'].includes(alert.status),
   );

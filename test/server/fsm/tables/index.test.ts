@@ -271,7 +271,7 @@ test('a command raises the indexes of the tables that it changes', () => {
   expect(changedTables(harness)).toEqual(['catalog', 'problems']);
   harness.commit({ kind: 'node.retire', v: 1, node: 'web-2', isLeaving: false });
   expect(changedTables(harness)).toEqual(expect.arrayContaining(['nodeExits', 'problems']));
-  expect([...harness.fsm.state.nodeExits.keys()]).toEqual(['web-1']);
+  expect([...harness.fsm.state.nodeExits.keys()]).toEqual(['web-1', 'db-2']);
 });
 
 test('an event that a table emits in reaction reaches earlier tables, within the same command', () => {
