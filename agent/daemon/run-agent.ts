@@ -211,7 +211,7 @@ function handleSignals(
 ): () => void {
   return signals.handle({
     onStop(signal) {
-      logger.info(`${signal}: leaving`);
+      logger.info(`received ${signal}: the agent is stopping`);
       end();
     },
     onReload() {

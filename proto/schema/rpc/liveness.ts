@@ -97,7 +97,7 @@ export const livenessRpc = {
    * catalog does not have the node as alive.
    */
   'liveness.reportGaps': call(z.object({ node: name, nodeId, gaps: runGaps })).returns<Nothing>(),
-  /** The leader asks a server to ping a node. Rejects with BUSY while too many pings are open. */
+  /** The leader asks a server to ping a node. Rejects with BUSY while too many pings are waiting for an answer. */
   'liveness.probe': call(
     z.object({
       node: name,
