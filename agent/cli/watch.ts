@@ -12,12 +12,15 @@ import { wrap } from './output/width.ts';
 import { Exit, type Io, isTerminal } from './terminal.ts';
 
 export interface WatchOptions {
-  /** Milliseconds between two times; true for the default. */
+  /** Milliseconds between refreshes, or true for the default interval. */
   readonly watch?: number | true;
 }
 
 const watchMs = 2_000;
-/** A request to a frozen agent fails only after 30 s. */
+/**
+ * Time after which the screen says that it is waiting for a response. A request to a frozen agent would fail only after
+ * 30 s.
+ */
 const lateMs = 4_000;
 
 export function withWatch(command: Command): Command {
@@ -25,8 +28,8 @@ export function withWatch(command: Command): Command {
 }
 
 /**
- * Runs `show` once, or with `--watch` until a signal. On a terminal each output replaces the one before, and an error is shown above
- * the last output. In a pipe the outputs follow each other.
+ * Runs `show` once, or with `--watch` repeatedly until a signal arrives. On a terminal each output replaces the
+ * previous one, and an error is shown above the last successful output. In a pipe the outputs follow each other.
  */
 export async function watch(
   options: WatchOptions & Pick<SharedOptions, 'format'>,
@@ -37,9 +40,9 @@ export async function watch(
   const intervalMs = options.watch === true ? watchMs : options.watch;
   const signal = io.stopSignal();
   const screen = isTerminal(io.display) && options.format !== 'json' ? await openScreen(io) : null;
-  let last = { text: '', atMs: 0 };
+  let last = { text: '', atWallMs: 0 };
   const drawStale = async (problem: string) => {
-    const banner = last.atMs === 0 ? problem : `${staleSince(last.atMs)}: ${problem}`;
+    const banner = last.atWallMs === 0 ? problem : `${staleSince(last.atWallMs)}: ${problem}`;
     await screen?.draw(
       `${wrap(banner, io.display.columns).join('\n')}\n\n${stripVTControlCharacters(last.text)}`,
     );
@@ -52,7 +55,7 @@ export async function watch(
       );
       if (signal.aborted) break;
       if (problem === '') {
-        last = { text, atMs: Date.now() };
+        last = { text, atWallMs: Date.now() };
         await (screen?.draw(text) ?? io.print(text));
       } else await (screen === null ? io.printError(`rollcall: ${problem}\n`) : drawStale(problem));
       await pause(intervalMs, undefined, { signal }).catch(() => {});

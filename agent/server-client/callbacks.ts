@@ -16,7 +16,7 @@ interface CallbackPorts {
   token(): string | undefined;
   /** Null until gossip has started. */
   runHistory(): Pick<RunHistory, 'report'> | null;
-  /** Null until gossip has started. */
+  /** Returns the gossip membership, or null until gossip has started. */
   gossip(): Pick<GossipMembership, 'ring' | 'changeKeyring' | 'stats'> | null;
 }
 
@@ -70,7 +70,8 @@ export function makeAgentRpcHandlers(
 
 function checkRequest(node: string, wanted: string, peer: RpcPeer): void {
   if (peer.kind !== 'server') throw new ExpectedError('BAD_REQUEST', 'only a server may call this method');
-  if (wanted !== node) throw new ExpectedError('NOT_FOUND', `this is ${node}, not ${wanted}`);
+  if (wanted !== node)
+    throw new ExpectedError('NOT_FOUND', `the request for node ${wanted} reached the agent of ${node}`);
 }
 
 async function runKeyOperation(

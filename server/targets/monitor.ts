@@ -1,12 +1,14 @@
 /**
- * The leader's part in checking targets. Each round it finds the agents that are available, gives each target its agents, and only then
- * compares their results with the catalog: so the agents that remain after a failure never decide without their replacements.
- * While nothing changes, nothing is written.
+ * The leader's task for targets, which are hosts or URLs that have no agent and are checked by several other agents.
+ * The task runs in rounds. In each round it finds the available agents, assigns agents to each target, and only then
+ * compares their results with the catalog. This order ensures that when agents fail, the remaining agents never decide
+ * a status without the replacements. Nothing is written to Raft while nothing changes.
  */
 
 import { isExpected } from '../../proto/errors.ts';
 import { Notifier, sleep } from '../../proto/notifier.ts';
 import type { ParamsOf } from '../../proto/rpc.ts';
+import { RunningClock } from '../../proto/running-time.ts';
 import type { CheckRow } from '../../proto/schema/catalog.ts';
 import type { TargetResult, TargetStatus } from '../../proto/schema/rpc/fleet.ts';
 import { forEachSliced } from '../../proto/slices/lists.ts';
@@ -20,40 +22,56 @@ import { Reports } from './reports.ts';
 import { TargetStatuses } from './statuses.ts';
 
 const roundMs = 500;
-/** Between two rounds that reports cause. After a long round it is longer, so that rounds take at most a quarter of the time. */
+/**
+ * Minimum pause between two evaluations of the agents' results, which applies when new reports trigger an evaluation
+ * early. The pause is longer after a slow evaluation, so that evaluations take at most a quarter of the leader's time.
+ */
 const gatherMs = 50;
-/** An agent that has been available for this long takes its share of the targets of other agents. */
+/**
+ * How long an agent must have been available before the leader moves checks from other agents to it in order to even
+ * out the load.
+ */
 const settleMs = 60_000;
-/** While moves remain that only improve the load, they are planned again after this time. */
+/**
+ * Interval at which the leader plans again which agents check which hosts and URLs, as long as further reassignments
+ * may still even out the load.
+ */
 const replanMs = 5_000;
-/** Limits for one Raft command. */
+/** Maximum number of reassignments, and of status updates, in one Raft command. */
 const movesMax = 2_000;
 const updatesMax = 200;
 
 type Leader = Pick<LeaderContext, 'clock' | 'state' | 'propose' | 'gossip'>;
 
-/** One for each term. */
+/**
+ * Assigns the targets (hosts or URLs without an agent) to agents, and derives each target's status from the agents'
+ * results. One instance serves one term of the leader.
+ */
 export class TargetMonitor {
   readonly #leader: Leader;
   readonly #reports = new Reports();
   readonly #statuses: TargetStatuses;
   readonly #changes: Notifier;
-  /** Time that this server has run as the leader. A pause of its process does not count, because agents cannot report then. */
-  #nowMs = 0;
-  /** When each available agent became so. */
+  /** Measures all waits for agents. A pause of this server does not count, because agents cannot report to it then. */
+  readonly #running: RunningClock;
+  /** The time at which each available agent became available, by node name. */
   #availableSince = new Map<string, number>();
-  /** What the last plan was made from, and when to make the next one without a change. */
+  /** A fingerprint of the inputs of the last assignment plan, and when to plan again even if they have not changed. */
   #planned = { inputs: '', againMs: 0 };
   #hasNews = false;
 
   constructor(leader: Leader, signal: AbortSignal) {
     this.#leader = leader;
+    this.#running = new RunningClock(leader.clock, 2 * roundMs);
     this.#statuses = new TargetStatuses(leader, this.#reports);
     this.#changes = new Notifier(leader.clock);
     void this.#run(signal);
   }
 
-  /** Returns false if the agent has to send all its results. */
+  /**
+   * Stores an agent's report. Returns false if the report cannot be used, in which case the agent must send all its
+   * results again.
+   */
   receive(report: ParamsOf<'targets.report'>): boolean {
     const isAccepted = this.#reports.receive(report);
     if (isAccepted) this.#noteRefusals(report);
@@ -76,7 +94,7 @@ export class TargetMonitor {
     }
   }
 
-  /** Whether the agent has reported this status for the check before. */
+  /** Whether the result has the same status as the agent's previous result for this check. */
   isRepetition(node: string, { target, check, revision, status }: TargetResult): boolean {
     return this.#reports.resultOf(node, target, check, revision)?.status === status;
   }
@@ -91,20 +109,17 @@ export class TargetMonitor {
 
   async #run(signal: AbortSignal): Promise<void> {
     const { clock, state } = this.#leader;
-    let lastMs = clock.nowMs();
     while (!signal.aborted) {
-      const passedMs = Math.min(clock.nowMs() - lastMs, 2 * roundMs);
-      lastMs = clock.nowMs();
-      this.#nowMs += passedMs;
+      const startMs = clock.nowMs();
       this.#hasNews = false;
       const { agentTargets, catalog, fleet } = state();
-      this.#reports.count(passedMs, agentTargets, (node) => catalog.node(node) !== undefined);
+      this.#reports.count(this.#running.lapMs(), agentTargets, (node) => catalog.node(node) !== undefined);
       try {
         if (fleet.targets.size + fleet.cron_jobs.size > 0) await this.#round(signal);
       } catch (error) {
         if (!isExpected(error)) throw error;
       }
-      const restMs = Math.min(roundMs, Math.max(gatherMs, 3 * (clock.nowMs() - lastMs)));
+      const restMs = Math.min(roundMs, Math.max(gatherMs, 3 * (clock.nowMs() - startMs)));
       await sleep(clock, restMs, signal);
       if (!this.#hasNews) await this.#changes.wait(roundMs - restMs, signal);
     }
@@ -116,7 +131,7 @@ export class TargetMonitor {
     const updates: TargetUpdate[] = [];
     const { fleet } = state();
     const rows = [...fleet.targets.values(), ...fleet.cron_jobs.values()];
-    await runSliced(clock, this.#statuses.compare(rows, this.#nowMs, updates));
+    await runSliced(clock, this.#statuses.compare(rows, this.#running.nowMs(), updates));
     for (let at = 0; at < updates.length && !signal.aborted; at += updatesMax) {
       await propose({ kind: 'targets.status', v: 1, updates: updates.slice(at, at + updatesMax) });
     }
@@ -125,10 +140,11 @@ export class TargetMonitor {
   async #assign(signal: AbortSignal): Promise<void> {
     const { clock, state, propose } = this.#leader;
     const available = this.#availableAgents();
-    // The index of a row rises with its metadata and settings.
+    // Include `modifyIndex`, which rises when a node's metadata or settings change, so that such a change triggers a
+    // new plan.
     const agents = available.map(({ row, isSettled }) => `${row.name} ${row.modifyIndex} ${isSettled}`);
     const inputs = `${state().fleetRevision} ${this.#reports.refusalChanges} ${agents}`;
-    if (inputs === this.#planned.inputs && this.#nowMs < this.#planned.againMs) return;
+    if (inputs === this.#planned.inputs && this.#running.nowMs() < this.#planned.againMs) return;
     this.#reports.forgetRefusals(state().fleet.targets, this.#availableSince);
     const assignments = await runSliced(clock, this.#assignments());
     const moves = await runSliced(clock, planMoves(assignments, available));
@@ -138,13 +154,13 @@ export class TargetMonitor {
       const starting = some.flatMap(([, nodes]) => nodes).filter((node) => !state().agentTargets.has(node));
       for (const [name, nodes] of some) {
         const count = Math.min(state().targetAgents.get(name)?.length ?? 0, wanted.get(name)!);
-        if (nodes.length < count) this.#statuses.noteLoss(name, this.#nowMs);
+        if (nodes.length < count) this.#statuses.noteLoss(name, this.#running.nowMs());
       }
       await propose({ kind: 'targets.assign', v: 1, moves: some });
       for (const node of starting) this.#reports.assigned(node);
     }
     const isDone = moves.length === 0 && assignments.every(({ mayMove }) => mayMove);
-    this.#planned = { inputs, againMs: isDone ? Number.POSITIVE_INFINITY : this.#nowMs + replanMs };
+    this.#planned = { inputs, againMs: isDone ? Number.POSITIVE_INFINITY : this.#running.nowMs() + replanMs };
   }
 
   #availableAgents(): AvailableAgent[] {
@@ -152,10 +168,11 @@ export class TargetMonitor {
       ({ name, state }) => state === 'alive' && !this.#reports.isSilent(name),
     );
     const before = this.#availableSince;
-    this.#availableSince = new Map(rows.map(({ name }) => [name, before.get(name) ?? this.#nowMs]));
+    const nowMs = this.#running.nowMs();
+    this.#availableSince = new Map(rows.map(({ name }) => [name, before.get(name) ?? nowMs]));
     return rows.map((row) => ({
       row,
-      isSettled: this.#nowMs - this.#availableSince.get(row.name)! >= settleMs,
+      isSettled: nowMs - this.#availableSince.get(row.name)! >= settleMs,
     }));
   }
 

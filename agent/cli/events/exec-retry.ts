@@ -1,11 +1,13 @@
 /** Runs the command of `--exec` for one event after the other. Retries each event until the command succeeds. */
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import type { LocalEvent } from '../../../proto/schema/local-event.ts';
+import { Backoff } from '../../../proto/tasks.ts';
 import { type Io, stripControlChars } from '../terminal.ts';
 import { type ExecResult, runEventCommand } from './exec-hook.ts';
 
-/** Time before the first retry; it doubles with each one up to the maximum. */
+/** Time before the first retry. The time doubles with each further retry, up to `retryMsMax`. */
 const retryMsMin = 1_000;
 const retryMsMax = 60_000;
 
@@ -15,7 +17,7 @@ export interface EventCommandOptions {
   readonly timeoutMs: number;
   /** Number of failed runs after which an event is skipped; 0 for no limit. */
   readonly attempts: number;
-  /** Stops retrying. A running command is not interrupted. */
+  /** Aborting this AbortSignal stops the retries. A running command is not interrupted. */
   readonly signal: AbortSignal;
   /** Time before the first retry, for tests. Default 1,000. */
   readonly retryMs?: number;
@@ -36,13 +38,17 @@ export class EventCommand {
     return this.#skipped;
   }
 
-  /** Returns false if `signal` stopped the retries: the event must not be acknowledged. */
+  /**
+   * Runs the command for one event, retrying until it succeeds or the event is skipped. Returns false if `signal`
+   * stopped the retries, in which case the event must not be acknowledged.
+   */
   async run(event: HealthEvent | LocalEvent): Promise<boolean> {
     const { command, timeoutMs, attempts, signal, retryMs = retryMsMin } = this.#options;
     const name =
       'Offset' in event ? `event ${event.Offset}` : `${event.Kind} of ${stripControlChars(event.Node)}`;
     let failures = 0;
-    for (let waitMs = retryMs; !signal.aborted; waitMs = Math.min(retryMsMax, 2 * waitMs)) {
+    const backoff = new Backoff({ firstMs: retryMs, maxMs: retryMsMax });
+    while (!signal.aborted) {
       const result = await runEventCommand(command, event, timeoutMs);
       if (result.kind === 'ok') return true;
       if (result.kind === 'failed') failures += 1;
@@ -51,6 +57,7 @@ export class EventCommand {
         await this.#io.printError(`rollcall: error: skipped ${name}: ${problemOf(result, failures)}\n`);
         return true;
       }
+      const waitMs = backoff.nextMs();
       const next = signal.aborted ? 'stopped' : `retrying in ${waitMs / 1000} s, later events wait`;
       await this.#io.printError(`rollcall: warning: ${name}: ${problemOf(result, failures)}; ${next}\n`);
       await sleep(waitMs, undefined, { signal }).catch(() => {});

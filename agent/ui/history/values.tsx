@@ -11,7 +11,7 @@ import { formatTime } from '../text/time.ts';
 
 const everyMs = 30_000;
 
-/** Shows the values of one check at a time: each check is a request to its agent. */
+/** Shows the measured values of one selectable check at a time, because each check costs a request to its agent. */
 export function Values({ checks }: { checks: readonly ListedCheck[] }) {
   const [chosen, setChosen] = useState('');
   const measuring = checks.filter(hasRuns);
@@ -100,9 +100,9 @@ function ValueChart({ value, period }: { value: ApiValue; period: number }) {
         ))}
       </svg>
       <div class="ends">
-        <span>{formatTime(chart.fromMs, chart.toMs)}</span>
+        <span>{formatTime(chart.fromWallMs, chart.toWallMs)}</span>
         <span>0 to {format(chart.top)}</span>
-        <span>{formatTime(chart.toMs, chart.toMs)}</span>
+        <span>{formatTime(chart.toWallMs, chart.toWallMs)}</span>
       </div>
     </figure>
   );

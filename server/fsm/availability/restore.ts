@@ -1,6 +1,7 @@
 /**
- * Merges the availability of a snapshot that an operator restores. What this cluster has recorded itself stays, so an older snapshot
- * of it changes nothing. That of another cluster adds the time before this one began, and the time in between is unknown.
+ * Merges the uptime history from a snapshot that an operator restores into the current history. Whatever this cluster
+ * has recorded itself is kept, so an older snapshot of the same cluster changes nothing. A snapshot of another cluster
+ * adds the history from before this cluster began, and the time between the two histories counts as unknown.
  */
 import type { RestoreContext } from '../table.ts';
 import { pastOf, pastPeriods, withPeriods } from './past.ts';
@@ -17,7 +18,8 @@ export function restoreAvailability(
   { isSameLog }: RestoreContext,
 ): void {
   const { state, catalog, wallMs } = change;
-  // A restore can raise the time of the cluster, which is no jump of the wall clock.
+  // A restore can move the cluster time forward. `advance` would see that cluster time and wall clock disagree, and
+  // conclude that the wall clock has jumped. So pass it a cluster time that has moved exactly as far as the wall clock.
   const before = state.recordTime;
   const passed = advance(before, wallMs, before === null ? 0 : before.clusterMs + wallMs - before.wallMs);
   const time = { ...passed, clusterMs: state.clusterMs };
@@ -37,8 +39,8 @@ function addEarlier(
   const shiftMs = present.ownSinceRecordedMs - wallOf(present, present.ownSinceRecordedMs);
   const recordedOf = (savedRecordedMs: number) => wallOf(savedTime, savedRecordedMs) + shiftMs;
   const sinceRecordedMs = recordedOf(savedTime.sinceRecordedMs);
-  const endMs = Math.min(recordedOf(savedTime.nowRecordedMs), present.ownSinceRecordedMs);
-  if (sinceRecordedMs >= endMs) return;
+  const endRecordedMs = Math.min(recordedOf(savedTime.nowRecordedMs), present.ownSinceRecordedMs);
+  if (sinceRecordedMs >= endRecordedMs) return;
   const time = { ...present, sinceRecordedMs: Math.min(present.sinceRecordedMs, sinceRecordedMs) };
   state.recordTime = time;
   for (const kind of subjectKinds) {
@@ -50,8 +52,9 @@ function addEarlier(
         statusNow(row) === 'absent' ? recordedOf(row.recent.at(-1)![0]) : time.nowRecordedMs;
       const own = trackOf(tracks, name) ?? emptyTrack(removedRecordedMs);
       const missed = row.missed && ([recordedOf(row.missed[0]), recordedOf(row.missed[1])] as const);
-      const untilMs = Math.min(endMs, own.recent[0]![0]);
-      // The usual case must not unpack a year of every node in one command.
+      const untilMs = Math.min(endRecordedMs, own.recent[0]![0]);
+      // In the usual case, reuse the snapshot's packed history as it is. Unpacking a year of history for every node
+      // would take too long for one command.
       const isPastTaken =
         savedTime.aheadMs === 0 && shiftMs === 0 && own.past === null && row.recent[0]![0] < untilMs;
       const earlier = wallPeriods(isPastTaken ? { ...row, past: null } : row, savedTime).map((period) => ({
@@ -66,22 +69,28 @@ function addEarlier(
   }
 }
 
-/** The past of `own`, with the time before `endMs` from `earlier`. */
-function withEarlier(own: Track, earlier: readonly Period[], endMs: number): Period[] {
+/**
+ * Returns the older periods of this cluster's uptime history (`own`), with everything before `endRecordedMs` replaced by the
+ * snapshot's periods (`earlier`).
+ */
+function withEarlier(own: Track, earlier: readonly Period[], endRecordedMs: number): Period[] {
   const [recentRecordedMs] = own.recent[0]!;
   const taken = earlier
-    .filter(({ fromMs }) => fromMs < endMs)
-    .map((period) => clipped(period, period.fromMs, Math.min(period.untilMs, endMs)));
+    .filter(({ fromMs }) => fromMs < endRecordedMs)
+    .map((period) => clipped(period, period.fromMs, Math.min(period.untilMs, endRecordedMs)));
   const kept = pastPeriods(own.past, recentRecordedMs)
-    .filter(({ untilMs }) => untilMs > endMs)
-    .map((period) => clipped(period, Math.max(period.fromMs, endMs), period.untilMs));
+    .filter(({ untilMs }) => untilMs > endRecordedMs)
+    .map((period) => clipped(period, Math.max(period.fromMs, endRecordedMs), period.untilMs));
   if (taken.length === 0) return pastPeriods(own.past, recentRecordedMs);
   const status = taken.at(-1)!.status === 'absent' ? 'absent' : 'unknown';
-  const between = { fromMs: endMs, untilMs: kept[0]?.fromMs ?? recentRecordedMs, status } as const;
+  const between = { fromMs: endRecordedMs, untilMs: kept[0]?.fromMs ?? recentRecordedMs, status } as const;
   return joined([...taken, between, ...kept]);
 }
 
-/** Of a part of a `flapping` period, nothing is known. */
+/**
+ * Cuts a period to the given span. A partial `flapping` period becomes `unknown`, because only the totals of the whole
+ * period are stored.
+ */
 function clipped(period: Period, fromMs: number, untilMs: number): Period {
   if (fromMs === period.fromMs && untilMs === period.untilMs) return period;
   return { fromMs, untilMs, status: period.status === 'flapping' ? 'unknown' : period.status };
