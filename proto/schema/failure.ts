@@ -59,7 +59,7 @@ export const failureEvidence = z.object({
   Reason: z
     .enum(['timeout', 'refused', 'error', 'replaced', 'unknown'])
     .describe(
-      '`timeout`: the host did not answer. `refused`: the host answered, but the port of the agent was closed. `error`: the agent announced that it exits with an error. `replaced`: another agent took the node name. `unknown`: no details were recorded.',
+      '`timeout`: the agent did not answer in time. `refused`: the host answered, but the port of the agent was closed. `error`: the agent announced that it exits with an error. `replaced`: another agent took the node name. `unknown`: no details were recorded.',
     ),
   Detail: z
     .string()

@@ -298,7 +298,7 @@ notify: {page_url: "${pageUrl}", receivers: [{name: ops, type: exec, args: [tee,
   test('says why a host was gone, above its last failure and in its events', async () => {
     await web.process.kill();
     await page.goto(`${server.url}/ui/nodes/web`);
-    await page.getByText('The agent has stopped: ').first().waitFor();
+    await page.locator('.story.bad').waitFor();
     web.restart();
     const sentence = /Gone for .*: the agent crashed or was killed/;
     await page.locator('.story').getByText(sentence).waitFor();

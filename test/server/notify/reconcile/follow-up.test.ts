@@ -184,7 +184,7 @@ test('the notification of a check of a node names the services that fail because
 
 test('the recovery of a host says why it was gone, alone and in a group, and claims nothing without a reason', () => {
   const recoveryText = (reasons: Record<string, AbsenceEvidence>) => {
-    const run = new Scenario();
+    const run = new Scenario({ receiver: 'ops', group: 'datacenter' });
     const nodes = Object.keys(reasons);
     for (const node of nodes) run.check('up', {}, node);
     for (const node of nodes)
@@ -205,6 +205,5 @@ test('the recovery of a host says why it was gone, alone and in a group, and cla
   const sentence = 'Gone for 3 min: the host lost power or crashed, and has booted again.';
   expect(recoveryText({ a: crashed })).toContain(`\n${sentence}`);
   expect(recoveryText({ a: { AbsentMs: 185_000 } })).toMatch(/UTC[^\n]*\nBefore: s1 got no answer[^\n]*$/);
-  const group = Object.fromEntries([...'abcdefgh'].map((node) => [node, crashed]));
-  expect(recoveryText(group)).toContain(`- node b: ${sentence}`);
+  expect(recoveryText({ a: crashed, b: crashed })).toContain(`- node b: ${sentence}`);
 });
