@@ -30,7 +30,7 @@ export class Truth {
   sample(): void {
     const { hosts, network, receivers } = this.#system;
     const { rules } = network.firewall;
-    let state = `${receivers.changes}`;
+    let state = `${receivers.changes} ${this.#system.tcp.blocked.size}`;
     for (const { up, host, history } of hosts)
       state += ` ${up && host.running} ${host.starts} ${host.disk.isFull} ${history.changes}`;
     if (state !== this.#sampled.state || rules !== this.#sampled.rules) {
@@ -44,7 +44,8 @@ export class Truth {
     const { hosts, servers, clock } = this.#system;
     const quorum = this.#undisturbedQuorum();
     const isDisturbed =
-      this.#system.network.firewall.rules.length > 0 || hosts.some(({ host }) => host.disk.isFull);
+      this.#system.network.firewall.rules.length + this.#system.tcp.blocked.size > 0 ||
+      hosts.some(({ host }) => host.disk.isFull);
     const connected = new Set(quorum);
     // Even a link in one direction carries the refutation of a suspicion.
     for (const near of connected)
