@@ -146,13 +146,20 @@ export class NodeHistory {
       // The servers see one failure, from the start of the cut on, whatever the host does meanwhile.
       const isCutOff = this.cutOff.overlaps(fromMs - verdictMs, fromMs + 1_000);
       if (isCutOff && isAbsentDuring(events, absence)) continue;
-      if (untilMs <= joinedMs || Math.min(untilMs, nowMs) - fromMs < loggedFromMs(absence)) continue;
+      if (untilMs <= joinedMs || Math.min(untilMs, nowMs) - fromMs < this.#loggedFromMs(absence)) continue;
       // A short return may be missing too. The event log then has two absences as one.
       const before = this.absences[this.absences.indexOf(absence) - 1];
       if (before !== undefined && !missing.has(before) && fromMs - before.untilMs < detectedMs.left) continue;
       return `${this.name} ${kind} at ${(fromMs / 1_000).toFixed(3)} s, and the event log does not have it`;
     }
     return '';
+  }
+
+  /** The length from which an absence must be in the event log. Only the agent can report a short absence, and only while it runs. */
+  #loggedFromMs({ kind, cause, hasBooted }: Absence): number {
+    if (this.absences.at(-1)!.untilMs === Number.POSITIVE_INFINITY) return detectedMs[kind];
+    if (hasBooted) return 0;
+    return cause === 'kill' ? killedMs : detectedMs[kind];
   }
 
   #compareResults(events: readonly HealthEvent[]): string {
@@ -194,13 +201,6 @@ export class NodeHistory {
 function endsWith({ untilMs }: Absence, exit: HealthEvent, events: readonly HealthEvent[]): boolean {
   const next = events.find(({ Offset }) => Offset === exit.Offset + 1);
   return next?.Cause === 'late' && Math.abs(timesOf(next)[1]! - untilMs) < 1_000;
-}
-
-/** The length from which an absence must be in the event log. */
-function loggedFromMs({ kind, cause, hasBooted, untilMs }: Absence): number {
-  if (untilMs === Number.POSITIVE_INFINITY) return detectedMs[kind];
-  if (hasBooted) return 0;
-  return cause === 'kill' ? killedMs : detectedMs[kind];
 }
 
 /** Whether the log has the node as absent at some time of this period, or because of it. */
