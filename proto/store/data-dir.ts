@@ -22,7 +22,7 @@ import { verifiedContent, withChecksum, wrongChecksumText } from './json-checksu
  * Version of the data directory's layout. Increase it when older versions of rollcall cannot read the directory any
  * more.
  */
-export const layoutFormat = 2;
+export const layoutFormat = 3;
 
 /** The content of `meta.json`. Unknown keys, which a newer version may have added, are preserved. */
 export interface Meta {

@@ -84,7 +84,7 @@ export const lockMutants: readonly Mutant[] = [
     bug: 'a leader acknowledges a renewal without confirming that it is still the leader',
     locks: 'session expiry',
     file: 'server/rpc/methods/sessions.ts',
-    from: '// It must not wait behind large reads.',
+    from: '// A renewal must not wait behind large reads, or the session could expire.',
     to: 'readBarrier: undefined,',
   },
   {
