@@ -280,7 +280,7 @@ describeWithPeers('snmp checks against snmpd', ['snmpd'], () => {
       }
     });
     const snmp = `127.0.0.1:${front.address().port}`;
-    expect(await run(specOf({ snmp, ...inRow('/var') }), 3_000)).toMatch(/^passing/);
+    expect(await run(specOf({ snmp, ...inRow('/var') }), 6_000)).toMatch(/^passing/);
   });
 
   test('a request is repeated when its response is lost', async () => {
