@@ -37,9 +37,10 @@ export interface RunHistoryOptions {
   readonly previousKill: ProcessKill | null;
 }
 
-interface Gap extends Omit<RunGap, 'fromAgoMs' | 'untilAgoMs' | 'ranForMs'> {
-  readonly fromMs: number;
-  readonly untilMs: number;
+interface Gap extends Omit<RunGap, 'fromAgoMs' | 'untilAgoMs' | 'ranForMs' | 'isStartKnown'> {
+  fromMs: number;
+  untilMs: number;
+  isStartKnown: boolean;
   /** True until a leader has accepted the gap. Always false for a gap that is too short to report. */
   isUnsent: boolean;
 }
@@ -56,6 +57,13 @@ const pauseMsMin = 2_000;
 /** How long after its end a gap is reported. By then the leader has logged the absence if the leader noticed the absence itself. */
 const reportDelayMs = 10_000;
 const gapsMax = 32;
+/**
+ * A host without a battery for its clock boots with the time at which it went off, until NTP steps the clock forward. For this long after
+ * the start of the agent, such a step is added to the time that the host was off.
+ */
+const clockSetMs = 120_000;
+/** Smaller differences between the wall clock and the monotonic clock are drift, not a step. */
+const stepMsMin = 1_000;
 
 export class RunHistory {
   readonly #options: RunHistoryOptions;
@@ -65,6 +73,8 @@ export class RunHistory {
   /** `#gaps` has every gap since this time. */
   #recordedSinceMs: number;
   #ending: Promise<void> | null = null;
+  /** The gap before this run, if it could only be measured with the wall clock, and the last save of the previous run. */
+  #bootGap: { readonly gap: Gap; readonly fromWallMs: number; readonly isOutdated: boolean } | null = null;
 
   /** Begins a run. Create the history when gossip has started, because other members can reach the agent from then on. */
   constructor(options: RunHistoryOptions) {
@@ -99,6 +109,7 @@ export class RunHistory {
   }
 
   report(): RunReport {
+    this.#followClockStep();
     const recordedForMs = Math.round(this.#options.clock.nowMs() - this.#recordedSinceMs);
     return { recordedForMs, gaps: this.#gaps.map((gap) => this.#withAges(gap)) };
   }
@@ -129,7 +140,7 @@ export class RunHistory {
       }));
     const state = run.end === 'left' ? 'left' : 'failed';
     const reason = isOutdated || hasBooted === null ? null : reasonOf(run.end, hasBooted);
-    this.#add({
+    const gap: Gap = {
       fromMs,
       untilMs: nowMs,
       state,
@@ -137,7 +148,25 @@ export class RunHistory {
       kill: reason === 'agent_killed' ? previousKill : null,
       isStartKnown: !isOutdated && elapsedMs >= 0,
       isUnsent: hasBooted === true || elapsedMs >= reportedMsMin[state],
-    });
+    };
+    this.#add(gap);
+    if (hasBooted === true) this.#bootGap = { gap, fromWallMs: run.savedWallMs, isOutdated };
+  }
+
+  /** Moves the start of the gap before this run, and all earlier gaps, back by a forward step of the wall clock; see `clockSetMs`. */
+  #followClockStep(): void {
+    if (this.#bootGap === null) return;
+    const { clock } = this.#options;
+    const { gap, fromWallMs, isOutdated } = this.#bootGap;
+    const stepMs = clock.wallMs() - fromWallMs - (clock.nowMs() - gap.fromMs);
+    if (clock.nowMs() - gap.untilMs > clockSetMs || stepMs < stepMsMin) return;
+    for (const earlier of this.#gaps.slice(0, Math.max(0, this.#gaps.indexOf(gap)))) {
+      earlier.fromMs -= stepMs;
+      earlier.untilMs -= stepMs;
+    }
+    if (this.#recordedSinceMs <= gap.fromMs) this.#recordedSinceMs -= stepMs;
+    gap.fromMs -= stepMs;
+    gap.isStartKnown = !isOutdated;
   }
 
   #add(gap: Gap): void {
@@ -163,6 +192,7 @@ export class RunHistory {
 
   #save(end: RunEnd | null): Promise<void> {
     const { clock, file, node, nodeId, bootId } = this.#options;
+    this.#followClockStep();
     return file.save({
       node,
       nodeId,
@@ -183,6 +213,7 @@ export class RunHistory {
     if (due.length === 0) return;
     // A call may wait for a leader for seconds, and the ages in the call would then be too small. So another call waits first.
     await rpc.call('leader.time', {});
+    this.#followClockStep();
     await rpc.call('liveness.reportGaps', { node, nodeId, gaps: due.map((gap) => this.#withAges(gap)) });
     for (const gap of due) gap.isUnsent = false;
   }

@@ -5,8 +5,8 @@
  * Each leave is an empty file whose name holds the data. A full disk is a common reason why servers restart without having logged a
  * leave, and an empty file needs no free space. Disk errors are ignored: the leave is then only known until the restart.
  */
+import querystring from 'node:querystring';
 import type { Disk } from '../../proto/host.ts';
-import { tryParseJson } from '../../proto/text/try-parse-json.ts';
 import { isIntegerIn, isStringOfLength } from '../../proto/type-guards.ts';
 
 export interface SeenLeave {
@@ -66,16 +66,22 @@ export class SeenLeaves {
   }
 
   #pathOf({ node, nodeId, incarnation, leftWallMs }: SeenLeave): string {
-    const data = JSON.stringify([node, nodeId, incarnation, Math.round(leftWallMs)]);
-    return `${this.#folder}/${prefix}${Buffer.from(data).toString('base64url')}`;
+    // A file name has at most 255 bytes, and a node name up to 128 characters.
+    const fields = [node, nodeId, incarnation, Math.round(leftWallMs)].map((field) =>
+      querystring.escape(String(field)),
+    );
+    return `${this.#folder}/${prefix}${fields.join(',')}`;
   }
 }
 
 /** Empty for the name of any other file. */
 function parseName(name: string): SeenLeave[] {
-  const data = name.startsWith(prefix) && tryParseJson(Buffer.from(name.slice(prefix.length), 'base64url'));
-  if (!Array.isArray(data)) return [];
-  const [node, nodeId, incarnation, leftWallMs] = data;
+  if (!name.startsWith(prefix)) return [];
+  const [node, nodeId, ...numbers] = name
+    .slice(prefix.length)
+    .split(',')
+    .map((field) => querystring.unescape(field));
+  const [incarnation, leftWallMs] = numbers.map(Number);
   if (!isStringOfLength(node, 1, 512) || !isStringOfLength(nodeId, 0, 512)) return [];
   if (!isIntegerIn(incarnation, 0) || !isIntegerIn(leftWallMs, 0)) return [];
   return [{ node, nodeId, incarnation, leftWallMs }];

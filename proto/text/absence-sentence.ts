@@ -11,7 +11,7 @@ const causes: Readonly<Record<AbsenceReason, string>> = {
   host_rebooted: 'the agent was stopped in order, and the host has rebooted',
   agent_killed: 'the agent crashed or was killed; the host did not reboot',
   agent_restarted: 'the agent was stopped and started again; the host did not reboot',
-  paused: 'the agent was paused, for example by SIGSTOP or a suspended host',
+  paused: 'the agent was paused, for example by SIGSTOP or a frozen container',
   // The clocks of a paused virtual machine stand still too, so its agent cannot notice the pause.
   unreachable: 'the agent kept running; the network failed, or the virtual machine was paused',
 };

@@ -11,7 +11,7 @@ import type { State } from '../fsm/state.ts';
 import { isReturnRecorded } from '../fsm/tables/node-exits.ts';
 import { wallMsOf } from './observation.ts';
 
-type Log = Pick<State, 'catalog' | 'nodeExits' | 'leaderless'>;
+type Log = Pick<State, 'catalog' | 'nodeExits' | 'leaderless' | 'servers'>;
 
 /**
  * A leader logs a host that is gone within this time. If an agent says that it was gone for 3 days in which leaders logged nothing, then
@@ -45,16 +45,30 @@ export function explainReturn(
   }
   // The gap in which the node went away. More gaps follow if the agent ran only briefly, and no leader saw it run.
   const first = overlapping.findLast(({ fromAgoMs }) => fromAgoMs + transitMs >= exitAgoMs);
-  if (first === undefined || !isStartCredible(log, first, absence.goneWallMs, wallMs)) return null;
+  if (first === undefined || !isStartCredible(log, node, first, absence.goneWallMs, wallMs)) return null;
   if (absence.state === 'left' && first.state !== 'left') return null;
-  const ranUnseenMs = overlapping
-    .slice(overlapping.indexOf(first))
+  const merged = overlapping.slice(overlapping.indexOf(first));
+  const ranUnseenMs = merged
     .map(({ untilAgoMs, ranForMs }) =>
       timeWithLeaderMs(log, wallMs - untilAgoMs, wallMs - untilAgoMs + ranForMs),
     )
     .reduce((sum, each) => sum + each);
   if (ranUnseenMs > returnMs) return null;
-  return evidenceOf({ ...first, untilAgoMs: overlapping.at(-1)!.untilAgoMs });
+  const whole = { ...first, untilAgoMs: merged.at(-1)!.untilAgoMs };
+  return evidenceOf(
+    merged.some((gap) => contradicts(gap, first)) ? { ...whole, reason: null, kill: null } : whole,
+  );
+}
+
+/**
+ * Whether a later gap makes the reason of the first gap untrue for the whole absence. For example, an agent is killed, runs for a second,
+ * and then its host is off for three hours.
+ */
+function contradicts(later: RunGap, first: RunGap): boolean {
+  const hasBooted = ({ reason }: RunGap) => reason === 'host_crashed' || reason === 'host_rebooted';
+  const lengthMs = ({ fromAgoMs, untilAgoMs }: RunGap) => fromAgoMs - untilAgoMs;
+  if (later.reason === first.reason) return false;
+  return lengthMs(later) > lengthMs(first) || (hasBooted(later) && !hasBooted(first));
 }
 
 /** The command that adds a gap of an alive node to the event log. Returns null if the log already has the gap, or should not have it. */
@@ -67,9 +81,10 @@ export function absenceCommand(log: Log, row: NodeRow, gap: RunGap, wallMs: numb
   if (isReturnRecorded(log, node, returnedWallMs, slackMs) || isBeforeJoin(log, node, returnedWallMs))
     return null;
   const command = { kind: 'node.absence', v: 1, node, nodeId, state: gap.state, returnedWallMs } as const;
-  if (isStartCredible(log, gap, returnedWallMs, wallMs))
+  if (isStartCredible(log, node, gap, returnedWallMs, wallMs))
     return { ...command, goneWallMs, evidence: { ...evidenceOf(gap) } };
-  // Without a start, the gap may have been a quick restart. It is logged only if there was no leader that could have noticed more.
+  // The start time of the gap is unknown, so the gap may have been a quick restart. A leader would have noticed a long absence, so the
+  // gap is logged only if there was no leader shortly before its end.
   const wasLeaderless = log.leaderless.some(
     ([fromWallMs, untilWallMs]) => fromWallMs <= returnedWallMs && untilWallMs >= returnedWallMs - noticedMs,
   );
@@ -86,9 +101,15 @@ function evidenceOf({ reason, kill, fromAgoMs, untilAgoMs }: RunGap): AbsenceEvi
 }
 
 /** Whether the gap can have begun when the agent says, although the log has the node as alive until `aliveUntilWallMs`. */
-function isStartCredible(log: Log, gap: RunGap, aliveUntilWallMs: number, wallMs: number): boolean {
-  // A pause is measured within one process. And a single server remains the leader during its own pause, however long.
-  if (gap.reason === 'paused') return true;
+function isStartCredible(
+  log: Log,
+  node: string,
+  gap: RunGap,
+  aliveUntilWallMs: number,
+  wallMs: number,
+): boolean {
+  // A single server remains the leader during its own pause, however long, so no leader could have logged that pause.
+  if (gap.reason === 'paused' && log.servers.has(log.catalog.node(node)?.id ?? '')) return true;
   return gap.isStartKnown && timeWithLeaderMs(log, wallMs - gap.fromAgoMs, aliveUntilWallMs) <= noticedMs;
 }
 

@@ -276,7 +276,7 @@ export class Liveness {
     const isReturn = decided.kind === 'node.alive' && state().nodeExits.get(node)?.current != null;
     const command = isReturn ? await this.#withReason(decided, watch) : decided;
     if (command === null || this.#signal.aborted) {
-      // The rules decide again before the next attempt, because the node may be gone by then.
+      // The rules decide again before the leader asks the agent once more why it was gone, because the node may be gone by then.
       await sleep(clock, reasonRetryMs, this.#signal);
       watch.isWriting = false;
       return this.#consider(node);

@@ -47,7 +47,15 @@ const runGap = z
     /** Why the agent did not run; null if the agent cannot be sure. */
     reason: z.enum(absenceReasons).exclude(['unreachable']).nullable(),
     /** How the previous process was killed; null unless the service manager has told the agent. */
-    kill: z.object({ signal: z.string().max(32), outOfMemory: z.boolean() }).nullable(),
+    kill: z
+      .object({
+        signal: z
+          .string()
+          .max(32)
+          .regex(/^SIG[A-Z0-9+-]+$/),
+        outOfMemory: z.boolean(),
+      })
+      .nullable(),
     /** False if the gap may have begun at any time after `fromAgoMs`, because the agent could not write to its disk. */
     isStartKnown: z.boolean(),
   })

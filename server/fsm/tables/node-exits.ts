@@ -68,9 +68,10 @@ export const nodeExitsTable = defineTable({
   },
 });
 
-/** A reported time can be too late by this, because the report has taken time. */
+/** The time that an agent reports for its return can be too late by this much, because the report takes time to reach the leader. */
 const transitMs = 3_000;
-const pastMax = 16;
+/** Number of ended absences that are remembered for each node. An agent remembers as many of its own gaps. */
+const pastMax = 32;
 
 function withReturn(exit: NodeExit, returnedWallMs: number): NodeExit {
   const absence = { goneWallMs: exit.current!.goneWallMs, returnedWallMs };
@@ -80,7 +81,7 @@ function withReturn(exit: NodeExit, returnedWallMs: number): NodeExit {
 /**
  * Whether the event log has the node as absent at the moment at which its agent began to run again. The start of an absence is not
  * compared, because the agent and the leader can date the start very differently. An absence that was logged up to
- * `slackMs` after that moment counts too.
+ * `slackMs` after that moment counts too. So does a moment that is older than all absences of a full list, which may have had it.
  */
 export function isReturnRecorded(
   { nodeExits }: NodeExitsState,
@@ -88,7 +89,9 @@ export function isReturnRecorded(
   wallMs: number,
   slackMs = 500,
 ): boolean {
-  return (nodeExits.get(node)?.past ?? []).some(
+  const past = nodeExits.get(node)?.past ?? [];
+  if (past.length >= pastMax && past.every(({ goneWallMs }) => wallMs < goneWallMs)) return true;
+  return past.some(
     ({ goneWallMs, returnedWallMs }) =>
       goneWallMs - slackMs <= wallMs && wallMs <= returnedWallMs + transitMs,
   );

@@ -122,3 +122,15 @@ test.each([{ node: 'renamed' }, { nodeId: 'copy' }])(
     expect((await start(other)).report()).toEqual({ recordedForMs: 22_000, gaps: [] });
   },
 );
+
+test('a host that boots with an old time reports its whole absence once NTP has set the clock', async () => {
+  const offMs = 3 * 3_600_000;
+  await start();
+  await stayDown(offMs);
+  hasLeader = false;
+  await start({ bootId: 'second' }, 20_000 - offMs);
+  process.wallAheadMs = 0;
+  hasLeader = true;
+  await clock.settleFor(10_000);
+  expect(sent.map(summaryOf)).toEqual([`failed host_crashed ${offMs + 2_000}`]);
+});

@@ -112,6 +112,32 @@ test.each<[string, RunGap[], object | null]>([
   expect(explain(gaps)).toEqual(expected && expect.objectContaining(expected));
 });
 
+test('a kill does not explain an absence in which the host also lost power', () => {
+  harness.failed('web');
+  harness.wallMs += hourMs;
+  const gaps = [
+    gapOf(hourMs + 9_000, hourMs - 5_000, { ...killed, ranForMs: 1_000 }),
+    gapOf(hourMs - 6_000, 0),
+  ];
+  expect(explain(gaps)).toEqual({ AbsentMs: hourMs + 9_000 });
+});
+
+test('a client agent cannot rewrite its uptime with a pause that leaders would have noticed', () => {
+  expect(report(gapOf(20 * hourMs, 10_000, { reason: 'paused' }))).toEqual([]);
+});
+
+test('after a long crash loop, the absences that the servers no longer remember are not logged again', () => {
+  const firstReturnWallMs = harness.wallMs + 30_000;
+  for (let round = 0; round < 40; round++) {
+    harness.failed('web');
+    harness.wallMs += 30_000;
+    harness.alive('web');
+    harness.wallMs += 4_000;
+  }
+  const untilAgoMs = harness.wallMs - firstReturnWallMs;
+  expect(report(gapOf(untilAgoMs + 30_000, untilAgoMs, { ...killed, ranForMs: 4_000 }))).toEqual([]);
+});
+
 test('an agent that has lost its record does not blame the network', () => {
   harness.failed('web');
   harness.wallMs += hourMs;
