@@ -197,8 +197,51 @@ export interface RunningProcess extends ProcessFacts {
   readonly folder: string | null;
 }
 
+/** A file system that is mounted on this host. */
+export interface HostMount {
+  /** The mount point, such as `/data`. */
+  readonly path: string;
+  /** The type of the file system, such as `ext4`, `nfs4` or `fuse.sshfs`. */
+  readonly type: string;
+  /** What is mounted, such as `/dev/sdb1` or `nas:/export`. */
+  readonly source: string;
+  /** Device number as `MAJOR:MINOR`. All mounts of one file system share it. */
+  readonly device: string;
+  /** The folder of the file system that is mounted. It is `/`, except for bind mounts and Btrfs subvolumes. */
+  readonly root: string;
+  /** Whether the host cannot write to this mount. A mount that is read-only only in the agent's sandbox does not count. */
+  readonly isReadOnly: boolean;
+  /** Whether the file system is read-only although the mount is not. The kernel does that after a disk error. */
+  readonly isReadOnlyAfterError: boolean;
+}
+
+/** A line of /etc/fstab. */
+export interface FstabEntry {
+  /** The mount point, without a slash at its end. */
+  readonly path: string;
+  readonly type: string;
+  /** What is to be mounted, such as `UUID=…` or `nas:/export`. */
+  readonly source: string;
+  /** The mount options, such as `ro` and `noauto`. */
+  readonly options: readonly string[];
+}
+
+/** What is mounted on this host, and what should be. */
+export interface MountTable {
+  /** One entry for each mount point. A mount that is covered by another mount at the same path is left out. */
+  readonly mounts: readonly HostMount[];
+  /** The lines of /etc/fstab that have a mount point, which excludes swap. Lines with `noauto` are included. */
+  readonly fstab: readonly FstabEntry[];
+}
+
 /** Facts about this host. Failures reject with a Node.js error that has a `code`. */
 export interface HostFacts {
+  /**
+   * Lists the mounts as the host sees them, even if the agent runs in the sandbox of a systemd service. It does not
+   * access the mounted file systems, so it also returns while one of them hangs. Both lists are empty on systems
+   * without /proc and /etc/fstab.
+   */
+  mounts(): Promise<MountTable>;
   /**
    * Returns the space and inodes of the file system that holds the path. Concurrent calls for the same path share one
    * result.

@@ -7,7 +7,7 @@ import { pipeline } from 'node:stream/promises';
 import type { FileFacts, HostFacts } from '../../proto/check-host.ts';
 import { sharePending } from '../../proto/share-pending.ts';
 import { unlessOutOfFiles } from '../open-file-limits.ts';
-import { hostMountProblem } from './mounts.ts';
+import { hostMountProblem, hostMounts } from './mounts.ts';
 import type { HostProcesses } from './process/processes.ts';
 
 /**
@@ -17,6 +17,7 @@ const firstLineBytesMax = 256;
 
 export function hostFacts(processes: Pick<HostProcesses, 'list'>): HostFacts {
   return {
+    mounts: hostMounts,
     disk: sharePending(disk),
     memory,
     load: () => ({

@@ -3,6 +3,8 @@
  * mount (fstab(5)).
  */
 import { readFile } from 'node:fs/promises';
+import { posix } from 'node:path';
+import type { FstabEntry, HostMount, MountTable } from '../../proto/check-host.ts';
 import { unlessOutOfFiles } from '../open-file-limits.ts';
 
 export interface Mount {
@@ -14,6 +16,7 @@ export interface Mount {
   /** Options of this mount, such as `rw`. */
   readonly options: readonly string[];
   readonly type: string;
+  readonly source: string;
   /** Options of the file system itself, which all of its mounts share. */
   readonly fileSystemOptions: readonly string[];
 }
@@ -26,13 +29,14 @@ export function parseMountinfo(text: string): Mount[] {
     const [mount = '', fileSystem] = line.split(' - ');
     if (fileSystem === undefined) return [];
     const [, , device = '', root = '', mountPoint = '', options = ''] = mount.split(' ');
-    const [type = '', , fileSystemOptions = ''] = fileSystem.split(' ');
+    const [type = '', source = '', fileSystemOptions = ''] = fileSystem.split(' ');
     return {
       device,
       root: decodeOctal(root),
       mountPoint: decodeOctal(mountPoint),
       options: options.split(','),
       type,
+      source: decodeOctal(source),
       fileSystemOptions: fileSystemOptions.split(','),
     };
   });
@@ -77,6 +81,49 @@ export function mountProblem(
   return entry?.mountPoint === mount.mountPoint && !entry.options.includes('ro')
     ? 'the file system is mounted read-only, but /etc/fstab says read-write'
     : null;
+}
+
+/** Reads the mounts and /etc/fstab of this host. */
+export async function hostMounts(): Promise<MountTable> {
+  const [mountinfo, fstab, initMountinfo] = await Promise.all(
+    ['/proc/self/mountinfo', '/etc/fstab', '/proc/1/mountinfo'].map((file) =>
+      readFile(file, 'utf8').catch(unlessOutOfFiles('')),
+    ),
+  );
+  const mounts = parseMountinfo(initMountinfo || mountinfo!).map(toHostMount);
+  return {
+    mounts: [...new Map(mounts.map((mount) => [mount.path, mount])).values()],
+    fstab: parseFstab(fstab!),
+  };
+}
+
+function toHostMount({
+  mountPoint,
+  type,
+  source,
+  device,
+  root,
+  options,
+  fileSystemOptions,
+}: Mount): HostMount {
+  const refusesWrites = fileSystemOptions.some((option) => option === 'ro' || option === 'emergency_ro');
+  return {
+    path: mountPoint,
+    type,
+    source,
+    device,
+    root,
+    isReadOnly: refusesWrites || options.includes('ro'),
+    isReadOnlyAfterError: refusesWrites && options.includes('rw') && !readOnlyTypes.test(type),
+  };
+}
+
+function parseFstab(text: string): FstabEntry[] {
+  return text.split('\n').flatMap((line) => {
+    const [source = '', path = '', type = '', options = ''] = line.trim().split(/\s+/).map(decodeOctal);
+    if (source.startsWith('#') || !path.startsWith('/') || type === 'swap') return [];
+    return { path: posix.resolve(path), type, source, options: options.split(',') };
+  });
 }
 
 /** Runs `mountProblem` with this host's mountinfo and fstab. Returns null on systems that lack these files. */
