@@ -24,6 +24,7 @@ const longRounds = [
   'lock',
   'documents',
   'enrollment',
+  'hanging-mounts',
   'raft/kill-loop',
   'notifications',
   'packages/clean-builds',

@@ -1,5 +1,6 @@
 /** Runs one check by its schedule, and never twice at the same time. */
 
+import type { CheckMemory } from '../proto/check-host.ts';
 import type { Clock, Timer } from '../proto/host.ts';
 import { LightAbortController } from '../proto/light-abort.ts';
 import type { CheckDefinition } from '../proto/schema/definitions.ts';
@@ -21,6 +22,7 @@ export interface RunLoopOptions {
   readonly checkTypes: CheckTypes;
   readonly limiter: ConcurrencyLimiter;
   readonly timers: SharedTimers;
+  readonly memory: CheckMemory;
   outputBytesMax(): number;
   /** Called with the result of each run. Returns the check's new state, which determines when the next run starts. */
   onResult(report: RunReport): CheckState;
@@ -104,7 +106,8 @@ export class RunLoop {
   }
 
   async #execute(run: Run, scheduledAtMs: number): Promise<CheckResult | null> {
-    const { definition, schedule, clock, checkTypes, limiter, outputBytesMax, onResult } = this.#options;
+    const { definition, schedule, clock, checkTypes, limiter, memory, outputBytesMax, onResult } =
+      this.#options;
     const { signal } = run.abort;
     const runClass = checkTypes.classOf(definition.spec.type);
     let release = limiter.tryAcquire(runClass);
@@ -112,12 +115,16 @@ export class RunLoop {
       this.#options.onWaiting(scheduledAtMs);
       release = await limiter.acquire(runClass, signal);
     }
+    const freeSlot = () => {
+      release?.();
+      release = null;
+    };
     run.hasStarted = true;
     const startedAtMs = clock.nowMs();
     const result = signal.aborted
       ? null
-      : await runOnce(this.#options, definition, outputBytesMax(), run.abort);
-    release();
+      : await runOnce(this.#options, definition, outputBytesMax(), run.abort, { memory, freeSlot });
+    freeSlot();
     this.#run = null;
     if (result === null || this.#stopped) return null;
     const durationMs = clock.nowMs() - startedAtMs;

@@ -21,6 +21,7 @@ export function runOnce(
   { id, spec, timeoutMs }: CheckDefinition,
   outputBytesMax: number,
   abort: LightAbortController,
+  { memory, freeSlot }: Pick<RunContext, 'memory' | 'freeSlot'> = {},
 ): Promise<CheckResult> {
   return new Promise((resolve) => {
     const overtime = afterRunning(host.clock, timeoutMs + overtimeMs, () => {
@@ -36,7 +37,7 @@ export function runOnce(
       abortTimer?.cancel();
       resolve(result);
     };
-    const context = { checkId: id, timeoutMs, outputBytesMax, signal: abort.signal };
+    const context = { checkId: id, timeoutMs, outputBytesMax, signal: abort.signal, memory, freeSlot };
     void run(host.checkTypes, spec, context).then(finish);
   });
 }

@@ -12,7 +12,7 @@ import type { CheckResult, CheckTypes } from './types/check-type.ts';
 
 /**
  * Default limits for concurrent check runs. The `host` class (disk, memory …) has a low limit, because these checks use
- * Node's small thread pool.
+ * Node's small thread pool. A run that waits for a file system that hangs gives up its slot (`RunContext.freeSlot`).
  */
 export const defaultConcurrencyLimits: ConcurrencyLimits = {
   runsMax: 300,

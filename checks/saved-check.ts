@@ -12,6 +12,8 @@ export interface CheckRecord extends Omit<CheckState, 'resultAtMs' | 'changedAtM
 export interface SavedCheck extends CheckRecord {
   readonly id: string;
   readonly fingerprint: string;
+  /** The entries of the check's `CheckMemory`. Missing if there are none. */
+  readonly memory?: ReadonlyArray<readonly [key: string, value: unknown]>;
 }
 
 export function recordOf(state: CheckState, nowMs: number): CheckRecord {
@@ -25,7 +27,7 @@ export function recordOf(state: CheckState, nowMs: number): CheckRecord {
  * next result, but its counts of successes and failures start over.
  */
 export function restoreState(
-  { id, fingerprint, statusForMs, ...record }: SavedCheck,
+  { id, fingerprint, memory, statusForMs, ...record }: SavedCheck,
   isSameDefinition: boolean,
   { nowMs, wallMs }: Now,
 ): CheckState {

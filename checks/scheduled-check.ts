@@ -3,6 +3,7 @@
  * this node, have no loop; their status is set with `setStatus`.
  */
 
+import type { CheckMemory } from '../proto/check-host.ts';
 import type { Clock, Timer } from '../proto/host.ts';
 import { afterRunning } from '../proto/running-time.ts';
 import type { CheckDefinition } from '../proto/schema/definitions.ts';
@@ -56,6 +57,7 @@ export class ScheduledCheck {
   readonly #host: ScheduledCheckHost;
   readonly #schedule: CheckSchedule;
   readonly #loop: RunLoop | null;
+  readonly #memory: CheckMemory = new Map();
   #state: CheckState;
   #restored = false;
   /** Whether the check was restored after an agent restart and has not passed since. */
@@ -89,6 +91,7 @@ export class ScheduledCheck {
           checkTypes: host.checkTypes,
           limiter: host.limiter,
           timers: host.timers,
+          memory: this.#memory,
           outputBytesMax: () => this.#outputBytesMax(),
           onResult: (report) => this.#onResult(report),
           onScheduled: () => this.#scheduleExpiry(),
@@ -98,6 +101,7 @@ export class ScheduledCheck {
 
   restore(saved: SavedCheck, afterRestart: boolean): void {
     this.#state = restoreState(saved, saved.fingerprint === this.fingerprint, this.#now());
+    for (const [key, value] of saved.memory ?? []) this.#memory.set(key, value);
     this.#isRestarting = afterRestart;
     this.#restored = afterRestart && saved.resultWallMs !== null;
   }
@@ -139,7 +143,8 @@ export class ScheduledCheck {
 
   save(): SavedCheck {
     const record = recordOf(this.#state, this.#now().nowMs);
-    return withKeys(record, { id: this.definition.id, fingerprint: this.fingerprint });
+    const saved = withKeys(record, { id: this.definition.id, fingerprint: this.fingerprint });
+    return this.#memory.size === 0 ? saved : withKeys(saved, { memory: [...this.#memory] });
   }
 
   #onResult(report: RunReport): CheckState {

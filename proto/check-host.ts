@@ -22,6 +22,17 @@ export class NetworkError extends Error {
   }
 }
 
+/** A file system has not responded by the time that the caller stopped waiting. */
+export class FileSystemHangError extends Error {
+  override readonly name = 'FileSystemHangError';
+  readonly code = 'ETIMEDOUT';
+
+  /** `mount` is the mount that hangs, if it is known. */
+  constructor(mount?: Pick<HostMount, 'path' | 'source'>) {
+    super(`the file system ${mount ? `at ${mount.path} (${mount.source}) ` : ''}did not respond`);
+  }
+}
+
 /** Describes the certificate that expires first in the chain of the checked server. */
 export interface CertificateFacts {
   readonly subject: string;
@@ -234,7 +245,16 @@ export interface MountTable {
   readonly fstab: readonly FstabEntry[];
 }
 
-/** Facts about this host. Failures reject with a Node.js error that has a `code`. */
+/**
+ * What a check remembers from its earlier runs. It survives restarts of the agent and changes of the definition, and ends
+ * when the check is removed. The values must be JSON, and the code that adds keys must limit their number.
+ */
+export type CheckMemory = Map<string, unknown>;
+
+/**
+ * Facts about this host. Failures reject with a Node.js error that has a `code`. The methods that take a path wait for
+ * its file system until `signal` fires, and then reject with a `FileSystemHangError`.
+ */
 export interface HostFacts {
   /**
    * Lists the mounts as the host sees them, even if the agent runs in the sandbox of a systemd service. It does not
@@ -243,10 +263,14 @@ export interface HostFacts {
    */
   mounts(): Promise<MountTable>;
   /**
-   * Returns the space and inodes of the file system that holds the path. Concurrent calls for the same path share one
-   * result.
+   * Returns the space and inodes of the file system that holds the path. In `memory` it records the mount of the path, so
+   * that a later call notices when that mount is gone or has become read-only.
    */
-  disk(path: string): Promise<{
+  disk(
+    path: string,
+    signal?: LightAbortSignal,
+    memory?: CheckMemory,
+  ): Promise<{
     readonly totalBytes: number;
     readonly freeBytes: number;
     /** Total number of inodes, or 0 if the file system does not report inodes. */
@@ -259,12 +283,16 @@ export interface HostFacts {
     readonly mountProblem: string | null;
   }>;
   memory(): Promise<{ readonly totalBytes: number; readonly availableBytes: number }>;
-  load(): { readonly averages: readonly [one: number, five: number, fifteen: number]; readonly cpus: number };
-  file(path: string): Promise<FileFacts>;
+  /** Returns the load averages of the host and its number of CPUs, including those that the agent may not use. */
+  load(): Promise<{
+    readonly averages: readonly [one: number, five: number, fifteen: number];
+    readonly cpus: number;
+  }>;
+  file(path: string, signal?: LightAbortSignal): Promise<FileFacts>;
   /** Returns the SHA-256 hash of a file's content. */
-  sha256(path: string): Promise<string>;
+  sha256(path: string, signal?: LightAbortSignal): Promise<string>;
   /** Returns the first line of a file, without the newline and cut to 256 bytes. Rejects if the file cannot be read. */
-  firstLine(path: string): Promise<string>;
+  firstLine(path: string, signal?: LightAbortSignal): Promise<string>;
   /**
    * Lists the running processes. If `/proc` is mounted with `hidepid`, the processes of other users are missing,
    * including process 1.

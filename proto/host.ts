@@ -62,6 +62,11 @@ export interface Disk {
    * limit leave this method out.
    */
   space?(folder: string): Promise<DiskSpace>;
+  /**
+   * Waits for `writing`, but resolves early if the disk hangs. The writing then goes on when the disk responds again. It is
+   * for data that the agent can do without, so Raft must never use it. Optional: disks that cannot hang leave it out.
+   */
+  unlessHanging?(writing: Promise<void>): Promise<void>;
 }
 
 export interface DiskSpace {

@@ -19,6 +19,7 @@ import type { AgentConfig } from '../config/agent-config.ts';
 import { startDns } from '../dns/server.ts';
 import { startGossip } from '../gossip-runtime/gossip-client.ts';
 import { RealDisk } from '../host/disk.ts';
+import { diskOperations, hangSeconds } from '../host/disk-operations.ts';
 import { FallbackDisk } from '../host/fallback-disk.ts';
 import { folderLock } from '../host/folder-lock.ts';
 import { MemoryDisk } from '../host/memory-disk.ts';
@@ -43,6 +44,8 @@ export async function openHost(
   // Register the listener now, so that it also hears about a failure of the very first write.
   onDiskProblem?.((problem) => {
     if (problem === null) logger.info('data_dir is writable again');
+    else if (diskOperations.isHanging)
+      logger.error(`${problem}; the agent goes on with its checks in memory`);
     else logger.error(`${problem}; the agent keeps its state in memory and retries every 10 seconds`);
   });
   const folder = await DataFolder.open(config.dataDir ?? memoryFolder, {
@@ -128,7 +131,7 @@ type HostDisk = Pick<AgentHost, 'disk' | 'onDiskProblem'> & { readonly lock?: Fo
  */
 function openDisk({ dataDir, server }: AgentConfig, clock: Clock): HostDisk {
   if (dataDir === null) return { disk: new MemoryDisk() };
-  if (server) return { disk: new RealDisk(), lock: folderLock };
+  if (server) return { disk: new RealDisk(), lock: folderLock, onDiskProblem: diskProblems(dataDir) };
   const disk = new FallbackDisk(new RealDisk(), clock, dataDir);
   const lock: FolderLock = {
     acquire: async (folder) => {
@@ -143,5 +146,16 @@ function openDisk({ dataDir, server }: AgentConfig, clock: Clock): HostDisk {
       };
     },
   };
-  return { disk, lock, onDiskProblem: (listener) => disk.onProblem(listener) };
+  return { disk, lock, onDiskProblem: diskProblems(dataDir, disk) };
+}
+
+/** Returns the function that subscribes to problems of the data directory: it hangs, or writes to `fallback` fail. */
+function diskProblems(dataDir: string, fallback?: FallbackDisk): NonNullable<AgentHost['onDiskProblem']> {
+  const hang = `cannot write to ${dataDir}: the file system has not responded for ${hangSeconds} seconds`;
+  return (listener) => {
+    const report = () => listener(diskOperations.isHanging ? hang : (fallback?.problem ?? null));
+    diskOperations.onChange(report);
+    fallback?.onProblem(report);
+    if (diskOperations.isHanging) report();
+  };
 }

@@ -19,6 +19,7 @@ import type { OwnCertificate } from '../enrollment/renewal.ts';
 import { type AgentLogger, makeLogger } from '../logger.ts';
 import type { AgentHost } from '../start/context.ts';
 import { isUserError, oneLine } from '../startup-errors.ts';
+import { exitProcess } from './exit.ts';
 import { followAddress, withAddress } from './own-address.ts';
 import { openOwnCertificate } from './own-certificate.ts';
 import { openCheckHost, openHost } from './real-host.ts';
@@ -37,6 +38,9 @@ const stopTimeoutMs = 5_000;
  */
 const restartTimeoutMs = 30_000;
 
+/** How long the process may stay alive after the agent has stopped. */
+const lingerMsMax = 3_000;
+
 /** Resolves after a normal stop. Throws an `Exit` with a one-line message if the agent cannot start or has to stop. */
 export async function runAgent(config: AgentConfig, reload: () => Promise<LoadedConfig>): Promise<void> {
   const logger = makeLogger(config);
@@ -45,6 +49,7 @@ export async function runAgent(config: AgentConfig, reload: () => Promise<Loaded
   const tls = new TlsReloader();
   const signals = new Signals();
   let folder: DataFolder | undefined;
+  let exitCode = exitFailed;
   try {
     const certificate = await openOwnCertificate(config, tls);
     await tls.use(config);
@@ -60,9 +65,12 @@ export async function runAgent(config: AgentConfig, reload: () => Promise<Loaded
       const host = { ...run.host, checkHost: openCheckHost(folder, logger), previousKill: null };
       end = await runOnce({ ...run, host });
     }
+    exitCode = 0;
   } catch (error) {
     throw isUserError(error) ? new Exit(exitFailed, oneLine(error)) : error;
   } finally {
+    // The process normally ends by itself now. A file operation or a script that hangs would keep it alive.
+    setTimeout(exitProcess, lingerMsMax, exitCode).unref();
     await folder?.release();
     signals.close();
   }
@@ -172,7 +180,7 @@ async function runOnce({
     if (!startsAgain) manager.stopping();
     const exitCode = failure === null && !startsAgain ? 0 : exitFailed;
     const timer = setTimeout(
-      () => process.exit(exitCode),
+      () => exitProcess(exitCode),
       newAddress === null ? stopTimeoutMs : restartTimeoutMs,
     );
     await Promise.all([stopFollowing(), agent.stop(failure)]);

@@ -6,6 +6,7 @@
  * failure.
  */
 import { exitFailed } from '../cli/terminal.ts';
+import { exitProcess } from './exit.ts';
 
 export interface SignalHandlers {
   onStop(signal: NodeJS.Signals): void;
@@ -37,7 +38,10 @@ export class Signals {
   }
 
   readonly #onStop = (signal: NodeJS.Signals): void => {
-    if (this.#stopSignal !== null) process.exit(exitFailed);
+    if (this.#stopSignal !== null) {
+      exitProcess(exitFailed);
+      return;
+    }
     this.#stopSignal = signal;
     this.#handlers?.onStop(signal);
   };

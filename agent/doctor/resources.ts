@@ -7,6 +7,7 @@ import { openFilesMax } from '../../proto/open-files.ts';
 import { freeBytesMin } from '../../proto/store/free-space.ts';
 import type { AgentConfig } from '../config/agent-config.ts';
 import { RealDisk } from '../host/disk.ts';
+import { diskOperations, hangSeconds } from '../host/disk-operations.ts';
 import { codeOf, critical, orPassing, passing, type Result, skipped, warning } from './finding.ts';
 import { existingFolder } from './rights.ts';
 
@@ -17,8 +18,12 @@ const flushCriticalMs = 500;
 
 export async function examineDisk({ dataDir, server }: AgentConfig): Promise<readonly Result[]> {
   if (dataDir === null) return [skipped('This agent stores nothing on disk.')];
+  if (diskOperations.isHanging) {
+    const text = `The file system of ${dataDir} has not responded for ${hangSeconds} seconds.`;
+    return [critical(text, 'Check the disk or the file server (dmesg).')];
+  }
   const folder = await existingFolder(dataDir);
-  const flushMs = await medianFlushMs(folder).catch(codeOf);
+  const flushMs = await diskOperations.run(() => medianFlushMs(folder)).catch(codeOf);
   if (typeof flushMs === 'string')
     return [critical(`A test write in ${folder} failed (${flushMs}).`, 'Check free space and permissions.')];
   const space = await new RealDisk().space(folder);

@@ -2,11 +2,13 @@
 import { access, constants, readdir, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { hostFacts } from '../../checks/host/host-facts.ts';
+import { accessPath, type PathOperation } from '../../checks/host/path-access.ts';
 import { hostProcesses } from '../../checks/host/process/processes.ts';
 import { defaultPath, verifyProgram } from '../../checks/script/verify-program.ts';
 import type { CheckDefinition } from '../../proto/schema/definitions.ts';
 import { joinNames } from '../../proto/text/join-names.ts';
 import type { AgentConfig } from '../config/agent-config.ts';
+import { diskOperations } from '../host/disk-operations.ts';
 import { codeOf, critical, orPassing, type Result, warning } from './finding.ts';
 
 export async function examineRights(config: AgentConfig): Promise<readonly Result[]> {
@@ -27,7 +29,9 @@ export async function examineRights(config: AgentConfig): Promise<readonly Resul
 
 /** `path`, or the nearest folder above it that exists. The agent creates the rest. */
 export async function existingFolder(path: string): Promise<string> {
-  return (await access(path).catch(codeOf)) === 'ENOENT' ? existingFolder(dirname(path)) : path;
+  return (await diskOperations.run(() => access(path)).catch(codeOf)) === 'ENOENT'
+    ? existingFolder(dirname(path))
+    : path;
 }
 
 /**
@@ -35,6 +39,8 @@ export async function existingFolder(path: string): Promise<string> {
  * leave such files behind.
  */
 async function examineDataDir(dataDir: string): Promise<Result[]> {
+  // `examineDisk` reports a disk that hangs.
+  if (diskOperations.isHanging) return [];
   const folder = await existingFolder(dataDir);
   const denied = await unwritable(folder, folder === dataDir ? 2 : 0);
   if (denied.length === 0) return [];
@@ -43,13 +49,19 @@ async function examineDataDir(dataDir: string): Promise<Result[]> {
 }
 
 async function unwritable(path: string, depth: number): Promise<string[]> {
-  const code = await access(path, constants.W_OK).catch(codeOf);
+  const code = await diskOperations.run(() => access(path, constants.W_OK)).catch(codeOf);
   // Ignore files that a running agent has just deleted, and `lost+found`, which belongs to the file system.
   if (code === 'ENOENT' || path.endsWith('/lost+found')) return [];
   if (code !== undefined) return [`${path} (${code})`];
-  const names = depth === 0 ? [] : await readdir(path).catch(() => []);
+  const names = depth === 0 ? [] : await diskOperations.run(() => readdir(path)).catch(() => []);
   return (await Promise.all(names.map((name) => unwritable(join(path, name), depth - 1)))).flat();
 }
+
+const mayExecute: PathOperation<void> = {
+  direct: (path) => access(path, constants.X_OK),
+  command: ['test', '-x'],
+  parse: () => {},
+};
 
 async function examineScript({ id, spec }: CheckDefinition): Promise<Result[]> {
   if (spec.type !== 'script') return [];
@@ -60,15 +72,17 @@ async function examineScript({ id, spec }: CheckDefinition): Promise<Result[]> {
   );
   if (!found.ok) return [critical(`The check ${id} cannot run: ${found.reason}`, '')];
   const program = found.argv[0]!;
-  return access(program, constants.X_OK).then(
+  return accessPath(program, mayExecute).then(
     () => [],
     () => [critical(`The check ${id} cannot run: ${program} is not executable.`, `chmod +x ${program}`)],
   );
 }
 
 function hasMode(path: string, bit: number): Promise<boolean> {
-  return stat(path).then(
-    ({ mode }) => (mode & bit) !== 0,
-    () => false,
-  );
+  return diskOperations
+    .run(() => stat(path))
+    .then(
+      ({ mode }) => (mode & bit) !== 0,
+      () => false,
+    );
 }

@@ -1,6 +1,5 @@
 /**
- * The real disk. Node shares four threads between file operations and DNS lookups. At most three disk operations run at
- * the same time, so that a hanging disk does not block the rest of the agent.
+ * The real disk. `disk-operations.ts` limits how many of its operations run at the same time, and notices when they hang.
  * New files get mode 0600 and new folders 0700, because many contain secrets. This is not done with the umask, because
  * scripts would inherit it.
  */
@@ -8,9 +7,8 @@ import * as fs from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import type { Disk, DiskFile, DiskSpace, OpenOptions } from '../../proto/host.ts';
-import { Semaphore } from './semaphore.ts';
+import { diskOperations } from './disk-operations.ts';
 
-const operationsMax = 3;
 /**
  * The block of zeros that `preallocate` writes per step. It is small because other writes have to wait for each step.
  */
@@ -25,7 +23,9 @@ const fsync = promisify(fs.fsync);
 const fdatasync = promisify(fs.fdatasync);
 
 export class RealDisk implements Disk {
-  readonly #operations = new Semaphore(operationsMax);
+  unlessHanging(writing: Promise<void>): Promise<void> {
+    return diskOperations.unlessHanging(writing);
+  }
 
   async open(path: string, options: OpenOptions = {}): Promise<DiskFile> {
     let flags = fs.constants.O_RDWR;
@@ -35,23 +35,23 @@ export class RealDisk implements Disk {
     // of 300 bytes took 0.17 ms instead of 0.19 ms, and the difference is larger under load.
     if (options.durable) flags |= fs.constants.O_DSYNC;
     const { mode = 0o600 } = options;
-    const fd = await this.#operations.run(() => open(path, flags, mode));
+    const fd = await diskOperations.run(() => open(path, flags, mode));
     if (options.create) await this.#setMode(() => fchmod(fd, mode));
-    return new RealFile(fd, path, this.#operations);
+    return new RealFile(fd, path);
   }
 
   async space(folder: string): Promise<DiskSpace> {
-    const { bavail, blocks, bsize } = await this.#operations.run(() => fs.promises.statfs(folder));
+    const { bavail, blocks, bsize } = await diskOperations.run(() => fs.promises.statfs(folder));
     return { freeBytes: bavail * bsize, totalBytes: blocks * bsize };
   }
 
   async list(folder: string): Promise<string[]> {
-    const names = await unlessMissing(this.#operations.run(() => fs.promises.readdir(folder)));
+    const names = await unlessMissing(diskOperations.run(() => fs.promises.readdir(folder)));
     return names?.sort() ?? [];
   }
 
   readFile(path: string): Promise<Uint8Array | undefined> {
-    return unlessMissing(this.#operations.run(() => fs.promises.readFile(path)));
+    return unlessMissing(diskOperations.run(() => fs.promises.readFile(path)));
   }
 
   async makeFolder(folder: string): Promise<void> {
@@ -61,7 +61,7 @@ export class RealDisk implements Disk {
     if (parent !== path) await this.makeFolder(parent);
     // One level at a time, because Node's recursive mkdir never returns for some paths in /proc.
     try {
-      await this.#operations.run(() => fs.promises.mkdir(path, 0o700));
+      await diskOperations.run(() => fs.promises.mkdir(path, 0o700));
       await this.#setMode(() => fs.promises.chmod(path, 0o700));
     } catch (error) {
       // Another process may have created it.
@@ -76,28 +76,28 @@ export class RealDisk implements Disk {
    * systems have no modes.
    */
   #setMode(change: () => Promise<void>): Promise<void> {
-    return this.#operations.run(change).catch(() => {});
+    return diskOperations.run(change).catch(() => {});
   }
 
   async #isFolder(path: string): Promise<boolean> {
-    const stats = await unlessMissing(this.#operations.run(() => fs.promises.stat(path)));
+    const stats = await unlessMissing(diskOperations.run(() => fs.promises.stat(path)));
     return stats?.isDirectory() ?? false;
   }
 
   rename(from: string, to: string): Promise<void> {
-    return this.#operations.run(() => fs.promises.rename(from, to));
+    return diskOperations.run(() => fs.promises.rename(from, to));
   }
 
   async remove(path: string): Promise<void> {
-    await unlessMissing(this.#operations.run(() => fs.promises.unlink(path)));
+    await unlessMissing(diskOperations.run(() => fs.promises.unlink(path)));
   }
 
   async syncFolder(folder: string): Promise<void> {
-    const fd = await this.#operations.run(() => open(folder, fs.constants.O_RDONLY));
+    const fd = await diskOperations.run(() => open(folder, fs.constants.O_RDONLY));
     try {
-      await this.#operations.run(() => fsync(fd));
+      await diskOperations.run(() => fsync(fd));
     } finally {
-      await this.#operations.run(() => close(fd));
+      await diskOperations.run(() => close(fd));
     }
   }
 }
@@ -105,23 +105,21 @@ export class RealDisk implements Disk {
 class RealFile implements DiskFile {
   readonly #fd: number;
   readonly #path: string;
-  readonly #operations: Semaphore;
 
-  constructor(fd: number, path: string, operations: Semaphore) {
+  constructor(fd: number, path: string) {
     this.#fd = fd;
     this.#path = path;
-    this.#operations = operations;
   }
 
   async size(): Promise<number> {
-    return (await this.#operations.run(() => promisify(fs.fstat)(this.#fd))).size;
+    return (await diskOperations.run(() => promisify(fs.fstat)(this.#fd))).size;
   }
 
   async read(position: number, length: number): Promise<Uint8Array> {
     const buffer = Buffer.allocUnsafeSlow(length);
     let filled = 0;
     while (filled < length) {
-      const { bytesRead } = await this.#operations.run(() =>
+      const { bytesRead } = await diskOperations.run(() =>
         read(this.#fd, buffer, filled, length - filled, position + filled),
       );
       if (bytesRead === 0) break;
@@ -131,7 +129,7 @@ class RealFile implements DiskFile {
   }
 
   async write(position: number, bytes: Uint8Array): Promise<void> {
-    const { bytesWritten } = await this.#operations.run(() =>
+    const { bytesWritten } = await diskOperations.run(() =>
       write(this.#fd, bytes, 0, bytes.length, position),
     );
     if (bytesWritten === bytes.length) return;
@@ -142,7 +140,7 @@ class RealFile implements DiskFile {
   }
 
   truncate(length: number): Promise<void> {
-    return this.#operations.run(() => promisify(fs.ftruncate)(this.#fd, length));
+    return diskOperations.run(() => promisify(fs.ftruncate)(this.#fd, length));
   }
 
   async preallocate(length: number): Promise<void> {
@@ -154,11 +152,11 @@ class RealFile implements DiskFile {
   }
 
   sync(): Promise<void> {
-    return this.#operations.run(() => fdatasync(this.#fd));
+    return diskOperations.run(() => fdatasync(this.#fd));
   }
 
   close(): Promise<void> {
-    return this.#operations.run(() => close(this.#fd));
+    return diskOperations.run(() => close(this.#fd));
   }
 }
 

@@ -128,6 +128,10 @@ export class FallbackDisk implements Disk {
     );
   }
 
+  unlessHanging(writing: Promise<void>): Promise<void> {
+    return this.#real.unlessHanging?.(writing) ?? writing;
+  }
+
   /** Runs a write operation on an open file, or on its copy in memory if the disk has failed. */
   change<Result>(file: FallbackFile, act: (inner: DiskFile) => Promise<Result>): Promise<Result> {
     return this.#perform(
@@ -147,7 +151,8 @@ export class FallbackDisk implements Disk {
   /** Tries a last time to write the changes to the real disk. */
   async close(): Promise<void> {
     this.#listeners.clear();
-    if (this.#problem !== null) await this.#exclusively(() => this.#writeBack()).catch(() => {});
+    if (this.#problem === null) return;
+    await this.unlessHanging(this.#exclusively(() => this.#writeBack())).catch(() => {});
   }
 
   /** Uses the real disk, or memory after the disk has failed. */

@@ -2,6 +2,7 @@
  * Stores small values that must survive a restart, such as API registrations and check states. Each value is a JSON
  * file that is replaced atomically. A value that changes often is written at most once per interval, unless a caller
  * forces the write with `saved`. If the disk fails, the agent keeps running and retries once per interval.
+ * While the disk hangs, callers do not wait for it, and the newest values are written when it responds again.
  */
 import { assert } from '../../proto/assert.ts';
 import type { ExpectedError } from '../../proto/errors.ts';
@@ -91,7 +92,7 @@ export class PersistedValues {
         entry.isDue = true;
         this.#writeSoon(key, entry);
       },
-      saved: () => this.#save(key, entry),
+      saved: () => this.#unlessHanging(this.#save(key, entry)),
     };
   }
 
@@ -106,7 +107,11 @@ export class PersistedValues {
   async close(): Promise<void> {
     this.#closed = true;
     for (const entry of this.#entries.values()) entry.timer?.cancel();
-    await this.flush();
+    await this.#unlessHanging(this.flush());
+  }
+
+  #unlessHanging(writing: Promise<void>): Promise<void> {
+    return this.#disk.unlessHanging?.(writing) ?? writing;
   }
 
   async #save(key: string, entry: Entry): Promise<void> {

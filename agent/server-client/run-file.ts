@@ -10,7 +10,7 @@ import { verifiedContent, withChecksum } from '../../proto/store/json-checksum.t
 export interface RunFile<Run> {
   /** What the previous run saved last; null if there is no file, or the file is damaged. */
   readonly found: { readonly run: Run; readonly isOutdated: boolean } | null;
-  /** Resolves when the run is on disk, or could not be written. Never rejects: other parts of the agent report a failing disk. */
+  /** Resolves when the run is on disk, could not be written, or the disk hangs. Never rejects: other parts of the agent report a failing disk. */
   save(run: Run): Promise<void>;
 }
 
@@ -40,7 +40,7 @@ export async function openRunFile<Run extends object>(disk: Disk, folder: string
     found: run === undefined ? null : { run, isOutdated: current === undefined },
     save: (next) => {
       writing = writing.then(() => write(next)).catch(() => {});
-      return writing;
+      return disk.unlessHanging?.(writing) ?? writing;
     },
   };
 }

@@ -5,6 +5,7 @@
  * number that the servers have already applied. If the disk fails, the journal continues in memory and still sends
  * everything, because an agent that reports nothing is worse than one that may lose records. On the next start, the
  * servers are then ahead of the file, and the agent begins a journal with a new id (see `acknowledge`).
+ * While the disk hangs, records are also sent without waiting for it. They are written when the disk responds again.
  * The journal's size is limited. When it is full, the oldest records are dropped, and one `lost` record tells the
  * servers how many.
  */
@@ -192,14 +193,15 @@ export class Journal {
     return () => this.#listeners.delete(listener);
   }
 
-  /** Resolves when all records so far are durable, or the disk has failed. */
+  /** Resolves when all records so far are durable, or the disk has failed or hangs. */
   async settled(): Promise<void> {
     await this.#written;
   }
 
   async close(): Promise<void> {
     await this.#written;
-    await this.#log.close();
+    const closing = this.#log.close();
+    await (this.#ports.disk.unlessHanging?.(closing) ?? closing);
   }
 
   #write(records: readonly LogRecord[]): Promise<void> {
@@ -214,10 +216,12 @@ export class Journal {
       this.#onDurable(id, last);
       return this.#written;
     }
-    this.#written = stored.then(
+    const written = stored.then(
       () => this.#onDurable(id, last),
       (error: unknown) => this.#fail(error as ExpectedError),
     );
+    this.#written =
+      this.#ports.disk.unlessHanging?.(written).then(() => this.#onDurable(id, last)) ?? written;
     return this.#written;
   }
 

@@ -1,81 +1,116 @@
 /** Reads facts about this host for checks: disks, memory, load, files, users. */
 import { createHash } from 'node:crypto';
-import { createReadStream } from 'node:fs';
-import { open, readFile, realpath, stat, statfs } from 'node:fs/promises';
+import { constants, createReadStream } from 'node:fs';
+import { readFile, stat, statfs } from 'node:fs/promises';
 import os from 'node:os';
+import { posix } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import type { FileFacts, HostFacts } from '../../proto/check-host.ts';
-import { sharePending } from '../../proto/share-pending.ts';
 import { unlessOutOfFiles } from '../open-file-limits.ts';
-import { hostMountProblem, hostMounts } from './mounts.ts';
+import { hostMounts, mountProblem, ownMounts } from './mounts.ts';
+import { accessPath, firstLine, type PathOperation } from './path-access.ts';
 import type { HostProcesses } from './process/processes.ts';
 
-/**
- * Number of bytes to read for the first line of a script. This covers the longest `#!` line that the kernel accepts.
- */
-const firstLineBytesMax = 256;
-
 export function hostFacts(processes: Pick<HostProcesses, 'list'>): HostFacts {
+  const mounts = hostMounts();
   return {
-    mounts: hostMounts,
-    disk: sharePending(disk),
+    mounts,
+    async disk(path, signal, checkMemory) {
+      const { real, ...space } = await accessPath(path, diskSpace, signal);
+      // Read the mounts after the access, which makes an automounter mount the file system.
+      const problem = mountProblem({ named: posix.resolve(path), real }, await mounts(), checkMemory);
+      return { ...space, mountProblem: problem };
+    },
     memory,
-    load: () => ({
-      averages: os.loadavg() as [number, number, number],
-      cpus: os.availableParallelism(),
-    }),
-    file: sharePending(file),
-    sha256,
-    firstLine,
+    load,
+    file: (path, signal) => accessPath(path, fileFacts, signal),
+    sha256: (path, signal) => accessPath(path, sha256, signal),
+    firstLine: (path, signal) => accessPath(path, firstLine, signal),
     processes: () => processes.list(),
     user,
     group,
   };
 }
 
-async function disk(path: string): ReturnType<HostFacts['disk']> {
-  const { bsize, blocks, bfree, bavail, files, ffree } = await statfs(path);
-  return {
-    // As in `df`, the total excludes the blocks that are reserved for root.
-    totalBytes: (blocks - (bfree - bavail)) * bsize,
-    freeBytes: bavail * bsize,
-    totalInodes: files,
-    freeInodes: ffree,
-    mountProblem: await hostMountProblem(await realpath(path)),
-  };
+const diskSpace: PathOperation<ReturnType<typeof spaceOf>> = {
+  async direct(path) {
+    const { bsize, blocks, bfree, bavail, files, ffree } = await statfs(path);
+    return spaceOf(path, [bsize, blocks, bfree, bavail, files, ffree]);
+  },
+  command: ['stat', '-f', '-c', '%S %b %f %a %c %d'],
+  parse: (output, path) => spaceOf(path, output.toString().split(' ').map(Number)),
+};
+
+function spaceOf(real: string, numbers: readonly number[]) {
+  const [blockBytes = 0, blocks = 0, free = 0, available = 0, totalInodes = 0, freeInodes = 0] = numbers;
+  // As in `df`, the total excludes the blocks that are reserved for root.
+  const totalBytes = (blocks - (free - available)) * blockBytes;
+  return { real, totalBytes, freeBytes: available * blockBytes, totalInodes, freeInodes };
 }
+
+const fileFacts: PathOperation<FileFacts> = {
+  async direct(path) {
+    const { mode, uid, mtimeMs } = await stat(path);
+    return factsOf(path, mode, uid, mtimeMs);
+  },
+  // Prints for example `81a4 0 1700000000 2023-11-14 22:13:20.250000000 +0000`. Only the date has parts of a second.
+  command: ['stat', '-c', '%f %u %Y %y'],
+  parse(output, path) {
+    const [mode = '', uid, seconds, , time = ''] = output.toString().split(' ');
+    const modifiedSeconds = Number(seconds) + Number(`0.${time.split('.')[1] ?? 0}`);
+    return factsOf(path, Number.parseInt(mode, 16), Number(uid), modifiedSeconds * 1_000);
+  },
+};
+
+function factsOf(path: string, mode: number, uid: number, modifiedWallMs: number): FileFacts {
+  const isFile = (mode & constants.S_IFMT) === constants.S_IFREG;
+  return { path, mode: mode & 0o7777, uid, isFile, modifiedWallMs };
+}
+
+const sha256: PathOperation<string> = {
+  async direct(path) {
+    const hash = createHash('sha256');
+    await pipeline(createReadStream(path), hash);
+    return hash.digest('hex');
+  },
+  command: ['sha256sum'],
+  parse: (output) => /[0-9a-f]{64}/.exec(output.toString())?.[0] ?? '',
+};
 
 async function memory(): ReturnType<HostFacts['memory']> {
-  try {
-    const text = await readFile('/proc/meminfo', 'utf8');
-    const kibibytes = (name: string) => Number(new RegExp(`^${name}:\\s+(\\d+) kB`, 'm').exec(text)![1]);
-    return { totalBytes: kibibytes('MemTotal') * 1_024, availableBytes: kibibytes('MemAvailable') * 1_024 };
-  } catch {
-    return { totalBytes: os.totalmem(), availableBytes: os.freemem() };
-  }
+  // LXC mounts a file with the container's own numbers over /proc/meminfo. The cache of ZFS is not part of those.
+  const isOfContainer = (await ownMounts()).some(({ path }) => path === '/proc/meminfo');
+  const meminfo = await readFile('/proc/meminfo', 'utf8').catch(() => '');
+  const arcstats = isOfContainer
+    ? ''
+    : await readFile('/proc/spl/kstat/zfs/arcstats', 'utf8').catch(() => '');
+  return parseMemory(meminfo, arcstats) ?? { totalBytes: os.totalmem(), availableBytes: os.freemem() };
 }
 
-async function file(path: string): Promise<FileFacts> {
-  const real = await realpath(path);
-  const stats = await stat(real);
-  const { uid, mtimeMs: modifiedWallMs } = stats;
-  return { path: real, mode: stats.mode & 0o7777, uid, isFile: stats.isFile(), modifiedWallMs };
+/**
+ * Computes the memory from /proc/meminfo, or returns null if that text lacks the numbers. ZFS keeps its cache (the ARC)
+ * outside of `MemAvailable`, but shrinks it down to `c_min` when programs need memory. So that part counts as available.
+ * `arcstats` is '' on a host without ZFS.
+ */
+export function parseMemory(
+  meminfo: string,
+  arcstats: string,
+): Awaited<ReturnType<HostFacts['memory']>> | null {
+  const bytes = (name: string) =>
+    Number(new RegExp(`^${name}:\\s+(\\d+) kB`, 'm').exec(meminfo)?.[1]) * 1_024;
+  const arcBytes = (name: string) =>
+    Number(new RegExp(`^${name}\\s+\\d+\\s+(\\d+)`, 'm').exec(arcstats)?.[1] ?? 0);
+  const totalBytes = bytes('MemTotal');
+  const freeableBytes = Math.max(0, arcBytes('size') - arcBytes('c_min'));
+  const availableBytes = Math.min(totalBytes, bytes('MemAvailable') + freeableBytes);
+  return Number.isNaN(availableBytes) ? null : { totalBytes, availableBytes };
 }
 
-async function sha256(path: string): Promise<string> {
-  const hash = createHash('sha256');
-  await pipeline(createReadStream(path), hash);
-  return hash.digest('hex');
-}
-
-async function firstLine(path: string): Promise<string> {
-  const file = await open(path);
-  try {
-    const { buffer, bytesRead } = await file.read(Buffer.alloc(firstLineBytesMax), 0, firstLineBytesMax, 0);
-    return buffer.toString('latin1', 0, bytesRead).split('\n', 1)[0]!;
-  } finally {
-    await file.close();
-  }
+async function load(): ReturnType<HostFacts['load']> {
+  // The load average is that of the whole host, so count all CPUs, even if the agent is bound to some of them.
+  const stat = await readFile('/proc/stat', 'utf8').catch(() => '');
+  const cpus = stat.match(/^cpu\d/gm)?.length ?? (os.cpus().length || os.availableParallelism());
+  return { averages: os.loadavg() as [number, number, number], cpus };
 }
 
 async function user(name: string): ReturnType<HostFacts['user']> {

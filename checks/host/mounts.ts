@@ -4,15 +4,20 @@
  */
 import { readFile } from 'node:fs/promises';
 import { posix } from 'node:path';
-import type { FstabEntry, HostMount, MountTable } from '../../proto/check-host.ts';
+import type { CheckMemory, FstabEntry, HostMount, MountTable } from '../../proto/check-host.ts';
+import { sharePending } from '../../proto/share-pending.ts';
 import { unlessOutOfFiles } from '../open-file-limits.ts';
 
+/** A line of mountinfo. */
 export interface Mount {
+  /** A number that no other current mount has. */
+  readonly id: string;
   /** Device number as `MAJOR:MINOR`. All mounts of one file system share it. */
   readonly device: string;
   /** Folder within the file system that is mounted. */
   readonly root: string;
-  readonly mountPoint: string;
+  /** The mount point. */
+  readonly path: string;
   /** Options of this mount, such as `rw`. */
   readonly options: readonly string[];
   readonly type: string;
@@ -28,12 +33,13 @@ export function parseMountinfo(text: string): Mount[] {
   return text.split('\n').flatMap((line) => {
     const [mount = '', fileSystem] = line.split(' - ');
     if (fileSystem === undefined) return [];
-    const [, , device = '', root = '', mountPoint = '', options = ''] = mount.split(' ');
+    const [id = '', , device = '', root = '', path = '', options = ''] = mount.split(' ');
     const [type = '', source = '', fileSystemOptions = ''] = fileSystem.split(' ');
     return {
+      id,
       device,
       root: decodeOctal(root),
-      mountPoint: decodeOctal(mountPoint),
+      path: decodeOctal(path),
       options: options.split(','),
       type,
       source: decodeOctal(source),
@@ -42,83 +48,137 @@ export function parseMountinfo(text: string): Mount[] {
   });
 }
 
+/** Reads a file that some systems lack. Callers that ask at the same time share one read. */
+const readOptional = sharePending((path) => readFile(path, 'utf8').catch(unlessOutOfFiles('')));
+
+let lastOwn = { text: '', mounts: [] as readonly Mount[] };
+
+/** Returns the mounts as the agent's process sees them, including covered mounts. Empty on systems without /proc. */
+export async function ownMounts(): Promise<readonly Mount[]> {
+  const text = await readOptional('/proc/self/mountinfo').catch((error: unknown) => {
+    // The agent is out of file descriptors. Checks that need none can go on with the last list.
+    if (lastOwn.text === '') throw error;
+    return lastOwn.text;
+  });
+  if (text !== lastOwn.text) lastOwn = { text, mounts: parseMountinfo(text) };
+  return lastOwn.mounts;
+}
+
+/** Returns a function that reads the mounts and /etc/fstab of this host. */
+export function hostMounts(): () => Promise<MountTable> {
+  const view = new HostView();
+  const read = sharePending(async () => {
+    const [own, init, fstab] = await Promise.all([
+      ownMounts(),
+      readOptional('/proc/1/mountinfo'),
+      readOptional('/etc/fstab'),
+    ]);
+    return { mounts: view.mountsOf(own, parseMountinfo(init)), fstab: parseFstab(fstab) };
+  });
+  return () => read('');
+}
+
 /**
- * Describes what is wrong with the mount that contains `path`, or returns null if nothing is wrong. `path` must be
- * absolute and free of symbolic links. `initMountinfo` is the mountinfo of process 1, or '' if it is not available.
+ * Removes the effects of the agent's sandbox from its list of mounts. systemd gives a service its own copies of the
+ * host's mounts, makes most of them read-only, and mounts some folders onto themselves. Process 1 has the originals.
  */
-export function mountProblem(
-  path: string,
-  mountinfo: string,
-  fstab: string,
-  initMountinfo = '',
-): string | null {
-  const expected = fstab
-    .split('\n')
-    .map((line) => line.trim().split(/\s+/))
-    .filter(([device = '', mountPoint = '']) => !device.startsWith('#') && mountPoint.startsWith('/'))
-    .map(([, mountPoint = '', , options = '']) => ({
-      mountPoint: decodeOctal(mountPoint),
-      options: options.split(','),
-    }))
-    .filter(({ options }) => !options.includes('noauto'));
-  const entry = innermost(expected, path);
-  const own = innermost(parseMountinfo(mountinfo), path);
-  if (own === undefined) return null;
-  // Prefer the mount as process 1 sees it, because systemd can give a service read-only copies of the host's mounts.
-  // The device must match, because in a container process 1 may have a different file system at this path.
-  const ofInit = innermost(parseMountinfo(initMountinfo), path);
-  const mount = ofInit?.device === own.device ? ofInit : own;
-  if (entry !== undefined && entry.mountPoint.length > mount.mountPoint.length) {
-    return `nothing is mounted at ${entry.mountPoint}, but /etc/fstab has an entry for it`;
+export class HostView {
+  /** The agent's mounts that process 1 has had too, at any time since the agent started. */
+  #copies = new Set<string>();
+
+  /** `own` has the agent's mounts, and `init` those of process 1. `init` is empty if /proc hides that process. */
+  mountsOf(own: readonly Mount[], init: readonly Mount[]): HostMount[] {
+    const before = this.#copies;
+    this.#copies = new Set();
+    const initByPath = new Map(init.map((mount) => [mount.path, mount]));
+    const mounts = own.flatMap((mount) => {
+      // Without process 1, `ro` on a mount may come from the sandbox. Only the state of the file system itself counts.
+      if (init.length === 0) return toHostMount(mount, false);
+      const key = `${mount.id} ${mount.device} ${mount.path}`;
+      const original = initByPath.get(mount.path) ?? innermost(init, mount.path);
+      const isCopy = original !== undefined && isSameFolder(mount, original);
+      if (isCopy || before.has(key)) this.#copies.add(key);
+      if (isCopy) return toHostMount(original);
+      // Either the host has unmounted a file system of which the sandbox still has a copy, or only the agent has this mount.
+      return before.has(key) ? [] : toHostMount(mount);
+    });
+    return [...new Map(mounts.map((mount) => [mount.path, mount])).values()];
   }
-  const isReadOnly = mount.fileSystemOptions.some((option) => option === 'ro' || option === 'emergency_ro');
-  if (!isReadOnly || readOnlyTypes.test(mount.type)) return null;
-  // After a disk error, the kernel makes a file system read-only, but its mounts keep the option `rw`. That
-  // contradiction reveals the error. Newer kernels also keep `rw` on the file system itself, and add `emergency_ro`
-  // (findings/linux-ext4-emergency-ro.sh).
-  if (mount.options.includes('rw'))
-    return 'the file system has become read-only, probably after a disk error (see dmesg)';
-  return entry?.mountPoint === mount.mountPoint && !entry.options.includes('ro')
-    ? 'the file system is mounted read-only, but /etc/fstab says read-write'
-    : null;
 }
 
-/** Reads the mounts and /etc/fstab of this host. */
-export async function hostMounts(): Promise<MountTable> {
-  const [mountinfo, fstab, initMountinfo] = await Promise.all(
-    ['/proc/self/mountinfo', '/etc/fstab', '/proc/1/mountinfo'].map((file) =>
-      readFile(file, 'utf8').catch(unlessOutOfFiles('')),
-    ),
-  );
-  const mounts = parseMountinfo(initMountinfo || mountinfo!).map(toHostMount);
-  return {
-    mounts: [...new Map(mounts.map((mount) => [mount.path, mount])).values()],
-    fstab: parseFstab(fstab!),
-  };
+/** Whether the mount point of `mount` shows the same folder as it does through `outer`, a mount that contains it. */
+function isSameFolder(mount: Mount, outer: Mount): boolean {
+  const folder = posix.join(outer.root, posix.relative(outer.path, mount.path));
+  return mount.device === outer.device && mount.root === folder;
 }
 
-function toHostMount({
-  mountPoint,
-  type,
-  source,
-  device,
-  root,
-  options,
-  fileSystemOptions,
-}: Mount): HostMount {
+function toHostMount(mount: Mount, isMountReadOnly = mount.options.includes('ro')): HostMount {
+  const { path, type, source, device, root, options, fileSystemOptions } = mount;
+  // After a disk error, the kernel makes a file system read-only, but its mounts keep the option `rw`. Newer kernels also
+  // keep `rw` on the file system itself, and add `emergency_ro` (findings/linux-ext4-emergency-ro.sh).
   const refusesWrites = fileSystemOptions.some((option) => option === 'ro' || option === 'emergency_ro');
   return {
-    path: mountPoint,
+    path,
     type,
     source,
     device,
     root,
-    isReadOnly: refusesWrites || options.includes('ro'),
+    isReadOnly: refusesWrites || isMountReadOnly,
     isReadOnlyAfterError: refusesWrites && options.includes('rw') && !readOnlyTypes.test(type),
   };
 }
 
-function parseFstab(text: string): FstabEntry[] {
+/** The mount on which a check has last found its path in good order. */
+interface SeenMount extends Pick<HostMount, 'path' | 'source'> {
+  readonly isWritable: boolean;
+}
+
+/** Maximum number of paths whose mounts one check remembers. Only a check with a pattern has more than one path. */
+const seenMountsMax = 256;
+
+/**
+ * Describes what is wrong with the mount that should contain a path, or returns null if nothing is wrong. `named` is the
+ * absolute path as the check names it, and `real` is the same path with symbolic links resolved. Updates `memory`.
+ */
+export function mountProblem(
+  { named, real }: { readonly named: string; readonly real: string },
+  { mounts, fstab }: MountTable,
+  memory: CheckMemory = new Map(),
+): string | null {
+  const mount = innermost(mounts, real);
+  if (mount === undefined) return null;
+  // `mount` follows symbolic links, so /etc/fstab may name a link.
+  const entry = innermost(
+    fstab.map((each) => (each.path === named ? { ...each, path: real } : each)),
+    real,
+  );
+  const seen = memory.get(named) as SeenMount | undefined;
+  const isMissing = ({ path }: { readonly path: string }) =>
+    contains(path, real) && path.length > mount.path.length;
+  if (entry && isMissing(entry))
+    return `nothing is mounted at ${entry.path}, but /etc/fstab has an entry for it`;
+  if (seen && isMissing(seen))
+    return `nothing is mounted at ${seen.path}, where ${seen.source} was mounted before`;
+  if (mount.isReadOnlyAfterError)
+    return 'the file system has become read-only, probably after a disk error (see dmesg)';
+  if (mount.isReadOnly && !readOnlyTypes.test(mount.type)) {
+    if (entry?.path === mount.path) {
+      if (!entry.options.includes('ro'))
+        return 'the file system is mounted read-only, but /etc/fstab says read-write';
+    } else if (seen?.isWritable && seen.path === mount.path && seen.source === mount.source) {
+      return 'the file system has become read-only';
+    }
+  }
+  memory.set(named, {
+    path: mount.path,
+    source: mount.source,
+    isWritable: !mount.isReadOnly,
+  } satisfies SeenMount);
+  if (memory.size > seenMountsMax) memory.delete(memory.keys().next().value!);
+  return null;
+}
+
+export function parseFstab(text: string): FstabEntry[] {
   return text.split('\n').flatMap((line) => {
     const [source = '', path = '', type = '', options = ''] = line.trim().split(/\s+/).map(decodeOctal);
     if (source.startsWith('#') || !path.startsWith('/') || type === 'swap') return [];
@@ -126,31 +186,24 @@ function parseFstab(text: string): FstabEntry[] {
   });
 }
 
-/** Runs `mountProblem` with this host's mountinfo and fstab. Returns null on systems that lack these files. */
-export async function hostMountProblem(path: string): Promise<string | null> {
-  const [mountinfo, fstab, initMountinfo] = await Promise.all(
-    ['/proc/self/mountinfo', '/etc/fstab', '/proc/1/mountinfo'].map((file) =>
-      readFile(file, 'utf8').catch(unlessOutOfFiles('')),
-    ),
-  );
-  return mountProblem(path, mountinfo!, fstab!, initMountinfo);
+/** Whether `path` is `folder` or lies below it. */
+export function contains(folder: string, path: string): boolean {
+  return folder === '/' || path === folder || path.startsWith(`${folder}/`);
 }
 
 /**
  * Returns the entry with the longest mount point that contains `path`. If several entries share that mount point, the
  * last wins, because a later mount hides earlier mounts.
  */
-function innermost<Entry extends { readonly mountPoint: string }>(
+export function innermost<Entry extends { readonly path: string }>(
   entries: readonly Entry[],
   path: string,
 ): Entry | undefined {
-  return entries
-    .filter(({ mountPoint }) => `${path}/`.startsWith(mountPoint === '/' ? '/' : `${mountPoint}/`))
-    .reduce<Entry | undefined>(
-      (best, entry) =>
-        best === undefined || entry.mountPoint.length >= best.mountPoint.length ? entry : best,
-      undefined,
-    );
+  let best: Entry | undefined;
+  for (const entry of entries) {
+    if (contains(entry.path, path) && entry.path.length >= (best?.path.length ?? 0)) best = entry;
+  }
+  return best;
 }
 
 /** Decodes the octal escapes that mountinfo and fstab use for spaces and backslashes, such as `\040`. */

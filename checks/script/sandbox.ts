@@ -1,14 +1,30 @@
 /** Runs programs of checks with a clean environment, as the configured user, and kills everything that they leave behind. */
-import type { HostFacts } from '../../proto/check-host.ts';
+import { FileSystemHangError, type HostFacts } from '../../proto/check-host.ts';
 import type { Spawner, SpawnRequest, SpawnResult } from '../../proto/host.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
 import type { RunContext } from '../types/check-type.ts';
+import { accessFiles } from '../types/timeout.ts';
 import { OrphanReaper, type OrphanReaperOptions, runVariable } from './orphan-reaper.ts';
 import { scriptAdvice } from './script-advice.ts';
-import { defaultPath, verifyProgram } from './verify-program.ts';
+import {
+  defaultPath,
+  interpreterOf,
+  nullIfUnusable,
+  type VerifiedProgram,
+  verifyProgram,
+} from './verify-program.ts';
 
 /** Default time between SIGTERM and SIGKILL. */
 const killAfterMs = 2_000;
+/** How long to wait for the files that explain why a script has failed. */
+const adviceTimeoutMs = 2_000;
+/**
+ * A key in the memory of a check. It says that the script has timed out while a path in its arguments hung. The script is
+ * then not started again until these paths respond, because each run could leave a process that cannot be killed.
+ */
+const hasHung = 'has-hung';
+/** Maximum number of paths in the arguments of a script that are examined after a timeout. */
+const namedPathsMax = 10;
 /** The agent's environment variables that scripts inherit. Other variables may contain secrets. */
 const inheritedVariables = /^(?:PATH|HOME|USER|LOGNAME|SHELL|TZ|TMPDIR)$/;
 /**
@@ -85,10 +101,7 @@ export class Sandbox {
     const identity = await this.#identity(request);
     if (typeof identity === 'string') return { ok: false, reason: identity };
     const env = this.#environment(request, identity);
-    const program = await verifyProgram(
-      { argv: request.args, cwd: request.cwd, path: env.PATH, sha256: request.sha256 ?? '' },
-      this.#options.facts,
-    );
+    const program = await this.#verify(request, env.PATH, context);
     if (!program.ok) return program;
     const result = await this.#spawn({
       argv: program.argv,
@@ -103,7 +116,14 @@ export class Sandbox {
       ...(request.nice === undefined ? {} : { nice: request.nice }),
       ...(request.limits === undefined ? {} : { limits: request.limits }),
     });
-    const advice = await scriptAdvice(program.argv, request.cwd, result, this.#options.facts);
+    const advice = await this.#withFacts({ ...context, timeoutMs: adviceTimeoutMs }, async (facts) => {
+      if (result.timedOut) await touchNamedPaths(request.args, facts);
+      return scriptAdvice(program.argv, request.cwd, result, facts);
+    }).catch((error: unknown) => {
+      if (!(error instanceof FileSystemHangError && result.timedOut)) return '';
+      context.memory?.set(hasHung, true);
+      return error.message;
+    });
     return { ok: true, result, argv: program.argv, advice };
   }
 
@@ -115,6 +135,50 @@ export class Sandbox {
   /** Kills the remaining orphans and cleans up. Call it after all runs have ended. */
   async stop(): Promise<void> {
     await this.#reaper.stop();
+  }
+
+  /**
+   * Finds and verifies the program. It also touches everything else that the start needs, so that a file system that
+   * hangs is reported by its name, and no process is started that might never end.
+   */
+  async #verify(
+    { args, cwd, sha256 = '' }: ProgramRequest,
+    path: string,
+    context: RunContext,
+  ): Promise<VerifiedProgram> {
+    try {
+      return await this.#withFacts(context, async (facts) => {
+        if (context.memory?.has(hasHung)) await touchNamedPaths(args, facts);
+        context.memory?.delete(hasHung);
+        await facts.file(cwd).catch(nullIfUnusable);
+        const program = await verifyProgram({ argv: args, cwd, path, sha256 }, facts);
+        if (!program.ok) return program;
+        const interpreter = interpreterOf(
+          (await facts.firstLine(program.argv[0]!).catch(nullIfUnusable)) ?? '',
+        );
+        if (interpreter !== undefined) await facts.firstLine(interpreter).catch(nullIfUnusable);
+        return program;
+      });
+    } catch (error) {
+      if (error instanceof FileSystemHangError)
+        return { ok: false, reason: `cannot run ${args[0]}: ${error.message}` };
+      throw error;
+    }
+  }
+
+  /** Calls `use` with facts about files that stop waiting at the timeout of `context`. */
+  #withFacts<Result>(
+    context: RunContext,
+    use: (facts: Pick<HostFacts, 'file' | 'sha256' | 'firstLine'>) => Promise<Result>,
+  ): Promise<Result> {
+    const { clock, facts } = this.#options;
+    return accessFiles(clock, context, (signal) =>
+      use({
+        file: (path) => facts.file(path, signal),
+        sha256: (path) => facts.sha256(path, signal),
+        firstLine: (path) => facts.firstLine(path, signal),
+      }),
+    );
   }
 
   async #spawn(request: SpawnRequest): Promise<SpawnResult> {
@@ -160,4 +224,10 @@ export class Sandbox {
     if (!Object.keys(env).some((name) => localeVariables.test(name))) env.LC_ALL = neutralLocale;
     return env;
   }
+}
+
+/** Accesses the absolute paths that appear in a script's arguments, as in `sh -c 'ls /mnt/nas'`. Rejects if one of them hangs. */
+async function touchNamedPaths(args: readonly string[], facts: Pick<HostFacts, 'file'>): Promise<void> {
+  const paths = args.join(' ').match(/(?<![\w/.:])\/[^\s'";|&<>()]+/g) ?? [];
+  for (const path of paths.slice(0, namedPathsMax)) await facts.file(path).catch(nullIfUnusable);
 }

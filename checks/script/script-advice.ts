@@ -2,7 +2,7 @@
 import { posix } from 'node:path';
 import type { HostFacts } from '../../proto/check-host.ts';
 import type { SpawnResult } from '../../proto/host.ts';
-import { interpreters } from './verify-program.ts';
+import { interpreterOf, interpreters, nullIfUnusable } from './verify-program.ts';
 
 type AdviceFacts = Pick<HostFacts, 'file' | 'firstLine'>;
 
@@ -45,16 +45,13 @@ async function adviceForFile(
   if (line.endsWith('\r')) {
     return `${path} has Windows line ends: convert it with sed -i 's/\\r$//' ${path}`;
   }
-  const interpreter = /^#!\s*(\S+)/.exec(line)?.[1];
+  const interpreter = interpreterOf(line);
   if (startError !== 'ENOENT' || interpreter === undefined || (await exists(interpreter, facts))) return '';
   return `${path} needs ${interpreter}, which does not exist: install it, or change the first line of the script`;
 }
 
 async function exists(path: string, facts: AdviceFacts): Promise<boolean> {
-  return facts.file(path).then(
-    () => true,
-    () => false,
-  );
+  return (await facts.file(path).catch(nullIfUnusable)) !== null;
 }
 
 /**

@@ -1,6 +1,6 @@
 /** Finds the program of a script check, and makes sure that no other user can modify it. */
 import { posix } from 'node:path';
-import type { FileFacts, HostFacts } from '../../proto/check-host.ts';
+import { type FileFacts, FileSystemHangError, type HostFacts } from '../../proto/check-host.ts';
 
 /** Used when the environment has no PATH. */
 export const defaultPath = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
@@ -107,5 +107,19 @@ function refusal(path: string, writable: string, mode: number): string {
 }
 
 async function fileOf(path: string, facts: Pick<HostFacts, 'file'>): Promise<FileFacts | null> {
-  return facts.file(path).catch(() => null);
+  return facts.file(path).catch(nullIfUnusable);
+}
+
+/**
+ * An error handler for a file that may be missing or unreadable. It throws the errors that say nothing about the file: its
+ * file system hangs, or the agent could not start the process that looks at it.
+ */
+export function nullIfUnusable(error: NodeJS.ErrnoException): null {
+  if (error instanceof FileSystemHangError || error.syscall?.startsWith('spawn')) throw error;
+  return null;
+}
+
+/** Returns the program that the first line of a script names after `#!`, or undefined if it has no such line. */
+export function interpreterOf(firstLine: string): string | undefined {
+  return /^#!\s*(\S+)/.exec(firstLine)?.[1];
 }

@@ -2,6 +2,7 @@
  * The interface between the check runner and a check type such as `http` or `script`: the check type runs a check once
  * and returns a result.
  */
+import type { CheckMemory } from '../../proto/check-host.ts';
 import type { LightAbortSignal } from '../../proto/light-abort.ts';
 import type { CheckSpec, CheckTypeName } from '../../proto/schema/definitions.ts';
 import type { Redact } from '../../proto/text/redact.ts';
@@ -39,6 +40,13 @@ export interface RunContext {
    * function.
    */
   readonly redact?: Redact;
+  /** What this check remembers from its earlier runs. Missing if the check runs only once, as in `rollcall check test`. */
+  readonly memory?: CheckMemory | undefined;
+  /**
+   * Lets another check start in place of this run, which then no longer counts against the limits for concurrent checks.
+   * It is for runs that wait for a file system that hangs, so that they do not delay healthy checks.
+   */
+  readonly freeSlot?: (() => void) | undefined;
 }
 
 /**

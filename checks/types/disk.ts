@@ -6,7 +6,7 @@ import type { SpecOf } from '../../proto/schema/definitions.ts';
 import { findOpenFileError } from '../open-file-limits.ts';
 import { type CheckResult, type CheckType, critical, type RunContext } from './check-type.ts';
 import { compareToThresholds, metric, sizeText } from './thresholds.ts';
-import { orNullAfter } from './timeout.ts';
+import { accessFiles } from './timeout.ts';
 
 export function diskCheck(facts: Pick<HostFacts, 'disk'>, clock: Clock): CheckType<SpecOf<'disk'>> {
   return { run: (spec, context) => judgeDisk(facts, clock, spec, context) };
@@ -25,12 +25,10 @@ export async function judgeDisk(
     warningPercent,
     criticalPercent,
   }: Pick<SpecOf<'disk'>, 'path' | 'warningPercent' | 'criticalPercent'>,
-  { timeoutMs }: RunContext,
+  context: RunContext,
 ): Promise<CheckResult> {
   try {
-    const disk = await orNullAfter(clock, timeoutMs, facts.disk(path));
-    if (disk === null)
-      return critical(`Disk ${path}: the file system did not respond within ${timeoutMs} ms`);
+    const disk = await accessFiles(clock, context, (signal) => facts.disk(path, signal, context.memory));
     if (disk.mountProblem !== null) return critical(`Disk ${path}: ${disk.mountProblem}`);
     const bytes = usedPercent(disk.totalBytes, disk.freeBytes);
     const inodes = usedPercent(disk.totalInodes, disk.freeInodes);

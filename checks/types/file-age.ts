@@ -6,7 +6,7 @@ import type { SpecOf } from '../../proto/schema/definitions.ts';
 import { formatDuration } from '../../proto/text/duration.ts';
 import { type CheckType, critical, warning } from './check-type.ts';
 import { compareToThresholds, metric } from './thresholds.ts';
-import { orNullAfter } from './timeout.ts';
+import { accessFiles } from './timeout.ts';
 
 /**
  * How far in the future a file may be dated without a warning, because the clocks of this host and of a file server can
@@ -16,11 +16,9 @@ const clockDifferenceMsMax = 60_000;
 
 export function fileAgeCheck(facts: Pick<HostFacts, 'file'>, clock: Clock): CheckType<SpecOf<'file_age'>> {
   return {
-    async run({ path, warningMs, criticalMs }, { timeoutMs }) {
+    async run({ path, warningMs, criticalMs }, context) {
       try {
-        const file = await orNullAfter(clock, timeoutMs, facts.file(path));
-        if (file === null)
-          return critical(`File ${path}: the file system did not respond within ${timeoutMs} ms`);
+        const file = await accessFiles(clock, context, (signal) => facts.file(path, signal));
         const ageSeconds = (clock.wallMs() - file.modifiedWallMs) / 1_000;
         const thresholds = { warning: toSeconds(warningMs), critical: toSeconds(criticalMs) };
         const metrics = [metric('age', ageSeconds, 's', thresholds)];

@@ -72,7 +72,7 @@ const entries: { readonly [Name in RunnableName]: Entry<SpecOf<Name>> } = {
   disk: entry('host', () => import('./disk.ts'), (m, host) => m.diskCheck(host.facts, host.clock)),
   memory: entry('host', () => import('./memory.ts'), (m, host) => m.memoryCheck(host.facts)),
   load: entry('host', () => import('./load.ts'), (m, host) => m.loadCheck(host.facts)),
-  process: entry('host', () => import('./process.ts'), (m, host) => m.processCheck(host.facts)),
+  process: entry('host', () => import('./process.ts'), (m, host) => m.processCheck(host.facts, host.clock)),
   file_age: entry('host', () => import('./file-age.ts'), (m, host) => m.fileAgeCheck(host.facts, host.clock)),
   clock: entry('network', () => import('./clock.ts'), (m, host) => m.clockCheck(host.leaderClock)),
   refused: { runClass: 'host', create: async () => refusedCheck },

@@ -1,14 +1,40 @@
 /** Checks how many processes of a program run, including those in containers of this host. */
-import type { HostFacts } from '../../proto/check-host.ts';
+import { FileSystemHangError, type HostFacts } from '../../proto/check-host.ts';
+import type { Clock } from '../../proto/host.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
 import { type CheckType, critical, passing, warning } from './check-type.ts';
 import { type RealPath, runsProgram } from './process-match.ts';
+import { accessFiles } from './timeout.ts';
 
-export function processCheck(facts: Pick<HostFacts, 'processes' | 'file'>): CheckType<SpecOf<'process'>> {
+/** How long to wait for the path of a running process. If its file system hangs, the path is compared as it is. */
+const otherPathTimeoutMs = 1_000;
+
+export function processCheck(
+  facts: Pick<HostFacts, 'processes' | 'file'>,
+  clock: Clock,
+): CheckType<SpecOf<'process'>> {
   return {
-    async run({ program, min, max }) {
+    async run({ program, min, max }, context) {
       const processes = await facts.processes();
-      const realPath = cachedRealPath(facts);
+      const resolve = (path: string, timeoutMs: number) =>
+        accessFiles(
+          clock,
+          { ...context, timeoutMs },
+          async (signal) => (await facts.file(path, signal)).path,
+        );
+      let file = program;
+      try {
+        if (program.includes('/')) file = await resolve(program, context.timeoutMs);
+      } catch (error) {
+        if (error instanceof FileSystemHangError) return critical(`Process ${program}: ${error.message}`);
+      }
+      // Resolve each path only once, because many processes share the same path.
+      const paths = new Map([[program, Promise.resolve(file)]]);
+      const realPath: RealPath = (path) => {
+        const real = paths.get(path) ?? resolve(path, otherPathTimeoutMs).catch(() => path);
+        paths.set(path, real);
+        return real;
+      };
       const matches = await Promise.all(processes.map((each) => runsProgram(each, program, realPath)));
       const count = matches.filter(Boolean).length;
       const expected = max === null ? `at least ${min}` : `${min} to ${max}`;
@@ -21,20 +47,5 @@ export function processCheck(facts: Pick<HostFacts, 'processes' | 'file'>): Chec
         ? warning(`${output}; this agent cannot see processes of other users (/proc is mounted with hidepid)`)
         : critical(output, { metrics });
     },
-  };
-}
-
-/** Returns a `RealPath` that resolves each path only once, because many processes share the same path. */
-function cachedRealPath(facts: Pick<HostFacts, 'file'>): RealPath {
-  const cache = new Map<string, Promise<string>>();
-  return (path) => {
-    const resolving =
-      cache.get(path) ??
-      facts.file(path).then(
-        (file) => file.path,
-        () => path,
-      );
-    cache.set(path, resolving);
-    return resolving;
   };
 }

@@ -46,7 +46,10 @@ function resultOf(
   }
   const details = { exitCode, signal, timedOut, durationMs, outputBytes, leftProcesses };
   if (timedOut) {
-    return critical(`Timed out (${formatDuration(timeoutMs)}) running check\n\n${output}`, { details });
+    const cause = advice === '' ? '' : `: ${advice}`;
+    return critical(`Timed out (${formatDuration(timeoutMs)}) running check${cause}\n\n${output}`, {
+      details,
+    });
   }
   const text = output === '' && signal !== null ? `Killed by ${signal}` : output;
   const whole = textOf(result.output);

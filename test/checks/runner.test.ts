@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { type CheckTypes, passing, type RunContext } from '../../checks/types/check-type.ts';
 import { VirtualClock } from '../sim/machine/clock.ts';
 import { VirtualProcess } from '../sim/machine/process.ts';
 import { define, every10s, FakeCheckTypes, host } from './fakes.ts';
@@ -35,6 +36,23 @@ test('a failure is reported with its output and time, a new output without a cha
   checkTypes.output = 'refused again';
   await clock.settleFor(10_000);
   expect(runner.view('web')).toMatchObject({ output: 'refused again', changedWallMs: view.changedWallMs });
+});
+
+test('the memory of a check survives a restart and a new definition, but not its removal', async () => {
+  const run = async (_spec: unknown, { memory }: RunContext) => {
+    memory!.set('runs', Number(memory!.get('runs') ?? 0) + 1);
+    return passing(`run ${memory!.get('runs')}`);
+  };
+  const checkTypes: CheckTypes = { classOf: () => 'host', load: async () => ({ run }) };
+  const [before, after] = [host({ checkTypes }).runner, host({ checkTypes }).runner];
+  before.put(every10s());
+  await before.runNow('web');
+  after.restore(JSON.parse(JSON.stringify(before.save())));
+  after.put(every10s({ timeout: '1s' }));
+  expect(await after.runNow('web')).toMatchObject({ output: 'run 2' });
+  after.remove('web');
+  after.put(every10s());
+  expect(await after.runNow('web')).toMatchObject({ output: 'run 1' });
 });
 
 test('an inconclusive result makes a new check passing, but ends no failure', async () => {

@@ -62,7 +62,7 @@ export async function connect(
   signal: LightAbortSignal,
   alpn: readonly string[] = [],
 ): Promise<net.Socket> {
-  const options = tls === null ? null : await tlsOptions(tls, target.host);
+  const options = tls === null ? null : await tlsOptions(tls, target.host, signal);
   const socket = await connectTcp(target, lookup, signal);
   if (starttls !== undefined) await requestTls(socket, starttls, signal);
   return options === null ? socket : startTls(socket, { ...options, ALPNProtocols: [...alpn] }, signal);

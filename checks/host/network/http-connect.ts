@@ -48,7 +48,7 @@ export async function connectToUrl(
   if (url.protocol !== 'https:') return socket;
   try {
     if (proxy !== null) await openTunnel(socket, formatAddress(target), proxy, signal);
-    const options = await tlsOptions(tls, target.host);
+    const options = await tlsOptions(tls, target.host, signal);
     return await startTls(socket, { ...options, ALPNProtocols: protocols }, signal);
   } catch (error) {
     socket.destroy();

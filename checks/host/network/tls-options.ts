@@ -1,6 +1,7 @@
 /** Converts TLS settings of a check definition to Node's options. */
 import { isIP } from 'node:net';
 import type { ConnectionOptions } from 'node:tls';
+import type { LightAbortSignal } from '../../../proto/light-abort.ts';
 import type { TlsSettings } from '../../../proto/schema/definitions.ts';
 import { secureContext } from './trusted-cas.ts';
 
@@ -8,12 +9,16 @@ import { secureContext } from './trusted-cas.ts';
  * Builds the options for a TLS connection. The server's certificate must be valid for `settings.serverName` if that is
  * set, and otherwise for `host`.
  */
-export async function tlsOptions(settings: TlsSettings, host: string): Promise<ConnectionOptions> {
+export async function tlsOptions(
+  settings: TlsSettings,
+  host: string,
+  signal?: LightAbortSignal,
+): Promise<ConnectionOptions> {
   return {
     host,
     rejectUnauthorized: !settings.skipVerify,
     // SNI does not allow IP addresses. Without a server name, Node verifies the certificate against `host`.
     servername: settings.serverName || (isIP(host) === 0 ? host.replace(/\.$/, '') : ''),
-    secureContext: await secureContext(settings),
+    secureContext: await secureContext(settings, signal),
   };
 }

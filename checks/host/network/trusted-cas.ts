@@ -5,12 +5,12 @@
  */
 
 import { constants, X509Certificate } from 'node:crypto';
-import { readFile } from 'node:fs/promises';
 import tls from 'node:tls';
 import { LRUCache } from 'lru-cache';
+import type { LightAbortSignal } from '../../../proto/light-abort.ts';
 import type { TlsSettings } from '../../../proto/schema/definitions.ts';
-import { sharePending } from '../../../proto/share-pending.ts';
 import { cachedFile } from '../dns/resolver-files.ts';
+import { readTextFile } from '../path-access.ts';
 
 /** Paths of the CA bundle on Debian, Fedora, openSUSE, RHEL and Alpine. The first file that exists is used. */
 const hostBundles = [
@@ -24,8 +24,6 @@ const { SSL_CERT_FILE, NODE_EXTRA_CA_CERTS } = process.env;
 const bundles = (SSL_CERT_FILE ? [SSL_CERT_FILE] : hostBundles).map((path) => cachedFile(path, String));
 const extraBundle = cachedFile(NODE_EXTRA_CA_CERTS ?? '', String);
 
-/** Reads a file. Checks that ask for the same file at the same time share one read. */
-const readText = sharePending((path) => readFile(path, 'utf8'));
 let builtIn: string | undefined;
 
 /**
@@ -33,8 +31,11 @@ let builtIn: string | undefined;
  * built-in list is used if the host has no bundle. The texts stay separate, because joining them would copy 200 kB for
  * each run.
  */
-async function trustedPems(caFile: string): Promise<readonly [main: string, extra: string]> {
-  if (caFile !== '') return [await readText(caFile), ''];
+async function trustedPems(
+  caFile: string,
+  signal?: LightAbortSignal,
+): Promise<readonly [main: string, extra: string]> {
+  if (caFile !== '') return [await readTextFile(caFile, signal), ''];
   const extra = NODE_EXTRA_CA_CERTS ? await extraBundle() : '';
   for (const bundle of bundles) {
     const pem = await bundle();
@@ -65,17 +66,15 @@ const contexts = new LRUCache<tls.SecureContext, ReadonlyArray<string | undefine
 
 /**
  * Returns the TLS context for these settings. The files are read on every run, so that a renewed certificate is used at
- * once.
+ * once. If `signal` fires while a file system hangs, it rejects with an error that names the mount.
  */
-export async function secureContext({
-  caFile,
-  caPem,
-  certFile,
-  keyFile,
-}: TlsSettings): Promise<tls.SecureContext> {
-  const pems = caPem ? [caPem, ''] : await trustedPems(caFile);
-  const cert = certFile === '' ? undefined : await readText(certFile);
-  const key = certFile === '' ? undefined : await readText(keyFile || certFile);
+export async function secureContext(
+  { caFile, caPem, certFile, keyFile }: TlsSettings,
+  signal?: LightAbortSignal,
+): Promise<tls.SecureContext> {
+  const pems = caPem ? [caPem, ''] : await trustedPems(caFile, signal);
+  const cert = certFile === '' ? undefined : await readTextFile(certFile, signal);
+  const key = certFile === '' ? undefined : await readTextFile(keyFile || certFile, signal);
   const texts = [...pems, cert, key];
   const [known] = [...contexts].find(([, its]) => its.every((text, at) => text === texts[at])) ?? [];
   const context = known ?? tls.createSecureContext({ ca: pems.join('\n'), cert, key, ...asGo });

@@ -93,5 +93,5 @@ export async function findGroup(proc: string): Promise<string | null> {
   // A path that begins with `/..` means that the group is outside the process's cgroup namespace.
   if (group === undefined || group.startsWith('/..') || mount === undefined) return null;
   const path = posix.relative(mount.root, group);
-  return path.startsWith('..') ? null : posix.join(mount.mountPoint, path);
+  return path.startsWith('..') ? null : posix.join(mount.path, path);
 }

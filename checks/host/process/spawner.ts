@@ -4,12 +4,16 @@
  * `checks/script/orphan-reaper.ts` finds processes that have left the group.
  */
 import os from 'node:os';
+import { posix } from 'node:path';
 import type { Readable } from 'node:stream';
 import type { Spawner, SpawnLimits, SpawnRequest, SpawnResult, Timer } from '../../../proto/host.ts';
 import { hostClock } from '../../../proto/host-clock.ts';
 import { lazyImport } from '../../../proto/lazy-import.ts';
 import { afterRunning } from '../../../proto/running-time.ts';
 import { OutputBuffer } from '../../output-buffer.ts';
+import { defaultPath, interpreterOf } from '../../script/verify-program.ts';
+import { ownMounts } from '../mounts.ts';
+import { firstLine, isDirectlyAccessible } from '../path-access.ts';
 import { startProcess } from './start-process.ts';
 
 /** Loads execa when the first program runs, to save memory in agents without script checks. */
@@ -45,12 +49,13 @@ async function run(request: SpawnRequest): Promise<SpawnResult> {
     (error: Error) => error,
   );
   if (execa instanceof Error) return notStarted(execa, 0);
+  const mayHang = await startMayHang(request).catch(() => true);
   const startedAtMs = performance.now();
   const output = new OutputBuffer(request.outputBytesMax);
-  const [program, ...args] = withLimits(request.argv, request.limits);
+  const [program, ...args] = commandOf(request, mayHang);
   const { child, error } = await startProcess(() =>
     execa(program!, args, {
-      ...(request.cwd === undefined ? {} : { cwd: request.cwd }),
+      ...(request.cwd === undefined || mayHang ? {} : { cwd: request.cwd }),
       ...(request.uid === undefined ? {} : { uid: request.uid }),
       ...(request.gid === undefined ? {} : { gid: request.gid }),
       env: request.env,
@@ -219,14 +224,33 @@ function limitTime(request: SpawnRequest, group: ProcessGroup): TimeLimit {
 }
 
 /**
- * Wraps the command in a shell that sets the resource limits and then executes the program, because Node cannot set
- * such limits itself.
+ * Whether the program, its interpreter or its working directory is on a file system that may hang. Node.js blocks its
+ * main thread until a new process has changed to its directory and loaded its program.
  */
-function withLimits(argv: readonly string[], limits: SpawnLimits | undefined): readonly string[] {
+async function startMayHang({ argv, cwd = '.', env }: SpawnRequest): Promise<boolean> {
+  const mounts = await ownMounts();
+  if (!(await isDirectlyAccessible(cwd, mounts))) return true;
+  const name = argv[0]!;
+  for (const folder of name.includes('/') ? ['.'] : (env.PATH ?? defaultPath).split(':')) {
+    const program = posix.resolve(cwd, folder, name);
+    if (!(await isDirectlyAccessible(program, mounts))) return true;
+    const line = await firstLine.direct(program).catch(() => '');
+    const interpreter = interpreterOf(line);
+    if (interpreter !== undefined && !(await isDirectlyAccessible(interpreter, mounts))) return true;
+  }
+  return false;
+}
+
+/**
+ * Wraps the command in a shell where that is needed: to set resource limits, which Node.js cannot do itself, or so that
+ * the shell and not the agent waits for a file system that may hang. The shell then replaces itself with the program.
+ */
+function commandOf({ argv, cwd = '.', limits }: SpawnRequest, mayHang: boolean): readonly string[] {
   const commands = limits === undefined ? [] : ulimitCommands(limits);
-  return commands.length === 0
-    ? argv
-    : ['/bin/sh', '-c', `${commands.join(' && ')} && exec "$@"`, 'sh', ...argv];
+  // A failed `cd` ends with 126, "cannot execute". In some shells its own exit code is 1, which would be a warning.
+  if (mayHang) commands.push('{ cd -P -- "$1" || exit 126; }', 'shift');
+  if (commands.length === 0) return argv;
+  return ['/bin/sh', '-c', `${commands.join(' && ')} && exec "$@"`, 'sh', ...(mayHang ? [cwd] : []), ...argv];
 }
 
 /** `ulimit` counts memory in KiB and the size of files in blocks of 512 bytes. */

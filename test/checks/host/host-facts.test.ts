@@ -3,7 +3,7 @@ import { chmodSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node
 import os from 'node:os';
 import path from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { hostFacts } from '../../../checks/host/host-facts.ts';
+import { hostFacts, parseMemory } from '../../../checks/host/host-facts.ts';
 import { hostProcesses } from '../../../checks/host/process/processes.ts';
 
 const folder = mkdtempSync(path.join(os.tmpdir(), 'rollcall-facts-'));
@@ -11,8 +11,7 @@ afterAll(() => rmSync(folder, { recursive: true }));
 const facts = hostFacts(hostProcesses());
 
 test('disk space is the same as in df', async () => {
-  const [disk, again] = await Promise.all([facts.disk('/'), facts.disk('/')]);
-  expect(again).toBe(disk);
+  const disk = await facts.disk('/');
   const [total, free] = execFileSync('df', ['-B1', '--output=used,avail', '/'], { encoding: 'utf8' })
     .split('\n')[1]!
     .trim()
@@ -27,8 +26,18 @@ test('memory and load are plausible', async () => {
   expect(totalBytes).toBe(os.totalmem());
   expect(availableBytes).toBeGreaterThan(0);
   expect(availableBytes).toBeLessThan(totalBytes);
-  expect(facts.load().averages).toHaveLength(3);
-  expect(facts.load().cpus).toBeGreaterThan(0);
+  expect(await facts.load()).toMatchObject({ averages: { length: 3 }, cpus: os.cpus().length });
+});
+
+test('the part of the ZFS cache that can be freed counts as available memory', () => {
+  const meminfo = 'MemTotal:  1000 kB\nMemFree:  50 kB\nMemAvailable:  100 kB\n';
+  const arcstats = (size: number) =>
+    `name  type data\nc_min  4  102400\nl2_size  4  999\nsize  4  ${size * 1_024}\n`;
+  const availableKiB = (text: string) => parseMemory(meminfo, text)!.availableBytes / 1_024;
+  expect(['', arcstats(800), arcstats(60), arcstats(5_000)].map(availableKiB)).toEqual([
+    100, 800, 100, 1_000,
+  ]);
+  expect(parseMemory('', '')).toBeNull();
 });
 
 test('file facts include permissions and the path without symbolic links', async () => {

@@ -1,5 +1,17 @@
 import { expect, test } from 'vitest';
-import { mountProblem } from '../../../checks/host/mounts.ts';
+import * as mounts from '../../../checks/host/mounts.ts';
+import type { CheckMemory } from '../../../proto/check-host.ts';
+
+const { HostView, parseFstab, parseMountinfo } = mounts;
+
+/** By default, the agent has the same mounts as process 1. */
+function mountProblem(path: string, own: string, fstab: string, init = own, memory?: CheckMemory) {
+  const table = {
+    mounts: new HostView().mountsOf(parseMountinfo(own), parseMountinfo(init)),
+    fstab: parseFstab(fstab),
+  };
+  return mounts.mountProblem({ named: path, real: path }, table, memory);
+}
 
 const mountinfo = (mounts: Record<string, string>) =>
   Object.entries(mounts)
@@ -22,7 +34,7 @@ UUID=3  /my\\040disk xfs  defaults           0 2
 UUID=4  none        swap  sw                 0 0
 /dev/sr0 /cdrom     udf   noauto,ro          0 0`;
 
-test.each(['/', '/var', '/data', '/data/db', '/database', '/cdrom', '/my disk'])(
+test.each(['/', '/var', '/data', '/data/db', '/database', '/my disk'])(
   'healthy mounts have no problem: %s',
   (path) => {
     expect(mountProblem(path, mountinfo(healthy), fstab)).toBeNull();
@@ -70,4 +82,66 @@ test('the read-only mounts of a systemd service do not hide a file system that b
   expect(mountProblem('/data', own, '', mountinfo({ '/data': 'rw xfs ro' }))).toMatch(/has become read-only/);
   const otherDevice = mountinfo({ '/': 'rw ext4 rw', '/data': 'rw xfs ro' });
   expect(mountProblem('/data', own, '', otherDevice)).toBeNull();
+});
+
+test('a mount point of /etc/fstab must be mounted, even with noauto, a slash at its end, or as a link', () => {
+  expect(mountProblem('/cdrom', mountinfo(healthy), fstab)).toMatch(/nothing is mounted at \/cdrom/);
+  expect(mountProblem('/srv', mountinfo(healthy), 'nas:/a /srv/ nfs rw')).toMatch(
+    /nothing is mounted at \/srv,/,
+  );
+  const table = {
+    mounts: new HostView().mountsOf(parseMountinfo(mountinfo(healthy)), []),
+    fstab: parseFstab('a /link xfs rw'),
+  };
+  expect(mounts.mountProblem({ named: '/link', real: '/data' }, table)).toBeNull();
+  expect(mounts.mountProblem({ named: '/link', real: '/other' }, table)).toMatch(
+    /nothing is mounted at \/other/,
+  );
+});
+
+/** Returns a function for the runs of one check. Its argument describes what is mounted at /data, if anything. */
+function runsOf(path: string, table = '') {
+  const memory: CheckMemory = new Map();
+  return (data?: string) => {
+    const text = mountinfo({ '/': 'rw ext4 rw', ...(data && { '/data': data }) });
+    return mountProblem(path, text, table, text, memory);
+  };
+}
+
+test.each(['/data', '/data/db'])('a mount that a check has seen must stay: %s', (path) => {
+  const gone = 'nothing is mounted at /data, where /dev/sda1 was mounted before';
+  const states = [undefined, 'rw xfs rw', undefined, undefined, 'rw xfs rw'];
+  expect(states.map(runsOf(path))).toEqual([null, null, gone, gone, null]);
+});
+
+test.each(['ro tmpfs ro', 'ro tmpfs rw'])(
+  'a mount that a check has seen writable must stay so: %s',
+  (readOnly) => {
+    const problem = 'the file system has become read-only';
+    const states = [readOnly, 'rw tmpfs rw', readOnly, readOnly, 'rw tmpfs rw'];
+    expect(states.map(runsOf('/data'))).toEqual([null, null, problem, problem, null]);
+    expect(states.map(runsOf('/data', 'none /data tmpfs ro'))).toEqual(states.map(() => null));
+  },
+);
+
+test("the mounts are those of the host, without the sandbox's", () => {
+  const host = mountinfo({ '/': 'rw ext4 rw', '/data': 'rw xfs rw' });
+  const sandbox = parseMountinfo(
+    `${mountinfo({ '/': 'ro ext4 rw', '/data': 'ro xfs rw' })}\n50 1 8:0 /home /home ro - ext4 /dev/sda0 rw`,
+  );
+  const view = new HostView();
+  const list = (init: string) =>
+    view.mountsOf(sandbox, parseMountinfo(init)).map(({ path, isReadOnly }) => [path, isReadOnly]);
+  expect(list(host)).toEqual([
+    ['/', false],
+    ['/data', false],
+  ]);
+  // The host unmounts /data, but the sandbox keeps its copy.
+  for (let run = 0; run < 2; run++) expect(list(mountinfo({ '/': 'rw ext4 rw' }))).toEqual([['/', false]]);
+  // With hidepid, process 1 is not visible.
+  expect(list('')).toEqual([
+    ['/', false],
+    ['/data', false],
+    ['/home', false],
+  ]);
 });

@@ -3,7 +3,7 @@ import { realCheckHost } from '../../../checks/host/real-check-host.ts';
 
 test('this host has what every check type needs', async () => {
   const ports = realCheckHost('test');
-  expect(ports.facts.load().cpus).toBeGreaterThan(0);
+  expect((await ports.facts.load()).cpus).toBeGreaterThan(0);
   const context = {
     checkId: 'c',
     timeoutMs: 5_000,

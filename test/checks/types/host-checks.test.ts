@@ -76,8 +76,14 @@ test.each([
   [{ load: 1 }, 'critical', 'Load: 20.00 over 1 min, 5.00 per CPU (4)'],
   [{ load: 15, warning: 3 }, 'passing', 'Load: 8.00 over 15 min, 2.00 per CPU (4)'],
 ])('load: %j is %s', async (keys, status, output) => {
-  const facts = { load: () => ({ averages: [20, 9, 8] as const, cpus: 4 }) };
+  const facts = { load: async () => ({ averages: [20, 9, 8] as const, cpus: 4 }) };
   expect(await loadCheck(facts).run(spec(keys), context())).toMatchObject({ status, output });
+});
+
+test('load: the metric and its thresholds are both totals of all CPUs', async () => {
+  const facts = { load: async () => ({ averages: [20, 9, 8] as const, cpus: 3 }) };
+  const { metrics } = await loadCheck(facts).run(spec({ load: true, warning: 1.1, critical: 4 }), context());
+  expect(metrics).toMatchObject([{ name: 'load5', value: 9, warning: '3.3', critical: '12' }]);
 });
 
 test('file_age: a file is as old as its last change', async () => {

@@ -7,6 +7,7 @@ import { hostFacts } from '../../../checks/host/host-facts.ts';
 import { hostProcesses } from '../../../checks/host/process/processes.ts';
 import { processCheck } from '../../../checks/types/process.ts';
 import type { FileFacts, RunningProcess } from '../../../proto/check-host.ts';
+import { hostClock } from '../../../proto/host-clock.ts';
 import type { SpecOf } from '../../../proto/schema/definitions.ts';
 import { untilExecuted } from '../../until-executed.ts';
 import { define } from '../fakes.ts';
@@ -34,7 +35,7 @@ async function file(path: string): Promise<FileFacts> {
 async function resultOf(processes: readonly RunningProcess[], keys: object) {
   const { spec } = define({ interval: '10s', ...keys });
   const facts = { processes: async () => processes, file };
-  return processCheck(facts).run(spec as SpecOf<'process'>, context());
+  return processCheck(facts, hostClock()).run(spec as SpecOf<'process'>, context());
 }
 
 const nginx = [
@@ -195,7 +196,7 @@ test('process: real processes are found after an upgrade, by a symbolic link, an
     await Promise.all(children.map((child) => untilExecuted(child)));
     rmSync(program);
     copyFileSync('/bin/sleep', program);
-    const checkType = processCheck(hostFacts(hostProcesses()));
+    const checkType = processCheck(hostFacts(hostProcesses()), hostClock());
     for (const path of [program, link, script]) {
       const { spec } = define({ process: path, interval: '10s' });
       expect(await checkType.run(spec as SpecOf<'process'>, context())).toMatchObject({

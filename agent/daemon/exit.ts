@@ -1,0 +1,22 @@
+/** Ends the agent's process, even while a file system hangs. */
+
+/** How long to wait for file operations to end before the process is ended by a signal. */
+const fileOperationsMsMax = 1_000;
+const pollMs = 20;
+
+/**
+ * Ends the process with `exitCode`. `process.exit` waits for every file operation that has begun, so it would never return
+ * while the data directory hangs. In that case the process ends by a signal: SIGTERM for exit code 0, which systemd counts as
+ * a clean end, and otherwise SIGKILL.
+ */
+export function exitProcess(exitCode: number, waitedMs = 0): void {
+  const hasFileOperations = process.getActiveResourcesInfo().some((name) => /^(?:FSReq|CloseReq)/.test(name));
+  if (!hasFileOperations) process.exit(exitCode);
+  if (waitedMs >= fileOperationsMsMax) {
+    process.removeAllListeners('SIGTERM');
+    process.kill(process.pid, exitCode === 0 ? 'SIGTERM' : 'SIGKILL');
+    // Process 1 of a container ignores its own signals.
+    process.exit(exitCode);
+  }
+  setTimeout(exitProcess, pollMs, exitCode, waitedMs + pollMs);
+}

@@ -1,0 +1,262 @@
+/**
+ * Accesses the paths that check definitions name, without letting a file system that hangs stop the agent.
+ *
+ * A system call on a dead NFS server cannot be cancelled. In the agent's process it would occupy one of Node's four
+ * file threads for good, and keep the process from exiting. So the agent itself accesses only the file systems that it
+ * cannot run without anyway: the root file system, the one with Node.js, and those in memory. Every other path is
+ * accessed by a short-lived child process, such as `stat`, which the agent can abandon.
+ */
+import { spawn } from 'node:child_process';
+import { lstat, open, readFile, readlink } from 'node:fs/promises';
+import { posix } from 'node:path';
+import { getSystemErrorMap } from 'node:util';
+import { FileSystemHangError } from '../../proto/check-host.ts';
+import type { LightAbortSignal } from '../../proto/light-abort.ts';
+import { defaultPath } from '../script/verify-program.ts';
+import { contains, innermost, type Mount, ownMounts } from './mounts.ts';
+
+/** Two ways to get the same result for a path. Both receive the path with all symbolic links resolved. */
+export interface PathOperation<Result> {
+  /** Gets the result in the agent's process. */
+  direct(path: string): Promise<Result>;
+  /** The program and arguments that get the result in a child process. The path is added as the last argument. */
+  readonly command: readonly string[];
+  parse(output: Buffer, path: string): Result;
+}
+
+const memoryTypes = /^(?:tmpfs|ramfs|devtmpfs|proc|sysfs)$/;
+/** Maximum number of symbolic links in one path, as in Linux. */
+const linksMax = 40;
+/** Maximum number of child processes on one mount, including those that hang and cannot be killed. */
+const childrenPerMountMax = 8;
+const outputBytesMax = 16 * 1024 * 1024;
+const defaultWaitMs = 60_000;
+/** The calls of one check run share a signal. The mounts are read only once for them, because a host can have thousands. */
+const mountsBySignal = new WeakMap<LightAbortSignal, readonly Mount[]>();
+
+/**
+ * Runs `operation` on `path`. Rejects with a Node.js error that has a `code`, or with a `FileSystemHangError` if `signal`
+ * fires while a child process waits for the file system. Without a signal, it waits for a minute.
+ */
+export async function accessPath<Result>(
+  path: string,
+  operation: PathOperation<Result>,
+  signal?: LightAbortSignal,
+): Promise<Result> {
+  const mounts = (signal && mountsBySignal.get(signal)) ?? (await ownMounts());
+  if (signal) mountsBySignal.set(signal, mounts);
+  let rest = path;
+  for (let links = 0; links <= linksMax; links++) {
+    const { resolved, unresolved } = await resolveDirectly(rest, mounts);
+    if (unresolved === null) return operation.direct(resolved);
+    const steps = unresolved.map((_, at) => posix.join(resolved, ...unresolved.slice(0, at + 1)));
+    const { step, output } = await runChild(
+      steps,
+      operation.command,
+      mounts,
+      signal ?? AbortSignal.timeout(defaultWaitMs),
+    );
+    if (step === steps.length) return operation.parse(output, steps.at(-1)!);
+    rest = follow(steps[step]!, output.toString().replace(/\n$/, ''), unresolved.slice(step + 1));
+  }
+  throw tooManyLinks(path);
+}
+
+/** Whether the agent's own process may access `path`. False if the path or one of its links leads to another file system. `mounts` is the result of `ownMounts`. */
+export async function isDirectlyAccessible(path: string, mounts: readonly Mount[]): Promise<boolean> {
+  // An error, such as a missing file, came from a file system that responds.
+  const { unresolved } = await resolveDirectly(path, mounts).catch(() => ({ unresolved: null }));
+  return unresolved === null;
+}
+
+/** Reads a text file. See `accessPath` for the errors. */
+export function readTextFile(path: string, signal?: LightAbortSignal): Promise<string> {
+  return accessPath(
+    path,
+    { direct: (real) => readFile(real, 'utf8'), command: ['cat'], parse: String },
+    signal,
+  );
+}
+
+/**
+ * Number of bytes to read for the first line of a script. This covers the longest `#!` line that the kernel accepts.
+ */
+const firstLineBytesMax = 256;
+
+/** Reads the first line of a file, without the newline. */
+export const firstLine: PathOperation<string> = {
+  async direct(path) {
+    const file = await open(path);
+    try {
+      const { buffer, bytesRead } = await file.read(Buffer.alloc(firstLineBytesMax), 0, firstLineBytesMax, 0);
+      return firstLine.parse(buffer.subarray(0, bytesRead), path);
+    } finally {
+      await file.close();
+    }
+  },
+  command: ['head', '-c', `${firstLineBytesMax}`],
+  parse: (output) => output.toString('latin1').split('\n', 1)[0]!,
+};
+
+/**
+ * Resolves the symbolic links of a path for as long as it stays on file systems that the agent may access itself.
+ * `unresolved` has the remaining parts of the path, or is null if the whole path was resolved.
+ */
+async function resolveDirectly(
+  path: string,
+  mounts: readonly Mount[],
+  links = 0,
+): Promise<{ resolved: string; unresolved: string[] | null }> {
+  if (links > linksMax) throw tooManyLinks(path);
+  const ownDevices = ['/', process.execPath].map((own) => innermost(mounts, own)?.device);
+  const mayHang = ({ type, device }: Mount) => !memoryTypes.test(type) && !ownDevices.includes(device);
+  const parts = (posix.isAbsolute(path) ? path : `${process.cwd()}/${path}`).split('/').filter(Boolean);
+  let resolved = '/';
+  for (const [at, part] of parts.entries()) {
+    const next = posix.join(resolved, part);
+    const stats = mounts.some((mount) => mount.path === next && mayHang(mount)) ? null : await lstat(next);
+    // Opening a named pipe also hangs, until another process writes to it.
+    if (stats === null || (stats.isFIFO() && mounts.length > 0))
+      return { resolved, unresolved: parts.slice(at) };
+    if (stats.isSymbolicLink()) {
+      return resolveDirectly(follow(next, await readlink(next), parts.slice(at + 1)), mounts, links + 1);
+    }
+    resolved = next;
+  }
+  return { resolved, unresolved: null };
+}
+
+/** Replaces a link with its target. The result is not normalized, because `..` after another link would change its meaning. */
+function follow(link: string, target: string, rest: readonly string[]): string {
+  return [posix.isAbsolute(target) ? target : `${posix.dirname(link)}/${target}`, ...rest].join('/');
+}
+
+/**
+ * The child process. Its arguments are each folder on the way to a path, the path, `--` and a command. It prints a dot
+ * for each of these paths that is no symbolic link, so that the agent knows on which mount the child hangs. Then it
+ * prints a colon, followed by the target of the first link or, if there is no link, by the output of the command.
+ */
+const childScript = `
+while [ "$1" != -- ]; do
+  if [ -L "$1" ]; then printf :; exec readlink "$1"; fi
+  printf .; shift
+done
+shift; printf :; exec "$@"`;
+
+interface Child {
+  /** The ids of the mounts on the way to the path. They change when an operator replaces a mount that hangs. */
+  readonly mountIds: string;
+  readonly command: string;
+  isAbandoned: boolean;
+  kill(): void;
+}
+
+/** All child processes that have not ended yet. */
+const children = new Set<Child>();
+/** Calls that wait for a child process to end before they may start their own. */
+const waiting = new Set<() => void>();
+
+process.once('exit', () => {
+  for (const child of children) child.kill();
+});
+
+/** Runs `childScript`. `step` in the result is the index of the first symbolic link in `steps`, or their number if there is none. */
+function runChild(
+  steps: readonly string[],
+  operation: readonly string[],
+  mounts: readonly Mount[],
+  signal: LightAbortSignal,
+): Promise<{ step: number; output: Buffer }> {
+  const path = steps.at(-1)!;
+  const argv = [...operation, path];
+  const command = argv.join(' ');
+  const mountIds = mounts.flatMap((mount) => (contains(mount.path, path) ? mount.id : [])).join();
+  return new Promise((resolve, reject) => {
+    let child: Child | undefined;
+    const chunks: Buffer[] = [];
+    const stepsDone = () => /^\.*/.exec(Buffer.concat(chunks).toString('latin1', 0, steps.length))![0].length;
+    const abandon = (error: Error) => {
+      waiting.delete(tryToStart);
+      child?.kill();
+      reject(error);
+    };
+    const onAbort = () => {
+      const mount = innermost(mounts, (child && steps[stepsDone()]) ?? path);
+      abandon(new FileSystemHangError(mount));
+    };
+    const tryToStart = () => {
+      const others = [...children].filter((other) => other.mountIds === mountIds);
+      // Some file systems do not let a process die while it waits. Another process for the same command would only hang too.
+      const isStuck = others.some((other) => other.isAbandoned && other.command === command);
+      if (isStuck || others.length >= childrenPerMountMax) return;
+      waiting.delete(tryToStart);
+      try {
+        start();
+      } catch (error) {
+        reject(error);
+      }
+    };
+    const start = () => {
+      const shell = spawn('/bin/sh', ['-c', childScript, 'sh', ...steps, '--', ...argv], {
+        cwd: '/',
+        // The agent's own PATH comes last, because its folders may hang too.
+        env: { PATH: `${defaultPath}:${process.env.PATH ?? ''}`, LC_ALL: 'C' },
+        stdio: ['ignore', 'pipe', 'pipe'],
+      });
+      shell.on('error', reject);
+      if (shell.pid === undefined) return;
+      const started: Child = {
+        mountIds,
+        command,
+        isAbandoned: false,
+        kill() {
+          started.isAbandoned = true;
+          shell.kill('SIGKILL');
+          // Let the agent exit even if this process never does.
+          shell.unref();
+          shell.stdout.destroy();
+          shell.stderr.destroy();
+        },
+      };
+      child = started;
+      children.add(started);
+      let bytes = 0;
+      let errors = '';
+      shell.stdout.on('data', (chunk: Buffer) => {
+        chunks.push(chunk);
+        bytes += chunk.length;
+        if (bytes > outputBytesMax) abandon(systemError('file too large', path));
+      });
+      shell.stderr.on('data', (chunk: Buffer) => {
+        errors += chunk;
+      });
+      shell.on('close', (exitCode, killedBy) => {
+        signal.removeEventListener('abort', onAbort);
+        children.delete(started);
+        for (const retry of [...waiting]) retry();
+        const step = stepsDone();
+        if (exitCode === 0) resolve({ step, output: Buffer.concat(chunks).subarray(step + 1) });
+        else reject(childError(errors.trim() || `${command} ended with ${killedBy ?? exitCode}`, path));
+      });
+    };
+    if (signal.aborted) return onAbort();
+    signal.addEventListener('abort', onAbort, { once: true });
+    waiting.add(tryToStart);
+    tryToStart();
+  });
+}
+
+/** Converts a message such as `stat: cannot statx '/a': No such file or directory` to the error that Node.js would throw. */
+function childError(message: string, path: string): Error {
+  const error = systemError(message.split(': ').at(-1)!.toLowerCase(), path);
+  return error.code === undefined ? new Error(message) : error;
+}
+
+function systemError(description: string, path: string): NodeJS.ErrnoException {
+  const [code] = [...getSystemErrorMap().values()].find(([, text]) => text === description) ?? [];
+  return Object.assign(new Error(`${code}: ${description}, '${path}'`), { code });
+}
+
+function tooManyLinks(path: string): Error {
+  return systemError('too many symbolic links encountered', path);
+}
