@@ -5,7 +5,7 @@ import { type TestAgent, TestFleet } from './agents.ts';
 
 interface Row {
   readonly CheckID: string;
-  readonly Status: string;
+  readonly RollcallStatus: string;
   readonly Output: string;
 }
 
@@ -25,7 +25,7 @@ describeWithFuse('an agent with file systems that hang', () => {
   const untilCatalog = (server: TestAgent, statuses: Record<string, string>) =>
     fleet.until(`the catalog has ${JSON.stringify(statuses)}`, async () => {
       const all = (await server.get<Row[]>('/v1/health/node/client')) ?? [];
-      const rows = all.filter(({ CheckID, Status }) => statuses[CheckID] === Status);
+      const rows = all.filter(({ CheckID, RollcallStatus }) => statuses[CheckID] === RollcallStatus);
       return rows.length === Object.keys(statuses).length && rows;
     });
 

@@ -4,6 +4,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import { hostFacts } from '../../../checks/host/host-facts.ts';
 import { hostProcesses } from '../../../checks/host/process/processes.ts';
 import { hostSpawner } from '../../../checks/host/process/spawner.ts';
+import { LightAbortController } from '../../../proto/light-abort.ts';
 import { describeWithFuse, type FuseMount, mountFuse } from '../../fuse.ts';
 import { context, pidsWith, realSandbox, script, until } from '../real-host.ts';
 
@@ -73,7 +74,7 @@ describeWithFuse('paths on another file system', () => {
     const old = await mount('nas');
     old.hang();
     const path = `${folder}/nas/a b/run`;
-    const abort = new AbortController();
+    const abort = new LightAbortController();
     const calls = Promise.allSettled(Array.from({ length: 30 }, () => facts.file(path, abort.signal)));
     await until(() => pidsWith(path).length >= 8);
     old.detach();
