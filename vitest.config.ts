@@ -50,6 +50,7 @@ const longRounds = [
 const longSuites = [
   'agent/cli/commands/enroll',
   'agent/quiet',
+  'checks/host/path-access',
   'fuzz/requests/requests',
   'interop/dns',
   'interop/gossip',
@@ -86,6 +87,7 @@ const longSuites = [
 const firstRunOnly = [
   'e2e/demo',
   'e2e/documents',
+  'e2e/hanging-mounts',
   'e2e/packages/clean-builds',
   'e2e/raft/operator',
   'e2e/raft/raft-cases',

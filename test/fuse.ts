@@ -19,10 +19,10 @@ export interface FuseMount {
   remove(): Promise<void>;
 }
 
-/** Shows the folder `source` at `path`. Both are created if they are missing. The kernel caches nothing about the files. */
-export async function mountFuse(source: string, path: string): Promise<FuseMount> {
+/** Shows the folder `source` at `path`. Both are created if they are missing. The kernel caches facts about the files for `cacheSeconds`. */
+export async function mountFuse(source: string, path: string, cacheSeconds = 0): Promise<FuseMount> {
   for (const folder of [source, path]) mkdirSync(folder, { recursive: true });
-  const server = spawn('bindfs', ['-f', '-o', 'attr_timeout=0,entry_timeout=0', source, path], {
+  const server = spawn('bindfs', ['-f', '-o', `attr_timeout=${cacheSeconds},entry_timeout=${cacheSeconds}`, source, path], {
     stdio: 'ignore',
   });
   const exited = once(server, 'exit');

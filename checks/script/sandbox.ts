@@ -44,7 +44,7 @@ export type ProgramRequest = Pick<SpecOf<'script'>, 'args' | 'cwd'> &
 
 export interface SandboxOptions extends OrphanReaperOptions {
   readonly spawner: Spawner;
-  readonly facts: Pick<HostFacts, 'file' | 'sha256' | 'firstLine' | 'user' | 'group'>;
+  readonly facts: Pick<HostFacts, 'disk' | 'file' | 'sha256' | 'firstLine' | 'user' | 'group'>;
   readonly environment: Readonly<Record<string, string | undefined>>;
   /** User id of this process. */
   readonly uid: number;
@@ -117,7 +117,7 @@ export class Sandbox {
       ...(request.limits === undefined ? {} : { limits: request.limits }),
     });
     const advice = await this.#withFacts({ ...context, timeoutMs: adviceTimeoutMs }, async (facts) => {
-      if (result.timedOut) await touchNamedPaths(request.args, facts);
+      if (result.timedOut) await touchNamedPaths([request.cwd, ...request.args], facts);
       return scriptAdvice(program.argv, request.cwd, result, facts);
     }).catch((error: unknown) => {
       if (!(error instanceof FileSystemHangError && result.timedOut)) return '';
@@ -148,7 +148,7 @@ export class Sandbox {
   ): Promise<VerifiedProgram> {
     try {
       return await this.#withFacts(context, async (facts) => {
-        if (context.memory?.has(hasHung)) await touchNamedPaths(args, facts);
+        if (context.memory?.has(hasHung)) await touchNamedPaths([cwd, ...args], facts);
         context.memory?.delete(hasHung);
         await facts.file(cwd).catch(nullIfUnusable);
         const program = await verifyProgram({ argv: args, cwd, path, sha256 }, facts);
@@ -169,11 +169,12 @@ export class Sandbox {
   /** Calls `use` with facts about files that stop waiting at the timeout of `context`. */
   #withFacts<Result>(
     context: RunContext,
-    use: (facts: Pick<HostFacts, 'file' | 'sha256' | 'firstLine'>) => Promise<Result>,
+    use: (facts: Pick<HostFacts, 'disk' | 'file' | 'sha256' | 'firstLine'>) => Promise<Result>,
   ): Promise<Result> {
     const { clock, facts } = this.#options;
     return accessFiles(clock, context, (signal) =>
       use({
+        disk: (path) => facts.disk(path, signal),
         file: (path) => facts.file(path, signal),
         sha256: (path) => facts.sha256(path, signal),
         firstLine: (path) => facts.firstLine(path, signal),
@@ -226,8 +227,11 @@ export class Sandbox {
   }
 }
 
-/** Accesses the absolute paths that appear in a script's arguments, as in `sh -c 'ls /mnt/nas'`. Rejects if one of them hangs. */
-async function touchNamedPaths(args: readonly string[], facts: Pick<HostFacts, 'file'>): Promise<void> {
-  const paths = args.join(' ').match(/(?<![\w/.:])\/[^\s'";|&<>()]+/g) ?? [];
-  for (const path of paths.slice(0, namedPathsMax)) await facts.file(path).catch(nullIfUnusable);
+/**
+ * Accesses the absolute paths that appear in `texts`, as in the argument `ls /mnt/nas`, and rejects if one of them hangs.
+ * It asks for the free space, because the kernel may answer other questions from its cache.
+ */
+async function touchNamedPaths(texts: readonly string[], facts: Pick<HostFacts, 'disk'>): Promise<void> {
+  const paths = texts.join(' ').match(/(?<![\w/.:])\/[^\s'";|&<>()]+/g) ?? [];
+  for (const path of paths.slice(0, namedPathsMax)) await facts.disk(path).catch(nullIfUnusable);
 }

@@ -12,8 +12,8 @@ describeWithFuse('paths on another file system', () => {
   const facts = hostFacts(hostProcesses());
   let folder = '';
   let mounts: FuseMount[] = [];
-  const mount = async (name: string) => {
-    mounts.push(await mountFuse(`${folder}/source`, `${folder}/${name}`));
+  const mount = async (name: string, cacheSeconds = 0) => {
+    mounts.push(await mountFuse(`${folder}/source`, `${folder}/${name}`, cacheSeconds));
     return mounts.at(-1)!;
   };
 
@@ -84,6 +84,18 @@ describeWithFuse('paths on another file system', () => {
     abort.abort();
     expect((await calls).filter(({ status }) => status === 'rejected')).toHaveLength(30);
     await until(() => pidsWith(path).length === 0);
+  });
+
+  test('a script that timed out on a path in its arguments is not started again while that path hangs', async () => {
+    const nas = await mount('nas', 600);
+    const [{ checkType }, memory] = [realSandbox(), new Map()];
+    const run = (timeoutMs: number) => checkType.run(script(['ls', `${folder}/nas`]), context({ timeoutMs, memory }));
+    expect(await run(60_000)).toMatchObject({ status: 'passing' });
+    nas.hang();
+    expect((await run(1_000)).output).toContain(`running check: the file system at ${folder}/nas (`);
+    expect((await run(1_000)).output).toContain(`cannot run ls: the file system at ${folder}/nas (`);
+    nas.resume();
+    expect(await run(60_000)).toMatchObject({ status: 'passing' });
   });
 
   test('starting a program does not block the agent when its file, interpreter or folder hangs', async () => {
