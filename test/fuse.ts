@@ -22,9 +22,13 @@ export interface FuseMount {
 /** Shows the folder `source` at `path`. Both are created if they are missing. The kernel caches facts about the files for `cacheSeconds`. */
 export async function mountFuse(source: string, path: string, cacheSeconds = 0): Promise<FuseMount> {
   for (const folder of [source, path]) mkdirSync(folder, { recursive: true });
-  const server = spawn('bindfs', ['-f', '-o', `attr_timeout=${cacheSeconds},entry_timeout=${cacheSeconds}`, source, path], {
-    stdio: 'ignore',
-  });
+  const server = spawn(
+    'bindfs',
+    ['-f', '-o', `attr_timeout=${cacheSeconds},entry_timeout=${cacheSeconds}`, source, path],
+    {
+      stdio: 'ignore',
+    },
+  );
   const exited = once(server, 'exit');
   await until(() => readFileSync('/proc/self/mountinfo', 'utf8').includes(` ${path} `));
   let isMounted = true;

@@ -2,12 +2,13 @@
  * Hides secrets in the output of checks: the secrets of the agent's configuration, and the credentials in the check's
  * own definition.
  */
-import { withKeys } from '../../proto/with-keys.ts';
+
 import { cutLine } from '../../checks/output-buffer.ts';
 import type { CheckType, CheckTypes } from '../../checks/types/check-type.ts';
 import type { CheckSpec } from '../../proto/schema/definitions.ts';
 import { type Redact, redactor } from '../../proto/text/redact.ts';
 import { credentialsIn, credentialsInArgs } from '../../proto/text/secrets.ts';
+import { withKeys } from '../../proto/with-keys.ts';
 
 /**
  * Wraps the check types so that secrets are removed from their output. `secrets` is called on every run, because a

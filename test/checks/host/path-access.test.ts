@@ -89,7 +89,8 @@ describeWithFuse('paths on another file system', () => {
   test('a script that timed out on a path in its arguments is not started again while that path hangs', async () => {
     const nas = await mount('nas', 600);
     const [{ checkType }, memory] = [realSandbox(), new Map()];
-    const run = (timeoutMs: number) => checkType.run(script(['ls', `${folder}/nas`]), context({ timeoutMs, memory }));
+    const run = (timeoutMs: number) =>
+      checkType.run(script(['ls', `${folder}/nas`]), context({ timeoutMs, memory }));
     expect(await run(60_000)).toMatchObject({ status: 'passing' });
     nas.hang();
     expect((await run(1_000)).output).toContain(`running check: the file system at ${folder}/nas (`);
