@@ -22,6 +22,17 @@ export class NetworkError extends Error {
   }
 }
 
+/** A file system has not responded by the time that the caller stopped waiting. */
+export class FileSystemHangError extends Error {
+  override readonly name = 'FileSystemHangError';
+  readonly code = 'ETIMEDOUT';
+
+  /** `mount` is the mount that hangs, if it is known. */
+  constructor(mount?: Pick<HostMount, 'path' | 'source'>) {
+    super(`the file system ${mount ? `at ${mount.path} (${mount.source}) ` : ''}did not respond`);
+  }
+}
+
 /** Describes the certificate that expires first in the chain of the checked server. */
 export interface CertificateFacts {
   readonly subject: string;
@@ -208,13 +219,69 @@ export interface RunningProcess extends ProcessFacts {
   readonly folder: string | null;
 }
 
-/** Facts about this host. Failures reject with a Node.js error that has a `code`. */
+/** A file system that is mounted on this host. */
+export interface HostMount {
+  /** The mount point, such as `/data`. */
+  readonly path: string;
+  /** The type of the file system, such as `ext4`, `nfs4` or `fuse.sshfs`. */
+  readonly type: string;
+  /** What is mounted, such as `/dev/sdb1` or `nas:/export`. */
+  readonly source: string;
+  /** Device number as `MAJOR:MINOR`. All mounts of one file system share it. */
+  readonly device: string;
+  /** The folder of the file system that is mounted. It is `/`, except for bind mounts and Btrfs subvolumes. */
+  readonly root: string;
+  /** Whether the host cannot write to this mount. A mount that is read-only only in the agent's sandbox does not count. */
+  readonly isReadOnly: boolean;
+  /** Whether the file system is read-only although the mount is not. The kernel does that after a disk error. */
+  readonly isReadOnlyAfterError: boolean;
+}
+
+/** A line of /etc/fstab. */
+export interface FstabEntry {
+  /** The mount point, without a slash at its end. */
+  readonly path: string;
+  readonly type: string;
+  /** What is to be mounted, such as `UUID=…` or `nas:/export`. */
+  readonly source: string;
+  /** The mount options, such as `ro` and `noauto`. */
+  readonly options: readonly string[];
+}
+
+/** What is mounted on this host, and what should be. */
+export interface MountTable {
+  /** One entry for each mount point. A mount that is covered by another mount at the same path is left out. */
+  readonly mounts: readonly HostMount[];
+  /** The lines of /etc/fstab that have a mount point, which excludes swap. Lines with `noauto` are included. */
+  readonly fstab: readonly FstabEntry[];
+}
+
+/**
+ * What a check remembers from its earlier runs. It survives restarts of the agent and changes of the definition, and ends
+ * when the check is removed. The values must be JSON, and the code that adds keys must limit their number.
+ */
+export type CheckMemory = Map<string, unknown>;
+
+/**
+ * Facts about this host. Failures reject with a Node.js error that has a `code`. The methods that take a path wait for
+ * its file system until `signal` fires, and then reject with a `FileSystemHangError`.
+ */
 export interface HostFacts {
   /**
-   * Returns the space and inodes of the file system that holds the path. Concurrent calls for the same path share one
-   * result.
+   * Lists the mounts as the host sees them, even if the agent runs in the sandbox of a systemd service. It does not
+   * access the mounted file systems, so it also returns while one of them hangs. Both lists are empty on systems
+   * without /proc and /etc/fstab.
    */
-  disk(path: string): Promise<{
+  mounts(): Promise<MountTable>;
+  /**
+   * Returns the space and inodes of the file system that holds the path. In `memory` it records the mount of the path, so
+   * that a later call notices when that mount is gone or has become read-only.
+   */
+  disk(
+    path: string,
+    signal?: LightAbortSignal,
+    memory?: CheckMemory,
+  ): Promise<{
     readonly totalBytes: number;
     readonly freeBytes: number;
     /** Total number of inodes, or 0 if the file system does not report inodes. */
@@ -227,12 +294,16 @@ export interface HostFacts {
     readonly mountProblem: string | null;
   }>;
   memory(): Promise<{ readonly totalBytes: number; readonly availableBytes: number }>;
-  load(): { readonly averages: readonly [one: number, five: number, fifteen: number]; readonly cpus: number };
-  file(path: string): Promise<FileFacts>;
+  /** Returns the load averages of the host and its number of CPUs, including those that the agent may not use. */
+  load(): Promise<{
+    readonly averages: readonly [one: number, five: number, fifteen: number];
+    readonly cpus: number;
+  }>;
+  file(path: string, signal?: LightAbortSignal): Promise<FileFacts>;
   /** Returns the SHA-256 hash of a file's content. */
-  sha256(path: string): Promise<string>;
+  sha256(path: string, signal?: LightAbortSignal): Promise<string>;
   /** Returns the first line of a file, without the newline and cut to 256 bytes. Rejects if the file cannot be read. */
-  firstLine(path: string): Promise<string>;
+  firstLine(path: string, signal?: LightAbortSignal): Promise<string>;
   /**
    * Lists the running processes. If `/proc` is mounted with `hidepid`, the processes of other users are missing,
    * including process 1.

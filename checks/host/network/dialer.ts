@@ -101,7 +101,7 @@ export async function connect(
   alpn: readonly string[] = [],
   preferred?: KeyKind,
 ): Promise<net.Socket> {
-  const options = tls === null ? null : await tlsOptions(tls, target.host, preferred);
+  const options = tls === null ? null : await tlsOptions(tls, target.host, signal, preferred);
   const socket = await connectTcp(target, lookup, signal);
   if (starttls !== undefined) await requestTls(socket, starttls, signal);
   return options === null ? socket : startTls(socket, { ...options, ALPNProtocols: [...alpn] }, signal);

@@ -1,6 +1,7 @@
 /** Converts TLS settings of a check definition to Node's options. */
 import { isIP } from 'node:net';
 import type { ConnectionOptions } from 'node:tls';
+import type { LightAbortSignal } from '../../../proto/light-abort.ts';
 import type { TlsSettings } from '../../../proto/schema/definitions.ts';
 import { type KeyKind, secureContext } from './trusted-cas.ts';
 
@@ -11,6 +12,7 @@ import { type KeyKind, secureContext } from './trusted-cas.ts';
 export async function tlsOptions(
   settings: TlsSettings,
   host: string,
+  signal?: LightAbortSignal,
   preferred?: KeyKind,
 ): Promise<ConnectionOptions> {
   return {
@@ -18,6 +20,6 @@ export async function tlsOptions(
     rejectUnauthorized: !settings.skipVerify,
     // SNI does not allow IP addresses. Without a server name, Node verifies the certificate against `host`.
     servername: settings.serverName || (isIP(host) === 0 ? host.replace(/\.$/, '') : ''),
-    secureContext: await secureContext(settings, preferred),
+    secureContext: await secureContext(settings, signal, preferred),
   };
 }
