@@ -9,6 +9,7 @@ import type { AgentConfig } from '../config/agent-config.ts';
 import type { HttpsCertificates } from '../config/https-certificates.ts';
 import type { ConfigDifference } from '../config/reload/config-diff.ts';
 import type { Diagnosis } from '../doctor/finding.ts';
+import type { CronReports } from '../fleet/cron-reports.ts';
 import type { Membership } from '../gossip/membership.ts';
 import type { CheckEventSender } from '../gossip-events/check-event-sender.ts';
 import type { ObservedAddress } from '../gossip-events/gossip-messages.ts';
@@ -55,6 +56,7 @@ export interface HttpContext {
    */
   readonly rpc: Rpc;
   readonly local: LocalServices;
+  readonly cronReports: Pick<CronReports, 'submit'>;
   readonly userEvents: Pick<RecentUserEvents, 'list' | 'waitForEvent'>;
   readonly localEvents: Pick<LocalEvents, 'list' | 'follow' | 'counts'>;
   /** Returns counts of the events about check status changes that this agent has sent by gossip. */

@@ -23,6 +23,7 @@ import type { ActiveRequests } from './active-requests.ts';
 import { announcedBytes, bodyBytesMax, checkAnnouncedBytes, discardBody, readBody } from './body.ts';
 import { watchBody } from './body-timeout.ts';
 import { ConnectionBurst } from './connection-burst.ts';
+import { pingRoutes } from './fleet/cron-jobs.ts';
 import { openApiRoutes } from './openapi/routes.ts';
 import { PipelinedRequests, stopParsing } from './pipelining.ts';
 import { ApiRequest, decodePath, parseTarget, type RequestTarget } from './request.ts';
@@ -36,7 +37,7 @@ import { Uploads } from './uploads.ts';
 export interface Restrictions {
   /** Serve only the web page and the data that it reads. See `read-only.ts`. */
   readonly readOnly?: boolean;
-  /** Serve only the public status page. */
+  /** Serve only the public status page and, with `status_page.cron_reports`, the URLs of cron jobs. */
   readonly statusPage?: boolean;
 }
 
@@ -79,6 +80,8 @@ const publicBodyBytesMax = 32 * 1024;
  * second.
  */
 const rateLimitedDelayMs = 250;
+
+const pingRouter = new Router(pingRoutes);
 
 export class RequestHandler {
   readonly burst = new ConnectionBurst();
@@ -168,14 +171,16 @@ export class RequestHandler {
     const { rawPath, search, query } = target;
     const path = decodePath(rawPath);
     const { method = '' } = request;
-    const { methods, param = '' } = this.#router.find(path) ?? {};
+    const takesReports = this.#isPublic && this.#context.config().statusPage?.takesCronReports;
+    const report = takesReports ? pingRouter.find(path) : undefined;
+    const { methods, param = '' } = report ?? this.#router.find(path) ?? {};
     const route = methods?.get(method);
     watchBody(request, response, route?.streams ?? false);
     if (request.rawHeaders.length > 2 * headersMax) return text(431, `more than ${headersMax} headers`);
     const denied =
       (this.#isPublic ? null : otherSiteReason(request, target, this.#context, route)) ??
       deniedReason(request, path, this.#context.config(), route?.writes) ??
-      (this.#readOnly ? readOnlyReason(method, path, query, route) : null);
+      (this.#readOnly && report === undefined ? readOnlyReason(method, path, query, route) : null);
     if (denied !== null) return text(403, denied);
     const cleanPath = methods === undefined || route?.cleansPath ? cleaned(rawPath) : rawPath;
     if (cleanPath !== rawPath) return { status: 301, headers: { Location: cleanPath + search } };

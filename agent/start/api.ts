@@ -7,6 +7,7 @@ import { readable } from '../acl/readable.ts';
 import { withToken } from '../acl/with-token.ts';
 import type { AgentConfig } from '../config/agent-config.ts';
 import { diagnoseAgent } from '../doctor/diagnose-agent.ts';
+import { CronReports, type SavedCronReports } from '../fleet/cron-reports.ts';
 import { KeyRotation, type SavedRotation } from '../gossip-runtime/key-rotation.ts';
 import type { HttpContext } from '../http/context.ts';
 import type { ListenerOptions } from '../http/server.ts';
@@ -58,6 +59,9 @@ function httpContext(context: AgentContext, parts: Parts, agent: Commands): Http
     isEnrolled: config.enrollment !== null,
   });
   running.onStop(() => keyRotation.halt());
+  const stored = local.store.value<SavedCronReports>('cron-reports');
+  const cronReports = new CronReports({ clock, random, logger, rpc, stored });
+  running.onStop(() => cronReports.stop());
   const diagnose = sharePending(() => {
     const errors = {
       connectionError: pool?.status().lastFailure ?? '',
@@ -80,6 +84,7 @@ function httpContext(context: AgentContext, parts: Parts, agent: Commands): Http
     membership: gossip,
     rpc,
     local: local.services,
+    cronReports,
     keyRotation,
     onBug,
     facts: {

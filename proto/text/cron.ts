@@ -1,24 +1,123 @@
-/** Cron expressions (`30 3 * * 1-5`, with optional seconds as the first of six fields). */
+/**
+ * Cron expressions (`30 3 * * 1-5`, with optional seconds as the first of six fields), with the meaning that they have
+ * in Debian's cron. The library croner finds the matching dates and times of day. This file adds the time zone, because
+ * croner and Debian's cron disagree about the nights in which the clocks change.
+ */
 import { Cron } from 'croner';
 import { messageOf } from '../errors.ts';
+import { TimeZone } from './time-zone.ts';
 
 /** Returns the next time after the given one, both in Unix milliseconds; null if there is none. */
 export type NextTime = (afterWallMs: number) => number | null;
 
 export type ParsedCron =
-  | { readonly ok: true; readonly next: NextTime }
+  | {
+      readonly ok: true;
+      /** The times at which Debian's cron runs a job with this expression. */
+      readonly next: NextTime;
+      /** Like `next`, but without the runs in the second pass of an hour that repeats when the clocks go back. */
+      readonly nextInFirstPass: NextTime;
+    }
   | { readonly ok: false; readonly message: string };
+
+const secondMs = 1_000;
+const dayMs = 86_400_000;
+/** Debian's cron treats a change of the clocks by up to three hours as daylight saving time. */
+const clockChangeMsMax = 3 * 3_600_000;
+/** The lowest and highest value of second, minute, hour, day of the month, month and day of the week. */
+const fieldRanges = ['0-59', '0-59', '0-23', '1-31', '1-12', '0-7'];
 
 /** Parses a cron expression. `timezone` is an IANA name, such as `Europe/Berlin`. */
 export function parseCron(expression: string, timezone: string): ParsedCron {
+  const zone = TimeZone.named(timezone);
+  if (zone === null)
+    return { ok: false, message: `Invalid timezone "${timezone}": use a name such as Europe/Berlin` };
   try {
-    const cron = new Cron(expression, { timezone });
-    const next: NextTime = (afterWallMs) => cron.nextRun(new Date(afterWallMs))?.getTime() ?? null;
-    // Compute one run time now, because only that reveals an invalid time zone or an impossible date such as February
-    // 31.
-    if (next(0) === null) return { ok: false, message: `"${expression}" never comes` };
-    return { ok: true, next };
+    const schedule = localScheduleOf(expression);
+    const { isFixedTime } = schedule;
+    // Compute one run time now, because only that reveals an impossible date such as February 31.
+    if (schedule.firstFrom(0) === null) return { ok: false, message: `"${expression}" never comes` };
+    return {
+      ok: true,
+      next: (afterWallMs) => nextRun(schedule, zone, afterWallMs, !isFixedTime),
+      nextInFirstPass: (afterWallMs) => nextRun(schedule, zone, afterWallMs, false),
+    };
   } catch (error) {
     return { ok: false, message: messageOf(error).replace(/^Cron\w+: /, '') };
+  }
+}
+
+/**
+ * Whether the expression uses `#`, `L`, `W`, `?` or `+`. rollcall understands them as the scheduler Quartz does, but
+ * Debian's cron does not: it runs `0 3 * * 1#2` on every Monday, not on the second Monday of the month.
+ */
+export function hasExtensions(expression: string): boolean {
+  return !expression.trim().startsWith('@') && /[#?+lw]/i.test(expression.replace(/jul|wed/gi, ''));
+}
+
+/** An expression without a time zone. A local time is written as the Unix milliseconds of the same date and time in UTC. */
+interface LocalSchedule {
+  /** Returns the first matching local time that is not before `localMs`, or null. */
+  firstFrom(localMs: number): number | null;
+  /** True unless the minute or the hour begins with `*`. When the clocks change, such a job runs exactly once. */
+  readonly isFixedTime: boolean;
+}
+
+function localScheduleOf(expression: string): LocalSchedule {
+  const fields = expression.trim().split(/\s+/);
+  const first = fields.length === 5 ? 1 : 0;
+  const [, minute, hour, day, , weekday] = fieldRanges.map((_, at) => fields[at - first]?.startsWith('*'));
+  const pattern = fields.map((field, at) => withoutLongSteps(field, fieldRanges[at + first])).join(' ');
+  // Cron runs a job if either day field matches, unless one of them begins with `*`. Then both must match.
+  const cron = new Cron(pattern, { utcOffset: 0, domAndDow: Boolean(day || weekday) });
+  return {
+    firstFrom: (localMs) => cron.nextRun(new Date(localMs - secondMs))?.getTime() ?? null,
+    isFixedTime: !minute && !hour && pattern.toLowerCase() !== '@hourly',
+  };
+}
+
+/**
+ * Replaces each step that is longer than its range by the first value of the range, which is all that cron selects.
+ * croner would refuse such a step. For example, a step of 90 over all minutes selects only minute 0.
+ */
+function withoutLongSteps(field: string, range = '*'): string {
+  return field.replace(/(?<=^|,)(\*|\d+-\d+)\/(\d+)(?=,|$)/g, (item, values: string, step: string) => {
+    const [lowest = 0, highest = Number.NaN] = (values === '*' ? range : values).split('-').map(Number);
+    const isValid = lowest <= highest && highest <= Number(range.split('-')[1]);
+    return isValid && Number(step) > highest - lowest ? String(lowest) : item;
+  });
+}
+
+/**
+ * Finds the next run. Each round of the loop assumes that the zone keeps its offset from UTC. If the clocks change
+ * before the run that it has found, the next round starts at that change.
+ */
+function nextRun(
+  { firstFrom, isFixedTime }: LocalSchedule,
+  zone: TimeZone,
+  afterWallMs: number,
+  runsInSecondPass: boolean,
+): number | null {
+  let fromWallMs = (Math.floor(afterWallMs / secondMs) + 1) * secondMs;
+  while (true) {
+    const offsetMs = zone.offsetMs(fromWallMs);
+    const earlierOffsetMs = zone.offsetMs(fromWallMs - clockChangeMsMax);
+    let fromLocalMs = fromWallMs + offsetMs;
+    if (earlierOffsetMs !== offsetMs) {
+      const changeWallMs = zone.changeBetween(fromWallMs - clockChangeMsMax, fromWallMs);
+      const reachedLocalMs = changeWallMs + earlierOffsetMs;
+      // The clocks went back: continue at the time that they had already reached.
+      if (!runsInSecondPass) fromLocalMs = Math.max(fromLocalMs, reachedLocalMs);
+      // The clocks go forward right now: cron makes up for a fixed time that they skip.
+      if (isFixedTime && changeWallMs === fromWallMs) fromLocalMs = reachedLocalMs;
+    }
+    const localMs = firstFrom(fromLocalMs);
+    if (localMs === null) return null;
+    const runWallMs = Math.max(fromWallMs, localMs - offsetMs);
+    // Only a change within a day of the start or of the run can matter, because no local time between them matches.
+    const untilWallMs = Math.min(runWallMs, fromWallMs + dayMs);
+    if (zone.offsetMs(untilWallMs) !== offsetMs) fromWallMs = zone.changeBetween(fromWallMs, untilWallMs);
+    else if (untilWallMs === runWallMs) return runWallMs;
+    else fromWallMs = Math.max(untilWallMs, runWallMs - dayMs);
   }
 }

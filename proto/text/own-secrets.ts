@@ -19,6 +19,11 @@ export function makeSecret(random: Random): string {
   return prefix + makeUuid(random).slice(prefix.length);
 }
 
+/** Whether `makeSecret` could have returned this text. */
+export function hasSecretForm(text: string): boolean {
+  return text.startsWith(prefix) && /^[\da-f-]{36}$/.test(text);
+}
+
 /** Global regular expression that matches every secret that rollcall generates, even if its end is cut off. */
 export const ownSecrets = new RegExp(
   [

@@ -33,6 +33,12 @@ export class Calendar {
     return this.text(wallMs).slice(0, 10);
   }
 
+  /** Returns by how many milliseconds the local time is ahead of UTC at `wallMs`. */
+  offsetMs(wallMs: number): number {
+    const secondWallMs = Math.floor(wallMs / 1_000) * 1_000;
+    return this.#local(secondWallMs) - secondWallMs;
+  }
+
   /** Returns the start of the day that contains `wallMs`, or of the day `days` days later. */
   dayStart(wallMs: number, days = 0): number {
     return this.#instant((Math.floor(this.#local(wallMs) / dayMs) + days) * dayMs);

@@ -163,8 +163,8 @@ const fields: { [Kind in Exclude<CommandKind, Declared>]: ShapeOf<Omit<Body<Kind
   'cron.deadlines': {
     jobs: list(
       z.union([
-        z.object({ name, dueWallMs: z.null(), firstDueWallMs: number }),
-        z.object({ name, dueWallMs: number, output: text }),
+        z.object({ name, seen: name, expectedWallMs: number }),
+        z.object({ name, seen: name, output: text, lateUntilWallMs: number }),
       ]),
     ),
   },
@@ -176,10 +176,23 @@ const fields: { [Kind in Exclude<CommandKind, Declared>]: ShapeOf<Omit<Body<Kind
 };
 
 const head = { kind: name, v: count };
-const ping = z.object({ ...head, secret: name });
+const ping = z.object({
+  ...head,
+  secret: name,
+  sender: name,
+  sequence: count,
+  runId: name,
+  atWallMs: number,
+  wasKept: z.boolean(),
+});
 const cronPing = z.union([
-  ping.extend({ status: z.literal('started'), graceMs: number }),
-  ping.extend({ status: z.enum(['passing', 'critical']), output: text, dueWallMs: number }),
+  ping.extend({ status: z.literal('started') }),
+  ping.extend({
+    status: z.enum(['passing', 'critical']),
+    output: text,
+    expectedWallMs: number,
+    revision: count,
+  }),
 ]);
 
 /** The schemas of all commands, by command kind. */

@@ -9,9 +9,15 @@ import { runSliced, type Work } from '../../proto/slices/scheduler.ts';
 import { every } from '../../proto/tasks.ts';
 import { parseCron } from '../../proto/text/cron.ts';
 import { formatDuration } from '../../proto/text/duration.ts';
-import type { CronDeadline, CronPing } from '../fsm/fleet/commands.ts';
+import {
+  type CronDeadline,
+  type CronPing,
+  isRepeated,
+  startsEndedBy,
+  versionOf,
+} from '../fsm/fleet/cron-commands.ts';
 import { parsed, parsedOrNull, unreadableText } from '../fsm/fleet/definitions.ts';
-import { type CronRun, cronCheckId } from '../fsm/fleet/state.ts';
+import { type CronRun, cronCheckId, type StartedRun } from '../fsm/fleet/state.ts';
 import type { State } from '../fsm/state.ts';
 import type { LeaderContext } from '../leader/context.ts';
 
@@ -21,94 +27,148 @@ import type { LeaderContext } from '../leader/context.ts';
  */
 const earlyMsMax = 10_000;
 /**
- * How long a new leader waits before it marks jobs as late, so that jobs can retry the reports that failed while there
- * was no leader.
+ * How long a new leader waits before it marks jobs as late, so that the agents can send the reports that they have kept.
+ * An agent needs up to 10 s to reconnect, and up to 10 s more to give up a call that it made before.
  */
-const firstLateMs = 10_000;
+const keptReportsWaitMs = 30_000;
+/** How long a job is not marked as late after one of its kept reports has arrived, because the next one may follow. */
+const nextKeptReportMs = 10_000;
+/** A leader whose timer is late by this much was paused. The agents could not reach it, so it waits like a new leader. */
+const pauseMs = 3_000;
+const intervalMs = 1_000;
 const jobsPerCommandMax = 500;
-
-/**
- * Returns the next deadline of a job that last reported, or was defined, at `fromWallMs`. All times are Unix milliseconds.
- */
-export function dueAfter({ schedule, graceMs }: CronJob, fromWallMs: number): number {
-  if ('everyMs' in schedule) return fromWallMs + schedule.everyMs + graceMs;
-  const cron = parseCron(schedule.cron, schedule.timezone);
-  const nextWallMs = cron.ok ? cron.next(fromWallMs + Math.min(earlyMsMax, graceMs / 2)) : null;
-  return nextWallMs === null ? lastDateMs : nextWallMs + graceMs;
-}
-
-/** The end of the year 9999, used as the deadline of a schedule that has no further run. */
+/** The end of the year 9999, used as the next run of a schedule that has no further run. */
 const lastDateMs = 253_402_300_799_000;
 
 /**
+ * Returns the scheduled time of the run that follows a report at `endedWallMs`, in Unix milliseconds. Pass null for a
+ * job that has never reported. No run is expected in the second pass of a repeated hour, because systemd starts none.
+ */
+function expectedAfter({ schedule, graceMs }: CronJob, run: CronRun, endedWallMs: number | null): number {
+  const sinceWallMs = Math.max(run.createdWallMs, endedWallMs ?? 0);
+  if ('everyMs' in schedule) return sinceWallMs + schedule.everyMs;
+  const cron = parseCron(schedule.cron, schedule.timezone);
+  const coveredWallMs = endedWallMs === null ? 0 : endedWallMs + Math.min(earlyMsMax, graceMs / 2);
+  return (cron.ok ? cron.nextInFirstPass(Math.max(run.changedWallMs, coveredWallMs)) : null) ?? lastDateMs;
+}
+
+/** Returns when the job is late unless it reports, in Unix milliseconds; null until the leader has computed its next run. */
+export function deadlineOf(state: Readonly<State>, run: CronRun): number | null {
+  if (run.expectedWallMs === null) return null;
+  const graceMs = parsedOrNull('cron_jobs', state.fleet.cron_jobs.get(run.name)!)?.graceMs ?? 0;
+  const awaitedWallMs = Math.min(run.expectedWallMs, ...run.started.map(({ atWallMs }) => atWallMs));
+  return Math.min(lastDateMs, awaitedWallMs + graceMs);
+}
+
+/**
  * Returns the Raft command for a cron job's report, or null if the report changes nothing. Throws NOT_FOUND for an
- * unknown secret.
+ * unknown secret, and PERMISSION_DENIED for an HTTP method that the job does not allow.
  */
 export function pingCommand(
   state: Readonly<State>,
-  { secret, signal, body }: ParamsOf<'cron.ping'>,
+  { signal, body, isPost, ageMs, ...report }: ParamsOf<'cron.ping'>,
   nowWallMs: number,
 ): CronPing | null {
-  const run = state.cronRuns.get(state.cronSecrets.get(secret) ?? '');
+  const run = state.cronRuns.get(state.cronSecrets.get(report.secret) ?? '');
   if (run === undefined) throw new ExpectedError('NOT_FOUND', 'no cron job has this URL');
-  if (signal === 'log') return null;
-  const job = parsed('cron_jobs', state.fleet.cron_jobs.get(run.name)!);
-  if (signal === 'start') return { secret, status: 'started', graceMs: job.graceMs };
+  const row = state.fleet.cron_jobs.get(run.name)!;
+  const job = parsed('cron_jobs', row);
+  if (job.isPostOnly && !isPost)
+    throw new ExpectedError('PERMISSION_DENIED', 'this cron job has post_only: send the report with POST');
+  if (signal === 'log' || isRepeated(run, report)) return null;
+  const atWallMs = Math.max(0, nowWallMs - ageMs);
+  if (signal === 'start') return { ...report, atWallMs, status: 'started' };
   const isSuccess = signal === 'success' || signal === 0;
   const failure = signal === 'fail' ? 'failed' : `failed with exit code ${signal}`;
-  const length = run.startedWallMs === null ? '' : ` after ${wholeSeconds(nowWallMs - run.startedWallMs)}`;
-  const output = `The job ${isSuccess ? 'succeeded' : failure}${length}.\n${body}`.trim();
-  return { secret, status: isSuccess ? 'passing' : 'critical', output, dueWallMs: dueAfter(job, nowWallMs) };
+  const start = startsEndedBy(run, { ...report, atWallMs }).at(-1);
+  const length = start === undefined ? '' : ` after ${wholeSeconds(atWallMs - start.atWallMs)}`;
+  const delay = report.wasKept ? ` It reported this at ${timeText(atWallMs)}.` : '';
+  return {
+    ...report,
+    atWallMs,
+    status: isSuccess ? 'passing' : 'critical',
+    output: `The job ${isSuccess ? 'succeeded' : failure}${length}.${delay}\n${body}`.trim(),
+    expectedWallMs: expectedAfter(job, run, atWallMs),
+    revision: row.revision,
+  };
 }
 
-/** Sets the first deadline of new cron jobs, and marks jobs that have missed their deadline as critical. */
+/** Computes the next run of new and changed cron jobs, and marks jobs that have missed their deadline as critical. */
 export function watchCronJobs(
   { clock, state, propose }: Pick<LeaderContext, 'clock' | 'state' | 'propose'>,
   signal: AbortSignal,
 ): Promise<void> {
-  const lateFromMs = clock.nowMs() + firstLateMs;
-  return every({ clock, signal, intervalMs: 1_000 }, async () => {
-    if (state().cronRuns.size === 0) return;
-    const jobs = await runSliced(clock, deadlines(state(), clock.wallMs(), clock.nowMs() >= lateFromMs));
-    if (jobs.length > 0) await propose({ kind: 'cron.deadlines', v: 1, jobs });
+  // Only the jobs that exist when the wait begins can have kept reports.
+  const beginWait = () => ({
+    untilMs: clock.nowMs() + keptReportsWaitMs,
+    jobs: new Set(state().cronRuns.keys()),
+  });
+  let wait = beginWait();
+  let lastRoundMs = clock.nowMs();
+  return every({ clock, signal, intervalMs }, async () => {
+    if (clock.nowMs() - lastRoundMs > intervalMs + pauseMs) wait = beginWait();
+    if (clock.nowMs() >= wait.untilMs) wait.jobs.clear();
+    try {
+      if (state().cronRuns.size === 0) return;
+      const jobs = await runSliced(clock, deadlines(state(), clock.wallMs(), wait.jobs));
+      if (jobs.length > 0) await propose({ kind: 'cron.deadlines', v: 1, jobs });
+    } finally {
+      lastRoundMs = clock.nowMs();
+    }
   });
 }
 
-function* deadlines(state: Readonly<State>, nowWallMs: number, mayBeLate: boolean): Work<CronDeadline[]> {
-  const isLate = ({ name, dueWallMs }: CronRun) =>
-    mayBeLate && dueWallMs! <= nowWallMs && state.catalog.check(name, cronCheckId)?.status !== 'critical';
-  const runs = [...state.cronRuns.values()].filter((run) => run.dueWallMs === null || isLate(run));
-  const rows = runs
-    .slice(0, jobsPerCommandMax)
+/** Finds the jobs that need their next run or are late. The jobs in `excused` are not marked as late yet. */
+function* deadlines(
+  state: Readonly<State>,
+  nowWallMs: number,
+  excused: ReadonlySet<string>,
+): Work<CronDeadline[]> {
+  const mayBeLate = ({ name, expectedWallMs, started, catchingUpWallMs }: CronRun) =>
+    !excused.has(name) &&
+    Math.abs(nowWallMs - (catchingUpWallMs ?? 0)) >= nextKeptReportMs &&
+    (started.some(({ isLate }) => !isLate) ||
+      (expectedWallMs! <= nowWallMs && state.catalog.check(name, cronCheckId)?.status !== 'critical'));
+  const candidates = [...state.cronRuns.values()]
+    .filter((run) => run.expectedWallMs === null || mayBeLate(run))
     .map((run) => [run, state.fleet.cron_jobs.get(run.name)!] as const);
   const jobs: CronDeadline[] = [];
-  for (const [run, row] of rows) {
-    const { name, dueWallMs } = run;
-    const job = parsedOrNull('cron_jobs', row);
-    if (dueWallMs === null)
-      jobs.push({ name, dueWallMs, firstDueWallMs: job === null ? nowWallMs : dueAfter(job, nowWallMs) });
-    else
-      jobs.push({
-        name,
-        dueWallMs,
-        output: job === null ? unreadableText(row) : lateText(run, job, dueWallMs),
-      });
+  for (const [run, row] of candidates) {
+    if (jobs.length === jobsPerCommandMax) break;
     yield;
+    const { name, expectedWallMs, lastEnd } = run;
+    const seen = versionOf(run);
+    const job = parsedOrNull('cron_jobs', row);
+    if (expectedWallMs === null) {
+      const nextWallMs = job === null ? nowWallMs : expectedAfter(job, run, lastEnd?.atWallMs ?? null);
+      jobs.push({ name, seen, expectedWallMs: nextWallMs });
+      continue;
+    }
+    const lateUntilWallMs = nowWallMs - (job?.graceMs ?? 0);
+    const hasNewLateRun = run.started.some(({ isLate, atWallMs }) => !isLate && atWallMs <= lateUntilWallMs);
+    const isCritical = state.catalog.check(name, cronCheckId)?.status === 'critical';
+    if (!hasNewLateRun && (isCritical || expectedWallMs > lateUntilWallMs)) continue;
+    const output = job === null ? unreadableText(row) : lateText(run, job);
+    jobs.push({ name, seen, output, lateUntilWallMs });
   }
   return jobs;
 }
 
-function lateText(
-  { startedWallMs, reportedWallMs }: CronRun,
-  { graceMs }: CronJob,
-  dueWallMs: number,
-): string {
-  const time = (ms: number) => new Date(ms).toISOString().replace(/\.\d+Z/, 'Z');
+function lateText({ started, expectedWallMs, lastEnd }: CronRun, { graceMs }: CronJob): string {
+  const unfinished = ({ runId, atWallMs }: StartedRun) => {
+    const byWallMs = Math.min(atWallMs, expectedWallMs!) + graceMs;
+    return `The ${runId === '' ? 'job' : `run ${runId}`} started at ${timeText(atWallMs)}, and had reported no end by ${timeText(byWallMs)}.`;
+  };
+  const start = started.find(({ isLate }) => !isLate);
   const what =
-    startedWallMs === null
-      ? `The job was due at ${time(dueWallMs - graceMs)}, and has reported no success within its grace time of ${formatDuration(graceMs)}.`
-      : `The job started at ${time(startedWallMs)}, and had reported no end by ${time(dueWallMs)}.`;
-  return `${what} ${reportedWallMs === null ? 'It has never reported the end of a run.' : `Its last run ended at ${time(reportedWallMs)}.`}`;
+    start === undefined
+      ? `The job was due at ${timeText(expectedWallMs!)}, and has reported no success within its grace time of ${formatDuration(graceMs)}.`
+      : unfinished(start);
+  return `${what} ${lastEnd === null ? 'It has never reported the end of a run.' : `Its last run ended at ${timeText(lastEnd.atWallMs)}.`}`;
+}
+
+function timeText(wallMs: number): string {
+  return new Date(wallMs).toISOString().replace(/\.\d+Z/, 'Z');
 }
 
 function wholeSeconds(ms: number): string {

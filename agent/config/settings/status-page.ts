@@ -8,6 +8,8 @@ import { setting } from '../setting.ts';
 export interface StatusPageConfig {
   readonly title: string;
   readonly timezone: string;
+  /** Whether `ports.status_page` also serves the URLs to which cron jobs report. */
+  readonly takesCronReports: boolean;
   readonly groups: ReadonlyArray<{
     readonly name: string;
     /**
@@ -71,6 +73,9 @@ const statusPageSchema = z
       .describe('Time zone of the days; default: that of this host.'),
     groups: z.array(group).max(20).describe('Groups of published services.'),
     incidents: z.array(incident).max(100).describe('Notes about incidents and planned work.'),
+    cron_reports: z
+      .boolean()
+      .describe('Also take the reports of cron jobs at ports.status_page; default: false.'),
   })
   .partial();
 
@@ -90,10 +95,12 @@ function statusPageOf({
   timezone = localTimezone(),
   groups = [],
   incidents = [],
+  cron_reports: takesCronReports = false,
 }: z.output<typeof statusPageSchema>): StatusPageConfig {
   return {
     title,
     timezone,
+    takesCronReports,
     groups: groups.map(({ name, services }) => ({
       name,
       services: services.map(({ service, node, name }) => {

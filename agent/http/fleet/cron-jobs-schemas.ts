@@ -14,7 +14,7 @@ export type ApiCronJob = JsonOf<typeof job>;
 
 const ping = {
   summary:
-    'A cron job reports its success; with `/start`, `/fail` or `/EXIT_CODE` after the secret, that. Needs no token.',
+    'A cron job reports its success; with `/start`, `/fail` or `/EXIT_CODE` after the secret, that. Needs no token. The only parameter is `rid`, the id of the run. Status 202 means that the agent keeps the report until a leader takes it.',
   answer: 'text/plain',
 };
 

@@ -23,23 +23,30 @@ import type { ApiCronJob } from './cron-jobs-schemas.ts';
  */
 const readBytesMax = reportedLengthMax + 8_192;
 
-const pingRoute: Route<never> = {
-  access: 'anyone',
-  handler: ping,
-  streams: true,
-  signed: true,
-  anyHost: true,
-  writes: true,
+function pingRoute(isPost: boolean): Route<never> {
+  return {
+    access: 'anyone',
+    handler: (request, context) => ping(request, context, isPost),
+    streams: true,
+    signed: true,
+    anyHost: true,
+    writes: true,
+  };
+}
+
+/** The routes to which jobs report. With `status_page.cron_reports`, the listener of the status page also serves them. */
+export const pingRoutes = {
+  'GET /v1/ping/{secret}': pingRoute(false),
+  'HEAD /v1/ping/{secret}': pingRoute(false),
+  'POST /v1/ping/{secret}': pingRoute(true),
+  'PUT /v1/ping/{secret}': pingRoute(false),
 };
 
 export const cronJobRoutes = defineRoutes(() => import('./cron-jobs-schemas.ts'), {
   'GET /v1/cron-jobs': { access: { filtered: ['node:read'] }, handler: list },
   // The secret URLs have a separate route, so that the read-only listener can serve the job list without them.
   'GET /v1/cron-jobs/paths': { access: 'operator:write', handler: paths },
-  'GET /v1/ping/{secret}': pingRoute,
-  'HEAD /v1/ping/{secret}': pingRoute,
-  'POST /v1/ping/{secret}': pingRoute,
-  'PUT /v1/ping/{secret}': pingRoute,
+  ...pingRoutes,
 });
 
 async function list(_request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse<ApiCronJob[]>> {
@@ -63,14 +70,40 @@ async function paths(
   return json(Object.fromEntries(secrets.map(([name, secret]) => [name, `/v1/ping/${secret}`])));
 }
 
-async function ping(request: ApiRequest, { rpc, secrets }: RouteContext): Promise<ApiResponse> {
+async function ping(
+  request: ApiRequest,
+  { cronReports, secrets }: RouteContext,
+  isPost: boolean,
+): Promise<ApiResponse> {
   const [, secret, last = ''] = /^([\w-]{1,64})(?:\/([^/]*))?$/.exec(request.param) ?? [];
   if (secret === undefined) throw new ExpectedError('NOT_FOUND', 'no cron job has this URL');
   const signal = signalOf(last);
+  const runId = runIdOf(request.query);
   // Hide secrets in the body: the log of a script run with `set -x` contains the job's URL, and maybe other secrets.
   const body = await endOf(request.stream!, redactor([secret, ...secrets()]));
-  await rpc.call('cron.ping', { secret, signal, body });
-  return text(200, 'OK');
+  const outcome = await cronReports.submit({ secret, signal, body, runId, isPost });
+  return outcome === 'recorded'
+    ? text(200, 'OK')
+    : text(202, 'Accepted: this agent keeps the report until the leader takes it');
+}
+
+/**
+ * Returns the value of `rid`, or ''. Throws BAD_REQUEST for any other parameter, because it could say that the run has
+ * failed, as `success=false` does in Gatus and `status=down` in Uptime Kuma. Such a report must not count as a success.
+ */
+function runIdOf(query: URLSearchParams): string {
+  const unknown = [...query.keys()].find((key) => key !== 'rid');
+  if (unknown !== undefined) {
+    const message = `the URL of a cron job has no parameter ${JSON.stringify(unknown.slice(0, 64))}, so the report was not recorded: add /fail to the URL to report a failure, and send text as the body`;
+    throw new ExpectedError('BAD_REQUEST', message);
+  }
+  const [runId, ...more] = query.getAll('rid');
+  if (runId === undefined) return '';
+  if (more.length === 0 && /^[\w.:-]{1,64}$/.test(runId)) return runId;
+  throw new ExpectedError(
+    'BAD_REQUEST',
+    'rid must be one id of 1 to 64 letters, digits and the signs _ . : -',
+  );
 }
 
 function signalOf(last: string): ParamsOf<'cron.ping'>['signal'] {

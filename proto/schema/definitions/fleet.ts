@@ -89,6 +89,10 @@ export const fleetInputs = {
       timezone: z.string().optional().describe('Time zone of cron; default: UTC.'),
       every: duration.optional().describe('Instead of cron: the time from one success to the next.'),
       grace: duration.optional().describe('How late the job may report its success; default: 1h.'),
+      post_only: z
+        .boolean()
+        .optional()
+        .describe('Take reports only with POST, so that a link preview is no report; default: false.'),
       notes: z.string().optional().describe('Free text, shown with its check.'),
     })
     .describe('A job that reports each run to a secret URL.'),
@@ -139,6 +143,7 @@ export interface CronJob extends FleetNode, Labelled {
   readonly notes: string;
   readonly schedule: { readonly cron: string; readonly timezone: string } | { readonly everyMs: number };
   readonly graceMs: number;
+  readonly isPostOnly: boolean;
 }
 
 export interface FleetDefinitions {
@@ -255,6 +260,7 @@ function buildCronJob(raw: Raw<'cron_jobs'>, parsing: Parsing): CronJob {
     notes: raw.notes ?? '',
     schedule: cron === undefined ? { everyMs: every ?? 0 } : { cron, timezone },
     graceMs: grace,
+    isPostOnly: raw.post_only ?? false,
     ...(labels !== undefined && { labels }),
     ...(dependsOn.length > 0 && { dependsOn }),
   };

@@ -163,13 +163,26 @@ export const fleetRpc = {
   'cron.secrets': call(noParams).returns<{ secrets: ReadonlyArray<readonly [string, string]> }>(),
   /**
    * Records a report of the cron job with this secret. A numeric `signal` is the job's exit code. Rejects with
-   * NOT_FOUND for an unknown secret.
+   * NOT_FOUND for an unknown secret, and with PERMISSION_DENIED if the job takes only `POST` and `isPost` is false.
    */
   'cron.ping': call(
     z.object({
       secret: z.string().max(64),
       signal: z.union([z.enum(['start', 'success', 'fail', 'log']), z.number().int().min(0).max(255)]),
       body: z.string().max(reportedLengthMax),
+      /** The `rid` in the URL, which tells runs apart that overlap, or ''. */
+      runId: z.string().max(64),
+      isPost: z.boolean(),
+      /**
+       * A random id of the agent's process, and the number of the report in that process. Together they identify the
+       * report, so that it can be sent again without being applied twice.
+       */
+      sender: z.string().max(16),
+      sequence: count,
+      /** Time since the agent received the report. It is an age, so that the agent's clock need not be right. */
+      ageMs: count,
+      /** True if the agent has kept the report, because no leader took it at once. */
+      wasKept: z.boolean(),
     }),
   ).returns<Nothing>(),
 };

@@ -14,8 +14,9 @@ import { deleteNode } from '../catalog/nodes.ts';
 import type { Change } from '../change.ts';
 import type { CoreState } from '../core-state.ts';
 import type { EnrollmentState } from '../enrollment/state.ts';
-import { type ApplyResult, reject, unchanged } from '../outcome.ts';
-import { cronCheckId, type FleetState, setAgents, setCronRun, workTopics } from './state.ts';
+import { type ApplyResult, reject } from '../outcome.ts';
+import { newCronRun, rescheduled } from './cron-commands.ts';
+import { type FleetState, setAgents, setCronRun, workTopics } from './state.ts';
 
 type FleetChange = Change<FleetState>;
 
@@ -64,7 +65,7 @@ export function applyDefinitions(
   change: Change<FleetState & EnrollmentState>,
   body: Definitions,
 ): ApplyResult<{ event: number }> {
-  const { state, catalog, index } = change;
+  const { state, catalog, index, wallMs } = change;
   if (state.fleetRevision !== body.after) {
     const text =
       'another apply changed the definitions at the same time, so this one changed nothing: run it again';
@@ -87,13 +88,8 @@ export function applyDefinitions(
     state.fleet[kind].set(name, { kind, name, source, revision: index });
     putNode(change, definition, body.datacenter);
     if (schedule === undefined) continue;
-    const run = state.cronRuns.get(name) ?? {
-      name,
-      secret: schedule.secret,
-      startedWallMs: null,
-      reportedWallMs: null,
-    };
-    setCronRun(state, name, { ...run, dueWallMs: null });
+    const run = state.cronRuns.get(name) ?? newCronRun(name, schedule.secret, wallMs);
+    setCronRun(state, name, rescheduled(run, wallMs));
   }
   state.fleetRevision = index;
   return { event };
@@ -221,65 +217,4 @@ export function applyMaintenance(
   if (enable) putCheck(change, checkInput(change, node, row), byOperator, 'newest');
   else removeCheck(change, node, row.id, byOperator);
   return {};
-}
-
-export type CronPing = { readonly secret: string } & (
-  | { readonly status: 'started'; readonly graceMs: number }
-  | { readonly status: 'passing' | 'critical'; readonly output: string; readonly dueWallMs: number }
-);
-
-export function applyCronPing(change: FleetChange, ping: CronPing): ApplyResult {
-  const { state, wallMs } = change;
-  const run = state.cronRuns.get(state.cronSecrets.get(ping.secret) ?? '');
-  if (run === undefined) return reject('NOT_FOUND', 'no cron job has this URL');
-  if (ping.status === 'started') {
-    const dueWallMs = Math.min(run.dueWallMs ?? Number.POSITIVE_INFINITY, wallMs + ping.graceMs);
-    setCronRun(state, run.name, { ...run, dueWallMs, startedWallMs: wallMs });
-  } else {
-    setCronRun(state, run.name, {
-      ...run,
-      dueWallMs: ping.dueWallMs,
-      startedWallMs: null,
-      reportedWallMs: wallMs,
-    });
-    setCronStatus(change, run.name, ping, 'check');
-  }
-  return {};
-}
-
-/**
- * An update to a cron job's deadline: it either sets the first deadline or marks the job as late. It is ignored if a
- * report from the job has changed `dueWallMs` in the meantime.
- */
-export type CronDeadline = { readonly name: string } & (
-  | { readonly dueWallMs: null; readonly firstDueWallMs: number }
-  | { readonly dueWallMs: number; readonly output: string }
-);
-
-export function applyCronDeadlines(
-  change: FleetChange,
-  { jobs }: { jobs: readonly CronDeadline[] },
-): ApplyResult {
-  const { state } = change;
-  const current = jobs.filter(({ name, dueWallMs }) => state.cronRuns.get(name)?.dueWallMs === dueWallMs);
-  for (const job of current) {
-    if (job.dueWallMs !== null)
-      setCronStatus(change, job.name, { status: 'critical', output: job.output }, 'ttl');
-    else setCronRun(state, job.name, { ...state.cronRuns.get(job.name)!, dueWallMs: job.firstDueWallMs });
-  }
-  return current.length === 0 ? unchanged : {};
-}
-
-function setCronStatus(
-  change: FleetChange,
-  name: string,
-  { status, output }: { readonly status: string; readonly output: string },
-  cause: EventMeta['Cause'],
-): void {
-  putCheck(
-    change,
-    { ...change.catalog.check(name, cronCheckId)!, status, output },
-    { Cause: cause },
-    'newest',
-  );
 }

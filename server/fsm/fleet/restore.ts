@@ -7,11 +7,12 @@ import { fleetKinds } from '../../../proto/schema/constants.ts';
 import type { Change } from '../change.ts';
 import type { CoreState } from '../core-state.ts';
 import { putNode } from './commands.ts';
+import { newCronRun, rescheduled } from './cron-commands.ts';
 import { cronCheckId, type FleetRow, type FleetState, setAgents, setCronRun } from './state.ts';
 
 /** Replaces the applied definitions with the snapshot's. The catalog must have been restored first. */
 export function restoreFleet(change: Change<FleetState>, saved: CoreState & FleetState): void {
-  const { state, catalog, index } = change;
+  const { state, catalog, index, wallMs } = change;
   const [jobsBefore, runsBefore] = [state.fleet.cron_jobs, new Map(state.cronRuns)];
   // An agent of this cluster may have the name of a saved target. In a snapshot that was edited, a definition may lack its rows.
   const canRestore = ({ kind, name }: FleetRow) =>
@@ -35,10 +36,10 @@ export function restoreFleet(change: Change<FleetState>, saved: CoreState & Flee
   }
   for (const name of runsBefore.keys()) setCronRun(state, name, null);
   for (const { name, source } of state.fleet.cron_jobs.values()) {
-    const run = runsBefore.get(name) ?? { ...saved.cronRuns.get(name)!, startedWallMs: null };
-    // Keep a cron job's current deadline only if its definition is unchanged, and otherwise let the leader compute a
-    // new one. The snapshot's deadline cannot be used: it ignores the runs since the snapshot was taken, so every job
-    // would look late.
-    setCronRun(state, name, jobsBefore.get(name)?.source === source ? run : { ...run, dueWallMs: null });
+    // A job that this cluster does not have starts anew. The snapshot does not know the runs since it was taken, so the
+    // job would look late.
+    const { secret, lastEnd } = saved.cronRuns.get(name)!;
+    const run = runsBefore.get(name) ?? { ...newCronRun(name, secret, wallMs), lastEnd };
+    setCronRun(state, name, jobsBefore.get(name)?.source === source ? run : rescheduled(run, wallMs));
   }
 }

@@ -14,20 +14,40 @@ import { count } from '../table.ts';
 export const fleetRow = fleetSource.extend({ name: z.string(), revision: count });
 export type FleetRow = Readonly<z.infer<typeof fleetRow>>;
 
+/** A run that has reported its start but not yet its end. */
+const startedRun = z.object({
+  /** The `rid` in the URL of the report, or ''. */
+  runId: z.string(),
+  atWallMs: z.number(),
+  /** True once the run has used up its grace time and has made the job critical. */
+  isLate: z.boolean(),
+});
+export type StartedRun = Readonly<z.infer<typeof startedRun>>;
+
+/** Identifies a report: the agent process that received it, and the number that this process gave it. */
+const reportId = { sender: z.string(), sequence: count };
+
 /** The state of one cron job. Times are Unix milliseconds. */
 export const cronRun = z.object({
   name: z.string(),
   /** The secret part of the URL to which the job reports. It must be shown only to tokens with `operator:write`. */
   secret: z.string(),
+  createdWallMs: z.number(),
+  /** When the schedule or the grace time was last changed. The schedule asks for no run before this time. */
+  changedWallMs: z.number(),
   /**
-   * Deadline by which the job must report a success, or else it is late. Null until the leader has computed it; the
-   * state machine cannot, because servers may have different time zone data.
+   * The scheduled time of the first run that the job has not reported. The job is late when the grace time after it has
+   * passed. Null until the leader has computed it; the state machine cannot, because servers may have different time
+   * zone data.
    */
-  dueWallMs: z.number().nullable(),
-  /** Start time of a run that has reported its start but not yet its end; otherwise null. */
-  startedWallMs: z.number().nullable(),
-  /** When a run last reported its end. */
-  reportedWallMs: z.number().nullable(),
+  expectedWallMs: z.number().nullable(),
+  started: z.array(startedRun).readonly(),
+  /** The newest report of the end of a run, or null if there was none. */
+  lastEnd: z.object({ ...reportId, atWallMs: z.number() }).nullable(),
+  /** The reports that were applied last. `endedRunId` is null for the report of a start. */
+  recent: z.array(z.object({ ...reportId, endedRunId: z.string().nullable() })).readonly(),
+  /** When the last report arrived, if an agent had kept it and may have more; otherwise null. */
+  catchingUpWallMs: z.number().nullable(),
 });
 export type CronRun = Readonly<z.infer<typeof cronRun>>;
 

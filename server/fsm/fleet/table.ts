@@ -3,14 +3,8 @@
 import { z } from 'zod';
 import { fleetKinds } from '../../../proto/schema/constants.ts';
 import { count, defineTable } from '../table.ts';
-import {
-  applyCronDeadlines,
-  applyCronPing,
-  applyDefinitions,
-  applyMaintenance,
-  applyTargetAgents,
-  applyTargetStatuses,
-} from './commands.ts';
+import { applyDefinitions, applyMaintenance, applyTargetAgents, applyTargetStatuses } from './commands.ts';
+import { applyCronDeadlines, applyCronPing } from './cron-commands.ts';
 import { restoreFleet } from './restore.ts';
 import { cronRun, type FleetState, fleetRow, setAgents, setCronRun } from './state.ts';
 

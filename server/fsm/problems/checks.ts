@@ -9,7 +9,7 @@ import { startPeriodOf } from '../../../proto/schema/check-labels.ts';
 import { serfHealth } from '../../../proto/schema/constants.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import type { ProblemSubject } from '../../../proto/schema/rpc/problems.ts';
-import { end, fail, type Moment, momentOf, outputLengthMax, pause, put } from './lifecycle.ts';
+import { end, fail, type Moment, momentOf, pause, put, storedOutput } from './lifecycle.ts';
 import { afterRemoval, afterShutdown, isStarting, startOf } from './start-period.ts';
 import { counted, deleteIn, isFailing, type ProblemChange, type ProblemRow, rowsOf, setIn } from './state.ts';
 import { subjectOf } from './subject.ts';
@@ -166,7 +166,7 @@ export function refreshChecks(change: ProblemChange, node: string): void {
     put(change, {
       ...row,
       subject: subjectOf(catalog, node, check.id),
-      output: check.output.slice(0, outputLengthMax),
+      output: storedOutput(check.output),
       start: row.start && { ...row.start, periodMs: startPeriodOf(check) },
     });
   }

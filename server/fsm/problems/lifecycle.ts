@@ -9,6 +9,7 @@
 import { createHash } from 'node:crypto';
 import { stoppingMs } from '../../../proto/schema/constants.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
+import { withoutMiddle } from '../../../proto/text/shorten.ts';
 import { withKeys } from '../../../proto/with-keys.ts';
 import type { Change } from '../change.ts';
 import { afterSlowRestart, endClusterMsOf, isStarting } from './start-period.ts';
@@ -29,7 +30,12 @@ const keepEndedMs = 10 * 60_000;
 /** Maximum size of `ProblemsState.earlierProblems`. Beyond this size, the oldest entry is dropped. */
 const earlierMax = 10_000;
 /** Maximum number of characters of a check's output that a problem stores. */
-export const outputLengthMax = 2_000;
+const outputLengthMax = 2_000;
+
+/** Returns as much of a check's output as a problem stores: its beginning and its end. */
+export function storedOutput(output: string): string {
+  return withoutMiddle(output, outputLengthMax);
+}
 
 /** When a status was observed, and which event reports it. */
 export interface Moment {
@@ -64,7 +70,7 @@ export function fail(change: ProblemChange, failure: Failure, at: Moment): Probl
   const known = change.state.problems.get(node)?.get(place);
   const before = known && continued(counted(known, at.clusterMs), failure, at);
   if (known !== undefined && before === undefined) keepEarlier(change, known);
-  const output = failure.output.slice(0, outputLengthMax);
+  const output = storedOutput(failure.output);
   // The status is unchanged, so only details such as the output are updated.
   if (known !== undefined && isFailing(known) && known.status === failure.status) {
     return put(change, { ...known, ...failure, output, start: before!.start });
@@ -177,7 +183,7 @@ export function end(
     ...counted(row, at.clusterMs),
     earlierMs: isFailing(row) && status === 'passing' ? 0 : row.earlierMs,
     paused: '',
-    ended: { atWallMs: at.wallMs, status, output: output.slice(0, outputLengthMax) },
+    ended: { atWallMs: at.wallMs, status, output: storedOutput(output) },
     expiresClusterMs: change.state.clusterMs + keepEndedMs,
   });
 }

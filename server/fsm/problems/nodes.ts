@@ -10,7 +10,7 @@ import type { HealthEvent } from '../../../proto/schema/event.ts';
 import type { FailureEvidence } from '../../../proto/schema/failure.ts';
 import { formatDuration } from '../../../proto/text/duration.ts';
 import { resumeChecks } from './checks.ts';
-import { end, fail, momentOf, outputLengthMax, pause, put } from './lifecycle.ts';
+import { end, fail, momentOf, pause, put, storedOutput } from './lifecycle.ts';
 import { serviceSubject } from './services.ts';
 import { type AbsentNode, type ProblemChange, type ProblemRow, rowsOf } from './state.ts';
 import { subjectOf } from './subject.ts';
@@ -92,7 +92,7 @@ export function onNodeEvent(change: ProblemChange, event: HealthEvent): void {
     case 'node.evidence':
       // Evidence that says nothing must not replace the sentence of the failure.
       if (own?.status === 'failed' && (event.Evidence as FailureEvidence).Reason !== 'unknown')
-        put(change, { ...own, output: output.slice(0, outputLengthMax) });
+        put(change, { ...own, output: storedOutput(output) });
       return;
     case 'node.joined':
     case 'node.recovered':

@@ -2,7 +2,9 @@
  * Sends notifications to incoming webhooks of Slack, and of programs that accept the same format: Mattermost,
  * Rocket.Chat, and Discord with `/slack` at the end of the URL.
  */
+
 import type { ReceiverOf } from '../../../proto/schema/notify/receivers.ts';
+import { withoutMiddle } from '../../../proto/text/shorten.ts';
 import type { DeliveryResult, Notification } from '../notification.ts';
 import { type Message, post } from './common/http-post.ts';
 import { type Answer, fieldsOf, isPage, unconfirmed } from './common/http-result.ts';
@@ -31,7 +33,7 @@ function compose({ url, channel, username }: ReceiverOf<'slack'>, notification: 
     .filter(({ length }) => length <= linkCharsMax)
     .join('  ');
   const heading = fitted(title, titleCharsMax);
-  const body = fitted(text, textCharsMax - links.length - 1);
+  const body = escaped(withoutMiddle(text, textCharsMax - links.length - 1, (part) => escaped(part).length));
   return {
     url,
     body: {

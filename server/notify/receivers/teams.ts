@@ -48,7 +48,8 @@ function cardOf(notification: Notification) {
   const lines = truncatedBytes(text, textBytesMax)
     .split('\n')
     .filter((line) => line !== '');
-  const shown = lines.length > linesMax ? [...lines.slice(0, linesMax), '…'] : lines;
+  const shown =
+    lines.length > linesMax ? [...lines.slice(0, linesMax / 2), '…', ...lines.slice(-linesMax / 2)] : lines;
   return {
     $schema: 'http://adaptivecards.io/schemas/adaptive-card.json',
     type: 'AdaptiveCard',

@@ -2,7 +2,9 @@
  * Sends notifications with `sendMessage` of Telegram's Bot API. Messages are plain text, so that check output cannot
  * cause a markup error.
  */
+
 import type { ReceiverOf } from '../../../proto/schema/notify/receivers.ts';
+import { withoutMiddle } from '../../../proto/text/shorten.ts';
 import type { DeliveryResult, Notification } from '../notification.ts';
 import { type Message, post } from './common/http-post.ts';
 import { type Answer, fieldsOf, retryAfterMsMax, unconfirmed } from './common/http-result.ts';
@@ -32,7 +34,7 @@ function compose(config: ReceiverOf<'telegram'>, notification: Notification): Me
     body: {
       chat_id: config.chat_id,
       message_thread_id: config.message_thread_id,
-      text: `${truncated(text, messageCharsMax - links.length)}${links}`,
+      text: `${withoutMiddle(text, messageCharsMax - links.length)}${links}`,
       // Turn off link previews, because Telegram would request the links to build them.
       link_preview_options: { is_disabled: true },
     },

@@ -3,6 +3,7 @@
  * calls these the incident's members.
  */
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
+import { withoutMiddle } from '../../../proto/text/shorten.ts';
 import type { Incident, Member } from '../../fsm/tables/notify.ts';
 import { type Alert, alertsMax, type NotificationKind } from '../notification.ts';
 import type { Notice } from '../records.ts';
@@ -17,13 +18,9 @@ type Content = Pick<Notice, 'kind' | 'severity' | 'alerts' | 'total' | 'note' | 
  * problems, so that they stay small when they are saved in Raft.
  */
 const outputLengthMax = { single: 2_000, group: 200, combined: 200 };
-const cutMark = '… (truncated)';
 
 export function shortOutput(output: string, kind: Incident['kind']): string {
-  const max = outputLengthMax[kind];
-  // An output of exactly `max` characters is marked as truncated too, because the list of problems cuts longer outputs
-  // to that length.
-  return output.length < max ? output : `${output.slice(0, max - cutMark.length)}${cutMark}`;
+  return withoutMiddle(output, outputLengthMax[kind]);
 }
 
 export function alertOf(problem: Problem, kind: Incident['kind']): Alert {

@@ -1,5 +1,7 @@
 /** Builds the phrases with which notifications describe their alerts: subject, state and duration. */
+
 import { durationText } from '../../../proto/text/duration.ts';
+import { cronCheckId } from '../../fsm/fleet/state.ts';
 import type { Alert, Notification } from '../notification.ts';
 
 /** The fields of a notification from which its title and text are rendered. */
@@ -164,13 +166,24 @@ function clockTime(ms: number, atWallMs: number): string {
   return `${isToday ? '' : `${date} `}${time.slice(0, 5)}`;
 }
 
+/**
+ * Returns the first line of the output. For a cron job, that line only says that the job has failed, so the last line of
+ * the job's log is added.
+ */
+function outputLine({ check, output }: Content['alerts'][number]): string {
+  const [first = '', ...others] = output.trim().split('\n');
+  const last = check === cronCheckId ? others.at(-1)?.trim() : undefined;
+  const start = first.slice(0, memberOutputCharsMax);
+  return last === undefined ? start : `${start} … ${last.slice(-memberOutputCharsMax)}`;
+}
+
 /** Lists the first alerts of a group, one per line, followed by the number of alerts that were left out. */
 export function memberLines({ alerts, total, kind }: Content): string {
   const showsState =
     kind === 'summary' ||
     (alerts.some(({ resolvedWallMs }) => resolvedWallMs !== null) && endWordOf(alerts) !== 'Recovered');
   const lines = alerts.slice(0, membersMax).map((alert) => {
-    const output = alert.output.trim().split('\n', 1)[0]!.slice(0, memberOutputCharsMax);
+    const output = outputLine(alert);
     const state = stateOf({
       kind: alert.resolvedWallMs === null ? 'firing' : 'resolved',
       alerts: [alert],

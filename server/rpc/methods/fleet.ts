@@ -9,7 +9,7 @@ import { fleetRpc } from '../../../proto/schema/rpc/fleet.ts';
 import { mapSliced } from '../../../proto/slices/lists.ts';
 import { runSliced } from '../../../proto/slices/scheduler.ts';
 import { workIndex, workOf } from '../../fleet/agent-work.ts';
-import { pingCommand } from '../../fleet/cron-jobs.ts';
+import { deadlineOf, pingCommand } from '../../fleet/cron-jobs.ts';
 import { effectsOf } from '../../fleet/effects.ts';
 import { commandOf, planApply } from '../../fleet/plan.ts';
 import { cronCheckId, workTopics } from '../../fsm/fleet/state.ts';
@@ -123,15 +123,19 @@ export const fleetMethods = defineMethods(fleetRpc, {
   'cron.list': {
     access: 'filtered',
     ...leaderRead,
-    handle: (_, { consensus, caller }) => {
-      const { cronRuns, catalog } = consensus.fsm.state;
+    handle: async (_, { context, consensus, caller }) => {
+      const { state } = consensus.fsm;
       const access = caller.access();
-      const runs = sortedEntries(cronRuns).filter(([name]) => access.allows('node:read', name));
-      const jobs = runs.map(([name, { dueWallMs, reportedWallMs }]) => {
-        const { status, output } = catalog.check(name, cronCheckId)!;
-        return { name, status, output, dueWallMs, reportedWallMs };
-      });
-      return { jobs };
+      const names = [...state.cronRuns.keys()].sort().filter((name) => access.allows('node:read', name));
+      // A deadline needs the parsed definition, so the list is made in slices. A job may be removed between two slices.
+      const statusOf = (name: string) => {
+        const run = state.cronRuns.get(name);
+        if (run === undefined) return [];
+        const { status, output } = state.catalog.check(name, cronCheckId)!;
+        const reportedWallMs = run.lastEnd?.atWallMs ?? null;
+        return [{ name, status, output, dueWallMs: deadlineOf(state, run), reportedWallMs }];
+      };
+      return { jobs: (await runSliced(context.clock, mapSliced(names, statusOf))).flat() };
     },
   },
   'cron.secrets': {
@@ -149,6 +153,7 @@ export const fleetMethods = defineMethods(fleetRpc, {
     runsOn: 'leader',
     idempotency: 'idempotent',
     readBarrier: 'default',
+    paramsForLeader: (params, waitedMs) => ({ ...params, ageMs: params.ageMs + waitedMs }),
     handle: async (params, { context, consensus }) => {
       const ping = pingCommand(consensus.fsm.state, params, context.clock.wallMs());
       if (ping === null) return {};

@@ -136,6 +136,7 @@ export async function startApi(
     keys: async () => {
       throw new ExpectedError('STOPPING');
     },
+    cronReports: { submit: () => Promise.reject(new ExpectedError('NOT_FOUND', 'no cron job has this URL')) },
     keyRotation: noRotation,
     poolStatus: () => ({
       known: [{ nodeId: 'id-s1', name: 's1', address: { host: '127.0.0.1', port: 8300 } }],

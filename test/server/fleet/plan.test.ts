@@ -1,8 +1,10 @@
 import { expect, test } from 'vitest';
 import { encode } from '../../../proto/codec.ts';
+import { pingCommand } from '../../../server/fleet/cron-jobs.ts';
 import { recordsIn } from '../../../server/fsm/restore-snapshot.ts';
 import { viewState } from '../../../server/fsm/snapshot.ts';
 import { FsmHarness } from '../fsm-harness.ts';
+import { cronReport } from './cron-report.ts';
 
 const home = { id: 'home', http: 'https://blog.example.com/', interval: '30s' };
 const blog = { name: 'blog', checks: [home] };
@@ -127,7 +129,9 @@ test('a restore brings back the definitions, and keeps the newer statuses, probl
   const harness = withFailingBlog();
   harness.define({ cron_jobs: [...definitions.cron_jobs, { name: 'later', every: '1h' }] });
   const { secret } = harness.fsm.state.cronRuns.get('backup')!;
-  harness.commit({ kind: 'cron.ping', v: 1, secret, status: 'critical', output: 'failed', dueWallMs: 5 });
+  const ping = pingCommand(harness.fsm.state, cronReport(secret, { signal: 'fail' }), harness.wallMs)!;
+  harness.commit({ kind: 'cron.ping', v: 1, ...ping });
+  const { expectedWallMs } = harness.fsm.state.cronRuns.get('backup')!;
   harness.commit({ kind: 'restore.begin', v: 1, id: 'r' });
   harness.commit({ kind: 'restore.piece', v: 1, id: 'r', number: 1, records });
   harness.commit({ kind: 'restore.finish', v: 1, id: 'r', pieces: 1 });
@@ -138,5 +142,5 @@ test('a restore brings back the definitions, and keeps the newer statuses, probl
     'backup/run critical',
   ]);
   expect(rows.map(({ node, id }) => problems.get(node)!.get(id)!.ended)).toEqual([null, null]);
-  expect([...cronRuns.values()]).toMatchObject([{ name: 'backup', secret, dueWallMs: 5 }]);
+  expect([...cronRuns.values()]).toMatchObject([{ name: 'backup', secret, expectedWallMs }]);
 });

@@ -6,6 +6,7 @@ import type { OwnCheck } from '../../../proto/schema/catalog.ts';
 import type { JournalRecord } from '../../../proto/schema/journal.ts';
 import type { NodeLimits } from '../../../proto/schema/node-limits.ts';
 import { TestCluster, until } from '../cluster.ts';
+import { cronReport } from '../fleet/cron-report.ts';
 import { sourcesOf } from '../fleet/sources.ts';
 import { checkOf, identityOf, put, serviceOf, turned } from '../fsm-harness.ts';
 import { management, putToken, writeNode } from '../rpc/tokens.ts';
@@ -209,7 +210,7 @@ test('a cron URL is limited, and many successes do not keep a failure out', asyn
   await done(call(management, 'fleet.put', { definitions, prune: false, dryRun: false, by: '' }));
   const { secret } = state.cronRuns.get('backup')!;
   const ping = (signal: 'success' | 'fail') =>
-    call('web', 'cron.ping', { secret, signal, body: 'x'.repeat(2_000) });
+    call('web', 'cron.ping', cronReport(secret, { signal, body: 'x'.repeat(2_000) }));
   await done(ping('success'));
   expect(await done(Promise.all(range(450).map(() => ping('success'))))).toContain('RATE_LIMITED');
   expect(await done(ping('fail'))).toBe('ok');

@@ -7,6 +7,7 @@ import type { ParamsOf, RpcMethod, RpcPeer } from '../../../proto/rpc.ts';
 import type { PolicyRule } from '../../../proto/schema/acl.ts';
 import { TestCluster, type TestServer, until } from '../cluster.ts';
 import { applicant, joinTokenOf } from '../enrollment/fixtures.ts';
+import { cronReport } from '../fleet/cron-report.ts';
 import { sessionOf } from '../fsm/kv/fixtures.ts';
 import { checkOf, identityOf, membershipOf, put, serviceOf } from '../fsm-harness.ts';
 import { listQuery, problemQuery } from '../lists/queries.ts';
@@ -91,7 +92,7 @@ const table: { [M in RpcMethod]: [allowed: Who[], params: ParamsOf<M>] } = {
   'fleet.put': [operators, { definitions: [], prune: false, dryRun: true, by: '' }],
   'fleet.work': [ownNode, { ...member, meta: {}, digest: '' }],
   'cron.list': [validTokens, {}],
-  'cron.ping': [anyone, { secret: 'x', signal: 'success', body: '' }],
+  'cron.ping': [anyone, cronReport('x')],
   'cron.secrets': [operators, {}],
   'targets.list': [validTokens, { name: '' }],
   'targets.report': [ownNode, { ...member, runId: 's', sequence: 1, isComplete: true, results: [] }],

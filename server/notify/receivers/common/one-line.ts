@@ -1,4 +1,5 @@
 /** Shortens text from outside, such as responses and program output, for display in messages. */
+import { withoutMiddle } from '../../../../proto/text/shorten.ts';
 
 /**
  * Returns the beginning of a response or of program output as one line, without control characters and repeated spaces.
@@ -24,9 +25,7 @@ export function truncated(text: string, charsMax: number): string {
   return `${text.slice(0, charsMax - 1).replace(/[\ud800-\udbff]$/, '')}…`;
 }
 
-/** Cuts the text to at most `bytesMax` bytes of UTF-8. */
+/** Removes the middle of the text, so that it has at most `bytesMax` bytes of UTF-8. */
 export function truncatedBytes(text: string, bytesMax: number): string {
-  if (Buffer.byteLength(text) <= bytesMax) return text;
-  const { read } = new TextEncoder().encodeInto(text, new Uint8Array(bytesMax - 3));
-  return `${text.slice(0, read)}…`;
+  return withoutMiddle(text, bytesMax, (part) => Buffer.byteLength(part));
 }

@@ -133,7 +133,12 @@ test('the URL of a cron job needs no token, takes a log of any size, and ends wi
       Output: expect.stringMatching(/^The job failed with exit code 2 after .*disk full$/s),
     },
   ]);
-  expect(await status('')).toBe(200);
+  for (const query of ['?success=false&error=disk+full', '?status=down', '?rid=a&rid=b', '?rid='])
+    expect(await status(query, { method: 'POST' })).toBe(400);
+  await apply('cron_jobs: [{name: backup, cron: "0 3 * * *", post_only: true}]');
+  expect([await status(''), await status('', { method: 'HEAD' })]).toEqual([403, 403]);
+  expect((await run('cron-jobs')).out).toMatch(/^backup +critical/m);
+  expect(await status('?rid=7', { method: 'POST' })).toBe(200);
   expect((await run('cron-jobs')).out).toMatch(/^backup +passing/m);
   await apply('cron_jobs: []', '--prune');
   expect(await status('')).toBe(404);

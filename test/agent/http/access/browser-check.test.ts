@@ -128,7 +128,9 @@ test('the names of the current certificate are accepted with and without TLS, a 
 });
 
 test('the status page accepts any host, on its own port and on the others', async () => {
-  const config = { statusPage: { title: 'Status', timezone: 'UTC', groups: [], incidents: [] } };
+  const config = {
+    statusPage: { title: 'Status', timezone: 'UTC', takesCronReports: false, groups: [], incidents: [] },
+  };
   for (const statusPage of [true, false]) {
     const { port } = (await startApi({ config }, undefined, { statusPage })).http.address;
     const get = (target: string) => send(port, 'other.example', { target });
@@ -137,6 +139,23 @@ test('the status page accepts any host, on its own port and on the others', asyn
     expect(await get('/status')).toMatch(/^HTTP\/1.1 (200|404)/);
     expect(await get('/ui/assets/none.js')).toContain('no such file');
     expect(await get('/ui')).toContain(`HTTP/1.1 ${statusPage ? 404 : 403}`);
+  }
+});
+
+test('the port of the status page takes the reports of cron jobs only with cron_reports, and nothing else', async () => {
+  for (const takesCronReports of [true, false]) {
+    const config = {
+      statusPage: { title: '', timezone: 'UTC', takesCronReports, groups: [], incidents: [] },
+    };
+    const cronReports = { submit: async () => 'kept' as const };
+    const { port } = (
+      await startApi({ config, cronReports }, undefined, { statusPage: true, readOnly: true })
+    ).http.address;
+    const status = async (method: string, path: string) =>
+      (await fetch(`http://127.0.0.1:${port}${path}`, { method })).status;
+    const reports = [await status('GET', '/v1/ping/abc'), await status('POST', '/v1/ping/abc/fail')];
+    expect(reports).toEqual(takesCronReports ? [202, 202] : [404, 403]);
+    expect([await status('GET', '/v1/cron-jobs/paths'), await status('PUT', '/v1/kv/a')]).toEqual([404, 403]);
   }
 });
 

@@ -28,5 +28,5 @@ test('title and text keep their limits after escaping, with whole entities and l
   const { text, attachments } = JSON.parse(requests[0]!.text);
   expect(text).toBe(`${'&amp;'.repeat(49)}…`);
   expect(attachments[0].text.length).toBeLessThanOrEqual(3_500);
-  expect(attachments[0].text).toMatch(/…\n.*\|Acknowledge>$/);
+  expect(attachments[0].text).toMatch(/\(truncated\) … .*&gt;\n.*\|Acknowledge>$/);
 });

@@ -1,5 +1,7 @@
 import { expect, test } from 'vitest';
 import type { AbsenceEvidence } from '../../../../proto/schema/absence.ts';
+import { shortOutput } from '../../../../server/notify/reconcile/content.ts';
+import { memberLines } from '../../../../server/notify/text/message-text.ts';
 import { declaredBy } from '../../../proto/failures.ts';
 import { identityOf } from '../../fsm-harness.ts';
 import { acknowledge } from '../commands.ts';
@@ -77,10 +79,22 @@ test('a critical problem that stays a warning is notified as one, and again when
   expect(run.titles()).toEqual([critical, 'ops [Warning] disk on web', critical]);
 });
 
+test("the error at the end of a job's log reaches the message about that job, and the one about a group", () => {
+  const log = `The job failed with exit code 2.\n${'copying a file\n'.repeat(300)}FATAL: no space left`;
+  const run = new Scenario({ receiver: 'ops' });
+  run.disk('critical', 40, log);
+  const { text, alerts } = run.render(run.sent[0]!);
+  expect(text).toMatch(/The job failed with exit code 2.*\(truncated\).*FATAL: no space left$/s);
+  const job = { ...alerts[0]!, check: 'run', output: shortOutput(alerts[0]!.output, 'group') };
+  expect(memberLines({ ...run.sent[0]!, alerts: [job, job], total: 2 })).toContain(
+    'The job failed with exit code 2. … FATAL: no space left',
+  );
+});
+
 test('a reminder says how old its output may be, and marks a cut', () => {
   const run = new Scenario({ receiver: 'ops', repeat: '1m' });
   run.disk('critical', 70, `91 % used ${'x'.repeat(3_000)}`);
-  expect(run.render(run.sent[1]!).text).toMatch(/up to 1 min old\):\n91 % used x+… \(truncated\)$/);
+  expect(run.render(run.sent[1]!).text).toMatch(/up to 1 min old\):\n91 % used x+ … \(truncated\) … x+$/);
 });
 
 test.each([

@@ -1,0 +1,202 @@
+/**
+ * Passes the reports of cron jobs to the leader. If no leader takes a report, the agent keeps it on disk and sends it
+ * later together with its age, so that a job that ran during an outage of the servers does not count as missed.
+ */
+import { createHash } from 'node:crypto';
+import { type ErrorCode, ExpectedError, isExpected } from '../../proto/errors.ts';
+import type { Clock, Random } from '../../proto/host.ts';
+import type { Logger } from '../../proto/logger.ts';
+import { sleep } from '../../proto/notifier.ts';
+import type { ParamsOf, Rpc } from '../../proto/rpc.ts';
+import { hasSecretForm } from '../../proto/text/own-secrets.ts';
+import { makeUuid } from '../../proto/text/uuid.ts';
+import type { StoredValue } from '../local/registrations.ts';
+
+/** What a job has sent. `cron.ping` in `proto/schema/rpc/fleet.ts` explains the fields. */
+export type CronReport = Pick<ParamsOf<'cron.ping'>, 'secret' | 'signal' | 'body' | 'runId' | 'isPost'>;
+
+interface KeptReport extends CronReport {
+  readonly sender: string;
+  readonly sequence: number;
+  readonly receivedWallMs: number;
+}
+
+/** The content of the file in the data directory. */
+export interface SavedCronReports {
+  readonly reports: readonly KeptReport[];
+  /** Hashes of the secrets that the servers have accepted from this agent, oldest first. */
+  readonly confirmed: readonly string[];
+}
+
+export interface CronReportsPorts {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly logger: Pick<Logger, 'warn'>;
+  readonly rpc: Pick<Rpc, 'call'>;
+  readonly stored: StoredValue<SavedCronReports>;
+}
+
+/**
+ * How many reports the agent keeps: in total, for one job, and for all secrets that the servers have never accepted
+ * from this agent. Without a leader, the agent cannot tell whether such a secret is valid, and anybody can make one up.
+ * The lower limit leaves room for the known jobs.
+ */
+export const keptReportsMax = { total: 1_000, ofJob: 250, unconfirmed: 250 };
+const confirmedMax = 10_000;
+/** How long a job waits for the leader. After that the report is kept, because many clients give up after 5 or 10 s. */
+const answerMs = 3_000;
+const retryMs = 1_000;
+/** Number of jobs whose kept reports are sent at the same time. The reports of one job are sent one after the other. */
+const parallelJobs = 32;
+/** The errors with which the leader refuses a report for good. After any other error, the report is sent again. */
+const refusals: readonly ErrorCode[] = ['NOT_FOUND', 'BAD_REQUEST', 'PERMISSION_DENIED'];
+
+export class CronReports {
+  readonly #ports: CronReportsPorts;
+  readonly #stopping = new AbortController();
+  readonly #sender: string;
+  #sequence = 0;
+  /** The reports that wait for a leader, oldest first. */
+  #kept: readonly KeptReport[];
+  readonly #confirmed: Set<string>;
+  /** When each report was received, on the monotonic clock. The age of a report must not change if the wall clock is set. */
+  readonly #receivedMs = new WeakMap<KeptReport, number>();
+  #isSending = false;
+
+  /** Starts to send the reports that an earlier run of the agent has kept. */
+  constructor(ports: CronReportsPorts) {
+    const { clock, random, stored } = ports;
+    const { reports = [], confirmed = [] } = stored.read() ?? {};
+    this.#ports = ports;
+    this.#sender = makeUuid(random).slice(-12);
+    this.#kept = reports;
+    this.#confirmed = new Set(confirmed);
+    for (const report of reports)
+      this.#receivedMs.set(report, clock.nowMs() - Math.max(0, clock.wallMs() - report.receivedWallMs));
+    void this.#sendKept();
+  }
+
+  stop(): void {
+    this.#stopping.abort();
+  }
+
+  /**
+   * Resolves with 'recorded' if the leader has the report, and with 'kept' if this agent has stored it to send it later.
+   * Rejects with the leader's refusal, such as NOT_FOUND or RATE_LIMITED, or with BUSY if no more reports can be kept.
+   */
+  async submit(given: CronReport): Promise<'recorded' | 'kept'> {
+    const { clock, stored } = this.#ports;
+    if (!hasSecretForm(given.secret)) throw new ExpectedError('NOT_FOUND', 'no cron job has this URL');
+    this.#sequence += 1;
+    const report = {
+      ...given,
+      sender: this.#sender,
+      sequence: this.#sequence,
+      receivedWallMs: clock.wallMs(),
+    };
+    this.#receivedMs.set(report, clock.nowMs());
+    // A report must not overtake the kept reports of its job.
+    const mustQueue = this.#kept.some(({ secret }) => secret === report.secret);
+    if (!mustQueue && (await this.#sendInTime(report))) return 'recorded';
+    this.#requireRoom(report.secret);
+    // Reports that were sent at the same time may fail in another order.
+    const isLater = ({ sender, sequence }: KeptReport) =>
+      sender === report.sender && sequence > report.sequence;
+    this.#kept = [...this.#kept.filter((other) => !isLater(other)), report, ...this.#kept.filter(isLater)];
+    this.#save();
+    void this.#sendKept();
+    await stored.saved();
+    return 'kept';
+  }
+
+  /** Returns false if no leader has answered within `answerMs`. The leader may have applied the report all the same. */
+  async #sendInTime(report: KeptReport): Promise<boolean> {
+    const answered = new AbortController();
+    try {
+      const timeout = sleep(this.#ports.clock, answerMs, answered.signal).then(() => false);
+      return await Promise.race([this.#send(report, false).then(() => true), timeout]);
+    } catch (error) {
+      if (!isExpected(error) || error.code === 'RATE_LIMITED' || refusals.includes(error.code)) throw error;
+      return false;
+    } finally {
+      answered.abort();
+    }
+  }
+
+  async #send(report: KeptReport, wasKept: boolean): Promise<void> {
+    const { clock, rpc } = this.#ports;
+    const { receivedWallMs: _, ...params } = report;
+    const ageMs = Math.round(clock.nowMs() - this.#receivedMs.get(report)!);
+    await rpc.call('cron.ping', { ...params, ageMs, wasKept });
+    const hash = hashOf(report.secret);
+    if (this.#confirmed.has(hash)) return;
+    this.#confirmed.add(hash);
+    if (this.#confirmed.size > confirmedMax) this.#confirmed.delete(this.#confirmed.values().next().value!);
+    this.#save();
+  }
+
+  #requireRoom(secret: string): void {
+    const count = (matches: (secret: string) => boolean) =>
+      this.#kept.filter((report) => matches(report.secret)).length;
+    const isUnconfirmed = (other: string) => !this.#confirmed.has(hashOf(other));
+    const isFull =
+      this.#kept.length >= keptReportsMax.total ||
+      count((other) => other === secret) >= keptReportsMax.ofJob ||
+      (isUnconfirmed(secret) && count(isUnconfirmed) >= keptReportsMax.unconfirmed);
+    if (isFull)
+      throw new ExpectedError(
+        'BUSY',
+        'no leader takes reports, and this agent cannot keep more: send it again later',
+      );
+  }
+
+  /** Sends the kept reports until none is left. Does nothing if that is already in progress. */
+  async #sendKept(): Promise<void> {
+    if (this.#isSending) return;
+    this.#isSending = true;
+    const { signal } = this.#stopping;
+    const waiting = new Set<string>();
+    const sendJobs = async () => {
+      for (const secret of waiting) {
+        waiting.delete(secret);
+        // Without a leader, the other jobs would fail too, and each attempt can take seconds.
+        if (!(await this.#sendKeptOf(secret))) return;
+      }
+    };
+    while (this.#kept.length > 0 && !signal.aborted) {
+      await sleep(this.#ports.clock, retryMs, signal);
+      for (const { secret } of this.#kept) waiting.add(secret);
+      await Promise.all(Array.from({ length: parallelJobs }, sendJobs));
+    }
+    this.#isSending = false;
+  }
+
+  /** Sends the kept reports of one job in their order. Returns false if the leader could not be reached. */
+  async #sendKeptOf(secret: string): Promise<boolean> {
+    while (!this.#stopping.signal.aborted) {
+      const report = this.#kept.find((each) => each.secret === secret);
+      if (report === undefined) return true;
+      try {
+        await this.#send(report, true);
+      } catch (error) {
+        if (!isExpected(error)) throw error;
+        if (!refusals.includes(error.code)) return error.code === 'RATE_LIMITED';
+        const time = new Date(report.receivedWallMs).toISOString();
+        this.#ports.logger.warn(`the leader refused a cron job's report from ${time}: ${error.message}`);
+      }
+      this.#kept = this.#kept.filter((each) => each !== report);
+      this.#save();
+      // The leader recognizes only the last few reports of a job, so a crash must not bring back more than this one.
+      await this.#ports.stored.saved();
+    }
+    return false;
+  }
+
+  #save(): void {
+    this.#ports.stored.write({ reports: this.#kept, confirmed: [...this.#confirmed] });
+  }
+}
+
+function hashOf(secret: string): string {
+  return createHash('sha256').update(secret).digest('base64').slice(0, 16);
+}

@@ -1,0 +1,201 @@
+/** The commands that record the reports of cron jobs, and that mark a job as late. */
+import { type EventMeta, putCheck } from '../catalog/checks.ts';
+import type { Change } from '../change.ts';
+import { type ApplyResult, reject, unchanged } from '../outcome.ts';
+import { type CronRun, cronCheckId, type FleetState, type StartedRun, setCronRun } from './state.ts';
+
+type FleetChange = Change<FleetState>;
+
+/** Maximum number of runs of one job that have reported their start but not their end. */
+const startedMax = 32;
+/** Number of a job's newest reports that are remembered, so that a report that an agent sends again is applied only once. */
+const recentMax = 8;
+/** By how much the leader can misjudge the time of a report, because it does not know how long the network took. */
+const jitterMs = 10_000;
+
+/** Returns the state of a job that is defined at `wallMs` and has never reported. */
+export function newCronRun(name: string, secret: string, wallMs: number): CronRun {
+  return {
+    name,
+    secret,
+    createdWallMs: wallMs,
+    changedWallMs: wallMs,
+    expectedWallMs: null,
+    started: [],
+    lastEnd: null,
+    recent: [],
+    catchingUpWallMs: null,
+  };
+}
+
+/**
+ * Returns the state of a job whose schedule or grace time changes at `wallMs`. If the old schedule has already asked for
+ * a run, the job still has to report that run. Otherwise the leader computes the next run from the new schedule.
+ */
+export function rescheduled(run: CronRun, wallMs: number): CronRun {
+  const isAwaited = run.expectedWallMs !== null && run.expectedWallMs <= wallMs;
+  return { ...run, changedWallMs: wallMs, expectedWallMs: isAwaited ? run.expectedWallMs : null };
+}
+
+/** One report of a cron job. `cron.ping` in `proto/schema/rpc/fleet.ts` explains `sender`, `sequence` and `runId`. */
+export type CronPing = {
+  readonly secret: string;
+  readonly sender: string;
+  readonly sequence: number;
+  readonly runId: string;
+  /** When the job sent the report to an agent, by the leader's clock. */
+  readonly atWallMs: number;
+  /** True if the report has waited in an agent, which may have more reports of this job. */
+  readonly wasKept: boolean;
+} & (
+  | { readonly status: 'started' }
+  | {
+      readonly status: 'passing' | 'critical';
+      readonly output: string;
+      /** The job's next run, computed from the version `revision` of its definition. */
+      readonly expectedWallMs: number;
+      readonly revision: number;
+    }
+);
+
+/** Whether this report has already been applied. */
+export function isRepeated(run: CronRun, report: Pick<CronPing, 'sender' | 'sequence'>): boolean {
+  return run.recent.some(({ sender, sequence }) => sender === report.sender && sequence === report.sequence);
+}
+
+/**
+ * Returns the starts that are ended by a report with this run id, oldest first. A report without an id ends the starts
+ * without an id or, if there are none, the oldest run. As in Healthchecks, a script may send the id only with its start.
+ */
+export function startsEndedBy(
+  { started }: CronRun,
+  { runId, atWallMs, wasKept }: Pick<CronPing, 'runId' | 'atWallMs' | 'wasKept'>,
+): StartedRun[] {
+  const hasOwn = runId !== '' || started.some((start) => start.runId === '');
+  const endedId = hasOwn ? runId : started.find(({ isLate }) => !isLate)?.runId;
+  // A report that an agent has kept does not end a run that started after it.
+  const untilWallMs = wasKept ? atWallMs + jitterMs : Number.POSITIVE_INFINITY;
+  return started.filter((start) => start.runId === endedId && start.atWallMs <= untilWallMs);
+}
+
+export function applyCronPing(change: FleetChange, ping: CronPing): ApplyResult {
+  const { state, catalog, wallMs } = change;
+  const before = state.cronRuns.get(state.cronSecrets.get(ping.secret) ?? '');
+  if (before === undefined) return reject('NOT_FOUND', 'no cron job has this URL');
+  if (isRepeated(before, ping)) return unchanged;
+  const { name } = before;
+  const { sender, sequence, runId, atWallMs } = ping;
+  const isOvertaken = hasLaterEnd(before, ping, wallMs);
+  const endedRunId = ping.status === 'started' ? null : runId;
+  const run: CronRun = {
+    ...before,
+    recent: [...before.recent, { sender, sequence, endedRunId }].slice(-recentMax),
+    catchingUpWallMs: ping.wasKept ? wallMs : null,
+  };
+  if (ping.status === 'started') {
+    const hasEnded = isOvertaken && run.recent.some((report) => report.endedRunId === runId);
+    const started = hasEnded ? run.started : withStart(run.started, { runId, atWallMs, isLate: false });
+    if (started.length > startedMax)
+      return reject(
+        'BAD_REQUEST',
+        `${startedMax} runs of this job have started and have not reported their end`,
+      );
+    setCronRun(state, name, { ...run, started });
+    return {};
+  }
+  const ended = startsEndedBy(run, ping);
+  const started = run.started.filter((start) => !start.isLate && !ended.includes(start));
+  if (isOvertaken) {
+    // The later report decides the status. An earlier failure still belongs in the event log.
+    const current = catalog.check(name, cronCheckId)!;
+    setCronRun(state, name, { ...run, started });
+    if (ping.status === 'critical' && current.status !== 'critical') {
+      setCronStatus(change, name, ping, 'check');
+      setCronStatus(change, name, current, 'check');
+    }
+    return {};
+  }
+  const isCurrent = state.fleet.cron_jobs.get(name)?.revision === ping.revision;
+  const expectedWallMs = isCurrent ? ping.expectedWallMs : null;
+  setCronRun(state, name, { ...run, started, expectedWallMs, lastEnd: { sender, sequence, atWallMs } });
+  setCronStatus(change, name, ping, 'check');
+  return {};
+}
+
+/** Whether the job has reported the end of a run after it sent `ping`, for example to another agent. */
+function hasLaterEnd({ lastEnd }: CronRun, ping: CronPing, wallMs: number): boolean {
+  if (lastEnd === null) return false;
+  if (lastEnd.sender === ping.sender) return lastEnd.sequence > ping.sequence;
+  // An end that lies in the future shows that the leader's clock was set back. The times cannot be compared then.
+  return ping.wasKept && ping.atWallMs < lastEnd.atWallMs && lastEnd.atWallMs <= wallMs;
+}
+
+/**
+ * Adds a start. Of several starts with the same run id, only two are kept: the first has the deadline, and the last
+ * gives the length of the run.
+ */
+function withStart(started: readonly StartedRun[], start: StartedRun): StartedRun[] {
+  const open = started.filter(({ isLate }) => !isLate);
+  const first = open.find(({ runId }) => runId === start.runId);
+  return [...open.filter((other) => other.runId !== start.runId || other === first), start];
+}
+
+/**
+ * What the leader has found out about one cron job: either the time of its next run, or that it is late. `seen` is the
+ * result of `versionOf` for the state that the leader has judged. The update is ignored if the state has changed since.
+ */
+export type CronDeadline = { readonly name: string; readonly seen: string } & (
+  | { readonly expectedWallMs: number }
+  | {
+      readonly output: string;
+      /** The runs that started until this time have used up their grace time. */
+      readonly lateUntilWallMs: number;
+    }
+);
+
+/** Returns a text that changes with each report of the job, and with each change of its schedule. */
+export function versionOf({ recent, changedWallMs }: CronRun): string {
+  const last = recent.at(-1);
+  return `${changedWallMs} ${last?.sender} ${last?.sequence}`;
+}
+
+export function applyCronDeadlines(
+  change: FleetChange,
+  { jobs }: { jobs: readonly CronDeadline[] },
+): ApplyResult {
+  const { state, catalog } = change;
+  let hasChanged = false;
+  for (const job of jobs) {
+    const { name } = job;
+    const run = state.cronRuns.get(name);
+    if (run === undefined || versionOf(run) !== job.seen) continue;
+    hasChanged = true;
+    if ('expectedWallMs' in job) {
+      setCronRun(state, name, { ...run, expectedWallMs: job.expectedWallMs });
+      continue;
+    }
+    const started = run.started.map((start) => ({
+      ...start,
+      isLate: start.isLate || start.atWallMs <= job.lateUntilWallMs,
+    }));
+    setCronRun(state, name, { ...run, started });
+    // A job that has reported a failure keeps that output, because it says more.
+    if (catalog.check(name, cronCheckId)!.status !== 'critical')
+      setCronStatus(change, name, { status: 'critical', output: job.output }, 'ttl');
+  }
+  return hasChanged ? {} : unchanged;
+}
+
+function setCronStatus(
+  change: FleetChange,
+  name: string,
+  { status, output }: { readonly status: string; readonly output: string },
+  cause: EventMeta['Cause'],
+): void {
+  putCheck(
+    change,
+    { ...change.catalog.check(name, cronCheckId)!, status, output },
+    { Cause: cause },
+    'newest',
+  );
+}
