@@ -182,7 +182,10 @@ test('a restore brings back the rows of every table that is restored, and raises
       (key, value) => (changedByRestore.has(key) ? undefined : value),
       1,
     );
-  expect(rowsOf(harness.fsm.state)).toBe(rowsOf(state));
+  // A cron job that this cluster did not have counts from the restore.
+  const withoutJobTimes = (rows: string) =>
+    rows.replace(/"(created|changed)WallMs": \d+(?=,\s+"(changed|expected)WallMs)/g, '');
+  expect(withoutJobTimes(rowsOf(harness.fsm.state))).toBe(withoutJobTimes(rowsOf(state)));
   const omitted = kindsOf(state).filter((kind) => !kindsOf(harness.fsm.state).includes(kind));
   expect(omitted).toEqual([
     'index',

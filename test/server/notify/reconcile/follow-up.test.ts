@@ -86,7 +86,7 @@ test("the error at the end of a job's log reaches the message about that job, an
   const { text, alerts } = run.render(run.sent[0]!);
   expect(text).toMatch(/The job failed with exit code 2.*\(truncated\).*FATAL: no space left$/s);
   const job = { ...alerts[0]!, check: 'run', output: shortOutput(alerts[0]!.output, 'group') };
-  expect(memberLines({ ...run.sent[0]!, alerts: [job, job], total: 2 })).toContain(
+  expect(memberLines({ ...run.render(run.sent[0]!), alerts: [job, job], total: 2 })).toContain(
     'The job failed with exit code 2. … FATAL: no space left',
   );
 });
