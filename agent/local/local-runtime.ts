@@ -105,6 +105,8 @@ export class LocalRuntime {
       maintenance: store.value<MaintenanceReasons>('maintenance'),
       onDropped: (id, reason) =>
         logger.warn(`removed check ${id}, which an API client had registered: ${reason}`),
+      onOverride: (id) =>
+        logger.warn(`the fleet check ${id} does not run on this host, because a local check has the same id`),
       isOutage: ports.isOutage ?? (async () => false),
       accessOf: ports.accessOf,
       onServiceRemoved: (serviceId, checkId, criticalMs) =>

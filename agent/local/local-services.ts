@@ -43,6 +43,8 @@ export interface LocalServicesPorts {
   readonly maintenance: StoredValue<MaintenanceReasons>;
   /** Called when the agent itself removes a check that an API client had registered. */
   onDropped(id: string, reason: string): void;
+  /** Called when a local check begins to override the fleet check with its id, and again after each start. */
+  onOverride(id: string): void;
   /**
    * Whether many hosts have failed or no server responds. During such an outage, no service is removed automatically.
    */
@@ -67,6 +69,8 @@ export class LocalServices {
    * includes fleet checks that a local check overrides.
    */
   #fleet: ReadonlyMap<string, CheckDefinition> = new Map();
+  /** Ids of the fleet checks that do not run because a local check has the same id. */
+  #overridden: ReadonlySet<string> = new Set();
   readonly values: ValueHistory;
   readonly agentChecks: AgentChecks;
 
@@ -152,6 +156,36 @@ export class LocalServices {
       }
       this.#putCheck(definition, 'fleet');
     }
+    this.#markOverrides();
+  }
+
+  /**
+   * Reports the local checks that override a fleet check, and marks them in the catalog. `rollcall apply` cannot warn
+   * about a host that joins later, or about a local check that is added later.
+   */
+  #markOverrides(): void {
+    const { registrations, state, onOverride } = this.#ports;
+    const before = this.#overridden;
+    const ids = [...this.#fleet.keys()].filter(
+      (id) => registrations.isOfAdministrator(id) && this.hasFleetCheck(id),
+    );
+    this.#overridden = new Set(ids);
+    for (const id of new Set([...before, ...ids])) {
+      if (before.has(id) === this.#overridden.has(id)) continue;
+      if (!before.has(id)) onOverride(id);
+      const [row, definition] = [state.check(id), registrations.check(id)];
+      if (row && definition) state.putCheck({ ...row, definition: this.#catalogDefinition(definition) });
+    }
+  }
+
+  #catalogDefinition(definition: CheckDefinition): OwnCheck['definition'] {
+    const { registrations } = this.#ports;
+    const { id } = definition;
+    return {
+      ...withLabels(definition),
+      ...(registrations.sourceOf(id) === 'fleet' && { FleetCheck: true }),
+      ...(registrations.isOfAdministrator(id) && this.hasFleetCheck(id) && { OverridesFleetCheck: true }),
+    };
   }
 
   /**
@@ -362,9 +396,8 @@ export class LocalServices {
    * change the check's status at once.
    */
   #run(definition: CheckDefinition): void {
-    const { state, node, registrations } = this.#ports;
+    const { state, node } = this.#ports;
     const { spec } = definition;
-    const isFleetCheck = registrations.sourceOf(definition.id) === 'fleet';
     const isLocalAlias = spec.type === 'alias' && (spec.node === '' || spec.node === node);
     // The type `refused` is a placeholder for a check that this host refuses to run. Start from scratch when a check
     // changes to or from that type, because the old status says nothing about the new check.
@@ -383,7 +416,7 @@ export class LocalServices {
       output: '',
       serviceId: definition.serviceId,
       type: definition.spec.type,
-      definition: { ...withLabels(definition), ...(isFleetCheck && { FleetCheck: true }) },
+      definition: this.#catalogDefinition(definition),
     });
     this.#runner.put(definition);
     this.#removals.update(definition, this.#runner.view(definition.id));

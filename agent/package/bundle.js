@@ -5,7 +5,7 @@
  *
  * Bundled code runs in another folder below `dist/agent` than its source. Paths from `import.meta.url` must therefore begin with `../`.
  */
-import { rm } from 'node:fs/promises';
+import { readFile, rm, writeFile } from 'node:fs/promises';
 import { build } from 'esbuild';
 
 const options = {
@@ -28,7 +28,21 @@ await build({
   splitting: true,
   chunkNames: 'agent/chunks/[name]-[hash]',
 });
+await addLauncher('dist/agent/cli/main.js');
 await build({
   ...options,
   entryPoints: ['agent/config/child-main.ts', 'agent/gossip-runtime/gossip-worker.ts'],
 });
+
+/**
+ * The command `rollcall` of the npm package is this JavaScript file itself. Like the launcher script of the other
+ * packages, it must record the caller's state for `rollcall lock` before Node.js starts. So it begins with a line that
+ * is a shell script for /bin/sh, and a string with a comment for Node.js.
+ */
+async function addLauncher(file) {
+  const [recordCaller] = /^.*export ROLLCALL_CALLER=.*$/m.exec(
+    await readFile('agent/package/rollcall', 'utf8'),
+  );
+  const program = (await readFile(file, 'utf8')).replace(/^#!.*\n/, '');
+  await writeFile(file, `#!/bin/sh\n':' //; ${recordCaller}; exec node "$0" "$@"\n;${program}`);
+}

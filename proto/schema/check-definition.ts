@@ -62,6 +62,8 @@ export const catalogDefinition = z.strictObject({
    * own configuration.
    */
   FleetCheck: flag,
+  /** True if the host's administrator has defined this check, and a fleet check with its id therefore does not run. */
+  OverridesFleetCheck: flag,
   Labels: mapOf(z.string().max(4_096), labelsMax),
   DependsOn: z
     .array(z.strictObject({ Node: text, Service: text, Check: text }))

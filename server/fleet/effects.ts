@@ -31,7 +31,7 @@ export function* effectsOf(
   const affected = (before: FleetRow | undefined, after: FleetCheck | null) => {
     const checks = [before === undefined ? null : parsedOrNull('fleet_checks', before), after];
     const runningOn = (check: FleetCheck) =>
-      hostsOf(check).filter((host) => localCheckOn(state, host, check)?.serviceId !== '');
+      hostsOf(check).filter((host) => !isOverriding(localCheckOn(state, host, check)));
     const names = new Set(
       checks.flatMap((check) => (check === null ? [] : runningOn(check).map(({ name }) => name))),
     );
@@ -82,13 +82,20 @@ export function* effectsOf(
 
 /**
  * Returns the host's own check that has the same id as the fleet check (a check that the servers distribute to many
- * hosts), if there is one. If the host's check is a node check, it always overrides the fleet check, because only a
- * file or a token with `node:write` can define it. If it is a service check, that depends on who defined it, which only
- * the agent knows.
+ * hosts), if there is one.
  */
 function localCheckOn({ catalog }: Readonly<State>, host: NodeRow, check: FleetCheck): CheckRow | undefined {
   const row = catalog.check(host.name, check.definition.id);
   return row?.definition.FleetCheck ? undefined : row;
+}
+
+/**
+ * Whether a host's own check is known to override the fleet check with its id. A node check always does, because only a
+ * file or a token with `node:write` can define it. For a service check that depends on who defined it, which only the
+ * agent knows. The agent reports it once it has the fleet check.
+ */
+function isOverriding(local: CheckRow | undefined): boolean {
+  return local?.serviceId === '' || local?.definition.OverridesFleetCheck === true;
 }
 
 function fleetWarnings(state: Readonly<State>, check: FleetCheck, hosts: readonly NodeRow[]): string[] {
@@ -102,8 +109,8 @@ function fleetWarnings(state: Readonly<State>, check: FleetCheck, hosts: readonl
   const withServiceCheck: string[] = [];
   for (const row of hosts) {
     const local = localCheckOn(state, row, check);
-    if (local?.serviceId) withServiceCheck.push(row.name);
-    const reason = local?.serviceId === '' ? 'a local check has the same id' : refusalOn(row, [check]);
+    if (local && !isOverriding(local)) withServiceCheck.push(row.name);
+    const reason = isOverriding(local) ? 'a local check has the same id' : refusalOn(row, [check]);
     if (reason === null) continue;
     const names = refusing.get(reason) ?? [];
     refusing.set(reason, names);

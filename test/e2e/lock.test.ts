@@ -1,4 +1,8 @@
 /** `rollcall lock` as a process. Its timing is tested in `test/agent/cli/lock/`. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { ManagedProcess } from '../../examples/demo/process.ts';
 import { AgentHarness } from '../agent/agent-harness.ts';
@@ -47,4 +51,71 @@ test('the command gets SIGTERM and SIGKILL when rollcall lock is killed', async 
   await output(holder);
   await holder.kill();
   expect(holder.lines).toEqual(['started', 'stopping']);
+});
+
+/**
+ * Runs a bash script in an empty folder and without a terminal. In the script, `$LOCK` starts `rollcall lock` through
+ * the shell line at the top of the program, as the installed command does.
+ */
+function caller(script: string, LOCK = `/bin/sh ${program} lock --http-addr ${agent.url} d --`) {
+  const child = spawn('bash', ['--norc', '-c', script], {
+    cwd: mkdtempSync(join(agent.folder, 'caller-')),
+    env: { PATH: `${dirname(process.execPath)}:${process.env.PATH}`, SHELL: '/bin/bash', LOCK },
+    detached: true,
+  });
+  onTestFinished(() => void child.kill('SIGKILL'));
+  let text = '';
+  for (const stream of [child.stdout, child.stderr]) stream.on('data', (chunk) => (text += chunk));
+  const ended = once(child, 'close').then(() => text);
+  const printed = (line: string) => until(line, () => text.includes(line));
+  return { child, ended, printed };
+}
+
+test('the command inherits the same as under flock', async () => {
+  const script = String.raw`
+    trap '' HUP USR2 PIPE; umask 027; ulimit -Sn 500
+    report() {
+      grep -E '^Sig(Ign|Blk)' /proc/self/status; umask; ulimit -Sn
+      env | grep -E '^(log\.level|ROLLCALL_CALLER)'
+      cat - /dev/fd/5 "$1"; echo 'to 3' >&3; echo 'to 40' >&40
+      kill -TERM $$
+    }
+    export -f report
+    echo input | env 'log.level=a  "b" $c' $LOCK bash --norc -c 'report "$0"' <(echo substituted) 3>&1 5< <(echo 'from 5') 40>file
+    echo "status $?"; cat file`;
+  const expected = await caller(script, 'flock lock-file').ended;
+  expect(expected).toContain(
+    '0027\n500\nlog.level=a  "b" $c\ninput\nfrom 5\nsubstituted\nto 3\nstatus 143\nto 40\n',
+  );
+  expect(await caller(script).ended).toBe(expected);
+});
+
+test('under nohup, SIGHUP ends neither rollcall lock nor the command, and what it leaves running can finish', async () => {
+  const { child, printed, ended } = caller(
+    `exec nohup $LOCK bash --norc -c 'echo started; read -r; echo finished > >(exec env -i sh -c "sleep 0.3; cat")'`,
+  );
+  await printed('started');
+  child.kill('SIGHUP');
+  child.stdin.end('\n');
+  expect(await ended).toMatch(/^started\n(rollcall: .*waiting for.*\n)?finished\n$/);
+  expect(child.exitCode).toBe(0);
+});
+
+test('in a terminal, the command can prompt on /dev/tty, gets Ctrl-C, and is stopped when the lock is lost', async () => {
+  const { child, printed, ended } = caller(`
+    cat >job <<'END'
+      trap 'echo interrupted' INT
+      echo prompt >/dev/tty; read -r answer </dev/tty
+      (trap '' INT HUP; echo "answer $answer"; exec sleep 600) &
+      wait; wait
+END
+    exec script -qec "exec $LOCK env -i sh job" /dev/null`);
+  await printed('prompt');
+  child.stdin.write('yes\n');
+  await printed('answer yes');
+  child.stdin.write('\x03');
+  await printed('interrupted');
+  await agent.request('DELETE', '/v1/kv/d/.lock');
+  expect((await ended).match(/interrupted|the lock was lost/g)).toEqual(['interrupted', 'the lock was lost']);
+  expect(child.exitCode).toBe(125);
 });

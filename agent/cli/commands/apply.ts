@@ -29,7 +29,7 @@ export function command(io: Io): Command {
     .option('--prune', 'remove all stored definitions that these files do not have')
     .option('--by <name>', 'the author, for the event (default: your user name)')
     .action(async (paths: string[], options: Options) => {
-      const { definitions, problems } = await readFleetFiles(paths);
+      const { definitions, problems } = await readFleetFiles(paths, { prune: options.prune === true });
       for (const problem of problems) await io.printError(`${stripControlChars(formatProblem(problem))}\n`);
       if (problems.some(({ level }) => level === 'error')) throw new Exit(exitFailed, 'nothing was applied');
       if (Object.keys(definitions).length === 0) {

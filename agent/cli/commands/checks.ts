@@ -2,6 +2,7 @@
 
 import { Command, Option } from 'commander';
 import { formatDuration } from '../../../proto/text/duration.ts';
+import { joinNames } from '../../../proto/text/join-names.ts';
 import type { ApiLocalCheck, ApiCheck as CatalogCheck } from '../../http/consul/row-schemas.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import type { Api } from '../http-api.ts';
@@ -74,6 +75,17 @@ async function show(name: string | undefined, options: Options, io: Io): Promise
     optional: ['Service'],
   });
   if (name !== undefined) for (const check of checks) await printOutput(check, io);
+  await warnAboutOverrides(checks, io);
+}
+
+/** Names the fleet checks that a local check overrides. In the table, that local check looks like the fleet check. */
+async function warnAboutOverrides(checks: readonly ApiCheck[], io: Io): Promise<void> {
+  const overriding = checks.filter((check) => check.Definition?.OverridesFleetCheck === true);
+  for (const id of new Set(overriding.map(({ CheckID }) => CheckID))) {
+    const hosts = joinNames(overriding.filter(({ CheckID }) => CheckID === id).map(({ Node }) => Node));
+    const text = `the fleet check ${id} does not run on ${hosts}, because a local check has the same id`;
+    await io.printError(`warning: ${stripControlChars(text)}\n`);
+  }
 }
 
 /** Prints a check's whole output. The table shows only its first line. */

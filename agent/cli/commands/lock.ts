@@ -1,15 +1,19 @@
 /** `rollcall lock KEY -- COMMAND`: runs a command while it holds a lock. */
+import { constants } from 'node:os';
 import { basename } from 'node:path';
 import { Command, Option } from 'commander';
 import { messageOf } from '../../../proto/errors.ts';
 import { hostClock } from '../../../proto/host-clock.ts';
 import { fitsUrl, urlRule } from '../../../proto/schema/kv.ts';
 import { formatDuration } from '../../../proto/text/duration.ts';
+import { joinNames } from '../../../proto/text/join-names.ts';
 import { type AgentOptions, apiOf, durationMs, withConnection } from '../common-options.ts';
 import { CommandProcesses, statusOfSignal } from '../lock/command-processes.ts';
+import { invocationOf, readInheritance } from '../lock/inheritance.ts';
 import { Lock } from '../lock/lock.ts';
+import { terminalState } from '../lock/process-table.ts';
 import { lockDelayExtraMsMin, supervise } from '../lock/supervise.ts';
-import { Exit, exitUsage, type Io } from '../terminal.ts';
+import { Exit, exitUsage, type Io, stripControlChars } from '../terminal.ts';
 
 /** Options of `rollcall lock`. Durations are in milliseconds. */
 interface LockOptions extends AgentOptions {
@@ -29,7 +33,8 @@ const passedSignals: readonly NodeJS.Signals[] = [...endingSignals, 'SIGUSR1', '
 const help = `
 The command gets ROLLCALL_LOCK_TOKEN, a number that rises with each holder. It
 is stopped when the lock is lost, or was not confirmed for the lock delay minus
-the stop timeout minus 1s (14s with the defaults).
+the stop timeout minus 1s (14s with the defaults). The lock is held until the
+processes that the command leaves running have ended too.
 
 The exit code is that of the command, ${exitTimeout} after --timeout, or ${exitLost} if the lock
 was lost or not confirmed.`;
@@ -73,6 +78,12 @@ function problemOf(
 
 async function runWithLock(key: string, argv: string[], options: LockOptions, io: Io): Promise<number> {
   const { timeout = Infinity, ttl: ttlMs, lockDelay: lockDelayMs, stopTimeout: stopTimeoutMs } = options;
+  const inheritance = readInheritance(io.env);
+  // A signal that the caller ignores, such as SIGHUP under `nohup`, stays ignored until this process ends.
+  const ignored = Object.entries(constants.signals).flatMap(([signal, number]) =>
+    inheritance.ignoredSignals.includes(number) ? [signal] : [],
+  );
+  for (const signal of ignored) process.on(signal, () => {});
   const clock = hostClock({ keepAlive: true });
   const api = apiOf(options, io);
   let lastMessage = '';
@@ -94,28 +105,42 @@ async function runWithLock(key: string, argv: string[], options: LockOptions, io
   let running: CommandProcesses | undefined;
   const interrupted = new AbortController();
   const onSignal = (signal: NodeJS.Signals) => {
-    // Ignore Ctrl-Z. It would suspend this process but not the user's command, so the command would keep running while
-    // nobody checks that the lock is still held.
-    if (signal === 'SIGTSTP') tell('cannot be suspended');
-    else if (running !== undefined) running.signal(signal);
-    else if (endingSignals.includes(signal)) interrupted.abort(new Exit(statusOfSignal(signal)));
+    if (signal === 'SIGTSTP') return tell('cannot be suspended');
+    running?.forward(signal);
+    // A running command may take SIGHUP and SIGQUIT as a request to reload or to print its state.
+    const isEnding = running ? signal === 'SIGINT' || signal === 'SIGTERM' : endingSignals.includes(signal);
+    if (isEnding) interrupted.abort(new Exit(statusOfSignal(signal)));
   };
-  const handled = [...passedSignals, 'SIGTSTP'] as const;
+  // In a terminal, Ctrl-Z suspends this process together with the command. Without a terminal the command has its own
+  // process group and would keep running while nobody confirms the lock, so SIGTSTP is refused.
+  const refused = terminalState() === 'none' ? (['SIGTSTP'] as const) : [];
+  const handled = [...passedSignals, ...refused].filter((signal) => !ignored.includes(signal));
   for (const signal of handled) process.on(signal, onSignal);
   try {
     const token = await lock.acquire(timeout, interrupted.signal);
     interrupted.signal.throwIfAborted();
     if (token === null)
       throw new Exit(exitTimeout, `${key} was not acquired within ${formatDuration(timeout)}`);
-    const env = { ...io.env, ROLLCALL_LOCK_TOKEN: `${token}`, CONSUL_LOCK_HELD: 'true' };
+    const env = { ...inheritance.env, ROLLCALL_LOCK_TOKEN: `${token}`, CONSUL_LOCK_HELD: 'true' };
     const start = () => {
       interrupted.signal.throwIfAborted();
-      running = new CommandProcesses(argv, env, stopTimeoutMs);
+      running = new CommandProcesses(invocationOf(argv, { ...inheritance, env }), stopTimeoutMs);
       return running;
     };
     const onLost = (reason: string) =>
       tell(`${key}: ${running ? 'stopping' : 'not starting'} the command: ${reason}`);
-    return (await supervise({ clock, lock, lockDelayMs, stopTimeoutMs, start, onLost })) ?? exitLost;
+    const status = await supervise({
+      clock,
+      lock,
+      lockDelayMs,
+      stopTimeoutMs,
+      start,
+      onLost,
+      interrupted: interrupted.signal,
+      onRemaining: (action, processes) =>
+        tell(`${key}: ${action} what the command left running: ${stripControlChars(joinNames(processes))}`),
+    });
+    return status ?? exitLost;
   } finally {
     running?.close();
     // Remove the signal handlers, so that a Unix signal ends this process at once while it releases the lock.

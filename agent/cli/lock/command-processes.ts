@@ -1,38 +1,54 @@
 /**
- * Starts the command that `rollcall lock` runs, and sends Unix signals to its processes. The processes get their own
- * process group. Some programs, such as `timeout` and `setsid`, leave that group. On Linux they are still found,
- * through an environment variable that they inherit.
+ * Starts the command that `rollcall lock` runs, and sends Unix signals to its processes. Without a terminal, the
+ * processes get their own process group. With a terminal they stay in the group of the caller, as under `flock`,
+ * because Node.js can only create a group together with a session, in which `/dev/tty` and job control do not work.
+ * Processes outside an own group are found on Linux through their parents, and through an environment variable that
+ * they inherit.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { constants } from 'node:os';
-import { hostProcesses } from '../../../checks/host/process/processes.ts';
 import { Exit, exitFailed } from '../terminal.ts';
+import type { Invocation } from './inheritance.ts';
+import { type FoundProcess, findProcesses, terminalState } from './process-table.ts';
 import type { RunningCommand } from './supervise.ts';
 
 /**
  * Watchdog script that kills the user's command if `rollcall lock` itself is killed or frozen. From standard input it
- * reads the id of the command's process group, and then one delay for each call of `killAfter`. The end of the input
+ * reads the pid of the command, which is also the id of its process group if it has one. Then it reads one line for
+ * each call of `killAfter`, with the delay and the pids that are known to belong to the command. The end of the input
  * means that `rollcall lock` was killed. It is a shell script because a shell needs less memory than Node.js and
  * survives `killall node`.
  */
 const watchdogScript = `
 marker=$1 stop_timeout=$2
 read -r group || exit
-kill_all() {
-  kill -KILL "-$group"
-  for pid in $(grep -ls "$marker" /proc/[0-9]*/environ | cut -d/ -f3); do kill -KILL "$pid"; done
+known=$group
+with_descendants() {
+  for pid; do echo "$pid"; with_descendants $(cat /proc/"$pid"/task/*/children); done
 }
-while read -r seconds; do
+find_all() {
+  with_descendants $known $(grep -ls "$marker" /proc/[0-9]*/environ | cut -d/ -f3) | sort -u
+}
+kill_all() {
+  kill -KILL $(find_all) "-$group"
+}
+while read -r seconds pids; do
+  known=$pids
   [ -z "$timer" ] || { kill "$timer"; wait "$timer"; }
-  { trap 'kill $!; wait; exit' TERM; sleep "$seconds" & wait $! && kill_all; } &
+  { trap 'kill $!; wait; exit' TERM; sleep "$seconds" & wait $! && { kill_all; kill_all; }; } &
   timer=$!
 done
-kill -TERM "-$group"
+known=$(find_all)
+kill -TERM "-$group" || kill -TERM $known
 sleep "$stop_timeout"
+kill_all
 kill_all
 kill -KILL 0
 `;
+
+/** Signals that a terminal sends to all processes of its foreground group: Ctrl-C, Ctrl-\ and a change of its size. */
+const terminalSignals: readonly NodeJS.Signals[] = ['SIGINT', 'SIGQUIT', 'SIGWINCH'];
 
 /** Returns the exit status for a process ended by a signal: 128 plus the signal's number, as in shells. */
 export function statusOfSignal(name: NodeJS.Signals): number {
@@ -43,13 +59,16 @@ export class CommandProcesses implements RunningCommand {
   /** Resolves with the command's exit status. Rejects with `Exit` if the program cannot be started. */
   readonly exited: Promise<number>;
   readonly #marker = `ROLLCALL_LOCK_RUN_${randomBytes(8).toString('hex')}`;
-  readonly #processes = hostProcesses();
+  readonly #hasOwnGroup = terminalState() === 'none';
   readonly #watchdog: ChildProcess;
   readonly #child: ChildProcess;
+  /** The result of the last search. These processes still belong to the command after their parent has ended. */
+  #found: readonly FoundProcess[] = [];
+  #lastSearch: Promise<unknown> = Promise.resolve();
   #isKilled = false;
 
   /** Starts the watchdog and then the command. Throws `Exit` if the watchdog cannot be started. */
-  constructor([program = '', ...args]: readonly string[], env: NodeJS.ProcessEnv, stopTimeoutMs: number) {
+  constructor({ argv: [program = '', ...args], env, stdio }: Invocation, stopTimeoutMs: number) {
     const words = ['-c', watchdogScript, 'lock-watchdog', this.#marker, seconds(stopTimeoutMs)];
     this.#watchdog = spawn('/bin/sh', words, {
       detached: true,
@@ -59,8 +78,8 @@ export class CommandProcesses implements RunningCommand {
     if (this.#watchdog.pid === undefined) throw new Exit(exitFailed, 'cannot start /bin/sh as a watchdog');
     this.#watchdog.stdin!.on('error', () => {});
     this.#child = spawn(program, args, {
-      detached: true,
-      stdio: 'inherit',
+      detached: this.#hasOwnGroup,
+      stdio,
       env: { ...env, [this.#marker]: '1' },
     });
     if (this.#child.pid !== undefined) this.#watchdog.stdin!.write(`${this.#child.pid}\n`);
@@ -74,25 +93,61 @@ export class CommandProcesses implements RunningCommand {
     });
   }
 
-  async hasProcesses(): Promise<boolean> {
-    const found = await this.#processes.find(this.#marker, new Set());
-    if (this.#isKilled) for (const each of found) this.#processes.kill(each);
-    return found.length > 0;
+  async processes(): Promise<string[]> {
+    const found = await this.#search();
+    if (this.#isKilled) for (const { pid } of found) send(pid, 'SIGKILL');
+    // Other systems than Linux have no /proc, and can only say whether the process group still exists.
+    if (process.platform !== 'linux' && this.#signalGroup(0)) return [`process group ${this.#child.pid}`];
+    return found.map(({ pid, name }) => `${name} (pid ${pid})`);
   }
 
   signal(name: NodeJS.Signals): void {
-    signalGroup(this.#child, name);
     this.#isKilled ||= name === 'SIGKILL';
-    if (this.#isKilled) void this.hasProcesses();
+    // An own group gets the signal at once. Without one, the search must come first: after a process has ended, nothing
+    // shows which children it had.
+    const hasGroup = this.#signalGroup(name);
+    void this.#search().then((found) => {
+      for (const { pid, groupId } of found) if (!hasGroup || groupId !== this.#child.pid) send(pid, name);
+    });
+  }
+
+  /** Passes on a signal that `rollcall lock` has received, unless the terminal has sent it to the command as well. */
+  forward(name: NodeJS.Signals): void {
+    if (!terminalSignals.includes(name) || terminalState() !== 'foreground') this.signal(name);
   }
 
   killAfter(delayMs: number): void {
-    if (this.#child.pid !== undefined) this.#watchdog.stdin!.write(`${seconds(delayMs)}\n`);
+    if (this.#child.pid === undefined) return;
+    const pids = this.#isRunning ? [this.#child.pid] : this.#found.map(({ pid }) => pid);
+    this.#watchdog.stdin!.write(`${seconds(delayMs)} ${pids.join(' ')}\n`);
   }
 
   /** Ends the watchdog. */
   close(): void {
-    signalGroup(this.#watchdog, 'SIGKILL');
+    send(-this.#watchdog.pid!, 'SIGKILL');
+  }
+
+  /** Whether the command's main process is still running. After its end, its pid may belong to another process. */
+  get #isRunning(): boolean {
+    return this.#child.exitCode === null && this.#child.signalCode === null;
+  }
+
+  #signalGroup(name: NodeJS.Signals | 0): boolean {
+    return this.#child.pid !== undefined && send(-this.#child.pid, name);
+  }
+
+  /** Searches for the command's processes. Searches run one after the other, so that signals keep their order. */
+  #search(): Promise<readonly FoundProcess[]> {
+    const isKnown = ({ pid, groupId, startTicks }: FoundProcess) =>
+      groupId === this.#child.pid ||
+      (pid === this.#child.pid && this.#isRunning) ||
+      this.#found.some((before) => before.pid === pid && before.startTicks === startTicks);
+    const search = this.#lastSearch.then(async () => {
+      this.#found = await findProcesses(this.#marker, isKnown);
+      return this.#found;
+    });
+    this.#lastSearch = search;
+    return search;
   }
 }
 
@@ -100,10 +155,11 @@ function seconds(ms: number): string {
   return (ms / 1_000).toFixed(3);
 }
 
-function signalGroup({ pid }: ChildProcess, name: NodeJS.Signals): void {
+/** Sends a signal to a process, or to a process group if `pid` is negative. Returns false if nobody got it. */
+function send(pid: number, name: NodeJS.Signals | 0): boolean {
   try {
-    if (pid !== undefined) process.kill(-pid, name);
+    return process.kill(pid, name);
   } catch {
-    // All processes of the group have already exited.
+    return false;
   }
 }

@@ -18,8 +18,8 @@ import type { Lock } from './lock.ts';
 export interface RunningCommand {
   /** Resolves with the exit status of the command's main process. */
   readonly exited: Promise<number>;
-  /** Whether any of the command's other processes is still running. */
-  hasProcesses(): Promise<boolean>;
+  /** Describes each process of the command that is still running, such as `gzip (pid 4711)`. */
+  processes(): Promise<readonly string[]>;
   signal(name: NodeJS.Signals): void;
   /**
    * Schedules the command to be killed after `delayMs`, even if this process is suspended. Each call replaces the
@@ -40,6 +40,13 @@ export interface Supervision {
    * started.
    */
   onLost(reason: string): void;
+  /**
+   * Aborts when the user has asked `rollcall lock` to end, for example with Ctrl-C. Processes that remain after the
+   * command's main process are then stopped instead of awaited.
+   */
+  readonly interrupted: AbortSignal;
+  /** Called at most once for each action, to tell the user about processes that remain after the main process. */
+  onRemaining(action: 'waiting for' | 'stopping', processes: readonly string[]): void;
 }
 
 const confirmEveryMs = 1_000;
@@ -48,7 +55,11 @@ const confirmEveryMs = 1_000;
  * time that processes need to die.
  */
 const marginMs = 1_000;
-const pollMs = 50;
+/** Time between searches for the processes that remain after the main process. It doubles up to the maximum. */
+const pollMsMin = 50;
+const pollMsMax = 1_000;
+/** How long such processes are awaited without a message. Cron mails any output, so a short wait stays quiet. */
+const quietWaitMs = 3_000;
 /**
  * Minimum amount by which the lock delay must exceed the stop timeout. With less, a single slow check of whether the
  * lock is still held would stop the command.
@@ -56,11 +67,11 @@ const pollMs = 50;
 export const lockDelayExtraMsMin = marginMs + 2 * confirmEveryMs;
 
 /**
- * Starts the command once the lock is first confirmed. After all its processes have ended, resolves with its exit
- * status, or with null if the lock was lost.
+ * Starts the command once the lock is first confirmed. Processes that it leaves running keep the lock, as with `flock`.
+ * After all of them have ended, resolves with the exit status of the main process, or with null if the lock was lost.
  */
 export async function supervise(options: Supervision): Promise<number | null> {
-  const { clock, lock, lockDelayMs, stopTimeoutMs, onLost } = options;
+  const { clock, lock, lockDelayMs, stopTimeoutMs, onLost, interrupted, onRemaining } = options;
   const unconfirmedMsMax = lockDelayMs - marginMs - stopTimeoutMs;
   const done = new AbortController();
   const decided = new AbortController();
@@ -108,19 +119,32 @@ export async function supervise(options: Supervision): Promise<number | null> {
     });
   });
 
+  const waitForRemaining = async (running: RunningCommand) => {
+    let tellMs = clock.nowMs() + quietWaitMs;
+    for (let pollMs = pollMsMin; ; pollMs = Math.min(2 * pollMs, pollMsMax)) {
+      const remaining = await running.processes();
+      if (remaining.length === 0) return;
+      if (killTimer !== undefined) pollMs = pollMsMin;
+      else if (interrupted.aborted) {
+        onRemaining('stopping', remaining);
+        stop();
+      } else if (until(tellMs) === 0) {
+        onRemaining('waiting for', remaining);
+        tellMs = Number.POSITIVE_INFINITY;
+      }
+      await sleep(clock, pollMs, done.signal);
+    }
+  };
+
   try {
     await sleep(clock, lockDelayMs, decided.signal);
     if (isLost) return null;
     command = options.start();
     command.killAfter(until(stopMs()) + stopTimeoutMs);
     const status = await command.exited;
+    await waitForRemaining(command);
     if (until(stopMs()) === 0) expire();
-    const result = isLost ? null : status;
-    stop();
-    while (await command.hasProcesses()) await sleep(clock, pollMs, done.signal);
-    // Also kill any processes in the group that `hasProcesses` cannot see.
-    command.signal('SIGKILL');
-    return result;
+    return isLost ? null : status;
   } finally {
     done.abort();
     expiry.cancel();

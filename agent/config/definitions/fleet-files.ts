@@ -3,10 +3,9 @@ import { fleetKinds } from '../../../proto/schema/constants.ts';
 import { type FleetKind, parseFleetDefinition, uniqueName } from '../../../proto/schema/definitions/fleet.ts';
 import { suggest } from '../../../proto/text/suggest.ts';
 import { type Problem, Problems } from '../problems.ts';
-import { type ConfigFile, readConfigFiles } from '../sources/files.ts';
+import { readConfigFiles } from '../sources/files.ts';
 import { mergeLayers } from '../sources/merge.ts';
 import { parseConfigText } from '../sources/parse.ts';
-import { reportSkippedFiles } from '../sources/skipped-files.ts';
 import {
   formatPlace,
   list,
@@ -21,8 +20,11 @@ import {
 import { validateSettings } from '../validate.ts';
 import { report } from './definitions.ts';
 import { expandDefinitions } from './expand.ts';
+import { findUnreadFiles } from './unread-files.ts';
 
 const sharedKeys = ['defaults', 'templates'];
+/** Maximum number of skipped or empty files that are reported by name. */
+const gapsMax = 20;
 
 export interface FleetFiles {
   /**
@@ -35,22 +37,44 @@ export interface FleetFiles {
   readonly files: readonly string[];
 }
 
-/** Reads and validates the definitions in `paths`, which may be files or folders. */
-export async function readFleetFiles(paths: readonly string[]): Promise<FleetFiles> {
+/**
+ * Reads and validates the definitions in `paths`, which may be files or folders. A skipped file, an empty file and an
+ * empty folder are warnings. With `prune` they are errors, because their definitions would be removed, and a cron job
+ * that is applied again has another URL.
+ */
+export async function readFleetFiles(paths: readonly string[], { prune = false } = {}): Promise<FleetFiles> {
   const problems = new Problems();
-  const read = await readConfigFiles(paths, problems);
-  await reportSkippedFiles(paths, read, problems);
-  const trees = read.flatMap((file) => treeOf(file, problems) ?? []);
+  const reading = new Problems();
+  const read = await readConfigFiles(paths, reading);
+  const gaps = await findUnreadFiles(paths, read);
+  for (const { level, at, message } of reading.sorted([])) {
+    // The only warning of `readConfigFiles` is about a folder without files to read.
+    if (level === 'warning') gaps.push({ path: at.file, message });
+    else problems.error(at, [], message);
+  }
+  const trees = read.flatMap(({ path, text }) => {
+    const tree = parseConfigText(path, text, problems);
+    if (tree?.entries.size === 0)
+      gaps.push({ path, message: 'is empty: delete it, or write `targets: []` if that is intended' });
+    return tree === undefined ? [] : [withValidKeys(tree, problems)];
+  });
+  for (const { path, message } of gaps.slice(0, gapsMax)) {
+    const at = { file: path, line: 0, column: 0 };
+    if (prune) problems.error(at, [], `${message}. --prune would remove the definitions that are missing`);
+    else problems.warning(at, [], message);
+  }
+  if (gaps.length > gapsMax) {
+    const at = { file: paths[0]!, line: 0, column: 0 };
+    problems.warning(at, [], `${gaps.length - gapsMax} more files are skipped or empty`);
+  }
   const definitions =
     trees.length === 0 ? {} : definitionsIn(expandDefinitions(mergeLayers(trees), problems), problems);
   const files = read.map(({ path }) => path);
   return { definitions, problems: problems.sorted(files), files };
 }
 
-/** Parses one file, and keeps only its valid top-level keys. */
-function treeOf({ path, text }: ConfigFile, problems: Problems): SourceObject | undefined {
-  const tree = parseConfigText(path, text, problems);
-  if (tree === undefined) return undefined;
+/** Keeps only the valid top-level keys of one file. */
+function withValidKeys(tree: SourceObject, problems: Problems): SourceObject {
   const shared = map(
     [...tree.entries].filter(([key]) => sharedKeys.includes(key)),
     tree.at,

@@ -11,6 +11,7 @@ import {
   valuesOf,
 } from './condition.ts';
 import type { Keys, Request } from './request.ts';
+import { hasVariable } from './variables.ts';
 
 const dayMs = 86_400_000;
 const allStatuses = Array.from({ length: 500 }, (_, index) => 100 + index);
@@ -42,6 +43,12 @@ export class Conditions {
     else for (const part of all) this.#add(parseCondition(part));
     if (all.length + alternatives.length > 2) {
       return 'Gatus has no && and ||, and did not check this as it is written; the new check does';
+    }
+    if (this.#request.type === 'udp' && /\[RESPONSE_TIME\]/i.test(text)) {
+      return 'a UDP check has no limit for the response time';
+    }
+    if (/\[BODY\][.[]/i.test(text) && hasVariable(text) && !text.includes('pat(')) {
+      return 'the value of a variable is text, and equals only a JSON string; write a number or true itself';
     }
     const forbidsSlash = / != pat\(.*\//.test(text);
     return forbidsSlash ? 'Gatus ignores each / in a pattern and in the body; the new check does not' : null;

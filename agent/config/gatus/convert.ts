@@ -8,12 +8,8 @@ import { replaceControlChars } from '../../../proto/text/control-chars.ts';
 import type { Problems } from '../problems.ts';
 import { type Place, placeOfKey, type SourceNode, toPlain, valueAt } from '../sources/source-tree.ts';
 import { yamlText } from '../yaml-text.ts';
-import {
-  type DefaultAlerts,
-  type Translation,
-  translateEndpoint,
-  translateExternalEndpoint,
-} from './endpoint.ts';
+import type { DefaultAlerts } from './alerts.ts';
+import { type Translation, translateEndpoint, translateExternalEndpoint } from './endpoint.ts';
 import type { GatusFile } from './files.ts';
 import { uniqueNames } from './names.ts';
 import { type Alert, alertSchema } from './schema.ts';
@@ -90,8 +86,7 @@ function translateList(
   }
   return list.items.map((node, index) => {
     const value = toPlain(node);
-    const item =
-      key === 'endpoints' ? translateEndpoint(value, defaultAlerts) : translateExternalEndpoint(value);
+    const item = (key === 'endpoints' ? translateEndpoint : translateExternalEndpoint)(value, defaultAlerts);
     for (const { path, text } of item.notes) {
       // Name the endpoint in the warning, because endpoints that share a YAML anchor report the same line.
       problems.warning(placeOfKey(node, path), [key, index, ...path], `${titleOf(item)}: ${text}`);
@@ -115,7 +110,7 @@ function defaultAlertsOf(
       const given = valueAt(value, ['default-alert']);
       if (!given || toPlain(given) === null) continue;
       const parsed = alertSchema.safeParse(toPlain(given));
-      if (parsed.success) found.set(provider, parsed.data);
+      if (parsed.success) found.set(provider, { ...found.get(provider), ...parsed.data });
       else {
         const { path, message } = parsed.error.issues[0]!;
         warn(
@@ -137,6 +132,8 @@ function summaryOf(items: readonly Item[]): string[] {
   const silent = texts.filter((text) => text.includes('"alerts":"none"')).length;
   return [
     `Endpoints: ${count('complete')} of ${enabled} translated completely, ${count('partial')} in part, ${count('left out')} left out.`,
+    items.some(({ list, keys }) => list === 'targets' && keys !== null) &&
+      `Some things differ for all endpoints, such as the User-Agent and how response times are measured; see "What differs" in ${guide}.`,
     silent > 0 &&
       `Endpoints without alerts: ${silent}. Their failures are notified too, unless routes exclude meta.alerts "none".`,
     variables.size > 0 &&

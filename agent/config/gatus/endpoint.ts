@@ -2,22 +2,16 @@
  * Translates one Gatus endpoint to a rollcall target (a node without an agent, which other agents check). An external
  * endpoint of Gatus, to which a program reports its own result, becomes a cron job.
  */
-import type { z } from 'zod';
+import { z } from 'zod';
 import { type FleetKind, parseFleetDefinition } from '../../../proto/schema/definitions/fleet.ts';
 import { parseDuration } from '../../../proto/text/duration.ts';
 import { isRecord } from '../../../proto/type-guards.ts';
 import { formatPath, type Path } from '../sources/source-tree.ts';
+import { alertingOf, type DefaultAlerts } from './alerts.ts';
 import { Untranslatable } from './condition.ts';
 import { Conditions } from './conditions.ts';
 import { type Keys, type Request, requestOf, withoutVariable } from './request.ts';
-import {
-  type Alert,
-  clientSchema,
-  type Endpoint,
-  type ExternalEndpoint,
-  endpointSchema,
-  externalEndpointSchema,
-} from './schema.ts';
+import { type Endpoint, type ExternalEndpoint, endpointSchema, externalEndpointSchema } from './schema.ts';
 import { hasVariable, withReferences } from './variables.ts';
 
 export interface Note {
@@ -36,11 +30,8 @@ export interface Translation {
   readonly notes: readonly Note[];
 }
 
-/** The `default-alert` of each provider in `alerting`. */
-export type DefaultAlerts = ReadonlyMap<string, Alert>;
-
-/** Defaults of Gatus. */
-const defaults = { interval: '60s', failures: 3, successes: 2 };
+/** The interval of an endpoint in Gatus if it has none, or 0. */
+const intervalDefault = '60s';
 const metaValueCharsMax = 512;
 /**
  * Placeholder name that is used while a definition is validated. The real names are chosen later. They are always
@@ -52,23 +43,27 @@ class Notes {
   readonly all: Note[] = [];
   isPartial = false;
 
+  /** Adds a remark about something that behaves as in Gatus. Use `skip` or `differ` for everything else. */
   add(path: Path, text: string): void {
     this.all.push({ path, text });
   }
 
-  readonly skip = (path: Path, reason: string): void => {
+  /** Notes that the result behaves differently from Gatus. The endpoint then counts as translated in part. */
+  differ(path: Path, text: string): void {
     this.isPartial = true;
-    this.add(path, `not translated: ${reason}`);
-  };
+    this.add(path, text);
+  }
+
+  readonly skip = (path: Path, reason: string): void => this.differ(path, `not translated: ${reason}`);
 }
 
 export function translateEndpoint(value: unknown, defaultAlerts: DefaultAlerts): Translation {
   return translate(value, endpointSchema, (endpoint, notes) => targetOf(endpoint, defaultAlerts, notes));
 }
 
-export function translateExternalEndpoint(value: unknown): Translation {
-  return translate(value, externalEndpointSchema, ({ heartbeat }, notes) => {
-    const every = heartbeat?.interval ?? '0';
+export function translateExternalEndpoint(value: unknown, defaultAlerts: DefaultAlerts): Translation {
+  return translate(value, externalEndpointSchema, (endpoint, notes) => {
+    const every = endpoint.heartbeat?.interval ?? '0';
     if (hasVariable(every)) throw new Untranslatable('heartbeat.interval cannot have a variable');
     const parsed = parseDuration(every);
     if (!parsed.ok || parsed.ms <= 0) {
@@ -77,7 +72,21 @@ export function translateExternalEndpoint(value: unknown): Translation {
       );
     }
     notes.add([], 'it becomes a cron job with a new URL and no token: change the program that reports');
-    return validated('cron_jobs', { every }, notes);
+    const { providers, description, failures, successes } = alertingOf(
+      endpoint.alerts ?? [],
+      defaultAlerts,
+      notes.skip,
+    );
+    if (providers !== 'none' && failures + successes > 2) {
+      notes.skip(
+        ['alerts'],
+        `failure-threshold ${failures} and success-threshold ${successes}: a cron job is critical after one failed or missing report, and passes after one success`,
+      );
+    }
+    // Once in each interval, Gatus looks for a report within the last interval. So it notices a missing report up to
+    // one interval late, which is what `grace` means.
+    const meta = metaOf(endpoint.group, providers, notes);
+    return validated('cron_jobs', { every, grace: every, meta, notes: description }, notes);
   });
 }
 
@@ -101,9 +110,9 @@ function translate<Schema extends typeof endpointSchema | typeof externalEndpoin
       return leftOut('left out', `${formatPath(path as Path) || 'it'} ${message}`, path as Path);
     }
     const endpoint: Endpoint & ExternalEndpoint = parsed.data;
-    noteUnknownKeys(given, schema.shape, [], notes);
-    noteUnknownKeys(given.client, clientSchema.shape, ['client'], notes);
-    if (String(given.enabled).includes('$')) notes.add(['enabled'], 'a variable cannot switch a target off');
+    noteUnknownKeys(given, schema, [], notes);
+    if (typeof endpoint.enabled === 'string')
+      notes.skip(['enabled'], 'a variable cannot switch an endpoint off; it counts as enabled');
     if (endpoint['maintenance-windows']?.length) {
       notes.skip(['maintenance-windows'], 'add a silence with "rollcall silence add --cron"');
     }
@@ -115,55 +124,63 @@ function translate<Schema extends typeof endpointSchema | typeof externalEndpoin
   }
 }
 
-function noteUnknownKeys(value: unknown, known: object, path: Path, notes: Notes): void {
-  for (const key of Object.keys(isRecord(value) ? value : {})) {
-    if (!Object.hasOwn(known, key))
-      notes.add([...path, key], `Gatus 5 has no key "${key}" here; it is ignored`);
+/** Notes each key, at any depth, that `schema` does not have. Parsing drops such keys, and so does Gatus. */
+function noteUnknownKeys(value: unknown, schema: unknown, path: Path, notes: Notes): void {
+  if (schema instanceof z.ZodOptional) noteUnknownKeys(value, schema.unwrap(), path, notes);
+  else if (schema instanceof z.ZodArray && Array.isArray(value)) {
+    for (const [index, item] of value.entries())
+      noteUnknownKeys(item, schema.element, [...path, index], notes);
+  } else if (schema instanceof z.ZodObject && isRecord(value)) {
+    for (const [key, item] of Object.entries(value)) {
+      if (Object.hasOwn(schema.shape, key)) noteUnknownKeys(item, schema.shape[key], [...path, key], notes);
+      else notes.add([...path, key], `Gatus 5 has no key "${key}" here; it is ignored`);
+    }
+  }
+}
+
+/** Returns the `meta` of a target or cron job, by which notification routes can select it. */
+function metaOf(givenGroup: string | undefined, providers: string, notes: Notes): Keys {
+  const group = withoutVariable(givenGroup, ['group'], notes.skip, 'it is omitted') ?? '';
+  if (group.length > metaValueCharsMax)
+    notes.differ(['group'], `only the first ${metaValueCharsMax} characters of the group are kept`);
+  return { group: group.slice(0, metaValueCharsMax) || undefined, alerts: providers };
+}
+
+function noteUiKeys({ ui: { badge, ...switches } = {} }: Endpoint, notes: Notes): void {
+  if (Object.keys(badge ?? {}).length > 0) notes.skip(['ui', 'badge'], 'ui.badge: there are no badges');
+  for (const [key, isOn] of Object.entries(switches)) {
+    if (!isOn) continue;
+    const reason =
+      key === 'resolve-successful-conditions'
+        ? 'the output of the check lists only the conditions that fail'
+        : `the output of the check shows its address and errors, also in notifications; write a secret as \${env:NAME}, whose value is hidden`;
+    notes.skip(['ui', key], `ui.${key}: ${reason}`);
   }
 }
 
 function targetOf(endpoint: Endpoint, defaultAlerts: DefaultAlerts, notes: Notes): Keys {
   const request = requestOf(endpoint, notes.skip);
   const conditions = conditionsOf(endpoint, request, notes);
-  for (const [key, isHidden] of Object.entries(endpoint.ui ?? {})) {
-    if (!isHidden) continue;
-    notes.skip(
-      ['ui', key],
-      `ui.${key}: the output of the check shows its address and errors, also in notifications; write a secret as \${env:NAME}, whose value is hidden`,
-    );
-  }
-  const alerts = alertsOf(endpoint, defaultAlerts);
-  const lowest = (key: 'failure-threshold' | 'success-threshold', fallback: number) =>
-    alerts.length === 0
-      ? fallback
-      : Math.min(...alerts.map((alert) => Math.max(0, alert[key] ?? 0) || fallback));
+  noteUiKeys(endpoint, notes);
+  const alerting = alertingOf(endpoint.alerts ?? [], defaultAlerts, notes.skip);
   const fixed = (value: string | undefined, path: Path, instead = 'it is omitted') =>
     withoutVariable(value, path, notes.skip, instead);
   const labels = Object.entries(endpoint['extra-labels'] ?? {}).filter(
     ([key, value]) => fixed(value, ['extra-labels', key]) !== undefined,
   );
+  const interval = fixed(endpoint.interval, ['interval'], `it is ${intervalDefault}`) ?? '0';
   const check = {
     id: request.type,
     name: fixed(endpoint.name, ['name']),
     ...request.keys,
     ...conditions.keys(),
-    interval: fixed(endpoint.interval, ['interval'], `it is ${defaults.interval}`) ?? defaults.interval,
-    failures_before_critical: lowest('failure-threshold', defaults.failures),
-    success_before_passing: lowest('success-threshold', defaults.successes),
-    notes: fixed(
-      alerts.find((alert) => alert.description)?.description,
-      ['alerts'],
-      'the description is omitted',
-    ),
+    interval: /^0+[a-z]*$/.test(interval) ? intervalDefault : interval,
+    failures_before_critical: alerting.failures,
+    success_before_passing: alerting.successes,
+    notes: alerting.description,
     labels: labels.length === 0 ? undefined : Object.fromEntries(labels),
   };
-  // If an alert's type is a variable, write "unknown" into `meta.alerts`. Writing "none" would be unsafe, because
-  // notification routes may be set up to ignore endpoints with "none".
-  const types = alerts.map(({ type = '' }) => fixed(type, ['alerts'], 'the type is "unknown"') ?? 'unknown');
-  const meta = {
-    group: fixed(endpoint.group, ['group'])?.slice(0, metaValueCharsMax) || undefined,
-    alerts: [...new Set(types)].sort().join(',') || 'none',
-  };
+  const meta = metaOf(endpoint.group, alerting.providers, notes);
   return validated('targets', { address: request.host ?? undefined, meta, checks: [check] }, notes);
 }
 
@@ -179,7 +196,7 @@ function conditionsOf({ conditions: texts = [] }: Endpoint, request: Request, no
   for (const [index, text] of texts.entries()) {
     try {
       const difference = conditions.add(text);
-      if (difference !== null) notes.add(['conditions', index], `"${text}": ${difference}`);
+      if (difference !== null) notes.differ(['conditions', index], `"${text}": ${difference}`);
     } catch (error) {
       if (!(error instanceof Untranslatable)) throw error;
       const reason = `"${text}": ${error.message}`;
@@ -196,13 +213,6 @@ function conditionsOf({ conditions: texts = [] }: Endpoint, request: Request, no
     throw new Untranslatable(`${reasons}; no condition on the status or the body remains`);
   }
   return conditions;
-}
-
-/** Returns the endpoint's enabled alerts, each merged with the `default-alert` of its provider. */
-function alertsOf({ alerts = [] }: Endpoint, defaultAlerts: DefaultAlerts): Alert[] {
-  return alerts
-    .map((alert) => ({ ...defaultAlerts.get(alert.type ?? ''), ...alert }))
-    .filter(({ enabled }) => enabled !== false);
 }
 
 /** Removes the unset keys and validates the definition. Throws `Untranslatable` if `rollcall apply` would refuse it. */

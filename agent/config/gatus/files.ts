@@ -2,7 +2,7 @@
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Problems } from '../problems.ts';
-import { type ConfigFile, readConfigFiles } from '../sources/files.ts';
+import { type ConfigFile, isConfigName, readConfigFiles } from '../sources/files.ts';
 import { parseConfigText } from '../sources/parse.ts';
 import type { SourceObject } from '../sources/source-tree.ts';
 
@@ -25,7 +25,13 @@ export async function readGatusFiles(
 ): Promise<GatusFile[] | null> {
   if (inputs.length > 0 && !inputs.some(isGatusFile)) return null;
   const found = new Problems();
-  const all = [...inputs, ...(await readConfigFiles(await subfoldersOf(path), found))];
+  const others = (await filesBelow(path, found)).filter(
+    (file) => !inputs.some((input) => input.path === file),
+  );
+  const all = [
+    ...inputs,
+    ...(await readConfigFiles(others, found)).map((file) => ({ ...file, isInFolder: true })),
+  ];
   if (!all.some(isGatusFile)) return null;
   problems.addAll(found);
   return all.flatMap(({ path, text, isInFolder }) => {
@@ -33,7 +39,8 @@ export async function readGatusFiles(
       problems.warning({ file: path, line: 0, column: 0 }, [], 'is skipped: Gatus reads only YAML files');
       return [];
     }
-    const tree = parseConfigText(path, text, problems);
+    // Gatus takes the text as written where it needs a string, so the header `X-Version: 2.0` is not sent as `2`.
+    const tree = parseConfigText(path, text, problems, { keepSpelling: true });
     return tree === undefined ? [] : [{ path, tree }];
   });
 }
@@ -48,14 +55,21 @@ function isGatusFile({ path, text }: ConfigFile): boolean {
 }
 
 /**
- * Lists all subfolders of `path` recursively, or none if it is a file. As in Gatus, symbolic links are not followed.
+ * Lists the configuration files in `path` and its subfolders, or none if it is a file. As in Gatus, hidden files count
+ * and links to folders are not followed. Names that begin with `..` are left out: in a Kubernetes ConfigMap they hold
+ * the visible files a second time.
  */
-async function subfoldersOf(path: string): Promise<string[]> {
-  const entries = await readdir(path, { withFileTypes: true }).catch(() => []);
-  const names = entries
-    .filter((entry) => entry.isDirectory() && !entry.name.startsWith('.'))
-    .map(({ name }) => name);
-  const folders: string[] = [];
-  for (const name of names.sort()) folders.push(join(path, name), ...(await subfoldersOf(join(path, name))));
-  return folders;
+async function filesBelow(path: string, problems: Problems): Promise<string[]> {
+  const entries = await readdir(path, { withFileTypes: true }).catch(({ code }: NodeJS.ErrnoException) => {
+    if (code !== 'ENOTDIR')
+      problems.error({ file: path, line: 0, column: 0 }, [], `cannot be read (${code})`);
+    return [];
+  });
+  const files: string[] = [];
+  for (const entry of entries.sort((one, other) => (one.name < other.name ? -1 : 1))) {
+    if (entry.name.startsWith('..')) continue;
+    if (entry.isDirectory()) files.push(...(await filesBelow(join(path, entry.name), problems)));
+    else if (isConfigName(entry.name)) files.push(join(path, entry.name));
+  }
+  return files;
 }

@@ -35,6 +35,9 @@ export function requestOf(endpoint: Endpoint, skip: Skip): Request {
   if (client['dns-resolver'] && (type === 'grpc' || keys.starttls)) {
     skip(['client', 'dns-resolver'], 'the check uses the name servers of the checking host');
   }
+  if (type === 'http' && client['dns-resolver']?.startsWith('tcp://')) {
+    skip(['client', 'dns-resolver'], 'tcp://: the check asks this name server over UDP');
+  }
   if (type === 'icmp' && (client.network ?? 'ip') !== 'ip') {
     skip(['client', 'network'], 'ping chooses between IPv4 and IPv6; write an address instead of the name');
   }

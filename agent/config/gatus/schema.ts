@@ -7,21 +7,22 @@ import { z } from 'zod';
  */
 const text = z.union([z.string(), z.number(), z.boolean()], 'must be a string').transform(String);
 const flag = z.union(
-  [z.boolean(), z.stringbool({ truthy: ['yes', 'on', 'y'], falsy: ['no', 'off', 'n'] })],
+  [z.boolean(), z.stringbool({ truthy: ['true', 'yes', 'on', 'y'], falsy: ['false', 'no', 'off', 'n'] })],
   'must be true or false',
 );
-/** A boolean that may also be a variable. A variable counts as true, because its value is unknown. */
-const enabled = z.union(
+/** A boolean that may also be a variable. A variable stays a string, and counts as true because its value is unknown. */
+const enabled = z.union([flag, z.string().includes('${')], 'must be true or false');
+/** A whole number. It arrives as a string if it has an unusual spelling, such as `03` or `3.0`. */
+const count = z.union(
   [
-    flag,
+    z.int(),
     z
       .string()
-      .includes('${')
-      .transform(() => true),
+      .regex(/^\+?(0*[0-7]|[1-9]\d{0,8})(\.0*)?$/)
+      .transform(Number),
   ],
-  'must be true or false',
+  'must be a whole number',
 );
-const count = z.int('must be a whole number');
 const texts = z.record(z.string(), text, 'must be a map');
 /** Schema for a key that has no translation. The converter only reports that the key is there. */
 const present = z.unknown();
@@ -33,9 +34,12 @@ export const alertSchema = map({
   description: text,
   'failure-threshold': count,
   'success-threshold': count,
+  'send-on-resolved': enabled,
+  'minimum-reminder-interval': text,
+  'provider-override': present,
 });
 
-export const clientSchema = map({
+const clientSchema = map({
   timeout: text,
   insecure: flag,
   'ignore-redirect': flag,
@@ -76,6 +80,9 @@ export const endpointSchema = map({
     'hide-port': enabled,
     'hide-errors': enabled,
     'hide-conditions': enabled,
+    'dont-resolve-failed-conditions': enabled,
+    'resolve-successful-conditions': enabled,
+    badge: present,
   }),
 });
 

@@ -15,14 +15,14 @@ export function hasVariable(text: string | undefined): boolean {
 }
 
 /**
- * Rewrites Gatus variables as `${env:NAME}`, and removes keys whose value is null. Throws `Untranslatable` for any
- * other use of `$`.
+ * Rewrites Gatus variables as `${env:NAME}`, and removes keys whose value is null. A header without a value stays,
+ * because Gatus sends it empty. Throws `Untranslatable` for any other use of `$`.
  */
-export function withReferences(value: unknown): unknown {
-  if (Array.isArray(value)) return value.map(withReferences);
+export function withReferences(value: unknown, parentKey = ''): unknown {
+  if (Array.isArray(value)) return value.map((item) => withReferences(item));
   if (isRecord(value)) {
-    const given = Object.entries(value).filter(([, item]) => item !== null);
-    return Object.fromEntries(given.map(([key, item]) => [key, withReferences(item)]));
+    const given = Object.entries(value).filter(([, item]) => item !== null || parentKey === 'headers');
+    return Object.fromEntries(given.map(([key, item]) => [key, withReferences(item ?? '', key)]));
   }
   if (typeof value !== 'string') return value;
   return value.replace(variable, (mark, inBraces?: string, bare?: string) => {

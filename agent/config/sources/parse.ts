@@ -12,6 +12,7 @@ import {
   LineCounter,
   type Node,
   parseDocument,
+  visit,
   type YAMLMap,
 } from 'yaml';
 import type { Problems } from '../problems.ts';
@@ -35,8 +36,16 @@ import {
 const depthMax = 64;
 const nodesMax = 200_000;
 
-/** Parses the text of one configuration file. Returns undefined if it has syntax errors. */
-export function parseConfigText(file: string, text: string, problems: Problems): SourceObject | undefined {
+/**
+ * Parses the text of one configuration file. Returns undefined if it has syntax errors. With `keepSpelling`, a YAML
+ * number or boolean stays a string if it would otherwise be printed differently, such as `2.0`, `007` or `True`.
+ */
+export function parseConfigText(
+  file: string,
+  text: string,
+  problems: Problems,
+  { keepSpelling = false } = {},
+): SourceObject | undefined {
   const top: Place = { file, line: 1, column: 1 };
   // An HCL 1 file may also be written as JSON, where trailing commas are allowed.
   const isJson = file.endsWith('.json') || (file.endsWith('.hcl') && text.trimStart().startsWith('{'));
@@ -72,12 +81,22 @@ export function parseConfigText(file: string, text: string, problems: Problems):
     problems.error(top, [], 'the file must hold keys and values (`node_name: web-1`); this file has none');
     return undefined;
   }
+  if (keepSpelling) restoreSpelling(document);
   return new Walk(document, placeAt, problems).map(
     document.contents,
     placeAt(document.contents.range?.[0] ?? 0),
     [],
     0,
   );
+}
+
+function restoreSpelling(document: Document): void {
+  visit(document, {
+    Scalar(_, node) {
+      const isConverted = typeof node.value === 'number' || typeof node.value === 'boolean';
+      if (isConverted && node.source !== String(node.value)) node.value = node.source;
+    },
+  });
 }
 
 /**

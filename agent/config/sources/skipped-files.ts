@@ -8,7 +8,7 @@ import type { Problems } from '../problems.ts';
 import { type ConfigFile, configExtensions, isConfigName, isFolder } from './files.ts';
 
 /** File names that cause no warning: tokens, keys, programs, documents, and files that were switched off on purpose. */
-const notConfiguration =
+export const notConfiguration =
   /\.(token|pem|crt|key|sh|py|pl|md|disabled|off|example|sample)$|^(README|LICENSE)(\.txt)?$|^lost\+found$/;
 /**
  * Suffixes that editors, package managers and Ansible add to a file name when they keep another version of the file.
@@ -33,9 +33,7 @@ export async function reportSkippedFiles(
   problems: Problems,
 ): Promise<void> {
   const named = paths.map((path) => resolve(path));
-  // A file whose path appears in the configuration is in use, for example as a `${file:…}`, a certificate or a check's
-  // script. A mention in a comment does not count.
-  const settings = files.map(({ text }) => text.replaceAll(/^\s*(#|\/\/).*/gm, '')).join('\n');
+  const settings = textWithoutComments(files);
   const isUsed = (path: string) => named.includes(resolve(path)) || settings.includes(resolve(path));
 
   async function hasUnreadConfiguration(folder: string, depth: number): Promise<boolean> {
@@ -67,10 +65,7 @@ export async function reportSkippedFiles(
         ? 'subfolders are not read: move its files up, or name it with another --config'
         : null;
     if (isConfigName(name) || isUsed(path)) return null;
-    // A backup without its original may be the only copy: rpm renames a changed file to `.rpmsave` when the package is removed.
-    const isBackup =
-      backupSuffix.test(name) && siblings.includes(name.replace(backupSuffix, '').replace(/^#/, ''));
-    return isBackup
+    return isBackup(name, siblings)
       ? null
       : `only files that end in ${configExtensions.join(', ')} are read: rename it, or move it out of this folder`;
   }
@@ -94,6 +89,26 @@ export async function reportSkippedFiles(
         `${count - warningsMax} more files are skipped`,
       );
   }
+}
+
+/**
+ * Returns the text in which to look for the path of a file that was not read. A file whose path appears there is in
+ * use, for example as a `${file:…}`, a certificate or a check's script. A mention in a comment does not count.
+ */
+export function textWithoutComments(files: readonly ConfigFile[]): string {
+  return files.map(({ text }) => text.replaceAll(/^\s*(#|\/\/).*/gm, '')).join('\n');
+}
+
+/**
+ * Whether `name` is a backup of one of the other files in its folder. A backup without its original may be the only
+ * copy: rpm renames a changed file to `.rpmsave` when the package is removed.
+ */
+export function isBackup(name: string, siblings: readonly string[]): boolean {
+  const original = name.replace(backupSuffix, '').replace(/^#/, '');
+  // Vim names its swap file `.web.yaml.swp`.
+  return (
+    backupSuffix.test(name) && [original, original.replace(/^\./, '')].some((each) => siblings.includes(each))
+  );
 }
 
 /** Returns the sorted names in a folder, or an empty list if `folder` is a file or cannot be read. */

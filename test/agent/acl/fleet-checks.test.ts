@@ -81,6 +81,20 @@ test('apply names the hosts whose checks have the id of a fleet check, as long a
   expect(ids.filter((id) => repeated.includes(`${id}:`))).toEqual(['admin-node', 'admin-shop']);
 });
 
+test('the list of checks and a later apply name the fleet checks that are overridden', async () => {
+  const warnings = async () =>
+    (await rollcall(['checks', '--http-addr', harness.url, '--token', root])).error;
+  const reason = 'on web-1, because a local check has the same id';
+  await expect
+    .poll(warnings)
+    .toBe(
+      ['admin-node', 'admin-shop']
+        .map((id) => `warning: the fleet check ${id} does not run ${reason}\n`)
+        .join(''),
+    );
+  expect(await apply()).toContain(`admin-shop: will not run ${reason}`);
+});
+
 test.each(['of-node', 'of-shop', 'admin-shop'])(
   'a service token cannot register a check with the id %s',
   async (id) => {

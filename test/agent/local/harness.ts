@@ -62,6 +62,7 @@ export function localHost({
   const records: JournalDraft[] = [];
   const dropped: string[] = [];
   const removed: string[] = [];
+  const overridden: string[] = [];
   const outage = { lasts: false };
   const state = new LocalState({ wallMs: () => clock.wallMs(), record: (draft) => void records.push(draft) });
   const local = new LocalServices({
@@ -71,6 +72,7 @@ export function localHost({
     registrations: new Registrations(kept.api),
     maintenance: kept.maintenance,
     onDropped: (id, reason) => dropped.push(`${id}: ${reason}`),
+    onOverride: (id) => overridden.push(id),
     isOutage: async () => outage.lasts,
     onServiceRemoved: (service, check, criticalMs) => removed.push(`${service}: ${check}: ${criticalMs}`),
     makeRunner: (onChange, onRun) => {
@@ -80,5 +82,5 @@ export function localHost({
     },
   });
   const status = (id: string) => state.check(id)?.status;
-  return { clock, process, kinds, records, dropped, removed, outage, state, local, kept, status };
+  return { clock, process, kinds, records, dropped, removed, overridden, outage, state, local, kept, status };
 }

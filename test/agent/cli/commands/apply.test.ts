@@ -49,7 +49,10 @@ test('an error in a file is reported with line and key, and nothing is applied',
   expect(error).toMatch(
     /fleet\.yml:3:22: error: fleet_checks\[1\]\.intervall: is not a known key \(did you mean "interval"\?\)/,
   );
-  expect((await apply('# nothing\n', '--prune')).code).toBe(1);
+  expect(await apply('# nothing\n', '--prune')).toMatchObject({
+    code: 1,
+    error: expect.stringContaining('fleet.yml: error: is empty'),
+  });
   expect((await run('export')).out).toBe('fleet_checks: []\ntargets: []\ncron_jobs: []\n');
 });
 

@@ -2,7 +2,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { CommandProcesses } from '../../../../agent/cli/lock/command-processes.ts';
 
 function start(...argv: string[]): CommandProcesses {
-  const command = new CommandProcesses(argv, process.env, 1_000);
+  const command = new CommandProcesses({ argv, env: process.env, stdio: [0, 1, 2] }, 1_000);
   onTestFinished(() => {
     command.signal('SIGKILL');
     command.close();
@@ -22,13 +22,14 @@ test('the watchdog kills the command at the time that was set last', async () =>
 
 test.each([
   ['SIGKILL', (command: CommandProcesses) => command.signal('SIGKILL')],
+  ['SIGTERM', (command: CommandProcesses) => command.signal('SIGTERM')],
   ['the watchdog', (command: CommandProcesses) => command.killAfter(0)],
 ])('%s also ends a process that has left the group', async (_, kill) => {
   const command = start('sh', '-c', escaping);
   expect(await command.exited).toBe(0);
-  await expect.poll(() => command.hasProcesses()).toBe(true);
+  await expect.poll(() => command.processes()).toEqual([expect.stringMatching(/^sleep \(pid \d+\)$/)]);
   kill(command);
-  await expect.poll(() => command.hasProcesses()).toBe(false);
+  await expect.poll(() => command.processes()).toEqual([]);
 });
 
 test('a program that does not exist has the exit status 127', async () => {

@@ -24,7 +24,7 @@ function run(answerAt: (sentMs: number) => Answer) {
       exited: new Promise<number>((resolve) => {
         command.exit = resolve;
       }),
-      hasProcesses: async () => command.hasProcesses,
+      processes: async () => (command.hasProcesses ? ['gzip'] : []),
       signal(name: string) {
         if (command.hasProcesses) note(name);
         if (name !== 'SIGKILL') return;
@@ -37,10 +37,12 @@ function run(answerAt: (sentMs: number) => Answer) {
     };
   };
   const times = { lockDelayMs: 20_000, stopTimeoutMs: 5_000 };
-  void supervise({ clock, lock: { isHeld }, ...times, start, onLost: note }).then((status) =>
+  const user = new AbortController();
+  const reports = { onLost: note, onRemaining: note, interrupted: user.signal };
+  void supervise({ clock, lock: { isHeld }, ...times, start, ...reports }).then((status) =>
     note(`result ${status}`),
   );
-  return { clock, log, command };
+  return { clock, log, command, user };
 }
 
 test.each([
@@ -108,10 +110,36 @@ test.each(['lost', 'hangs'] as const)(
   },
 );
 
-test('the result waits for the processes that the command has left behind', async () => {
+test('processes that the command leaves running keep the lock, and get no signal', async () => {
   const { clock, log, command } = run(() => 'held');
   await clock.settleFor(2_000);
   command.exit(3);
   await clock.settleFor(60_000);
-  expect(log).toEqual(['0 start', '2000 SIGTERM', '7000 SIGKILL', '7000 result 3']);
+  expect(log).toEqual(['0 start', '5550 waiting for']);
+  expect(command.watchdogMs).toBeGreaterThan(clock.nowMs());
+  command.hasProcesses = false;
+  await clock.settleFor(1_000);
+  expect(log.slice(2)).toEqual(['62550 result 3']);
+});
+
+test('processes that the command leaves running are stopped when the lock is lost', async () => {
+  const { clock, log, command } = run((sentMs) => (sentMs < 3_000 ? 'held' : 'lost'));
+  await clock.settleFor(2_000);
+  command.exit(0);
+  await clock.settleFor(60_000);
+  expect(log.slice(1)).toEqual([
+    '3000 SIGTERM',
+    '3000 the lock was lost',
+    '8000 SIGKILL',
+    '8000 result null',
+  ]);
+});
+
+test('processes that the command leaves running are stopped with a message after Ctrl-C', async () => {
+  const { clock, log, command, user } = run(() => 'held');
+  await clock.settleFor(2_000);
+  user.abort();
+  command.exit(3);
+  await clock.settleFor(60_000);
+  expect(log.slice(1)).toEqual(['2000 stopping', '2000 SIGTERM', '7000 SIGKILL', '7000 result 3']);
 });

@@ -62,7 +62,7 @@ suites: []
   expect(out + error).not.toContain('swordfish');
   expect(parse(out)).toEqual({
     targets: [expect.objectContaining({ name: 'shop', address: 'shop.test', meta: { alerts: 'none' } })],
-    cron_jobs: [{ name: 'backup', every: '25h' }],
+    cron_jobs: [{ name: 'backup', every: '25h', grace: '25h', meta: { alerts: 'none' } }],
   });
 });
 
@@ -86,13 +86,36 @@ endpoints:
   });
 });
 
+test('values that look like numbers or booleans stay as they are written', async () => {
+  const text = `endpoints:
+  - name: 1.10
+    group: 007
+    url: https://shop.test/
+    method: POST
+    body: 1e3
+    headers: {A: 2.0, B: 12345678901234567890, C: True, D: 0x1F, E: , 1.0: 5}
+    client: {insecure: TRUE}
+    alerts: [{type: slack, failure-threshold: 04}]
+    conditions: ["[STATUS] == 200"]
+`;
+  const { out } = await convert(put('gatus.yaml', text));
+  const header = { A: '2.0', B: '12345678901234567890', C: 'True', D: '0x1F', E: '', '1.0': '5' };
+  expect(parse(out).targets).toMatchObject([
+    {
+      name: '1.10',
+      meta: { group: '007' },
+      checks: [{ header, body: '1e3', tls_skip_verify: true, failures_before_critical: 4 }],
+    },
+  ]);
+});
+
 const oneEndpoint = (group: string) =>
   `endpoints: [{name: db, group: ${group}, url: "tcp://db:1", conditions: ["[CONNECTED] == true"], alerts: [{type: slack}]}]`;
 
 test('a folder and its subfolders become one file', async () => {
   put('config.yaml', 'alerting: {slack: {default-alert: {failure-threshold: 7}}}');
   put('eu/db.yaml', oneEndpoint('eu'));
-  put('us/east/db.yml', oneEndpoint('us'));
+  put('us/.east/db.yml', oneEndpoint('us'));
   expect(await convert(folder, '--output', join(folder, 'new'))).toMatchObject({ code: 0 });
   expect(parse(readFileSync(join(folder, 'new/targets.yaml'), 'utf8')).targets).toMatchObject([
     { name: 'eu-db', meta: { group: 'eu', alerts: 'slack' }, checks: [{ failures_before_critical: 7 }] },

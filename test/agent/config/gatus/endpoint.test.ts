@@ -62,10 +62,10 @@ test.each<[object, object]>([
   [{}, { http: url, interval: '60s', failures_before_critical: 3, success_before_passing: 2 }],
   [{ alerts: [{ type: 'slack' }, { type: 'email', enabled: 'no' }] }, { failures_before_critical: 5 }],
   [
-    { alerts: [{ type: 'slack', 'failure-threshold': 2 }, { type: 'email' }] },
-    { failures_before_critical: 2 },
+    { alerts: [{ type: 'slack', 'failure-threshold': 0, 'send-on-resolved': true }] },
+    { failures_before_critical: 5 },
   ],
-  [{ alerts: [{ type: 'slack', enabled: '$SLACK' }] }, { failures_before_critical: 5 }],
+  [{ interval: '0s' }, { interval: '60s' }],
   [
     { conditions: ['[RESPONSE_TIME] <= 1s', '[CERTIFICATE_EXPIRATION] > 36h'] },
     { assert: { latency: { critical: '1001ms' }, certificate_days: { critical: 1.5 } } },
@@ -78,7 +78,7 @@ test.each<[object, object]>([
     { client: { insecure: true, 'ignore-redirect': true, timeout: '3s', 'proxy-url': 'http://proxy:3128' } },
     { tls_skip_verify: true, disable_redirects: true, timeout: '3s', proxy: 'http://proxy:3128' },
   ],
-  [{ client: { 'dns-resolver': 'tcp://192.0.2.1:53' } }, { dns_server: '192.0.2.1:53' }],
+  [{ client: { 'dns-resolver': 'udp://192.0.2.1:53' } }, { dns_server: '192.0.2.1:53' }],
   [{ url: 'tcp://$DB:5432' }, { tcp: `\${env:DB}:5432` }],
   [{ url: 'http://192.0.2.7', conditions: ['[IP] == 192.0.2.7'] }, { id: 'http' }],
   [{ ui: { 'hide-url': false, badge: {} } }, { http: url }],
@@ -117,6 +117,32 @@ test.each<[object, string, object]>([
   [{ interval: '$V' }, 'interval cannot have a variable', { interval: '60s' }],
   [{ client: { timeout: '$V' } }, 'client.timeout cannot', {}],
   [{ name: 'a $V' }, 'name cannot', {}],
+  [
+    { alerts: [{ type: 'slack', 'failure-threshold': 2 }, { type: 'email' }] },
+    'differ in failure-threshold',
+    { failures_before_critical: 2 },
+  ],
+  [
+    { alerts: ['a', 'b'].map((description) => ({ type: 'email', description })) },
+    'description',
+    { notes: 'a' },
+  ],
+  [
+    { alerts: [{ type: 'slack', enabled: '$SLACK' }] },
+    'switch an alert off',
+    { failures_before_critical: 5 },
+  ],
+  [{ alerts: [{ type: 'slack', 'send-on-resolved': false }] }, 'send-on-resolved', {}],
+  [{ alerts: [{ type: 'slack', 'minimum-reminder-interval': '1h' }] }, '"repeat"', {}],
+  [{ alerts: [{ type: 'email', 'provider-override': { to: 'db@shop.test' } }] }, 'provider-override', {}],
+  [{ enabled: '$V' }, 'switch an endpoint off', {}],
+  [{ group: 'g'.repeat(513) }, 'first 512 characters', {}],
+  [{ client: { 'dns-resolver': 'tcp://192.0.2.1:53' } }, 'over UDP', { dns_server: '192.0.2.1:53' }],
+  [{ ui: { 'dont-resolve-failed-conditions': true } }, 'ui.dont-resolve', {}],
+  [{ ui: { badge: { 'response-time': {} } } }, 'no badges', {}],
+  [{ conditions: ['[BODY].replicas == $V'] }, 'only a JSON string', {}],
+  [{ conditions: ['[BODY] != pat(*a/b*)'] }, 'ignores each /', {}],
+  [{ url: 'udp://log:514', conditions: ['[RESPONSE_TIME] < 50'] }, 'no limit', {}],
   [{ group: '$V' }, 'group cannot', {}],
   [{ 'extra-labels': { a: '$V', b: 'c' } }, 'extra-labels.a cannot', { labels: { b: 'c' } }],
   [{ alerts: [{ type: 'slack', description: '$V' }] }, 'description is omitted', {}],
@@ -138,10 +164,30 @@ test.each([
   ['$V', 'cannot have a variable'],
   ['500ms', 'at least 1s'],
 ])('a heartbeat of %s is left out', (interval, reason) => {
-  expect(translateExternalEndpoint({ name: 'a', heartbeat: { interval } })).toMatchObject({
+  expect(translateExternalEndpoint({ name: 'a', heartbeat: { interval } }, new Map())).toMatchObject({
     keys: null,
     notes: [{ text: expect.stringContaining(reason) }],
   });
+});
+
+test('an external endpoint keeps its group, alerts and description, and names the thresholds that it loses', () => {
+  const alerts = [{ type: 'slack', description: 'Call Ann' }];
+  const endpoint = { name: 'worker', group: 'shop', heartbeat: { interval: '1m' }, alerts };
+  expect(translateExternalEndpoint(endpoint, new Map())).toMatchObject({
+    outcome: 'partial',
+    keys: { every: '1m', grace: '1m', meta: { group: 'shop', alerts: 'slack' }, notes: 'Call Ann' },
+    notes: [{}, { text: expect.stringContaining('failure-threshold 3') }],
+  });
+  const atOnce = new Map([['slack', { 'failure-threshold': 1, 'success-threshold': 1 }]]);
+  expect(translateExternalEndpoint(endpoint, atOnce).outcome).toBe('complete');
+});
+
+test('an unknown key is named at any depth', () => {
+  const endpoint = { alerts: [{ type: 'slack', treshold: 1 }], client: { tls: { ca: 'a' } } };
+  expect(translate(endpoint).notes).toEqual([
+    expect.stringContaining('"treshold"'),
+    expect.stringContaining('"ca"'),
+  ]);
 });
 
 test.each([

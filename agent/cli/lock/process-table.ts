@@ -1,0 +1,75 @@
+/** Finds the processes that belong to the command of `rollcall lock`, in `/proc`. Without `/proc` it finds none. */
+import { readFileSync } from 'node:fs';
+import { readdir, readFile } from 'node:fs/promises';
+
+export interface FoundProcess {
+  readonly pid: number;
+  /** The name of the program, at most 15 characters. */
+  readonly name: string;
+  readonly parentPid: number;
+  readonly groupId: number;
+  /** When the process started. With `pid` it identifies the process, because the kernel reuses process ids. */
+  readonly startTicks: number;
+}
+
+/**
+ * Returns the running processes that have the variable `marker` in their environment or for which `isKnown` is true,
+ * and all their descendants.
+ */
+export async function findProcesses(
+  marker: string,
+  isKnown: (process: FoundProcess) => boolean,
+): Promise<FoundProcess[]> {
+  const read = (pid: string, file: string) => readFile(`/proc/${pid}/${file}`, 'latin1').catch(() => '');
+  const found = new Set<FoundProcess>();
+  const others: FoundProcess[] = [];
+  const seen = new Set<string>();
+  // A process may start another one and end while the list is read, as a daemon does. So the list is read again until
+  // it has no new process. The limit is for hosts that start processes all the time.
+  for (let round = 0; round < 10; round++) {
+    const names = await readdir('/proc').catch(() => []);
+    const pids = names.filter((name) => /^\d+$/.test(name) && !seen.has(name));
+    if (pids.length === 0) break;
+    for (const pid of pids) {
+      seen.add(pid);
+      const { name, state, parentPid, groupId, startTicks } = parseStat(await read(pid, 'stat'));
+      // A zombie has ended. It stays in the list for good in a container whose first process does not collect it.
+      if (['', 'Z', 'X'].includes(state)) continue;
+      const each = { pid: Number(pid), name, parentPid, groupId, startTicks };
+      if (isKnown(each) || (await read(pid, 'environ')).includes(`${marker}=`)) found.add(each);
+      else others.push(each);
+    }
+  }
+  // The loop also visits the processes that it adds, and so finds descendants at any depth.
+  for (const { pid } of found) for (const each of others) if (each.parentPid === pid) found.add(each);
+  return [...found];
+}
+
+/**
+ * Says how this process relates to its controlling terminal. In the `foreground`, keys such as Ctrl-C send their
+ * signal to the whole process group of this process. Without `/proc` the answer is `none`.
+ */
+export function terminalState(): 'none' | 'foreground' | 'background' {
+  try {
+    const { terminal, groupId, foregroundGroupId } = parseStat(readFileSync('/proc/self/stat', 'latin1'));
+    if (terminal === 0) return 'none';
+    return groupId === foregroundGroupId ? 'foreground' : 'background';
+  } catch {
+    return 'none';
+  }
+}
+
+/** Parses /proc/PID/stat, see proc_pid_stat(5). The name is in parentheses and may itself contain parentheses. */
+function parseStat(text: string) {
+  const [, name = '', rest = ''] = /\((.*)\) (.*)/s.exec(text) ?? [];
+  const fields = rest.split(' ');
+  return {
+    name,
+    state: fields[0]!,
+    parentPid: Number(fields[1]),
+    groupId: Number(fields[2]),
+    terminal: Number(fields[4]),
+    foregroundGroupId: Number(fields[5]),
+    startTicks: Number(fields[19]),
+  };
+}

@@ -1,0 +1,27 @@
+import { expect, test } from 'vitest';
+import { define } from '../../checks/fakes.ts';
+import { localHost } from './harness.ts';
+
+const fleetCheck = define({ id: 'job', name: 'job', ttl: '1m' });
+const localCheck = define({ id: 'job', name: 'job', ttl: '1h' });
+const settings = (...checks: Array<typeof localCheck>) => ({
+  services: [],
+  checks,
+  enableScriptChecks: false,
+});
+
+test('a local check that is added later is reported once, and marked for as long as it overrides', () => {
+  const { local, state, overridden } = localHost();
+  const marks = () => Object.keys(state.check('job')!.definition).filter((key) => key.endsWith('FleetCheck'));
+  local.start(settings(), [fleetCheck]);
+  expect([marks(), overridden]).toEqual([['FleetCheck'], []]);
+  local.apply(settings(localCheck));
+  local.apply(settings(localCheck));
+  expect([marks(), overridden]).toEqual([['OverridesFleetCheck'], ['job']]);
+  local.setFleetChecks([]);
+  expect(marks()).toEqual([]);
+  local.setFleetChecks([fleetCheck]);
+  expect([marks(), overridden]).toEqual([['OverridesFleetCheck'], ['job', 'job']]);
+  local.apply(settings());
+  expect(marks()).toEqual(['FleetCheck']);
+});
