@@ -231,7 +231,7 @@ test('a token has the same time left in the cluster that restores it', () => {
 
 test.each([
   [{ format: 1, level: 3 }, /format 1.*early development version/],
-  [{ format: 3 }, /format 3.*Upgrade this server/],
+  [{ format: 4 }, /format 4.*Upgrade this server/],
   [{ level: 99 }, /needs command level 99.*upgrade/],
 ])('a snapshot with %j is not loaded and does not enter the Raft log', (fields, message) => {
   const [, head] = viewState(emptyState('log')).records[0]!;
@@ -271,7 +271,7 @@ test('a command raises the indexes of the tables that it changes', () => {
   expect(changedTables(harness)).toEqual(['catalog', 'problems']);
   harness.commit({ kind: 'node.retire', v: 1, node: 'web-2', isLeaving: false });
   expect(changedTables(harness)).toEqual(expect.arrayContaining(['nodeExits', 'problems']));
-  expect([...harness.fsm.state.nodeExits.keys()]).toEqual(['web-1']);
+  expect([...harness.fsm.state.nodeExits.keys()]).toEqual(['web-1', 'db-2']);
 });
 
 test('an event that a table emits in reaction reaches earlier tables, within the same command', () => {
