@@ -24,14 +24,17 @@ const output = (process: ManagedProcess) => until('the first line', () => proces
 test('a waiting command starts after the holder has handled its signal, with a higher token', async () => {
   const first = lock(
     'a',
-    'trap "exit 7" INT; (trap "" INT; echo $ROLLCALL_LOCK_TOKEN; exec sleep 600) & wait',
+    'trap "exit 7" TERM; (trap "" TERM; echo $ROLLCALL_LOCK_TOKEN; exec sleep 600) & wait',
+    '--stop-timeout',
+    '100ms',
   );
   const token = Number(await output(first));
   const second = lock('a', 'echo $ROLLCALL_LOCK_TOKEN $CONSUL_LOCK_HELD');
   expect(await lock('a', 'true', '--timeout', '0').ended).toBe(124);
   expect(await output(second)).toContain('a/.lock is not available');
-  first.signal('SIGINT');
+  first.signal('SIGTERM');
   expect([await first.ended, await second.ended]).toEqual([7, 0]);
+  expect(first.lines[1]).toMatch(/stopping what the command left running: \w+ \(pid \d+\)$/);
   expect(second.lines).toEqual([expect.anything(), expect.stringMatching(/^\d+ true$/)]);
   expect(Number.parseInt(second.lines[1]!, 10)).toBeGreaterThan(token);
   expect((await agent.request('GET', '/v1/session/list')).text).toBe('[]');

@@ -16,9 +16,10 @@ import type { RunningCommand } from './supervise.ts';
 /**
  * Watchdog script that kills the user's command if `rollcall lock` itself is killed or frozen. From standard input it
  * reads the pid of the command, which is also the id of its process group if it has one. Then it reads one line for
- * each call of `killAfter`, with the delay and the pids that are known to belong to the command. The end of the input
- * means that `rollcall lock` was killed. It is a shell script because a shell needs less memory than Node.js and
- * survives `killall node`.
+ * each call of `killAfter`, with the delay, the group or `none`, and the pids that are known to belong to the command.
+ * The end of the input means that `rollcall lock` was killed. It is a shell script because a shell needs less memory
+ * than Node.js and survives `killall node`. A timer ends its `sleep` with SIGKILL, because a process that the shell
+ * has only just forked can lose a SIGTERM. `kill_all` runs twice, for processes that were started during the first run.
  */
 const watchdogScript = `
 marker=$1 stop_timeout=$2
@@ -33,10 +34,10 @@ find_all() {
 kill_all() {
   kill -KILL $(find_all) "-$group"
 }
-while read -r seconds pids; do
-  known=$pids
+while read -r seconds next_group pids; do
+  group=$next_group known=$pids
   [ -z "$timer" ] || { kill "$timer"; wait "$timer"; }
-  { trap 'kill $!; wait; exit' TERM; sleep "$seconds" & wait $! && { kill_all; kill_all; }; } &
+  { trap 'kill -KILL $!; wait; exit' TERM; sleep "$seconds" & wait $! && { kill_all; kill_all; }; } &
   timer=$!
 done
 known=$(find_all)
@@ -65,6 +66,11 @@ export class CommandProcesses implements RunningCommand {
   /** The result of the last search. These processes still belong to the command after their parent has ended. */
   #found: readonly FoundProcess[] = [];
   #lastSearch: Promise<unknown> = Promise.resolve();
+  /**
+   * Id of the process group that the command has or may create. It is undefined once the main process and the group
+   * have ended, because the kernel can then give this number to another program.
+   */
+  #groupId: number | undefined;
   #isKilled = false;
 
   /** Starts the watchdog and then the command. Throws `Exit` if the watchdog cannot be started. */
@@ -82,6 +88,7 @@ export class CommandProcesses implements RunningCommand {
       stdio,
       env: { ...env, [this.#marker]: '1' },
     });
+    this.#groupId = this.#child.pid;
     if (this.#child.pid !== undefined) this.#watchdog.stdin!.write(`${this.#child.pid}\n`);
     this.exited = new Promise((resolve, reject) => {
       this.#child.on('exit', (code, signal) => resolve(code ?? statusOfSignal(signal!)));
@@ -94,7 +101,9 @@ export class CommandProcesses implements RunningCommand {
   }
 
   async processes(): Promise<string[]> {
-    const found = await this.#search();
+    let found = await this.#search();
+    // One search can miss a process, whose environment is empty for a moment while it starts another program.
+    if (found.length === 0) found = await this.#search();
     if (this.#isKilled) for (const { pid } of found) send(pid, 'SIGKILL');
     // Other systems than Linux have no /proc, and can only say whether the process group still exists.
     if (process.platform !== 'linux' && this.#signalGroup(0)) return [`process group ${this.#child.pid}`];
@@ -119,7 +128,7 @@ export class CommandProcesses implements RunningCommand {
   killAfter(delayMs: number): void {
     if (this.#child.pid === undefined) return;
     const pids = this.#isRunning ? [this.#child.pid] : this.#found.map(({ pid }) => pid);
-    this.#watchdog.stdin!.write(`${seconds(delayMs)} ${pids.join(' ')}\n`);
+    this.#watchdog.stdin!.write(`${seconds(delayMs)} ${this.#groupId ?? 'none'} ${pids.join(' ')}\n`);
   }
 
   /** Ends the watchdog. */
@@ -133,17 +142,18 @@ export class CommandProcesses implements RunningCommand {
   }
 
   #signalGroup(name: NodeJS.Signals | 0): boolean {
-    return this.#child.pid !== undefined && send(-this.#child.pid, name);
+    return this.#groupId !== undefined && send(-this.#groupId, name);
   }
 
   /** Searches for the command's processes. Searches run one after the other, so that signals keep their order. */
   #search(): Promise<readonly FoundProcess[]> {
     const isKnown = ({ pid, groupId, startTicks }: FoundProcess) =>
-      groupId === this.#child.pid ||
+      groupId === this.#groupId ||
       (pid === this.#child.pid && this.#isRunning) ||
       this.#found.some((before) => before.pid === pid && before.startTicks === startTicks);
     const search = this.#lastSearch.then(async () => {
       this.#found = await findProcesses(this.#marker, isKnown);
+      if (!this.#isRunning && !this.#signalGroup(0)) this.#groupId = undefined;
       return this.#found;
     });
     this.#lastSearch = search;

@@ -14,13 +14,15 @@ export interface FoundProcess {
 
 /**
  * Returns the running processes that have the variable `marker` in their environment or for which `isKnown` is true,
- * and all their descendants.
+ * and all their descendants. Processes that are older than this one are not examined.
  */
 export async function findProcesses(
   marker: string,
   isKnown: (process: FoundProcess) => boolean,
 ): Promise<FoundProcess[]> {
-  const read = (pid: string, file: string) => readFile(`/proc/${pid}/${file}`, 'latin1').catch(() => '');
+  // This read is asynchronous, because it blocks while the process waits for a file system that hangs.
+  const environOf = (pid: string) => readFile(`/proc/${pid}/environ`, 'latin1').catch(() => '');
+  const ownStartTicks = readStat('self').startTicks;
   const found = new Set<FoundProcess>();
   const others: FoundProcess[] = [];
   const seen = new Set<string>();
@@ -32,11 +34,11 @@ export async function findProcesses(
     if (pids.length === 0) break;
     for (const pid of pids) {
       seen.add(pid);
-      const { name, state, parentPid, groupId, startTicks } = parseStat(await read(pid, 'stat'));
+      const { name, state, parentPid, groupId, startTicks } = readStat(pid);
       // A zombie has ended. It stays in the list for good in a container whose first process does not collect it.
-      if (['', 'Z', 'X'].includes(state)) continue;
+      if (['', 'Z', 'X'].includes(state) || startTicks < ownStartTicks) continue;
       const each = { pid: Number(pid), name, parentPid, groupId, startTicks };
-      if (isKnown(each) || (await read(pid, 'environ')).includes(`${marker}=`)) found.add(each);
+      if (isKnown(each) || (await environOf(pid)).includes(`${marker}=`)) found.add(each);
       else others.push(each);
     }
   }
@@ -50,17 +52,20 @@ export async function findProcesses(
  * signal to the whole process group of this process. Without `/proc` the answer is `none`.
  */
 export function terminalState(): 'none' | 'foreground' | 'background' {
-  try {
-    const { terminal, groupId, foregroundGroupId } = parseStat(readFileSync('/proc/self/stat', 'latin1'));
-    if (terminal === 0) return 'none';
-    return groupId === foregroundGroupId ? 'foreground' : 'background';
-  } catch {
-    return 'none';
-  }
+  const { terminal, groupId, foregroundGroupId } = readStat('self');
+  if (!terminal) return 'none';
+  return groupId === foregroundGroupId ? 'foreground' : 'background';
 }
 
-/** Parses /proc/PID/stat, see proc_pid_stat(5). The name is in parentheses and may itself contain parentheses. */
-function parseStat(text: string) {
+/** Reads /proc/PID/stat, see proc_pid_stat(5). If there is no such file, `state` is '' and the numbers are NaN. */
+function readStat(pid: string) {
+  let text = '';
+  try {
+    text = readFileSync(`/proc/${pid}/stat`, 'latin1');
+  } catch {
+    // The process has ended, or this system has no /proc.
+  }
+  // The name is in parentheses, and may itself contain parentheses.
   const [, name = '', rest = ''] = /\((.*)\) (.*)/s.exec(text) ?? [];
   const fields = rest.split(' ');
   return {
