@@ -25,6 +25,22 @@ export interface CheckResult {
   readonly metrics?: readonly Metric[];
   /** More facts about the run, such as exit code, signal and times. */
   readonly details?: Readonly<Record<string, string | number | boolean | null>>;
+  /**
+   * Only for a check with a pattern, such as `disk: "*"`: the results of all items that the pattern selects, including
+   * those that pass. Each failing item becomes a check of its own, until it passes or is no longer in this list. If the
+   * items could not be listed, leave this field out and return a failing status; all items then keep their status.
+   */
+  readonly items?: readonly ItemResult[];
+}
+
+/**
+ * The result of one mount, unit or container that a pattern found. Set `isInconclusive` on a passing result if the
+ * item cannot be judged yet, for example because its restarts have not been counted for long enough since the agent
+ * started. An item that is failing then keeps its status.
+ */
+export interface ItemResult extends Omit<CheckResult, 'items'> {
+  /** Identifies the item within its check, also after a restart. Examples: `/var`, `nginx.service`. */
+  readonly name: string;
 }
 
 export interface RunContext {

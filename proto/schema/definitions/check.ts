@@ -77,7 +77,7 @@ const commonKeys = {
     .boolean()
     .optional()
     .describe(
-      'With false the check only notifies, and takes no service out of DNS or ?passing; default: true.',
+      'With false the check only notifies, and takes no service out of DNS or ?passing; default: true, but false for a check with a pattern.',
     ),
   labels: labelsKey,
   depends_on: dependsOnKey,
@@ -133,7 +133,10 @@ export interface CheckDefinition {
   /** Maximum bytes of output to keep, or null to use the agent's limit. */
   readonly outputBytesMax: number | null;
   readonly deregisterServiceAfterMs: number | null;
-  /** The values of `start_period` and `affects_discovery`. Each is missing unless the definition sets it. */
+  /**
+   * The values of `start_period` and `affects_discovery`. Each is missing unless the definition sets it, except that
+   * `affectsDiscovery` defaults to false for a check with a pattern.
+   */
   readonly startPeriodMs?: number;
   readonly affectsDiscovery?: boolean;
   /** Labels for routing and silencing notifications. Missing if the check has none. */
@@ -219,6 +222,8 @@ export function buildCheck(
   if ((raw.start_period ?? 0) < 0) refuse('start_period', 'must not be negative');
   const labels = labelsOf(raw.labels, refuse);
   const dependsOn = [...(service?.dependsOn ?? []), ...dependenciesOf(raw.depends_on, refuse)];
+  // A pattern finds items that no service may need, so a failing item must not take the host's services out of DNS.
+  const affectsDiscovery = raw.affects_discovery ?? ('pattern' in spec ? false : undefined);
   const id = raw.id || idOf(name, service);
   if (isReservedCheckId(id)) refuse(raw.id ? 'id' : 'name', reservedIdText('check', id));
   return {
@@ -238,7 +243,7 @@ export function buildCheck(
     outputBytesMax: raw.output_max_size || null,
     deregisterServiceAfterMs: raised(raw.deregister_critical_service_after, deregisterAfterMsMin),
     ...(raw.start_period !== undefined && { startPeriodMs: raw.start_period }),
-    ...(raw.affects_discovery !== undefined && { affectsDiscovery: raw.affects_discovery }),
+    ...(affectsDiscovery !== undefined && { affectsDiscovery }),
     ...(labels !== undefined && { labels }),
     ...(dependsOn.length > 0 && { dependsOn }),
     spec,

@@ -1,0 +1,21 @@
+/** Helpers for check types that take a pattern, such as `disk: "*"`, and return one result for each item. */
+import type { ItemPattern } from '../../proto/schema/definitions/pattern.ts';
+import { matchesStars } from '../../proto/text/glob.ts';
+import { type CheckResult, type ItemResult, passing } from './check-type.ts';
+
+/**
+ * Whether a pattern selects an item. `names` are all names by which a user may refer to the item, such as
+ * `nginx.service` and `nginx`. One of them must match `include`, and none may match `exclude`.
+ */
+export function isSelected({ include, exclude }: ItemPattern, ...names: readonly string[]): boolean {
+  const matches = (pattern: string) => names.some((name) => matchesStars(pattern, name));
+  return matches(include) && !exclude.some(matches);
+}
+
+/**
+ * Returns the result of a run that could list its items. The result passes even if items fail, because each failing
+ * item becomes a check of its own. `noun` is the singular that the output uses, such as `unit`.
+ */
+export function foundItems(noun: string, items: readonly ItemResult[]): CheckResult {
+  return passing(`Watching ${items.length} ${noun}${items.length === 1 ? '' : 's'}`, { items });
+}
