@@ -22,8 +22,11 @@ export interface RunLoopOptions {
   readonly limiter: ConcurrencyLimiter;
   readonly timers: SharedTimers;
   outputBytesMax(): number;
-  /** Called with the result of each run. Returns the check's new state, which determines when the next run starts. */
-  onResult(report: RunReport): CheckState;
+  /**
+   * Called with the result of each run. Returns the new state of the check, and those of the failing items that its
+   * pattern found. The state that needs the next run first determines when that run starts.
+   */
+  onResult(report: RunReport): readonly CheckState[];
   /** Called after `onResult`, when the next run is scheduled. */
   onScheduled(): void;
   /**
@@ -122,8 +125,8 @@ export class RunLoop {
     if (result === null || this.#stopped) return null;
     const durationMs = clock.nowMs() - startedAtMs;
     const startDelayMs = Math.max(0, startedAtMs - scheduledAtMs);
-    const state = onResult({ definition, result, durationMs, startDelayMs });
-    this.#schedule(nextStartMs(schedule, state, startedAtMs, this.#now()));
+    const states = onResult({ definition, result, durationMs, startDelayMs });
+    this.#schedule(Math.min(...states.map((state) => nextStartMs(schedule, state, startedAtMs, this.#now()))));
     this.#options.onScheduled();
     return result;
   }

@@ -51,7 +51,14 @@ export class CheckRunner {
     const limiter = new ConcurrencyLimiter(options.limits ?? defaultConcurrencyLimits);
     const timers = new SharedTimers(options.clock);
     this.#outputLimits = { bytesMax: outputBytesMax, discard: discardOutput };
-    this.#host = { ...options, onRun, limiter, timers, outputLimits: () => this.#outputLimits };
+    this.#host = {
+      ...options,
+      onRun,
+      limiter,
+      timers,
+      outputLimits: () => this.#outputLimits,
+      itemsOf: (id) => [...this.#checks.values()].filter((check) => check.definition.itemOf === id),
+    };
   }
 
   /** Changes the limits for check output. They apply from the next result on. */
@@ -120,6 +127,12 @@ export class CheckRunner {
     return check !== undefined;
   }
 
+  /** Gives the check of an item its result, which is part of a run of the check whose pattern found the item. */
+  recordRun(id: string, report: Omit<RunReport, 'definition'>): void {
+    const check = this.#checks.get(id);
+    check?.recordRun({ ...report, definition: check.definition });
+  }
+
   view(id: string): CheckView | undefined {
     return this.#checks.get(id)?.view();
   }
@@ -138,9 +151,10 @@ export class CheckRunner {
 
   /**
    * Whether the check's status is set from outside instead of by runs. API clients update TTL checks, and the agent
-   * itself updates aliases that follow checks on this node.
+   * itself updates aliases that follow checks on this node, and the items that a pattern found.
    */
-  #isExternal({ spec }: CheckDefinition): boolean {
+  #isExternal({ spec, itemOf }: CheckDefinition): boolean {
+    if (itemOf !== undefined) return true;
     if (spec.type === 'alias') return spec.node === '' || spec.node === this.#host.node;
     return spec.type === 'ttl';
   }

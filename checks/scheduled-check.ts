@@ -46,6 +46,8 @@ export interface ScheduledCheckHost {
   readonly limiter: ConcurrencyLimiter;
   readonly timers: SharedTimers;
   outputLimits(): OutputLimits;
+  /** Returns the checks of the failing items that the check with this id has found with its pattern. */
+  itemsOf(id: string): readonly ScheduledCheck[];
   onChange(change: StatusChange): void;
   onRun(report: RunReport): void;
 }
@@ -90,7 +92,11 @@ export class ScheduledCheck {
           limiter: host.limiter,
           timers: host.timers,
           outputBytesMax: () => this.#outputBytesMax(),
-          onResult: (report) => this.#onResult(report),
+          onResult: (report) => {
+            this.recordRun(report);
+            const items = report.result.items === undefined ? [] : host.itemsOf(definition.id);
+            return [this, ...items].map((check) => check.#state);
+          },
           onScheduled: () => this.#scheduleExpiry(),
           onWaiting: (dueMs) => this.#startExpiryTimer(this.#expiresAtMs() - dueMs),
         });
@@ -142,7 +148,8 @@ export class ScheduledCheck {
     return withKeys(record, { id: this.definition.id, fingerprint: this.fingerprint });
   }
 
-  #onResult(report: RunReport): CheckState {
+  /** Applies the result of a run to the status, according to the thresholds of the definition. */
+  recordRun(report: RunReport): void {
     const { status, output, isInconclusive } = report.result;
     this.#lastRun = report;
     // An inconclusive result, such as the first reading of a rate, must not make a failing check pass. A pending check
@@ -156,7 +163,6 @@ export class ScheduledCheck {
       );
     }
     this.#host.onRun(report);
-    return this.#state;
   }
 
   #apply(thresholds: StatusThresholds, status: ResultStatus, output: string, cause: ChangeCause): void {

@@ -56,13 +56,14 @@ export async function* testCheck(
 /** Formats the result of one run and its effect on the status. The text ends with a newline. */
 export function formatTestRun(run: TestRun, definition: CheckDefinition, display = plainDisplay): string {
   const { result, from, to, durationMs } = run;
-  const { status, output, metrics = [], details = {} } = result;
+  const { status, output, metrics = [], details = {}, items } = result;
   const lines = [
-    ...checkResultLines(`Run ${run.run}`, { status, output, metrics, details, durationMs }, display),
+    ...checkResultLines(`Run ${run.run}`, { status, output, metrics, details, durationMs, items }, display),
     from === to
       ? `  The status stays ${to}${reason(run, definition)}. No event.`
       : `  The status changes from ${from} to ${to}. Event: check.changed ${definition.id}.`,
   ];
+  if (items?.some((item) => item.status !== 'passing')) lines.push(`  Each failing item becomes a check of its own, with the id ${definition.id}:NAME.`);
   return `${lines.join('\n')}\n`;
 }
 

@@ -17,6 +17,7 @@ import { type DefinitionChange, diffDefinitions, type Registered } from '../conf
 import { AgentChecks } from './agent-checks.ts';
 import { AliasAccess, type AliasAccessHost } from './alias-access.ts';
 import { LocalAliases } from './alias-checks.ts';
+import { ItemChecks } from './item-checks.ts';
 import type { LocalState } from './local-state.ts';
 import { Maintenance, type MaintenanceReasons } from './maintenance.ts';
 import type { Registrations, Source, StoredValue } from './registrations.ts';
@@ -62,6 +63,7 @@ export class LocalServices {
   readonly #aliasAccess: AliasAccess | null;
   readonly #removals: ServiceRemovals;
   readonly #maintenance: Maintenance;
+  readonly #items: ItemChecks;
   /**
    * The fleet checks (checks distributed with `rollcall apply`) that are meant for this host, keyed by id. This
    * includes fleet checks that a local check overrides.
@@ -80,8 +82,17 @@ export class LocalServices {
     this.values = new ValueHistory(ports.clock);
     this.#runner = ports.makeRunner(
       (change) => this.#receiveChange(change),
-      (report) => this.values.record(report),
+      (report) => {
+        this.values.record(report);
+        this.#items.receive(report);
+      },
     );
+    this.#items = new ItemChecks({
+      state: ports.state,
+      runner: this.#runner,
+      putRow: (definition) => this.#putRow(definition),
+      remove: (id) => this.#removeCheck(id),
+    });
     this.#removals = new ServiceRemovals({
       clock: ports.clock,
       isOutage: () => ports.isOutage(),
@@ -217,11 +228,15 @@ export class LocalServices {
   }
 
   /**
-   * Removes a check, and returns false if there is no such check. Throws BAD_REQUEST for a built-in check, and for a
-   * check distributed with `rollcall apply`.
+   * Removes a check, and returns false if there is no such check. Throws BAD_REQUEST for a built-in check, for an item
+   * that a pattern found, and for a check distributed with `rollcall apply`.
    */
   deregisterCheck(id: string): boolean {
     if (isReservedCheckId(id)) throw new ExpectedError('BAD_REQUEST', reservedIdText('check', id));
+    const itemOf = this.#runner.view(id)?.definition.itemOf;
+    if (itemOf !== undefined) {
+      throw new ExpectedError('BAD_REQUEST', `"${id}" was found by the check "${itemOf}": add it to \`exclude\` there`);
+    }
     if (this.#ports.registrations.sourceOf(id) === 'fleet') {
       throw new ExpectedError(
         'BAD_REQUEST',
@@ -239,14 +254,18 @@ export class LocalServices {
     return this.#ports.registrations.removeCheck(id);
   }
 
-  /** Runs the check now, or waits for the run in progress. */
+  /** Runs the check now, or waits for the run in progress. For an item that a pattern found, runs the check with the pattern. */
   async runCheck(id: string): Promise<CheckRun | 'unknown' | 'not run'> {
     const before = this.#runner.view(id);
     if (before === undefined) return 'unknown';
-    const result = await this.#runner.runNow(id);
-    const after = this.#runner.view(id);
-    if (result === null || after === undefined) return 'not run';
-    return { result, durationMs: after.durationMs ?? 0, from: before.status, to: after.status };
+    const runId = before.definition.itemOf ?? id;
+    const ofRun = await this.#runner.runNow(runId);
+    const after = this.#runner.view(runId);
+    if (ofRun === null || after === undefined) return 'not run';
+    const result = this.#items.find(runId, id, ofRun.items) ?? ofRun;
+    // The check of an item is removed when the item passes.
+    const to = this.#runner.view(id)?.status ?? 'passing';
+    return { result, durationMs: after.durationMs ?? 0, from: before.status, to };
   }
 
   /** Sets the status that an API client reports for a TTL check. */
@@ -362,9 +381,9 @@ export class LocalServices {
    * change the check's status at once.
    */
   #run(definition: CheckDefinition): void {
-    const { state, node, registrations } = this.#ports;
+    const { state, node } = this.#ports;
     const { spec } = definition;
-    const isFleetCheck = registrations.sourceOf(definition.id) === 'fleet';
+    this.#items.define(definition);
     const isLocalAlias = spec.type === 'alias' && (spec.node === '' || spec.node === node);
     // The type `refused` is a placeholder for a check that this host refuses to run. Start from scratch when a check
     // changes to or from that type, because the old status says nothing about the new check.
@@ -375,6 +394,15 @@ export class LocalServices {
     }
     this.#aliasAccess?.cancel(definition.id);
     this.#aliases.define(definition.id, isLocalAlias ? spec : null);
+    this.#putRow(definition);
+    this.#runner.put(definition);
+    this.#removals.update(definition, this.#runner.view(definition.id));
+    this.#aliases.update(definition.id);
+  }
+
+  #putRow(definition: CheckDefinition): void {
+    const { state, registrations } = this.#ports;
+    const isFleetCheck = registrations.sourceOf(definition.itemOf ?? definition.id) === 'fleet';
     state.putCheck({
       id: definition.id,
       name: definition.name,
@@ -385,12 +413,10 @@ export class LocalServices {
       type: definition.spec.type,
       definition: { ...withLabels(definition), ...(isFleetCheck && { FleetCheck: true }) },
     });
-    this.#runner.put(definition);
-    this.#removals.update(definition, this.#runner.view(definition.id));
-    this.#aliases.update(definition.id);
   }
 
   #stopCheck(id: string): void {
+    this.#items.removeAllOf(id);
     this.#runner.remove(id);
     this.#aliases.define(id, null);
     this.#aliasAccess?.cancel(id);
@@ -398,6 +424,11 @@ export class LocalServices {
   }
 
   #receiveChange({ definition, to, output, cause, sinceRestartMs }: StatusChange): void {
+    // The servers hear of an item that a pattern found only when the item fails.
+    if (definition.itemOf !== undefined && this.#ports.state.check(definition.id) === undefined) {
+      if (to === 'passing') return;
+      this.#putRow(definition);
+    }
     this.#ports.state.changeStatus(definition.id, to, output, cause, sinceRestartMs);
     this.#removals.update(definition, this.#runner.view(definition.id));
   }
@@ -426,9 +457,11 @@ export class LocalServices {
     for (const { id } of state.ownServices()) {
       if (registrations.service(id) === undefined) state.removeService(id);
     }
-    for (const { id } of state.ownChecks()) {
+    for (const { id, definition } of state.ownChecks()) {
       if (isMaintenanceId(id) || this.agentChecks.lastReport(id) !== undefined) continue;
-      if (registrations.check(id) === undefined) state.removeCheck(id);
+      if (registrations.check(definition.ItemOf ?? id) !== undefined) continue;
+      this.#items.removeAllOf(id);
+      state.removeCheck(id);
     }
   }
 

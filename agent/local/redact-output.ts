@@ -27,6 +27,10 @@ export function redactCheckOutput(checkTypes: CheckTypes, secrets: () => readonl
       };
       const result = await checkType.run(spec, { checkId, timeoutMs, outputBytesMax, signal, redact });
       const output = redact(result.output, cutLine);
+      if (result.items !== undefined) {
+        const items = result.items.map((item) => ({ ...item, output: redact(item.output, cutLine) }));
+        return { ...result, output, items };
+      }
       return output === result.output ? result : { ...result, output };
     },
   });

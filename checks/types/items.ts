@@ -1,7 +1,10 @@
 /** Helpers for check types that take a pattern, such as `disk: "*"`, and return one result for each item. */
 import type { ItemPattern } from '../../proto/schema/definitions/pattern.ts';
 import { matchesStars } from '../../proto/text/glob.ts';
-import { type CheckResult, type ItemResult, passing } from './check-type.ts';
+import { type CheckResult, critical, type ItemResult, passing } from './check-type.ts';
+
+/** Maximum number of failing items of one check that become checks of their own. */
+export const failingItemsMax = 100;
 
 /**
  * Whether a pattern selects an item. `names` are all names by which a user may refer to the item, such as
@@ -14,8 +17,13 @@ export function isSelected({ include, exclude }: ItemPattern, ...names: readonly
 
 /**
  * Returns the result of a run that could list its items. The result passes even if items fail, because each failing
- * item becomes a check of its own. `noun` is the singular that the output uses, such as `unit`.
+ * item becomes a check of its own. It is critical only if more than 100 items fail, so that the rest is not lost.
+ * `noun` is the singular that the output uses, such as `unit`.
  */
 export function foundItems(noun: string, items: readonly ItemResult[]): CheckResult {
+  const failing = items.filter(({ status }) => status !== 'passing').length;
+  if (failing > failingItemsMax) {
+    return critical(`${failing} ${noun}s are failing, but only ${failingItemsMax} of them are reported one by one`, { items });
+  }
   return passing(`Watching ${items.length} ${noun}${items.length === 1 ? '' : 's'}`, { items });
 }

@@ -1,42 +1,32 @@
 /**
  * Checks that a systemd unit is active and does not keep restarting. When systemctl gives no clear state, the result is
- * a warning.
+ * a warning. For a pattern such as `*`, see `os-service-pattern.ts`.
  */
+import type { HostFacts } from '../../proto/check-host.ts';
 import type { Clock } from '../../proto/host.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
-import { textOf, truncateOutput } from '../output-buffer.ts';
+import { truncateOutput } from '../output-buffer.ts';
 import type { Sandbox } from '../script/sandbox.ts';
 import type { ResultStatus } from '../status-machine.ts';
 import { type CheckType, critical, type RunContext, warning } from './check-type.ts';
+import { osServicePatternCheck } from './os-service-pattern.ts';
 import { RestartHistory, restartsInLoopMin } from './restart-history.ts';
-
-const properties = [
-  'Id',
-  'Type',
-  'LoadState',
-  'ActiveState',
-  'SubState',
-  'Result',
-  'NRestarts',
-  'ConditionResult',
-  'ConsistsOf',
-  'Wants',
-] as const;
-/** The properties of a systemd unit. A property is '' if this type of unit or this version of systemd lacks it. */
-type Unit = Readonly<Record<(typeof properties)[number], string>>;
+import { describe, restartsOf, show, type Unit, waitsForRestart } from './systemctl.ts';
 
 /** States of units that do not run or do not exist. */
 const criticalStates = new Set(['inactive', 'failed', 'deactivating', 'maintenance']);
 const passingStates = new Set(['active', 'reloading', 'refreshing']);
-const propertiesBytesMax = 262_144;
 
 export function osServiceCheck(
   sandbox: Sandbox,
   clock: Pick<Clock, 'nowMs'>,
+  facts: Pick<HostFacts, 'file'>,
 ): CheckType<SpecOf<'os_service'>> {
   const histories = new WeakMap<SpecOf<'os_service'>, RestartHistory>();
+  const patternCheck = osServicePatternCheck(sandbox, clock, facts);
   return {
     async run(spec, context) {
+      if (spec.pattern !== undefined) return patternCheck.run(spec.pattern, context);
       const output = (text: string) =>
         truncateOutput(`Service ${spec.unit}: ${text}`, context.outputBytesMax);
       const shown = await show([spec.unit], sandbox, context);
@@ -65,33 +55,6 @@ export function osServiceCheck(
       return { status, output: output(describe(unit)) };
     },
   };
-}
-
-/** Reads the properties of units with `systemctl show`. Returns at least one unit, or an error text. */
-async function show(
-  names: readonly string[],
-  sandbox: Sandbox,
-  context: RunContext,
-): Promise<Unit[] | string> {
-  const args = ['systemctl', 'show', `--property=${properties.join(',')}`, '--', ...names];
-  const run = await sandbox.run(
-    { args, cwd: '/', env: { LC_ALL: 'C' } },
-    { ...context, outputBytesMax: propertiesBytesMax },
-  );
-  if (!run.ok) return `os_service checks need systemctl: ${run.reason}`;
-  const text = textOf(run.result.output).trim();
-  const units = text
-    .split('\n\n')
-    .map(parseUnit)
-    .filter((unit) => unit.ActiveState !== '');
-  return units.length > 0 ? units : text || 'no output from systemctl';
-}
-
-function parseUnit(text: string): Unit {
-  const lines = text.split('\n');
-  const read = (name: string) =>
-    lines.find((line) => line.startsWith(`${name}=`))?.slice(name.length + 1) ?? '';
-  return Object.fromEntries(properties.map((name) => [name, read(name)])) as Unit;
 }
 
 /**
@@ -129,20 +92,4 @@ function statusOf(unit: Unit): ResultStatus {
   if (waitsForRestart(unit)) return unit.Result === 'success' ? 'warning' : 'critical';
   // The unit is starting. Judge it by its number of restarts, because systemd resets `Result` on each start attempt.
   return restartsOf(unit) >= restartsInLoopMin ? 'critical' : 'warning';
-}
-
-function waitsForRestart(unit: Unit): boolean {
-  return unit.SubState.includes('auto-restart');
-}
-
-function restartsOf(unit: Unit): number {
-  return Number(unit.NRestarts);
-}
-
-function describe(unit: Unit): string {
-  const facts = [`${unit.ActiveState} (${unit.SubState})`];
-  if (unit.LoadState !== 'loaded') facts.push(`unit file: ${unit.LoadState}`);
-  if (unit.Result !== '' && unit.Result !== 'success') facts.push(`result: ${unit.Result}`);
-  if (restartsOf(unit) > 0) facts.push(`restarts: ${unit.NRestarts}`);
-  return facts.join(', ');
 }

@@ -4,12 +4,17 @@
  */
 
 export const restartsInLoopMin = 3;
-const windowMs = 300_000;
+export const loopWindowMs = 300_000;
 const samplesMax = 300;
 
 export class RestartHistory {
   #samples: ReadonlyArray<{ readonly restarts: number; readonly atMs: number }> = [];
   #exitsCleanly = false;
+
+  /** Whether the last exit that `recordExit` was told of was successful. */
+  get exitsCleanly(): boolean {
+    return this.#exitsCleanly;
+  }
 
   /**
    * Records whether the unit's last exit was successful. A program that exits successfully is restarted by design,
@@ -29,10 +34,10 @@ export class RestartHistory {
     const wasReset = previous !== undefined && restarts < previous.restarts;
     const recent = wasReset
       ? []
-      : this.#samples.filter((sample) => sample === previous || nowMs - sample.atMs <= windowMs);
+      : this.#samples.filter((sample) => sample === previous || nowMs - sample.atMs <= loopWindowMs);
     this.#samples = [...recent, { restarts, atMs: nowMs }].slice(-samplesMax);
     const oldest = this.#samples[0]!;
-    const windows = Math.max(1, (nowMs - oldest.atMs) / windowMs);
+    const windows = Math.max(1, (nowMs - oldest.atMs) / loopWindowMs);
     return !this.#exitsCleanly && restarts - oldest.restarts >= restartsInLoopMin * windows;
   }
 }

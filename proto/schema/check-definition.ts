@@ -62,6 +62,8 @@ export const catalogDefinition = z.strictObject({
    * own configuration.
    */
   FleetCheck: flag,
+  /** On the check of a failing mount, unit or container: the id of the check whose pattern found that item. */
+  ItemOf: text,
   Labels: mapOf(z.string().max(4_096), labelsMax),
   DependsOn: z
     .array(z.strictObject({ Node: text, Service: text, Check: text }))

@@ -32,6 +32,7 @@ export interface Labelled {
   readonly startPeriodMs?: number;
   readonly affectsDiscovery?: boolean;
   readonly cron?: object | null;
+  readonly itemOf?: string;
 }
 
 const none = {};
@@ -43,11 +44,13 @@ export function withLabels({
   startPeriodMs,
   affectsDiscovery,
   cron,
+  itemOf,
 }: Labelled): CheckRow['definition'] {
   return {
     ...(startPeriodMs !== undefined && { StartPeriodMs: startPeriodMs }),
     ...(affectsDiscovery === false && { AffectsDiscovery: false }),
     ...(cron && { Scheduled: true }),
+    ...(itemOf !== undefined && { ItemOf: itemOf }),
     ...(labels !== undefined && { Labels: labels }),
     ...(dependsOn !== undefined && {
       DependsOn: dependsOn.map(({ node, service, check }) => ({

@@ -8,7 +8,7 @@ import type { ApiLocalCheck } from '../../http/consul/row-schemas.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { type Api, HttpError, parseJson, pathSegment } from '../http-api.ts';
 import { list, unknownName } from '../names.ts';
-import { checkResultLines } from '../output/format-check-result.ts';
+import { checkResultLines, isAllPassing, type ShownResult } from '../output/format-check-result.ts';
 import { Exit, exitFailed, type Io, stripControlChars } from '../terminal.ts';
 
 /** The request needs no timeout: the agent responds when the run has ended, and the check has its own timeout. */
@@ -27,7 +27,7 @@ export function command(io: Io): Command {
         if (options.format === 'table') await io.print(formatRun(run, io));
       }
       if (options.format === 'json') await printJson(io, runs.length === 1 ? runs[0] : runs);
-      if (runs.some(({ Result }) => Result !== 'passing')) throw new Exit(exitFailed);
+      if (!runs.map(resultOf).every(isAllPassing)) throw new Exit(exitFailed);
     });
 }
 
@@ -63,18 +63,19 @@ async function checksOfService(api: Api, name: string, unknownCheck: HttpError):
   throw unknownName('check or service', name, new Set(known.filter((each) => each !== '')));
 }
 
-function formatRun(run: ApiCheckRun, { display }: Io): string {
-  const lines = checkResultLines(
-    stripControlChars(run.CheckID),
-    {
+function resultOf(run: ApiCheckRun): ShownResult {
+  return {
       status: run.Result,
       output: run.Output,
       metrics: run.Metrics.map(({ Name, Value, Unit }) => ({ name: Name, value: Value, unit: Unit })),
       details: run.Details,
       durationMs: run.DurationMs,
-    },
-    display,
-  );
+      items: run.Items?.map(({ Name, Result, Output }) => ({ name: Name, status: Result, output: Output })),
+    };
+}
+
+function formatRun(run: ApiCheckRun, { display }: Io): string {
+  const lines = checkResultLines(stripControlChars(run.CheckID), resultOf(run), display);
   const { From, RollcallStatus } = run;
   const change = From === RollcallStatus ? `stays ${From}` : `changes from ${From} to ${RollcallStatus}`;
   return `${[...lines, `  The status ${change}.`].join('\n')}\n`;

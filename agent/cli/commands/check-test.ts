@@ -12,6 +12,7 @@ import { allChecks } from '../../config/reload/config-diff.ts';
 import { collectSecrets } from '../../config/sources/env-and-file-refs.ts';
 import { redactCheckOutput } from '../../local/redact-output.ts';
 import { type SharedOptions, withFormat } from '../common-options.ts';
+import { isAllPassing } from '../output/format-check-result.ts';
 import { Exit, exitFailed, exitUsage, type Io, stripControlChars } from '../terminal.ts';
 import { formatTestRun, type TestRun, testCheck } from '../test-check.ts';
 import { command as runCommand } from './check-run.ts';
@@ -34,7 +35,7 @@ export function command(io: Io): Command {
       .option('--repeat <n>', 'number of runs, one after the other', repeatCount, 1)
       .addHelpText(
         'after',
-        '\nScripts are executed. The exit code is 0 if the last result is passing, otherwise 1.\nThe check runs as you, without the restrictions of the systemd service.\n`rollcall check run ID` runs it in the agent.',
+        '\nScripts are executed. For a pattern, each item that it finds is listed.\nThe exit code is 0 if the last result and its items are passing, otherwise 1.\nThe check runs as you, without the restrictions of the systemd service.\n`rollcall check run ID` runs it in the agent.',
       )
       .action((target: string, options: Options) => test(target, options, io)),
   );
@@ -64,7 +65,7 @@ async function test(target: string, options: Options, io: Io): Promise<void> {
     // Stopping the sandbox also kills processes that a script has left behind.
     await ports.sandbox.stop();
   }
-  if (last?.result.status !== 'passing') throw new Exit(exitFailed);
+  if (last === undefined || !isAllPassing(last.result)) throw new Exit(exitFailed);
 }
 
 function onlyCheck(service: string, checks: readonly CheckDefinition[]): CheckDefinition | undefined {

@@ -1,4 +1,5 @@
 /** Prints the result of a check. */
+import type { ItemResult } from '../../../checks/types/check-type.ts';
 import { plainDisplay, stripControlChars } from '../terminal.ts';
 import { paintStatus } from './colors.ts';
 
@@ -8,9 +9,11 @@ export interface ShownResult {
   readonly metrics: ReadonlyArray<{ readonly name: string; readonly value: number; readonly unit: string }>;
   readonly details: Readonly<Record<string, unknown>>;
   readonly durationMs: number;
+  /** The mounts, units or containers that the pattern of the check found. */
+  readonly items?: readonly Pick<ItemResult, 'name' | 'status' | 'output'>[] | undefined;
 }
 
-/** Formats a check result as lines. The first line has the status. Output, metrics and details follow, indented. */
+/** Formats a check result as lines. The first line has the status. Output, metrics, details and items follow, indented. */
 export function checkResultLines(title: string, result: ShownResult, { colors } = plainDisplay): string[] {
   const output = result.output.trimEnd();
   return [
@@ -22,7 +25,23 @@ export function checkResultLines(title: string, result: ShownResult, { colors } 
     ...Object.entries(result.details).map(
       ([name, value]) => `  ${stripControlChars(name)}: ${rounded(value)}`,
     ),
+    ...itemLines(result.items ?? [], colors),
   ];
+}
+
+/** Returns one line for each item. Failing items come last, where they are still visible after a long list. */
+function itemLines(items: NonNullable<ShownResult['items']>, colors: boolean): string[] {
+  return (['passing', 'warning', 'critical'] as const).flatMap((status) => {
+    const label = `${colors ? paintStatus(status) : status}${' '.repeat('critical'.length - status.length)}`;
+    return items
+      .filter((item) => item.status === status)
+      .map(({ name, output }) => `  ${label}  ${stripControlChars(output.includes(name) ? output : `${name}: ${output}`)}`);
+  });
+}
+
+/** Whether a result and all items that its pattern found are passing. */
+export function isAllPassing({ status, items = [] }: Pick<ShownResult, 'status' | 'items'>): boolean {
+  return status === 'passing' && items.every((item) => item.status === 'passing');
 }
 
 function rounded(value: unknown): string {

@@ -19,6 +19,10 @@ const checkRun = z.object({
   DurationMs: count,
   Metrics: z.array(z.object({ Name: text, Value: z.number(), Unit: text })),
   Details: anything,
+  Items: z
+    .array(z.object({ Name: text, Result: z.enum(['passing', 'warning', 'critical']), Output: text }))
+    .optional()
+    .describe('The mounts, units or containers that the pattern of the check found.'),
   From: text,
   Status: text,
   RollcallStatus: text,

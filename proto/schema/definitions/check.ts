@@ -143,6 +143,8 @@ export interface CheckDefinition {
   readonly labels?: Readonly<Record<string, string>>;
   /** The check's dependencies, including those inherited from its service. Missing if there are none. */
   readonly dependsOn?: readonly Dependency[];
+  /** Set by the agent on the check of a failing mount, unit or container: the id of the check whose pattern found it. */
+  readonly itemOf?: string;
   readonly spec: CheckSpec;
 }
 
@@ -225,7 +227,8 @@ export function buildCheck(
   // A pattern finds items that no service may need, so a failing item must not take the host's services out of DNS.
   const affectsDiscovery = raw.affects_discovery ?? ('pattern' in spec ? false : undefined);
   const id = raw.id || idOf(name, service);
-  if (isReservedCheckId(id)) refuse(raw.id ? 'id' : 'name', reservedIdText('check', id));
+  // The ids of the items that a pattern finds begin with the id of the check and a colon.
+  if (isReservedCheckId(id) || ('pattern' in spec && isReservedCheckId(`${id}:`))) refuse(raw.id ? 'id' : 'name', reservedIdText('check', id));
   return {
     id,
     name,

@@ -5,6 +5,7 @@
 import { z } from 'zod';
 import { checkTypeSchema, networkTimeoutMs } from './check-type.ts';
 import { duration, durationLimits, limit, numberLimit, orderedLimits, percentLimits } from './fields.ts';
+import { excludeKey, patternOf } from './pattern.ts';
 
 const looked = { timetable: 'required', timeoutMs: networkTimeoutMs } as const;
 const limits = { warning: limit.optional(), critical: limit.optional() };
@@ -17,13 +18,15 @@ export const disk = checkTypeSchema({
     disk: z
       .string()
       .optional()
-      .describe('Path whose file system must have room. Thresholds in percent used; default: 80 and 90.'),
+      .describe('Path whose file system must have room, or a pattern with `*` for mount points. Thresholds in percent used; default: 80 and 90.'),
+    exclude: excludeKey,
     ...limits,
   },
   spec(raw, refuse) {
-    if (!(raw.disk ?? '').startsWith('/')) refuse('disk', 'must be an absolute path');
+    const path = raw.disk ?? '';
+    if (!/^[/*]/.test(path)) refuse('disk', 'must be an absolute path');
     const { warning, critical } = percentLimits(raw, { warning: 80, critical: 90 }, refuse);
-    return { path: raw.disk ?? '/', warningPercent: warning, criticalPercent: critical };
+    return { path, warningPercent: warning, criticalPercent: critical, ...patternOf(path, raw.exclude, refuse) };
   },
 });
 

@@ -3,6 +3,7 @@ import { z } from 'zod';
 import type { SpawnLimits } from '../../host.ts';
 import { checkTypeSchema, networkTimeoutMs, scriptTimeoutMs } from './check-type.ts';
 import { duration, size } from './fields.ts';
+import { excludeKey, patternOf } from './pattern.ts';
 
 const limits = z
   .strictObject({
@@ -104,13 +105,14 @@ export const osService = checkTypeSchema({
     os_service: z
       .string()
       .optional()
-      .describe('Unit of systemd that has to be active, with its instances, and must not keep restarting.'),
+      .describe('Unit of systemd that has to be active, with its instances, and must not keep restarting. With `*` in it, reports each matching unit that has failed or keeps restarting.'),
+    exclude: excludeKey,
   },
   spec(raw, refuse) {
     const unit = raw.os_service ?? '';
     // The unit name is passed to systemctl as an argument, so it must not start with `-` like an option.
-    if (!/^[A-Za-z0-9:_.@\\][A-Za-z0-9:_.@\\-]*$/.test(unit))
+    if (!/^[A-Za-z0-9:_.@\\*][A-Za-z0-9:_.@\\*-]*$/.test(unit))
       refuse('os_service', 'is not a valid unit name');
-    return { unit };
+    return { unit, ...patternOf(unit, raw.exclude, refuse) };
   },
 });

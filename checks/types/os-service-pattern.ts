@@ -1,0 +1,156 @@
+/**
+ * Checks all systemd units that match a pattern, such as `os_service: "*"`. Nobody has said that these units must run,
+ * so a unit that is stopped passes. A unit is critical if it has failed or keeps restarting.
+ */
+import type { HostFacts } from '../../proto/check-host.ts';
+import type { Clock } from '../../proto/host.ts';
+import type { ItemPattern } from '../../proto/schema/definitions/pattern.ts';
+import { truncateOutput } from '../output-buffer.ts';
+import type { Sandbox } from '../script/sandbox.ts';
+import { type CheckResult, type CheckType, critical, passing, type RunContext, warning } from './check-type.ts';
+import { foundItems, isSelected } from './items.ts';
+import { loopWindowMs, RestartHistory, restartsInLoopMin } from './restart-history.ts';
+import { describe, listUnits, restartsOf, show, type Unit, waitsForRestart } from './systemctl.ts';
+
+/** How long a service may take to become active again after a crash. One crash with a quick restart is no problem. */
+const recoveryMsMax = 60_000;
+/** The exit code of a program, such as Java or a shell, that ends because it got SIGTERM. */
+const exitCodeAfterSigterm = '143';
+
+/** What earlier runs have seen of a service that is running or about to be restarted. */
+interface Observed {
+  readonly history: RestartHistory;
+  /** When the service was first seen, and its number of restarts at that time. */
+  readonly firstSeenMs: number;
+  readonly firstRestarts: number;
+  /** When the service was first seen down after a crash. Null once it is active again. */
+  downSinceMs: number | null;
+  restarts: number;
+}
+
+export function osServicePatternCheck(
+  sandbox: Sandbox,
+  clock: Pick<Clock, 'nowMs'>,
+  facts: Pick<HostFacts, 'file'>,
+): CheckType<ItemPattern> {
+  /** For each check, what it has seen of each service, keyed by the name of the unit. */
+  const observations = new WeakMap<ItemPattern, ReadonlyMap<string, Observed>>();
+  return {
+    async run(pattern, context) {
+      const units = await findUnits(pattern, sandbox, context);
+      if (typeof units === 'string') return listingFailure(units, facts, context);
+      const nowMs = clock.nowMs();
+      const before = observations.get(pattern);
+      const observed = new Map(
+        units.filter(mayRestart).map((unit) => [unit.Id, before?.get(unit.Id) ?? firstSight(unit, nowMs)]),
+      );
+      observations.set(pattern, observed);
+      const items = units.map((unit) => ({ name: unit.Id, ...judge(unit, observed.get(unit.Id), nowMs) }));
+      return foundItems('unit', items);
+    },
+  };
+}
+
+/** Returns the units that match the pattern, or an error text. */
+async function findUnits(pattern: ItemPattern, sandbox: Sandbox, context: RunContext): Promise<Unit[] | string> {
+  const listed = await listUnits(sandbox, context);
+  if (typeof listed === 'string') return listed;
+  // Devices and slices cannot fail. A unit that is not found and inactive is only a name that another unit mentions.
+  const units = listed.filter(
+    ({ Id, LoadState, ActiveState }) =>
+      !/\.(?:device|slice)$/.test(Id) &&
+      (LoadState !== 'not-found' || ActiveState !== 'inactive') &&
+      isSelected(pattern, Id, Id.replace(/\.service$/, '')),
+  );
+  // Reading the properties of all units would cost systemd ten times as much as the list, so read only those needed.
+  const names = units.filter((unit) => unit.ActiveState === 'failed' || mayRestart(unit)).map(({ Id }) => Id);
+  const shown = names.length === 0 ? [] : await show(names, sandbox, context);
+  if (typeof shown === 'string') return shown;
+  const byName = new Map(shown.map((unit) => [unit.Id, unit]));
+  return units.map((unit) => byName.get(unit.Id) ?? unit);
+}
+
+/** The result when systemctl gave no list. That is no problem on a host without systemd, such as most containers. */
+async function listingFailure(
+  reason: string,
+  facts: Pick<HostFacts, 'file'>,
+  context: RunContext,
+): Promise<CheckResult> {
+  // The folder exists exactly while systemd is the init system; see sd_booted(3).
+  const isWithoutSystemd =
+    /need systemctl|not been booted with systemd|Running in chroot/.test(reason) &&
+    (await facts.file('/run/systemd/system').then(
+      () => false,
+      (error: NodeJS.ErrnoException) => error.code === 'ENOENT',
+    ));
+  if (isWithoutSystemd) return passing('This host does not run systemd, so it has no units', { items: [] });
+  const advice = /connect to .*bus/.test(reason) ? '. Without root, systemctl needs D-Bus (the package dbus).' : '';
+  return warning(truncateOutput(`The units cannot be listed: ${reason}${advice}`, context.outputBytesMax));
+}
+
+/** Whether the unit is a service that has a process, or is about to get one. */
+function mayRestart({ Id, ActiveState, SubState }: Unit): boolean {
+  return Id.endsWith('.service') && !['inactive', 'failed'].includes(ActiveState) && SubState !== 'exited';
+}
+
+function firstSight(unit: Unit, nowMs: number): Observed {
+  const restarts = restartsOf(unit);
+  return { history: new RestartHistory(), firstSeenMs: nowMs, firstRestarts: restarts, downSinceMs: null, restarts };
+}
+
+function judge(unit: Unit, observed: Observed | undefined, nowMs: number): CheckResult {
+  const text = `Unit ${unit.Id}: ${describe(unit)}`;
+  if (unit.ActiveState === 'failed') {
+    // systemd also keeps the state `failed` after the unit has been deleted or masked.
+    if (['not-found', 'masked'].includes(unit.LoadState)) return passing(text);
+    return failedWhileStopped(unit) ? passing(`${text}, after it was told to stop`) : critical(text);
+  }
+  // A unit that is starting again, such as a backup that failed yesterday, has not recovered before it succeeds.
+  const isChanging = ['activating', 'deactivating'].includes(unit.ActiveState);
+  if (observed === undefined) return passing(text, { isInconclusive: isChanging });
+
+  const restarts = restartsOf(unit);
+  const hasCrashed = waitsForRestart(unit) && unit.Result !== 'success';
+  if (waitsForRestart(unit)) observed.history.recordExit(!hasCrashed);
+  // A service that hangs in each start is rarely seen waiting for its restart, but its counter grows.
+  const isStartingAgain = restarts > observed.restarts && !observed.history.exitsCleanly;
+  observed.restarts = restarts;
+  if (!isChanging) observed.downSinceMs = null;
+  else if (hasCrashed || isStartingAgain) observed.downSinceMs ??= nowMs;
+
+  if (observed.history.isLoopAfter(restarts, nowMs) || (hasCrashed && crashesQuickly(unit)))
+    return critical(`${text}; it keeps restarting`);
+  if (nowMs - (observed.downSinceMs ?? nowMs) >= recoveryMsMax)
+    return critical(`${text}; it has not come back after a crash`);
+  // After a restart of the agent, it is not known how recent the earlier restarts of the service are.
+  const mayStillLoop =
+    observed.firstRestarts > 0 && restarts >= observed.firstRestarts && nowMs - observed.firstSeenMs < loopWindowMs;
+  return passing(text, { isInconclusive: isChanging || mayStillLoop });
+}
+
+/**
+ * Recognizes a crash loop in a single run of the check: the service has been restarted three times or more, and its
+ * last process lived for less than 100 s, so that three such processes fit into five minutes.
+ */
+function crashesQuickly(unit: Unit): boolean {
+  const livedUs = Number(unit.ExecMainExitTimestampMonotonic) - Number(unit.ExecMainStartTimestampMonotonic);
+  return restartsOf(unit) >= restartsInLoopMin && livedUs / 1_000 < loopWindowMs / restartsInLoopMin;
+}
+
+/**
+ * Whether a service is `failed` only because it did not end cleanly after `systemctl stop`. For example, Java then
+ * exits with code 143. Such a service left the state `active` before its process ended; in a crash, the order is the
+ * reverse.
+ */
+function failedWhileStopped(unit: Unit): boolean {
+  const leftActiveUs = Number(unit.ActiveExitTimestampMonotonic);
+  const wasStopping =
+    Number(unit.ExecMainStartTimestampMonotonic) <= leftActiveUs &&
+    leftActiveUs < Number(unit.ExecMainExitTimestampMonotonic);
+  // systemd also stops a service for its own reasons: the watchdog, a lack of memory, or `RuntimeMaxSec`.
+  const isStoppedBySystemd =
+    !['exit-code', 'signal', 'timeout'].includes(unit.Result) || unit.RuntimeMaxUSec !== 'infinity';
+  // A service that talks to systemd can begin to stop by itself, for example after a fatal error.
+  const canStopItself = unit.NotifyAccess !== 'none' || unit.Type === 'dbus';
+  return wasStopping && !isStoppedBySystemd && (!canStopItself || unit.ExecMainStatus === exitCodeAfterSigterm);
+}

@@ -1,0 +1,100 @@
+/** Reads the state of systemd units with the program `systemctl`. */
+import { textOf } from '../output-buffer.ts';
+import type { Sandbox } from '../script/sandbox.ts';
+import type { RunContext } from './check-type.ts';
+
+const properties = [
+  'Id',
+  'Type',
+  'LoadState',
+  'ActiveState',
+  'SubState',
+  'Result',
+  'NRestarts',
+  'ConditionResult',
+  'ConsistsOf',
+  'Wants',
+  'NotifyAccess',
+  'RuntimeMaxUSec',
+  'ExecMainStatus',
+  'ExecMainStartTimestampMonotonic',
+  'ExecMainExitTimestampMonotonic',
+  'ActiveExitTimestampMonotonic',
+] as const;
+/** The properties of a systemd unit. A property is '' if this type of unit or this version of systemd lacks it. */
+export type Unit = Readonly<Record<(typeof properties)[number], string>>;
+
+/** Enough for the list of a host with 10,000 units. Memory is only allocated for what systemctl prints. */
+const outputBytesMax = 8 * 1024 * 1024;
+
+/** Reads the properties of units with `systemctl show`. Returns at least one unit, or an error text. */
+export async function show(
+  names: readonly string[],
+  sandbox: Sandbox,
+  context: RunContext,
+): Promise<Unit[] | string> {
+  const args = ['show', `--property=${properties.join(',')}`, '--', ...names];
+  const { text, isComplete } = await systemctl(args, sandbox, context);
+  const units = text
+    .split('\n\n')
+    .map(parseUnit)
+    .filter((unit) => unit.ActiveState !== '');
+  return isComplete && units.length > 0 ? units : text || 'no output from systemctl';
+}
+
+/**
+ * Lists the units that systemd has in memory, which includes all that run or have failed. Only the id and the three
+ * states of each unit are set. Returns at least one unit, or an error text.
+ */
+export async function listUnits(sandbox: Sandbox, context: RunContext): Promise<Unit[] | string> {
+  const args = ['list-units', '--all', '--full', '--plain', '--no-legend'];
+  const { text, isComplete } = await systemctl(args, sandbox, context);
+  const noProperties = parseUnit('');
+  const units = [...text.matchAll(/^(\S+\.[a-z]+) +(\S+) +(\S+) +(\S+)/gm)].map(
+    ([, Id = '', LoadState = '', ActiveState = '', SubState = '']) => ({ ...noProperties, Id, LoadState, ActiveState, SubState }),
+  );
+  return isComplete && units.length > 0 ? units : text || 'no output from systemctl';
+}
+
+/** Runs systemctl. If it did not print a complete answer, `text` says why. */
+async function systemctl(
+  args: readonly string[],
+  sandbox: Sandbox,
+  context: RunContext,
+): Promise<{ readonly text: string; readonly isComplete: boolean }> {
+  const failure = (text: string) => ({ text, isComplete: false });
+  const run = await sandbox.run(
+    { args: ['systemctl', ...args], cwd: '/', env: { LC_ALL: 'C' } },
+    { ...context, outputBytesMax },
+  );
+  if (!run.ok) return failure(`os_service checks need systemctl: ${run.reason}`);
+  const { timedOut, exitCode, output, outputBytes } = run.result;
+  if (timedOut) return failure(`systemctl did not answer within ${context.timeoutMs} ms`);
+  if (outputBytes > outputBytesMax) return failure('systemctl printed more than 8 MiB');
+  return { text: textOf(output).trim(), isComplete: exitCode === 0 };
+}
+
+function parseUnit(text: string): Unit {
+  const lines = text.split('\n');
+  const read = (name: string) =>
+    lines.find((line) => line.startsWith(`${name}=`))?.slice(name.length + 1) ?? '';
+  return Object.fromEntries(properties.map((name) => [name, read(name)])) as Unit;
+}
+
+export function waitsForRestart(unit: Unit): boolean {
+  return unit.SubState.includes('auto-restart');
+}
+
+/** The number of automatic restarts since the unit was last started by a command or by another unit. */
+export function restartsOf(unit: Unit): number {
+  return Number(unit.NRestarts);
+}
+
+/** Returns a text such as `failed (failed), result: exit-code, restarts: 5`. */
+export function describe(unit: Unit): string {
+  const facts = [`${unit.ActiveState} (${unit.SubState})`];
+  if (unit.LoadState !== 'loaded') facts.push(`unit file: ${unit.LoadState}`);
+  if (unit.Result !== '' && unit.Result !== 'success') facts.push(`result: ${unit.Result}`);
+  if (restartsOf(unit) > 0) facts.push(`restarts: ${unit.NRestarts}`);
+  return facts.join(', ');
+}
