@@ -41,7 +41,8 @@ export async function judgeDisk(
     const metrics = [metric('used', bytes, '%', thresholds), metric('inodes', inodes, '%', thresholds)];
     return compareToThresholds(Math.max(bytes, inodes), thresholds, output, metrics);
   } catch (error) {
-    return critical(`Disk ${path}: ${findOpenFileError(error) ?? messageOf(error)}`);
+    const details = { errorCode: (error as NodeJS.ErrnoException).code ?? null };
+    return critical(`Disk ${path}: ${findOpenFileError(error) ?? messageOf(error)}`, { details });
   }
 }
 

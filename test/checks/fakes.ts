@@ -4,7 +4,7 @@ import type { Metric } from '../../checks/perfdata.ts';
 import type { StatusChange } from '../../checks/reports.ts';
 import { CheckRunner, type CheckRunnerOptions } from '../../checks/runner.ts';
 import type { ResultStatus } from '../../checks/status-machine.ts';
-import type { CheckResult, CheckTypes, RunContext } from '../../checks/types/check-type.ts';
+import type { CheckResult, CheckTypes, ItemResult, RunContext } from '../../checks/types/check-type.ts';
 import type { Clock } from '../../proto/host.ts';
 import {
   type CheckDefinition,
@@ -35,6 +35,8 @@ export class FakeCheckTypes implements CheckTypes {
   output = 'fine';
   metrics: readonly Metric[] = [];
   isInconclusive = false;
+  /** What a check with a pattern finds; undefined if it cannot list its items. */
+  items: readonly ItemResult[] | undefined;
   tookMs = 20;
   /** Runs of checks with these ids never end, not even when they are aborted. */
   readonly hanging = new Set<string>();
@@ -48,10 +50,10 @@ export class FakeCheckTypes implements CheckTypes {
   }
 
   async load() {
-    return { run: (_spec: CheckSpec, context: RunContext) => this.#run(context) };
+    return { run: (spec: CheckSpec, context: RunContext) => this.#run(spec, context) };
   }
 
-  #run(context: RunContext): Promise<CheckResult> {
+  #run(spec: CheckSpec, context: RunContext): Promise<CheckResult> {
     const id = context.checkId;
     this.starts.push({ id, atMs: this.clock.nowMs() });
     this.runningNow++;
@@ -66,6 +68,7 @@ export class FakeCheckTypes implements CheckTypes {
           output: this.output,
           metrics: this.metrics,
           ...(this.isInconclusive && { isInconclusive: true }),
+          ...('pattern' in spec && this.items && { items: this.items }),
         });
       };
       const timer = this.clock.after(this.tookMs, end);

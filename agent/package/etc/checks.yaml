@@ -1,14 +1,33 @@
 # Checks of this host. More examples are in /usr/lib/rollcall/examples/checks.
-# Run one now: rollcall check test /etc/rollcall.d/checks.yaml#disk
+# See what one of them finds: rollcall check test /etc/rollcall.d/checks.yaml#host-disks
+# A check in this file overrides a fleet check with the same id.
 checks:
-  - id: disk
-    name: root file system has room
-    disk: /
+  # Each file system that is too full, read-only, not responding, or in /etc/fstab but not mounted.
+  - id: host-disks
+    name: file systems
+    disk: "*"
     warning: 85% # used
     critical: 95%
     interval: 1m
 
-  - id: memory
+  # Each unit of systemd that has failed or keeps restarting.
+  - id: host-units
+    name: systemd units
+    os_service: "*"
+    exclude:
+      # Login prompts restart after each logout, and the units of a login session say nothing about the host.
+      - "*getty@*"
+      - console-getty
+      - session-*.scope
+      # These interfaces of the kernel are not available in many containers.
+      - dev-*.mount
+      - proc-*mount
+      - sys-*.mount
+      - run-rpc_pipefs.mount
+      - systemd-journald-audit.socket
+    interval: 30s
+
+  - id: host-memory
     name: memory is available
     memory: true
     critical: 98%

@@ -35,6 +35,7 @@ program(
 );
 
 const clock = { nowMs: () => 0 };
+const facts = { file: () => Promise.reject(new Error('only a pattern needs files')) };
 
 /** Sets what `systemctl show` prints, in the format of systemd 252. */
 function setUnit(name: string, state: string, more: object = {}): void {
@@ -58,7 +59,7 @@ function setUnit(name: string, state: string, more: object = {}): void {
 
 function unitCheck(unit: string) {
   const { spec } = define({ os_service: unit, interval: '10s' });
-  const checkType = osServiceCheck(sandbox, clock);
+  const checkType = osServiceCheck(sandbox, clock, facts);
   return () => checkType.run(spec as SpecOf<'os_service'>, context());
 }
 
@@ -136,7 +137,7 @@ test('icmp and os_service checks name the missing program', async () => {
     ),
   });
   const unit = define({ os_service: 'x', interval: '10s' }).spec as SpecOf<'os_service'>;
-  expect(await osServiceCheck(bare, clock).run(unit, context())).toMatchObject({
+  expect(await osServiceCheck(bare, clock, facts).run(unit, context())).toMatchObject({
     status: 'warning',
     output: expect.stringContaining('need systemctl'),
   });

@@ -79,7 +79,8 @@ step('after apply, every host checks its disk, and the blog passes', async () =>
 });
 
 step('the first check of the README passes while its service runs', async () => {
-  await web.run('systemd-run --unit=shop --working-directory=/srv python3 -m http.server 8080');
+  // With --collect, systemd forgets the unit when it fails, so the check of all units does not report it as well.
+  await web.run('systemd-run --collect --unit=shop --working-directory=/srv python3 -m http.server 8080');
   await expect.poll(() => web.run('curl --fail --silent http://127.0.0.1:8080/')).toContain('html');
   await web.write('/etc/rollcall.d/shop.yaml', documentedBlock('README.md', 'Your first check', 'yaml'));
   await web.run('sudo rollcall reload', { user: 'admin' });
@@ -162,7 +163,7 @@ step('after both have recovered, each failure was told exactly once, and nothing
   await branch.boot();
   await expect.poll(() => webhook.heard).toContain('resolved branch-1');
   await web.run(
-    'systemctl reset-failed shop; systemd-run --unit=shop --working-directory=/srv python3 -m http.server 8080',
+    'systemd-run --collect --unit=shop --working-directory=/srv python3 -m http.server 8080',
   );
   await expect.poll(() => webhook.heard).toContain('resolved web-1 service:shop');
   await waitUntilHealthy(servers, clients);

@@ -100,6 +100,12 @@ step('the watchdog leaves a working agent alone, and restarts one that hangs', a
   expect(await host.run('rollcall members')).toMatch(/single .* alive/);
 });
 
+step('the checks of the package find the unit in the crash loop, and nothing else', async () => {
+  await expect.poll(() => resultOf('host-units:crash-loop.service')).toMatch(/^critical: /);
+  const ids = Object.keys(await get<object>(host, '/v1/agent/checks'));
+  expect(ids.filter((id) => /^host-\w+:/.test(id))).toEqual(['host-units:crash-loop.service']);
+});
+
 /** Resolves with a text such as `passing: hello`. */
 async function resultOf(id: string): Promise<string> {
   const checks = await get<Record<string, { Status: string; Output: string }>>(host, '/v1/agent/checks');

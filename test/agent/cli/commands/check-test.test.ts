@@ -3,7 +3,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { rollcall } from '../harness.ts';
 
 let folder = '';
@@ -36,6 +36,21 @@ checks:
     'Run 1: critical after N ms\n  | token (hidden)\n',
   );
   expect(out).toContain('Run 2: critical');
+});
+
+test('check test lists what the pattern of the package finds, and fails if an item fails', async () => {
+  const systemctl = `#!/bin/sh
+if [ "$1" = show ]; then printf 'Id=a.mount\\nLoadState=loaded\\nActiveState=failed\\nSubState=failed\\n'; exit; fi
+printf 'a.mount loaded failed failed A\\nb.timer loaded active waiting B\\nsys-kernel-debug.mount loaded failed failed C\\n'
+`;
+  writeFileSync(join(folder, 'systemctl'), systemctl, { mode: 0o755 });
+  vi.stubEnv('PATH', `${folder}:${process.env.PATH}`);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const { code, out } = await rollcall(['check', 'test', 'agent/package/etc/checks.yaml#host-units']);
+  expect(out).toContain(
+    '  | Watching 2 units\n  passing   Unit b.timer: active (waiting)\n  critical  Unit a.mount: failed (failed)\n',
+  );
+  expect(code).toBe(1);
 });
 
 test('check test runs an HTTP check and has exit code 0 if it is passing', async () => {

@@ -1,0 +1,99 @@
+/**
+ * Checks all file systems whose mount point matches a pattern, such as `disk: "*"`. A mount may come and go, unless
+ * /etc/fstab says that it must be there.
+ */
+import type { HostFacts, HostMount, MountTable } from '../../proto/check-host.ts';
+import type { Clock } from '../../proto/host.ts';
+import type { SpecOf } from '../../proto/schema/definitions.ts';
+import type { ItemPattern } from '../../proto/schema/definitions/pattern.ts';
+import { joinNames } from '../../proto/text/join-names.ts';
+import { type CheckResult, type CheckType, type ItemResult, warning } from './check-type.ts';
+import { diskCheck } from './disk.ts';
+import { foundItems, isSelected } from './items.ts';
+
+/**
+ * Types of file systems that are no disks. The list names what to leave out, so that an unknown type, such as a new
+ * network file system, is checked.
+ */
+const ignoredTypes = new Set(
+  [
+    // Interfaces of the kernel.
+    'autofs binfmt_misc bpf cgroup cgroup2 configfs cpuset debugfs devpts efivarfs fusectl mqueue nfsd nsfs proc pstore',
+    'resctrl rpc_pipefs securityfs selinuxfs sysfs tracefs',
+    // File systems in memory.
+    'devtmpfs hugetlbfs ramfs rootfs tmpfs',
+    // Layers of containers, which show the space of another file system.
+    'aufs overlay fuse.fuse-overlayfs',
+    // Images, such as snaps and DVDs, which are always full.
+    'cramfs erofs iso9660 romfs squashfs udf fuse.snapfuse fuse.squashfuse',
+    // Helpers of containers, virtual machines and desktops.
+    'fuse.lxcfs fuse.vmware-vmblock fuse.gvfsd-fuse fuse.portal',
+  ].flatMap((line) => line.split(' ')),
+);
+/** Files and folders that a container gets from its host. They would show a disk of the host as one of the container. */
+const ignoredPaths = /^\/(?:etc\/(?:hosts|hostname|resolv\.conf)$|run\/(?:host\/|\.containerenv$)|dev\/termination-log$)/;
+
+/** The check type `disk`, for a single path as well as for a pattern. */
+export function diskOrPatternCheck(facts: Pick<HostFacts, 'disk' | 'mounts'>, clock: Clock): CheckType<SpecOf<'disk'>> {
+  const single = diskCheck(facts, clock);
+  return {
+    run(spec, context) {
+      if (spec.pattern === undefined) return single.run(spec, context);
+      return checkFileSystems(facts, spec.pattern, (path) => single.run({ ...spec, path }, context));
+    },
+  };
+}
+
+/** Lists the file systems that match the pattern, and calls `judge` with the mount point of each, all at the same time. */
+async function checkFileSystems(
+  facts: Pick<HostFacts, 'mounts'>,
+  pattern: ItemPattern,
+  judge: (path: string) => Promise<CheckResult>,
+): Promise<CheckResult> {
+  const table = await facts.mounts();
+  if (table.mounts.length === 0) return warning('The file systems cannot be listed: /proc/self/mountinfo is not readable');
+  const judged = await Promise.all(
+    pathsToCheck(table, pattern).map(async (path) => ({ name: path, ...(await judge(path)) })),
+  );
+  // List again after a failure, because the reason may be that somebody unmounted the file system during this run.
+  const { mounts } = judged.every(({ status }) => status === 'passing') ? table : await facts.mounts();
+  const unreachable: string[] = [];
+  const items = judged.flatMap((item): ItemResult[] => {
+    const isExpected = expectedMounts(table).some(({ path }) => path === item.name);
+    if (!isExpected && !mounts.some(({ path }) => path === item.name)) return [];
+    // Docker, Kubernetes and desktops mount file systems below folders that only their owner may enter. A mount is also
+    // out of reach when another mount covers its parent folder. Neither says anything about the disk.
+    const code = item.details?.errorCode;
+    if (code !== 'EACCES' && (code !== 'ENOENT' || isExpected)) return [item];
+    if (isExpected) return [{ name: item.name, ...warning(`${item.output}. Let the agent's user enter the folders above it, or exclude it.`) }];
+    unreachable.push(item.name);
+    return [];
+  });
+  const result = foundItems('file system', items);
+  const note = unreachable.length === 0 ? '' : `. The agent cannot reach ${joinNames(unreachable)}`;
+  const metrics = items.flatMap(({ name, metrics = [] }) =>
+    metrics.map((metric) => ({ ...metric, name: `${name} ${metric.name}` })),
+  );
+  return { ...result, output: result.output + note, metrics };
+}
+
+/** Returns one mount point for each file system that matches, and those of /etc/fstab at which nothing is mounted. */
+function pathsToCheck(table: MountTable, pattern: ItemPattern): string[] {
+  const isWanted = ({ path, type }: Pick<HostMount, 'path' | 'type'>) =>
+    !ignoredTypes.has(type) && !ignoredPaths.test(path) && isSelected(pattern, path);
+  const expected = expectedMounts(table).filter(isWanted);
+  // Bind mounts and Btrfs subvolumes share their device, and a full device should be one problem. Prefer a mount point
+  // that does not come and go, and then the shortest.
+  const isLasting = ({ path }: HostMount) => path === '/' || expected.some((entry) => entry.path === path);
+  const preferred = table.mounts
+    .filter(isWanted)
+    .sort((a, b) => Number(isLasting(b)) - Number(isLasting(a)) || a.path.length - b.path.length);
+  const pathOfDevice = new Map(preferred.reverse().map(({ device, path }) => [device, path]));
+  // A mount of type `autofs` counts as mounted here. It is not checked, because a check would trigger the real mount.
+  const missing = expected.filter((entry) => !table.mounts.some(({ path }) => path === entry.path));
+  return [...new Set([...pathOfDevice.values(), ...missing.map(({ path }) => path)])].sort();
+}
+
+function expectedMounts({ fstab }: MountTable): MountTable['fstab'] {
+  return fstab.filter(({ options }) => !options.includes('noauto'));
+}

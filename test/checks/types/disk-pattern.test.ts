@@ -1,0 +1,90 @@
+import { expect, test } from 'vitest';
+import { diskOrPatternCheck } from '../../../checks/types/disk-pattern.ts';
+import type { MountTable } from '../../../proto/check-host.ts';
+import type { SpecOf } from '../../../proto/schema/definitions.ts';
+import { VirtualClock } from '../../sim/machine/clock.ts';
+import { define } from '../fakes.ts';
+import { context } from '../real-host.ts';
+
+/** `mounts` are lines such as `/data ext4 8:1`, and `fstab` are lines such as `/data ext4 noauto`. */
+function tableOf(mounts: string[], fstab: string[] = []): MountTable {
+  const flags = { root: '/', source: 'source', isReadOnly: false, isReadOnlyAfterError: false };
+  return {
+    mounts: mounts.map((line) => line.split(' ')).map(([path = '', type = '', device = path]) => ({ path, type, device, ...flags })),
+    fstab: fstab.map((line) => line.split(' ')).map(([path = '', type = '', ...options]) => ({ path, type, options, source: 'source' })),
+  };
+}
+
+/** Runs the check. Each listing returns the next of `tables`. `faults` has `hang` or an error code for a path. */
+async function run(tables: MountTable[], keys: object = {}, faults: Record<string, string> = {}) {
+  const clock = new VirtualClock();
+  const facts = {
+    mounts: async () => (tables.length > 1 ? tables.shift()! : tables[0]!),
+    async disk(path: string) {
+      const code = faults[path];
+      if (code === 'hang') await new Promise(() => {});
+      if (code !== undefined) throw Object.assign(new Error(code), { code });
+      return { totalBytes: 100, freeBytes: 50, totalInodes: 0, freeInodes: 0, mountProblem: null };
+    },
+  };
+  const spec = define({ disk: '*', interval: '1m', ...keys }).spec as SpecOf<'disk'>;
+  const running = diskOrPatternCheck(facts, clock).run(spec, context({ timeoutMs: 1_000 }));
+  await clock.settleFor(5_000);
+  const result = await running;
+  return { ...result, statuses: Object.fromEntries(result.items?.map(({ name, status }) => [name, status]) ?? []) };
+}
+
+test('a pattern finds each real file system once', async () => {
+  const table = tableOf(
+    [
+      '/ ext4 8:1',
+      '/var/bind ext4 8:1',
+      '/b xfs 8:2',
+      '/srv/data xfs 8:2',
+      '/nas nfs4',
+      '/cloud fuse.rclone',
+      '/run tmpfs',
+      '/proc proc',
+      '/snap/core/1 squashfs',
+      '/var/lib/docker/overlay2/1/merged overlay',
+      '/etc/hosts ext4 8:9',
+      '/auto autofs',
+    ],
+    ['/srv/data xfs', '/auto nfs x-systemd.automount'],
+  );
+  const { statuses, output, metrics } = await run([table]);
+  expect(Object.keys(statuses)).toEqual(['/', '/cloud', '/nas', '/srv/data']);
+  expect(output).toBe('Watching 4 file systems');
+  expect(metrics).toContainEqual(expect.objectContaining({ name: '/nas used', value: 50 }));
+  const some = await run([table], { disk: '/*a*', exclude: ['/n*'], warning: '40%' });
+  expect(some.statuses).toEqual({ '/srv/data': 'warning', '/var/bind': 'warning' });
+});
+
+test('a mount that hangs makes only its own item critical', async () => {
+  const result = await run([tableOf(['/ ext4', '/a nfs', '/b nfs'])], {}, { '/a': 'hang' });
+  expect(result).toMatchObject({ status: 'passing', statuses: { '/': 'passing', '/a': 'critical', '/b': 'passing' } });
+});
+
+test('a mount may disappear, also during a run, unless /etc/fstab expects it', async () => {
+  const fstab = ['/data ext4 nofail', '/cdrom auto noauto', '/excluded ext4'];
+  const tables = [tableOf(['/ ext4', '/usb vfat'], fstab), tableOf(['/ ext4'], fstab)];
+  const { statuses } = await run(tables, { exclude: ['/excluded'] }, { '/usb': 'EIO', '/data': 'ENOENT' });
+  expect(statuses).toEqual({ '/': 'passing', '/data': 'critical' });
+});
+
+test('a mount that the agent may not enter is a warning only if it is in /etc/fstab', async () => {
+  const table = tableOf(['/db/wal ext4', '/var/lib/docker/v zfs'], ['/db/wal ext4']);
+  const { statuses, output } = await run([table], {}, { '/db/wal': 'EACCES', '/var/lib/docker/v': 'EACCES' });
+  expect(statuses).toEqual({ '/db/wal': 'warning' });
+  expect(output).toContain('cannot reach /var/lib/docker/v');
+});
+
+test('without a list of mounts, the check fails and returns no items', async () => {
+  const { status, items } = await run([tableOf([])]);
+  expect([status, items]).toEqual(['warning', undefined]);
+});
+
+test('more than 100 failing items make the check itself critical', async () => {
+  const table = tableOf(Array.from({ length: 101 }, (_, number) => `/${number} zfs`));
+  expect(await run([table], { warning: '40%' })).toMatchObject({ status: 'critical', output: expect.stringContaining('101 file systems') });
+});

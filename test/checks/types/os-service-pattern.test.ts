@@ -1,0 +1,123 @@
+/** The properties in these tests are as systemd 252 reports them. */
+import { expect, test } from 'vitest';
+import type { Sandbox } from '../../../checks/script/sandbox.ts';
+import { osServiceCheck } from '../../../checks/types/os-service.ts';
+import type { FileFacts } from '../../../proto/check-host.ts';
+import type { SpecOf } from '../../../proto/schema/definitions.ts';
+import { define } from '../fakes.ts';
+import { context } from '../real-host.ts';
+
+type Properties = Record<string, string | number>;
+
+function unit(state: string, more: Properties = {}): Properties {
+  const [ActiveState = '', SubState = ActiveState] = state.split('/');
+  const service = { Type: 'simple', NotifyAccess: 'none', RuntimeMaxUSec: 'infinity', Result: 'success', NRestarts: 0 };
+  return { Id: 'a.service', LoadState: 'loaded', ActiveState, SubState, ...service, ...more };
+}
+
+/** The times, in seconds, at which the process started and ended, and at which the unit left the state `active`. */
+function times(start: number, exit: number, leftActive: number): Properties {
+  return {
+    ExecMainStartTimestampMonotonic: start * 1e6,
+    ExecMainExitTimestampMonotonic: exit * 1e6,
+    ActiveExitTimestampMonotonic: leftActive * 1e6,
+  };
+}
+
+/** A check whose systemctl prints the units of `host`, or fails with `host.error`. */
+function check(keys: object = {}) {
+  const host = { units: [] as Properties[], error: '', timedOut: false, hasSystemd: true, nowMs: 0 };
+  const print = (args: readonly string[]) =>
+    args[1] === 'list-units'
+      ? host.units.map((each) => `${each.Id}  ${each.LoadState} ${each.ActiveState}  ${each.SubState} Some text\n`).join('')
+      : host.units
+          .filter(({ Id }) => args.includes(String(Id)))
+          .map((each) => Object.entries(each).map(([key, value]) => `${key}=${value}\n`).join(''))
+          .join('\n');
+  const sandbox = {
+    async run({ args }: { args: readonly string[] }) {
+      const output = Buffer.from(host.error || print(args));
+      const exitCode = host.error === '' ? 0 : 1;
+      return { ok: true, result: { output, outputBytes: output.length, exitCode, timedOut: host.timedOut } };
+    },
+  } as unknown as Sandbox;
+  const file = async () => (host.hasSystemd ? ({} as FileFacts) : Promise.reject({ code: 'ENOENT' }));
+  const type = osServiceCheck(sandbox, { nowMs: () => host.nowMs }, { file });
+  const spec = define({ os_service: '*', interval: '30s', ...keys }).spec as SpecOf<'os_service'>;
+  return { host, run: () => type.run(spec, context()) };
+}
+
+/** Runs a new check once for each state of one unit, `stepS` seconds apart. */
+async function statuses(states: Properties[], stepS = 30): Promise<string[]> {
+  const { host, run } = check();
+  const seen: string[] = [];
+  for (const state of states) {
+    host.units = [state];
+    const [item] = (await run()).items!;
+    seen.push(item!.isInconclusive ? 'unknown' : item!.status);
+    host.nowMs += stepS * 1_000;
+  }
+  return seen;
+}
+
+const crashed = { Result: 'exit-code', ...times(10, 20, 20.001) };
+const stopped = { Result: 'exit-code', ...times(10, 20, 19.999) };
+const running = (NRestarts: number) => unit('active/running', { NRestarts });
+const waiting = (NRestarts: number, more = crashed) => unit('activating/auto-restart', { NRestarts, ...more });
+
+test.each([
+  ['has crashed', unit('failed', { ...crashed, ExecMainStatus: 143 }), 'critical'],
+  ['failed to start', unit('failed', { Result: 'timeout', ...times(10, 20, 5) }), 'critical'],
+  ['is a failed mount', { Id: 'data.mount', LoadState: 'loaded', ActiveState: 'failed', SubState: 'failed' }, 'critical'],
+  ['was stopped', unit('inactive/dead', crashed), 'passing'],
+  ['was deleted after its crash', unit('failed', { ...crashed, LoadState: 'not-found' }), 'passing'],
+  ['exited with an error when it was stopped', unit('failed', stopped), 'passing'],
+  ['had to be killed when it was stopped', unit('failed', { ...stopped, Result: 'timeout' }), 'passing'],
+  ['ran out of memory', unit('failed', { ...stopped, Result: 'oom-kill' }), 'critical'],
+  ['ran for too long', unit('failed', { ...stopped, Result: 'timeout', RuntimeMaxUSec: '1s' }), 'critical'],
+  ['may have stopped itself', unit('failed', { ...stopped, NotifyAccess: 'main' }), 'critical'],
+  ['is starting', unit('activating/start'), 'unknown'],
+  ['crashes after seconds, again and again', waiting(3), 'critical'],
+  ['crashes after days', waiting(3, { Result: 'exit-code', ...times(10, 1e6, 1e6) }), 'unknown'],
+  ['is restarted after a successful exit', waiting(9, { ...crashed, Result: 'success' }), 'unknown'],
+])('a unit that %s', async (_, state, status) => {
+  expect(await statuses([state])).toEqual([status]);
+});
+
+test('one crash is no problem, but three restarts in five minutes are, until the unit is stopped', async () => {
+  const states = [running(0), waiting(0), running(1), running(3), unit('inactive/dead'), running(3)];
+  expect(await statuses(states)).toEqual(['passing', 'unknown', 'passing', 'critical', 'passing', 'unknown']);
+});
+
+test('a unit that does not come back within a minute after a crash is critical', async () => {
+  expect(await statuses([waiting(0), waiting(0), waiting(0), running(1)])).toEqual(['unknown', 'unknown', 'critical', 'passing']);
+  const starting = (NRestarts: number) => unit('activating/start', { NRestarts });
+  expect(await statuses([starting(0), starting(0), starting(1), starting(1)], 80)).toEqual(['unknown', 'unknown', 'unknown', 'critical']);
+});
+
+test('after a restart of the agent, a unit with restarts passes only after five quiet minutes or a reset', async () => {
+  expect(await statuses([running(7), running(7), running(7)], 150)).toEqual(['unknown', 'unknown', 'passing']);
+  expect(await statuses([running(7), running(0)])).toEqual(['unknown', 'passing']);
+});
+
+test('patterns and exclusions match a service with or without its suffix', async () => {
+  const { host, run } = check({ os_service: 'php*-fpm', exclude: ['php7-fpm', '*5*.service'] });
+  host.units = ['php5-fpm', 'php7-fpm', 'php8-fpm', 'nginx'].map((name) => unit('failed', { Id: `${name}.service` }));
+  expect((await run()).items!.map(({ name }) => name)).toEqual(['php8-fpm.service']);
+});
+
+test.each([
+  [{ error: 'Failed to connect to bus: No such file or directory' }, 'needs D-Bus'],
+  [{ error: 'System has not been booted with systemd as init system (PID 1).' }, 'cannot be listed'],
+  [{ timedOut: true }, 'did not answer'],
+])('a listing that fails with %j is a warning without items', async (fault, text) => {
+  const { host, run } = check();
+  Object.assign(host, { units: [running(0)] }, fault);
+  expect(await run()).toEqual({ status: 'warning', output: expect.stringContaining(text) });
+});
+
+test('a host without systemd has no problem', async () => {
+  const { host, run } = check();
+  Object.assign(host, { error: 'System has not been booted with systemd as init system (PID 1).', hasSystemd: false });
+  expect(await run()).toMatchObject({ status: 'passing', items: [] });
+});
