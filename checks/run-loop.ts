@@ -126,7 +126,9 @@ export class RunLoop {
     const durationMs = clock.nowMs() - startedAtMs;
     const startDelayMs = Math.max(0, startedAtMs - scheduledAtMs);
     const states = onResult({ definition, result, durationMs, startDelayMs });
-    this.#schedule(Math.min(...states.map((state) => nextStartMs(schedule, state, startedAtMs, this.#now()))));
+    this.#schedule(
+      Math.min(...states.map((state) => nextStartMs(schedule, state, startedAtMs, this.#now()))),
+    );
     this.#options.onScheduled();
     return result;
   }

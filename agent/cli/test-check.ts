@@ -63,7 +63,8 @@ export function formatTestRun(run: TestRun, definition: CheckDefinition, display
       ? `  The status stays ${to}${reason(run, definition)}. No event.`
       : `  The status changes from ${from} to ${to}. Event: check.changed ${definition.id}.`,
   ];
-  if (items?.some((item) => item.status !== 'passing')) lines.push(`  Each failing item becomes a check of its own, with the id ${definition.id}:NAME.`);
+  if (items?.some((item) => item.status !== 'passing'))
+    lines.push(`  Each failing item becomes a check of its own, with the id ${definition.id}:NAME.`);
   return `${lines.join('\n')}\n`;
 }
 

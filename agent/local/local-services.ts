@@ -235,7 +235,10 @@ export class LocalServices {
     if (isReservedCheckId(id)) throw new ExpectedError('BAD_REQUEST', reservedIdText('check', id));
     const itemOf = this.#runner.view(id)?.definition.itemOf;
     if (itemOf !== undefined) {
-      throw new ExpectedError('BAD_REQUEST', `"${id}" was found by the check "${itemOf}": add it to \`exclude\` there`);
+      throw new ExpectedError(
+        'BAD_REQUEST',
+        `"${id}" was found by the check "${itemOf}": add it to \`exclude\` there`,
+      );
     }
     if (this.#ports.registrations.sourceOf(id) === 'fleet') {
       throw new ExpectedError(

@@ -4,8 +4,8 @@
  */
 import type { HostFacts, HostMount, MountTable } from '../../proto/check-host.ts';
 import type { Clock } from '../../proto/host.ts';
-import type { SpecOf } from '../../proto/schema/definitions.ts';
 import type { ItemPattern } from '../../proto/schema/definitions/pattern.ts';
+import type { SpecOf } from '../../proto/schema/definitions.ts';
 import { joinNames } from '../../proto/text/join-names.ts';
 import { type CheckResult, type CheckType, type ItemResult, warning } from './check-type.ts';
 import { diskCheck } from './disk.ts';
@@ -31,10 +31,14 @@ const ignoredTypes = new Set(
   ].flatMap((line) => line.split(' ')),
 );
 /** Files and folders that a container gets from its host. They would show a disk of the host as one of the container. */
-const ignoredPaths = /^\/(?:etc\/(?:hosts|hostname|resolv\.conf)$|run\/(?:host\/|\.containerenv$)|dev\/termination-log$)/;
+const ignoredPaths =
+  /^\/(?:etc\/(?:hosts|hostname|resolv\.conf)$|run\/(?:host\/|\.containerenv$)|dev\/termination-log$)/;
 
 /** The check type `disk`, for a single path as well as for a pattern. */
-export function diskOrPatternCheck(facts: Pick<HostFacts, 'disk' | 'mounts'>, clock: Clock): CheckType<SpecOf<'disk'>> {
+export function diskOrPatternCheck(
+  facts: Pick<HostFacts, 'disk' | 'mounts'>,
+  clock: Clock,
+): CheckType<SpecOf<'disk'>> {
   const single = diskCheck(facts, clock);
   return {
     run(spec, context) {
@@ -51,7 +55,8 @@ async function checkFileSystems(
   judge: (path: string) => Promise<CheckResult>,
 ): Promise<CheckResult> {
   const table = await facts.mounts();
-  if (table.mounts.length === 0) return warning('The file systems cannot be listed: /proc/self/mountinfo is not readable');
+  if (table.mounts.length === 0)
+    return warning('The file systems cannot be listed: /proc/self/mountinfo is not readable');
   const judged = await Promise.all(
     pathsToCheck(table, pattern).map(async (path) => ({ name: path, ...(await judge(path)) })),
   );
@@ -65,7 +70,13 @@ async function checkFileSystems(
     // out of reach when another mount covers its parent folder. Neither says anything about the disk.
     const code = item.details?.errorCode;
     if (code !== 'EACCES' && (code !== 'ENOENT' || isExpected)) return [item];
-    if (isExpected) return [{ name: item.name, ...warning(`${item.output}. Let the agent's user enter the folders above it, or exclude it.`) }];
+    if (isExpected)
+      return [
+        {
+          name: item.name,
+          ...warning(`${item.output}. Let the agent's user enter the folders above it, or exclude it.`),
+        },
+      ];
     unreachable.push(item.name);
     return [];
   });

@@ -23,7 +23,10 @@ export function isSelected({ include, exclude }: ItemPattern, ...names: readonly
 export function foundItems(noun: string, items: readonly ItemResult[]): CheckResult {
   const failing = items.filter(({ status }) => status !== 'passing').length;
   if (failing > failingItemsMax) {
-    return critical(`${failing} ${noun}s are failing, but only ${failingItemsMax} of them are reported one by one`, { items });
+    return critical(
+      `${failing} ${noun}s are failing, but only ${failingItemsMax} of them are reported one by one`,
+      { items },
+    );
   }
   return passing(`Watching ${items.length} ${noun}${items.length === 1 ? '' : 's'}`, { items });
 }

@@ -7,7 +7,14 @@ import type { Clock } from '../../proto/host.ts';
 import type { ItemPattern } from '../../proto/schema/definitions/pattern.ts';
 import { truncateOutput } from '../output-buffer.ts';
 import type { Sandbox } from '../script/sandbox.ts';
-import { type CheckResult, type CheckType, critical, passing, type RunContext, warning } from './check-type.ts';
+import {
+  type CheckResult,
+  type CheckType,
+  critical,
+  passing,
+  type RunContext,
+  warning,
+} from './check-type.ts';
 import { foundItems, isSelected } from './items.ts';
 import { loopWindowMs, RestartHistory, restartsInLoopMin } from './restart-history.ts';
 import { describe, listUnits, restartsOf, show, type Unit, waitsForRestart } from './systemctl.ts';
@@ -52,7 +59,11 @@ export function osServicePatternCheck(
 }
 
 /** Returns the units that match the pattern, or an error text. */
-async function findUnits(pattern: ItemPattern, sandbox: Sandbox, context: RunContext): Promise<Unit[] | string> {
+async function findUnits(
+  pattern: ItemPattern,
+  sandbox: Sandbox,
+  context: RunContext,
+): Promise<Unit[] | string> {
   const listed = await listUnits(sandbox, context);
   if (typeof listed === 'string') return listed;
   // Devices and slices cannot fail. A unit that is not found and inactive is only a name that another unit mentions.
@@ -84,7 +95,9 @@ async function listingFailure(
       (error: NodeJS.ErrnoException) => error.code === 'ENOENT',
     ));
   if (isWithoutSystemd) return passing('This host does not run systemd, so it has no units', { items: [] });
-  const advice = /connect to .*bus/.test(reason) ? '. Without root, systemctl needs D-Bus (the package dbus).' : '';
+  const advice = /connect to .*bus/.test(reason)
+    ? '. Without root, systemctl needs D-Bus (the package dbus).'
+    : '';
   return warning(truncateOutput(`The units cannot be listed: ${reason}${advice}`, context.outputBytesMax));
 }
 
@@ -95,7 +108,13 @@ function mayRestart({ Id, ActiveState, SubState }: Unit): boolean {
 
 function firstSight(unit: Unit, nowMs: number): Observed {
   const restarts = restartsOf(unit);
-  return { history: new RestartHistory(), firstSeenMs: nowMs, firstRestarts: restarts, downSinceMs: null, restarts };
+  return {
+    history: new RestartHistory(),
+    firstSeenMs: nowMs,
+    firstRestarts: restarts,
+    downSinceMs: null,
+    restarts,
+  };
 }
 
 function judge(unit: Unit, observed: Observed | undefined, nowMs: number): CheckResult {
@@ -124,7 +143,9 @@ function judge(unit: Unit, observed: Observed | undefined, nowMs: number): Check
     return critical(`${text}; it has not come back after a crash`);
   // After a restart of the agent, it is not known how recent the earlier restarts of the service are.
   const mayStillLoop =
-    observed.firstRestarts > 0 && restarts >= observed.firstRestarts && nowMs - observed.firstSeenMs < loopWindowMs;
+    observed.firstRestarts > 0 &&
+    restarts >= observed.firstRestarts &&
+    nowMs - observed.firstSeenMs < loopWindowMs;
   return passing(text, { isInconclusive: isChanging || mayStillLoop });
 }
 
@@ -152,5 +173,7 @@ function failedWhileStopped(unit: Unit): boolean {
     !['exit-code', 'signal', 'timeout'].includes(unit.Result) || unit.RuntimeMaxUSec !== 'infinity';
   // A service that talks to systemd can begin to stop by itself, for example after a fatal error.
   const canStopItself = unit.NotifyAccess !== 'none' || unit.Type === 'dbus';
-  return wasStopping && !isStoppedBySystemd && (!canStopItself || unit.ExecMainStatus === exitCodeAfterSigterm);
+  return (
+    wasStopping && !isStoppedBySystemd && (!canStopItself || unit.ExecMainStatus === exitCodeAfterSigterm)
+  );
 }

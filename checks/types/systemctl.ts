@@ -51,7 +51,13 @@ export async function listUnits(sandbox: Sandbox, context: RunContext): Promise<
   const { text, isComplete } = await systemctl(args, sandbox, context);
   const noProperties = parseUnit('');
   const units = [...text.matchAll(/^(\S+\.[a-z]+) +(\S+) +(\S+) +(\S+)/gm)].map(
-    ([, Id = '', LoadState = '', ActiveState = '', SubState = '']) => ({ ...noProperties, Id, LoadState, ActiveState, SubState }),
+    ([, Id = '', LoadState = '', ActiveState = '', SubState = '']) => ({
+      ...noProperties,
+      Id,
+      LoadState,
+      ActiveState,
+      SubState,
+    }),
   );
   return isComplete && units.length > 0 ? units : text || 'no output from systemctl';
 }

@@ -65,13 +65,13 @@ async function checksOfService(api: Api, name: string, unknownCheck: HttpError):
 
 function resultOf(run: ApiCheckRun): ShownResult {
   return {
-      status: run.Result,
-      output: run.Output,
-      metrics: run.Metrics.map(({ Name, Value, Unit }) => ({ name: Name, value: Value, unit: Unit })),
-      details: run.Details,
-      durationMs: run.DurationMs,
-      items: run.Items?.map(({ Name, Result, Output }) => ({ name: Name, status: Result, output: Output })),
-    };
+    status: run.Result,
+    output: run.Output,
+    metrics: run.Metrics.map(({ Name, Value, Unit }) => ({ name: Name, value: Value, unit: Unit })),
+    details: run.Details,
+    durationMs: run.DurationMs,
+    items: run.Items?.map(({ Name, Result, Output }) => ({ name: Name, status: Result, output: Output })),
+  };
 }
 
 function formatRun(run: ApiCheckRun, { display }: Io): string {

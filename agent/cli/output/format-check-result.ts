@@ -35,7 +35,10 @@ function itemLines(items: NonNullable<ShownResult['items']>, colors: boolean): s
     const label = `${colors ? paintStatus(status) : status}${' '.repeat('critical'.length - status.length)}`;
     return items
       .filter((item) => item.status === status)
-      .map(({ name, output }) => `  ${label}  ${stripControlChars(output.includes(name) ? output : `${name}: ${output}`)}`);
+      .map(
+        ({ name, output }) =>
+          `  ${label}  ${stripControlChars(output.includes(name) ? output : `${name}: ${output}`)}`,
+      );
   });
 }
 

@@ -63,7 +63,9 @@ export function shapeRun(
       Unit: unit,
     })),
     Details: result.details ?? {},
-    ...(result.items && { Items: result.items.map(({ name, status, output }) => ({ Name: name, Result: status, Output: output })) }),
+    ...(result.items && {
+      Items: result.items.map(({ name, status, output }) => ({ Name: name, Result: status, Output: output })),
+    }),
     From: from,
     Status: consulStatus({ status: to }, pending),
     RollcallStatus: to,

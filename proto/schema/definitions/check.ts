@@ -228,7 +228,8 @@ export function buildCheck(
   const affectsDiscovery = raw.affects_discovery ?? ('pattern' in spec ? false : undefined);
   const id = raw.id || idOf(name, service);
   // The ids of the items that a pattern finds begin with the id of the check and a colon.
-  if (isReservedCheckId(id) || ('pattern' in spec && isReservedCheckId(`${id}:`))) refuse(raw.id ? 'id' : 'name', reservedIdText('check', id));
+  if (isReservedCheckId(id) || ('pattern' in spec && isReservedCheckId(`${id}:`)))
+    refuse(raw.id ? 'id' : 'name', reservedIdText('check', id));
   return {
     id,
     name,

@@ -18,7 +18,9 @@ export const disk = checkTypeSchema({
     disk: z
       .string()
       .optional()
-      .describe('Path whose file system must have room, or a pattern with `*` for mount points. Thresholds in percent used; default: 80 and 90.'),
+      .describe(
+        'Path whose file system must have room, or a pattern with `*` for mount points. Thresholds in percent used; default: 80 and 90.',
+      ),
     exclude: excludeKey,
     ...limits,
   },
@@ -26,7 +28,12 @@ export const disk = checkTypeSchema({
     const path = raw.disk ?? '';
     if (!/^[/*]/.test(path)) refuse('disk', 'must be an absolute path');
     const { warning, critical } = percentLimits(raw, { warning: 80, critical: 90 }, refuse);
-    return { path, warningPercent: warning, criticalPercent: critical, ...patternOf(path, raw.exclude, refuse) };
+    return {
+      path,
+      warningPercent: warning,
+      criticalPercent: critical,
+      ...patternOf(path, raw.exclude, refuse),
+    };
   },
 });
 

@@ -105,7 +105,9 @@ export const osService = checkTypeSchema({
     os_service: z
       .string()
       .optional()
-      .describe('Unit of systemd that has to be active, with its instances, and must not keep restarting. With `*` in it, reports each matching unit that has failed or keeps restarting.'),
+      .describe(
+        'Unit of systemd that has to be active, with its instances, and must not keep restarting. With `*` in it, reports each matching unit that has failed or keeps restarting.',
+      ),
     exclude: excludeKey,
   },
   spec(raw, refuse) {

@@ -5,13 +5,18 @@ import { checkIdLengthMax } from '../../../proto/schema/limits.ts';
 import { define } from '../../checks/fakes.ts';
 import { localHost, noFiles } from './harness.ts';
 
-const units = (keys: object = {}) => define({ id: 'units', name: 'all units', os_service: '*', interval: '10s', ...keys });
+const units = (keys: object = {}) =>
+  define({ id: 'units', name: 'all units', os_service: '*', interval: '10s', ...keys });
 
 function hostWith(keys: object = {}) {
   const host = localHost();
   host.local.start({ ...noFiles, checks: [units(keys)] });
   const setItems = (statuses: Record<string, ResultStatus>) => {
-    host.kinds.items = Object.entries(statuses).map(([name, status]) => ({ name, status, output: `${name} is ${status}` }));
+    host.kinds.items = Object.entries(statuses).map(([name, status]) => ({
+      name,
+      status,
+      output: `${name} is ${status}`,
+    }));
   };
   /** Runs the check once, with these items. */
   const run = async (statuses?: Record<string, ResultStatus>) => {
@@ -66,7 +71,11 @@ test('only an item that fails in the first run has the start period', async () =
 });
 
 test('thresholds count for each item, and `retry_interval` applies to an unconfirmed failure', async () => {
-  const { run, rows, clock } = hostWith({ interval: '1h', failures_before_critical: 2, retry_interval: '5s' });
+  const { run, rows, clock } = hostWith({
+    interval: '1h',
+    failures_before_critical: 2,
+    retry_interval: '5s',
+  });
   await run({ a: 'critical', b: 'passing' });
   await run({ a: 'passing', b: 'critical' });
   expect(rows()).toEqual({ units: 'passing' });
@@ -82,7 +91,10 @@ test('items survive a change of their check, but not the loss of its pattern or 
   };
   await run({ a: 'critical' });
   await reload(units({ labels: { team: 'db' } }));
-  expect(state.check('units:a')).toMatchObject({ status: 'critical', definition: { Labels: { team: 'db' } } });
+  expect(state.check('units:a')).toMatchObject({
+    status: 'critical',
+    definition: { Labels: { team: 'db' } },
+  });
   await reload(units({ os_service: 'nginx' }));
   expect(Object.keys(rows())).toEqual(['units']);
   await reload(units());
@@ -122,14 +134,18 @@ test('running the check of an item runs the check with the pattern', async () =>
 test('the number of item checks and the length of their ids are limited', async () => {
   const { run, rows } = hostWith();
   const names = Array.from({ length: 150 }, (_, number) => `${'x'.repeat(2_000)}${number}`);
-  for (const order of [names, names.toReversed()]) await run(Object.fromEntries(order.map((name) => [name, 'critical'])));
+  for (const order of [names, names.toReversed()])
+    await run(Object.fromEntries(order.map((name) => [name, 'critical'])));
   const ids = Object.keys(rows());
   expect(ids).toHaveLength(101);
   expect(Math.max(...ids.map(({ length }) => length))).toBeLessThanOrEqual(checkIdLengthMax);
 });
 
 test('a pattern affects service discovery only on request, and `exclude` needs a pattern', () => {
-  expect([units().affectsDiscovery, units({ affects_discovery: true }).affectsDiscovery]).toEqual([false, true]);
+  expect([units().affectsDiscovery, units({ affects_discovery: true }).affectsDiscovery]).toEqual([
+    false,
+    true,
+  ]);
   expect(() => units({ os_service: 'nginx', exclude: ['a'] })).toThrow('needs a pattern');
   expect(() => units({ id: '_service_maintenance' })).toThrow('reserved');
 });

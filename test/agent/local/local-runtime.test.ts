@@ -99,29 +99,32 @@ test('a check that recovered while the agent was down is passing after its next 
   ]);
 });
 
-test.each(['crash', 'clean stop'])('a failing item of a pattern stays critical over a %s, until it passes', async (how) => {
-  const host = new Host();
-  const files = [define({ id: 'units', os_service: '*', interval: '10s' })];
-  host.kinds.items = [{ name: 'a.service', status: 'critical', output: 'failed' }];
-  await host.start(files);
-  await host.clock.settleFor(3_000);
-  await host.acknowledge();
-  if (how === 'crash') host.disk.crash('all');
-  else await Promise.all([host.runtime.stop(), host.clock.settleFor(1_000)]);
+test.each(['crash', 'clean stop'])(
+  'a failing item of a pattern stays critical over a %s, until it passes',
+  async (how) => {
+    const host = new Host();
+    const files = [define({ id: 'units', os_service: '*', interval: '10s' })];
+    host.kinds.items = [{ name: 'a.service', status: 'critical', output: 'failed' }];
+    await host.start(files);
+    await host.clock.settleFor(3_000);
+    await host.acknowledge();
+    if (how === 'crash') host.disk.crash('all');
+    else await Promise.all([host.runtime.stop(), host.clock.settleFor(1_000)]);
 
-  host.kinds.items = [{ name: 'a.service', status: 'passing', output: 'running', isInconclusive: true }];
-  await host.start(files);
-  await host.clock.settleFor(20_000);
-  expect(host.row('units:a.service')).toMatchObject({ status: 'critical', output: 'failed' });
-  expect(host.runtime.journal.length).toBe(0);
+    host.kinds.items = [{ name: 'a.service', status: 'passing', output: 'running', isInconclusive: true }];
+    await host.start(files);
+    await host.clock.settleFor(20_000);
+    expect(host.row('units:a.service')).toMatchObject({ status: 'critical', output: 'failed' });
+    expect(host.runtime.journal.length).toBe(0);
 
-  host.kinds.items = [{ name: 'a.service', status: 'passing', output: 'running' }];
-  await host.clock.settleFor(10_000);
-  expect(host.runtime.journal.pending(10)).toMatchObject([
-    { kind: 'check.status', check: 'units:a.service', status: 'passing' },
-    { kind: 'check.remove', check: 'units:a.service' },
-  ]);
-});
+    host.kinds.items = [{ name: 'a.service', status: 'passing', output: 'running' }];
+    await host.clock.settleFor(10_000);
+    expect(host.runtime.journal.pending(10)).toMatchObject([
+      { kind: 'check.status', check: 'units:a.service', status: 'passing' },
+      { kind: 'check.remove', check: 'units:a.service' },
+    ]);
+  },
+);
 
 test('the items of a pattern that was deleted while the agent was down are removed', async () => {
   const host = new Host();

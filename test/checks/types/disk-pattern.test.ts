@@ -10,8 +10,12 @@ import { context } from '../real-host.ts';
 function tableOf(mounts: string[], fstab: string[] = []): MountTable {
   const flags = { root: '/', source: 'source', isReadOnly: false, isReadOnlyAfterError: false };
   return {
-    mounts: mounts.map((line) => line.split(' ')).map(([path = '', type = '', device = path]) => ({ path, type, device, ...flags })),
-    fstab: fstab.map((line) => line.split(' ')).map(([path = '', type = '', ...options]) => ({ path, type, options, source: 'source' })),
+    mounts: mounts
+      .map((line) => line.split(' '))
+      .map(([path = '', type = '', device = path]) => ({ path, type, device, ...flags })),
+    fstab: fstab
+      .map((line) => line.split(' '))
+      .map(([path = '', type = '', ...options]) => ({ path, type, options, source: 'source' })),
   };
 }
 
@@ -31,7 +35,10 @@ async function run(tables: MountTable[], keys: object = {}, faults: Record<strin
   const running = diskOrPatternCheck(facts, clock).run(spec, context({ timeoutMs: 1_000 }));
   await clock.settleFor(5_000);
   const result = await running;
-  return { ...result, statuses: Object.fromEntries(result.items?.map(({ name, status }) => [name, status]) ?? []) };
+  return {
+    ...result,
+    statuses: Object.fromEntries(result.items?.map(({ name, status }) => [name, status]) ?? []),
+  };
 }
 
 test('a pattern finds each real file system once', async () => {
@@ -62,7 +69,10 @@ test('a pattern finds each real file system once', async () => {
 
 test('a mount that hangs makes only its own item critical', async () => {
   const result = await run([tableOf(['/ ext4', '/a nfs', '/b nfs'])], {}, { '/a': 'hang' });
-  expect(result).toMatchObject({ status: 'passing', statuses: { '/': 'passing', '/a': 'critical', '/b': 'passing' } });
+  expect(result).toMatchObject({
+    status: 'passing',
+    statuses: { '/': 'passing', '/a': 'critical', '/b': 'passing' },
+  });
 });
 
 test('a mount may disappear, also during a run, unless /etc/fstab expects it', async () => {
@@ -86,5 +96,8 @@ test('without a list of mounts, the check fails and returns no items', async () 
 
 test('more than 100 failing items make the check itself critical', async () => {
   const table = tableOf(Array.from({ length: 101 }, (_, number) => `/${number} zfs`));
-  expect(await run([table], { warning: '40%' })).toMatchObject({ status: 'critical', output: expect.stringContaining('101 file systems') });
+  expect(await run([table], { warning: '40%' })).toMatchObject({
+    status: 'critical',
+    output: expect.stringContaining('101 file systems'),
+  });
 });

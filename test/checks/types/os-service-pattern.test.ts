@@ -11,7 +11,13 @@ type Properties = Record<string, string | number>;
 
 function unit(state: string, more: Properties = {}): Properties {
   const [ActiveState = '', SubState = ActiveState] = state.split('/');
-  const service = { Type: 'simple', NotifyAccess: 'none', RuntimeMaxUSec: 'infinity', Result: 'success', NRestarts: 0 };
+  const service = {
+    Type: 'simple',
+    NotifyAccess: 'none',
+    RuntimeMaxUSec: 'infinity',
+    Result: 'success',
+    NRestarts: 0,
+  };
   return { Id: 'a.service', LoadState: 'loaded', ActiveState, SubState, ...service, ...more };
 }
 
@@ -29,10 +35,16 @@ function check(keys: object = {}) {
   const host = { units: [] as Properties[], error: '', timedOut: false, hasSystemd: true, nowMs: 0 };
   const print = (args: readonly string[]) =>
     args[1] === 'list-units'
-      ? host.units.map((each) => `${each.Id}  ${each.LoadState} ${each.ActiveState}  ${each.SubState} Some text\n`).join('')
+      ? host.units
+          .map((each) => `${each.Id}  ${each.LoadState} ${each.ActiveState}  ${each.SubState} Some text\n`)
+          .join('')
       : host.units
           .filter(({ Id }) => args.includes(String(Id)))
-          .map((each) => Object.entries(each).map(([key, value]) => `${key}=${value}\n`).join(''))
+          .map((each) =>
+            Object.entries(each)
+              .map(([key, value]) => `${key}=${value}\n`)
+              .join(''),
+          )
           .join('\n');
   const sandbox = {
     async run({ args }: { args: readonly string[] }) {
@@ -63,12 +75,17 @@ async function statuses(states: Properties[], stepS = 30): Promise<string[]> {
 const crashed = { Result: 'exit-code', ...times(10, 20, 20.001) };
 const stopped = { Result: 'exit-code', ...times(10, 20, 19.999) };
 const running = (NRestarts: number) => unit('active/running', { NRestarts });
-const waiting = (NRestarts: number, more = crashed) => unit('activating/auto-restart', { NRestarts, ...more });
+const waiting = (NRestarts: number, more = crashed) =>
+  unit('activating/auto-restart', { NRestarts, ...more });
 
 test.each([
   ['has crashed', unit('failed', { ...crashed, ExecMainStatus: 143 }), 'critical'],
   ['failed to start', unit('failed', { Result: 'timeout', ...times(10, 20, 5) }), 'critical'],
-  ['is a failed mount', { Id: 'data.mount', LoadState: 'loaded', ActiveState: 'failed', SubState: 'failed' }, 'critical'],
+  [
+    'is a failed mount',
+    { Id: 'data.mount', LoadState: 'loaded', ActiveState: 'failed', SubState: 'failed' },
+    'critical',
+  ],
   ['was stopped', unit('inactive/dead', crashed), 'passing'],
   ['was deleted after its crash', unit('failed', { ...crashed, LoadState: 'not-found' }), 'passing'],
   ['exited with an error when it was stopped', unit('failed', stopped), 'passing'],
@@ -90,19 +107,35 @@ test('one crash is no problem, but three restarts in five minutes are, until the
 });
 
 test('a unit that does not come back within a minute after a crash is critical', async () => {
-  expect(await statuses([waiting(0), waiting(0), waiting(0), running(1)])).toEqual(['unknown', 'unknown', 'critical', 'passing']);
+  expect(await statuses([waiting(0), waiting(0), waiting(0), running(1)])).toEqual([
+    'unknown',
+    'unknown',
+    'critical',
+    'passing',
+  ]);
   const starting = (NRestarts: number) => unit('activating/start', { NRestarts });
-  expect(await statuses([starting(0), starting(0), starting(1), starting(1)], 80)).toEqual(['unknown', 'unknown', 'unknown', 'critical']);
+  expect(await statuses([starting(0), starting(0), starting(1), starting(1)], 80)).toEqual([
+    'unknown',
+    'unknown',
+    'unknown',
+    'critical',
+  ]);
 });
 
 test('after a restart of the agent, a unit with restarts passes only after five quiet minutes or a reset', async () => {
-  expect(await statuses([running(7), running(7), running(7)], 150)).toEqual(['unknown', 'unknown', 'passing']);
+  expect(await statuses([running(7), running(7), running(7)], 150)).toEqual([
+    'unknown',
+    'unknown',
+    'passing',
+  ]);
   expect(await statuses([running(7), running(0)])).toEqual(['unknown', 'passing']);
 });
 
 test('patterns and exclusions match a service with or without its suffix', async () => {
   const { host, run } = check({ os_service: 'php*-fpm', exclude: ['php7-fpm', '*5*.service'] });
-  host.units = ['php5-fpm', 'php7-fpm', 'php8-fpm', 'nginx'].map((name) => unit('failed', { Id: `${name}.service` }));
+  host.units = ['php5-fpm', 'php7-fpm', 'php8-fpm', 'nginx'].map((name) =>
+    unit('failed', { Id: `${name}.service` }),
+  );
   expect((await run()).items!.map(({ name }) => name)).toEqual(['php8-fpm.service']);
 });
 
@@ -118,6 +151,9 @@ test.each([
 
 test('a host without systemd has no problem', async () => {
   const { host, run } = check();
-  Object.assign(host, { error: 'System has not been booted with systemd as init system (PID 1).', hasSystemd: false });
+  Object.assign(host, {
+    error: 'System has not been booted with systemd as init system (PID 1).',
+    hasSystemd: false,
+  });
   expect(await run()).toMatchObject({ status: 'passing', items: [] });
 });

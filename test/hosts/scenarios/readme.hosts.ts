@@ -162,9 +162,7 @@ step('they hear that a host has lost power', async () => {
 step('after both have recovered, each failure was told exactly once, and nothing else', async () => {
   await branch.boot();
   await expect.poll(() => webhook.heard).toContain('resolved branch-1');
-  await web.run(
-    'systemd-run --collect --unit=shop --working-directory=/srv python3 -m http.server 8080',
-  );
+  await web.run('systemd-run --collect --unit=shop --working-directory=/srv python3 -m http.server 8080');
   await expect.poll(() => webhook.heard).toContain('resolved web-1 service:shop');
   await waitUntilHealthy(servers, clients);
 
