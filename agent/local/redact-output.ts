@@ -7,6 +7,7 @@ import type { CheckType, CheckTypes } from '../../checks/types/check-type.ts';
 import type { CheckSpec } from '../../proto/schema/definitions.ts';
 import { type Redact, redactor } from '../../proto/text/redact.ts';
 import { credentialsIn, credentialsInArgs } from '../../proto/text/secrets.ts';
+import { withKeys } from '../../proto/with-keys.ts';
 
 /**
  * Wraps the check types so that secrets are removed from their output. `secrets` is called on every run, because a
@@ -16,7 +17,7 @@ import { credentialsIn, credentialsInArgs } from '../../proto/text/secrets.ts';
 export function redactCheckOutput(checkTypes: CheckTypes, secrets: () => readonly string[]): CheckTypes {
   let redactors = new Redactors(secrets());
   const redacted = (checkType: CheckType<CheckSpec>): CheckType<CheckSpec> => ({
-    run: async (spec, { checkId, timeoutMs, outputBytesMax, signal }) => {
+    run: async (spec, context) => {
       const atStart = secrets();
       if (redactors.secrets !== atStart) redactors = new Redactors(atStart);
       const known = redactors.of(spec);
@@ -25,7 +26,7 @@ export function redactCheckOutput(checkTypes: CheckTypes, secrets: () => readonl
         // After a reload during the run, the output may have old and new secrets.
         return redactor([...atStart, ...secrets(), ...credentialsOf(spec)])(text, cuts);
       };
-      const result = await checkType.run(spec, { checkId, timeoutMs, outputBytesMax, signal, redact });
+      const result = await checkType.run(spec, withKeys(context, { redact }));
       const output = redact(result.output, cutLine);
       if (result.items !== undefined) {
         const items = result.items.map((item) => ({ ...item, output: redact(item.output, cutLine) }));

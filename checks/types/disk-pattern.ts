@@ -43,7 +43,9 @@ export function diskOrPatternCheck(
   return {
     async run(spec, context) {
       if (spec.pattern === undefined) return single.run(spec, context);
-      const result = await checkFileSystems(facts, spec.pattern, (path) => single.run({ ...spec, path }, context));
+      const result = await checkFileSystems(facts, spec.pattern, (path) =>
+        single.run({ ...spec, path }, context),
+      );
       // Forget mounts that have disappeared. A disk that is later mounted read-only on purpose has not become read-only.
       for (const path of context.memory?.keys() ?? []) {
         if (result.items?.every(({ name }) => name !== path)) context.memory?.delete(path);

@@ -86,6 +86,34 @@ describeWithFuse('an agent with file systems that hang', () => {
     expect(await client.process.ended).toBe(0);
   });
 
+  test('a pattern follows the mounts, and a mount that hangs is a problem of its own', async () => {
+    const [server] = await fleet.startServers(1);
+    const idOf = (name: string) => `disks:${fleet.folder}/found-${name}`;
+    const first = await mount('found-a');
+    await mount('found-b');
+    const keys = {
+      disk: `${fleet.folder}/found-*`,
+      warning: 100,
+      critical: 100,
+      interval: '1s',
+      timeout: '3s',
+    };
+    await startClient(server!, [{ id: 'disks', ...keys }]);
+    await untilCatalog(server!, { disks: 'passing' });
+
+    first.hang();
+    const later = await mount('found-c');
+    later.hang();
+    await untilCatalog(server!, { [idOf('a')]: 'critical', [idOf('c')]: 'critical', disks: 'passing' });
+
+    first.resume();
+    later.detach();
+    await fleet.until('no mount has a check any more', async () => {
+      const rows = await server!.get<Row[]>('/v1/health/node/client');
+      return rows?.every(({ CheckID }) => !CheckID.startsWith('disks:'));
+    });
+  });
+
   test('with a data directory that hangs, changes reach the servers, and the agent stops', async () => {
     const [server] = await fleet.startServers(1);
     const data = await mount('client');
