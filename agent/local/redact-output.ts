@@ -2,6 +2,7 @@
  * Hides secrets in the output of checks: the secrets of the agent's configuration, and the credentials in the check's
  * own definition.
  */
+import { withKeys } from '../../proto/with-keys.ts';
 import { cutLine } from '../../checks/output-buffer.ts';
 import type { CheckType, CheckTypes } from '../../checks/types/check-type.ts';
 import type { CheckSpec } from '../../proto/schema/definitions.ts';

@@ -4,6 +4,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import { hostFacts } from '../../../checks/host/host-facts.ts';
 import { hostProcesses } from '../../../checks/host/process/processes.ts';
 import { hostSpawner } from '../../../checks/host/process/spawner.ts';
+import { LightAbortController } from '../../../proto/light-abort.ts';
 import { describeWithFuse, type FuseMount, mountFuse } from '../../fuse.ts';
 import { context, pidsWith, realSandbox, script, until } from '../real-host.ts';
 
@@ -11,8 +12,8 @@ describeWithFuse('paths on another file system', () => {
   const facts = hostFacts(hostProcesses());
   let folder = '';
   let mounts: FuseMount[] = [];
-  const mount = async (name: string) => {
-    mounts.push(await mountFuse(`${folder}/source`, `${folder}/${name}`));
+  const mount = async (name: string, cacheSeconds = 0) => {
+    mounts.push(await mountFuse(`${folder}/source`, `${folder}/${name}`, cacheSeconds));
     return mounts.at(-1)!;
   };
 
@@ -73,7 +74,7 @@ describeWithFuse('paths on another file system', () => {
     const old = await mount('nas');
     old.hang();
     const path = `${folder}/nas/a b/run`;
-    const abort = new AbortController();
+    const abort = new LightAbortController();
     const calls = Promise.allSettled(Array.from({ length: 30 }, () => facts.file(path, abort.signal)));
     await until(() => pidsWith(path).length >= 8);
     old.detach();
@@ -83,6 +84,18 @@ describeWithFuse('paths on another file system', () => {
     abort.abort();
     expect((await calls).filter(({ status }) => status === 'rejected')).toHaveLength(30);
     await until(() => pidsWith(path).length === 0);
+  });
+
+  test('a script that timed out on a path in its arguments is not started again while that path hangs', async () => {
+    const nas = await mount('nas', 600);
+    const [{ checkType }, memory] = [realSandbox(), new Map()];
+    const run = (timeoutMs: number) => checkType.run(script(['ls', `${folder}/nas`]), context({ timeoutMs, memory }));
+    expect(await run(60_000)).toMatchObject({ status: 'passing' });
+    nas.hang();
+    expect((await run(1_000)).output).toContain(`running check: the file system at ${folder}/nas (`);
+    expect((await run(1_000)).output).toContain(`cannot run ls: the file system at ${folder}/nas (`);
+    nas.resume();
+    expect(await run(60_000)).toMatchObject({ status: 'passing' });
   });
 
   test('starting a program does not block the agent when its file, interpreter or folder hangs', async () => {
