@@ -47,6 +47,8 @@ export interface ScheduledCheckHost {
   readonly limiter: ConcurrencyLimiter;
   readonly timers: SharedTimers;
   outputLimits(): OutputLimits;
+  /** Returns the checks of the failing items that the check with this id has found with its pattern. */
+  itemsOf(id: string): readonly ScheduledCheck[];
   onChange(change: StatusChange): void;
   onRun(report: RunReport): void;
 }
@@ -93,7 +95,11 @@ export class ScheduledCheck {
           timers: host.timers,
           memory: this.#memory,
           outputBytesMax: () => this.#outputBytesMax(),
-          onResult: (report) => this.#onResult(report),
+          onResult: (report) => {
+            this.recordRun(report);
+            const items = report.result.items === undefined ? [] : host.itemsOf(definition.id);
+            return [this, ...items].map((check) => check.#state);
+          },
           onScheduled: () => this.#scheduleExpiry(),
           onWaiting: (dueMs) => this.#startExpiryTimer(this.#expiresAtMs() - dueMs),
         });
@@ -147,7 +153,8 @@ export class ScheduledCheck {
     return this.#memory.size === 0 ? saved : withKeys(saved, { memory: [...this.#memory] });
   }
 
-  #onResult(report: RunReport): CheckState {
+  /** Applies the result of a run to the status, according to the thresholds of the definition. */
+  recordRun(report: RunReport): void {
     const { status, output, isInconclusive } = report.result;
     this.#lastRun = report;
     // An inconclusive result, such as the first reading of a rate, must not make a failing check pass. A pending check
@@ -161,7 +168,6 @@ export class ScheduledCheck {
       );
     }
     this.#host.onRun(report);
-    return this.#state;
   }
 
   #apply(thresholds: StatusThresholds, status: ResultStatus, output: string, cause: ChangeCause): void {

@@ -64,6 +64,8 @@ export const catalogDefinition = z.strictObject({
   FleetCheck: flag,
   /** True if the host's administrator has defined this check, and a fleet check with its id therefore does not run. */
   OverridesFleetCheck: flag,
+  /** On the check of a failing mount, unit or container: the id of the check whose pattern found that item. */
+  ItemOf: text,
   Labels: mapOf(z.string().max(4_096), labelsMax),
   DependsOn: z
     .array(z.strictObject({ Node: text, Service: text, Check: text }))
