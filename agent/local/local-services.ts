@@ -194,7 +194,7 @@ export class LocalServices {
     const { id } = definition;
     return {
       ...withLabels(definition),
-      ...(registrations.sourceOf(id) === 'fleet' && { FleetCheck: true }),
+      ...(registrations.sourceOf(definition.itemOf ?? id) === 'fleet' && { FleetCheck: true }),
       ...(registrations.isOfAdministrator(id) && this.hasFleetCheck(id) && { OverridesFleetCheck: true }),
     };
   }
@@ -438,9 +438,7 @@ export class LocalServices {
   }
 
   #putRow(definition: CheckDefinition): void {
-    const { state, registrations } = this.#ports;
-    const isFleetCheck = registrations.sourceOf(definition.itemOf ?? definition.id) === 'fleet';
-    state.putCheck({
+    this.#ports.state.putCheck({
       id: definition.id,
       name: definition.name,
       notes: definition.notes,
