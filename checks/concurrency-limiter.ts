@@ -50,7 +50,7 @@ export class ConcurrencyLimiter {
   tryAcquire(runClass: RunClass): (() => void) | null {
     // This cannot overtake a waiting run, because waiting runs start as soon as a slot is free for them.
     const isFree = this.running < this.#limits.runsMax && this.#hasRoom(runClass);
-    return isFree ? this.#take(runClass) : null;
+    return isFree ? this.take(runClass) : null;
   }
 
   /**
@@ -59,7 +59,7 @@ export class ConcurrencyLimiter {
    */
   acquire(runClass: RunClass, signal: LightAbortSignal): Promise<() => void> {
     return new Promise((resolve) => {
-      const waiter = { order: this.#requests++, start: () => resolve(this.#take(runClass)) };
+      const waiter = { order: this.#requests++, start: () => resolve(this.take(runClass)) };
       this.#waiting[runClass].add(waiter);
       signal.addEventListener('abort', () => {
         if (this.#waiting[runClass].delete(waiter)) resolve(() => {});
@@ -68,7 +68,11 @@ export class ConcurrencyLimiter {
     });
   }
 
-  #take(runClass: RunClass): () => void {
+  /**
+   * Takes a slot even if that exceeds the limits, for a run that is already in progress. Returns a function that releases
+   * the slot, which the caller must call exactly once.
+   */
+  take(runClass: RunClass): () => void {
     this.#running[runClass]++;
     return () => {
       this.#running[runClass]--;

@@ -118,6 +118,9 @@ export class RunLoop {
     const freeSlot = () => {
       release?.();
       release = null;
+      return () => {
+        if (this.#run === run) release ??= limiter.take(runClass);
+      };
     };
     run.hasStarted = true;
     const startedAtMs = clock.nowMs();

@@ -23,7 +23,7 @@ export async function examineDisk({ dataDir, server }: AgentConfig): Promise<rea
     return [critical(text, 'Check the disk or the file server (dmesg).')];
   }
   const folder = await existingFolder(dataDir);
-  const flushMs = await diskOperations.run(() => medianFlushMs(folder)).catch(codeOf);
+  const flushMs = await medianFlushMs(folder).catch(codeOf);
   if (typeof flushMs === 'string')
     return [critical(`A test write in ${folder} failed (${flushMs}).`, 'Check free space and permissions.')];
   const space = await new RealDisk().space(folder);
@@ -48,21 +48,24 @@ export async function examineDisk({ dataDir, server }: AgentConfig): Promise<rea
   );
 }
 
+/** Each step is a disk operation of its own, because five slow flushes together would count as a disk that hangs. */
 async function medianFlushMs(folder: string): Promise<number> {
   const path = join(folder, `.doctor-${randomUUID()}`);
-  const file = await open(path, 'wx', 0o600);
+  const file = await diskOperations.run(() => open(path, 'wx', 0o600));
   try {
     const times: number[] = [];
     while (times.length < flushes) {
-      await file.write(Buffer.alloc(4_096, 1));
-      const startMs = performance.now();
-      await file.datasync();
-      times.push(performance.now() - startMs);
+      await diskOperations.run(() => file.write(Buffer.alloc(4_096, 1)));
+      await diskOperations.run(async () => {
+        const startMs = performance.now();
+        await file.datasync();
+        times.push(performance.now() - startMs);
+      });
     }
     return times.sort((a, b) => a - b)[Math.floor(flushes / 2)]!;
   } finally {
-    await file.close();
-    await rm(path);
+    await diskOperations.run(() => file.close());
+    await diskOperations.run(() => rm(path));
   }
 }
 

@@ -117,6 +117,10 @@ function toHostMount(mount: Mount, isMountReadOnly = mount.options.includes('ro'
   // After a disk error, the kernel makes a file system read-only, but its mounts keep the option `rw`. Newer kernels also
   // keep `rw` on the file system itself, and add `emergency_ro` (findings/linux-ext4-emergency-ro.sh).
   const refusesWrites = fileSystemOptions.some((option) => option === 'ro' || option === 'emergency_ro');
+  // An overlay without an upper folder is read-only from the start, even if its mount has the option `rw`.
+  const isNeverWritable =
+    readOnlyTypes.test(type) ||
+    (type === 'overlay' && !fileSystemOptions.some((option) => option.startsWith('upperdir=')));
   return {
     path,
     type,
@@ -124,7 +128,7 @@ function toHostMount(mount: Mount, isMountReadOnly = mount.options.includes('ro'
     device,
     root,
     isReadOnly: refusesWrites || isMountReadOnly,
-    isReadOnlyAfterError: refusesWrites && options.includes('rw') && !readOnlyTypes.test(type),
+    isReadOnlyAfterError: refusesWrites && options.includes('rw') && !isNeverWritable,
   };
 }
 
@@ -157,17 +161,16 @@ export function mountProblem(
     contains(path, real) && path.length > mount.path.length;
   if (entry && isMissing(entry))
     return `nothing is mounted at ${entry.path}, but /etc/fstab has an entry for it`;
-  if (seen && isMissing(seen))
+  // An automounter unmounts idle file systems, and mounts them again at the next access.
+  if (seen && isMissing(seen) && mount.type !== 'autofs')
     return `nothing is mounted at ${seen.path}, where ${seen.source} was mounted before`;
-  if (mount.isReadOnlyAfterError)
-    return 'the file system has become read-only, probably after a disk error (see dmesg)';
-  if (mount.isReadOnly && !readOnlyTypes.test(mount.type)) {
-    if (entry?.path === mount.path) {
-      if (!entry.options.includes('ro'))
-        return 'the file system is mounted read-only, but /etc/fstab says read-write';
-    } else if (seen?.isWritable && seen.path === mount.path && seen.source === mount.source) {
+  const mode = entry?.path === mount.path ? modeOf(entry) : null;
+  if (mount.isReadOnly && mode !== 'ro' && !readOnlyTypes.test(mount.type)) {
+    if (mount.isReadOnlyAfterError)
+      return 'the file system has become read-only, probably after a disk error (see dmesg)';
+    if (mode === 'rw') return 'the file system is mounted read-only, but /etc/fstab says read-write';
+    if (seen?.isWritable && seen.path === mount.path && seen.source === mount.source)
       return 'the file system has become read-only';
-    }
   }
   memory.set(named, {
     path: mount.path,
@@ -176,6 +179,16 @@ export function mountProblem(
   } satisfies SeenMount);
   if (memory.size > seenMountsMax) memory.delete(memory.keys().next().value!);
   return null;
+}
+
+/**
+ * Whether a line of /etc/fstab asks for a read-only or a writable mount. Returns null for a bind mount without `ro` or
+ * `rw`, because such a mount is read-only whenever its source is.
+ */
+function modeOf({ options }: FstabEntry): 'ro' | 'rw' | null {
+  if (options.includes('ro')) return 'ro';
+  const isBind = options.includes('bind') || options.includes('rbind');
+  return isBind && !options.includes('rw') ? null : 'rw';
 }
 
 export function parseFstab(text: string): FstabEntry[] {

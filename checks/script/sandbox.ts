@@ -1,6 +1,7 @@
 /** Runs programs of checks with a clean environment, as the configured user, and kills everything that they leave behind. */
 import { FileSystemHangError, type HostFacts } from '../../proto/check-host.ts';
 import type { Spawner, SpawnRequest, SpawnResult } from '../../proto/host.ts';
+import type { LightAbortSignal } from '../../proto/light-abort.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
 import type { RunContext } from '../types/check-type.ts';
 import { accessFiles } from '../types/timeout.ts';
@@ -18,6 +19,11 @@ import {
 const killAfterMs = 2_000;
 /** How long to wait for the files that explain why a script has failed. */
 const adviceTimeoutMs = 2_000;
+/**
+ * How long a script waits for its files before another script may start in its place. A busy host needs a while even for
+ * healthy files, and must not respond by starting more scripts than the limit allows.
+ */
+const freeSlotAfterMs = 3_000;
 /**
  * A key in the memory of a check. It says that the script has timed out while a path in its arguments hung. The script is
  * then not started again until these paths respond, because each run could leave a process that cannot be killed.
@@ -172,14 +178,14 @@ export class Sandbox {
     use: (facts: Pick<HostFacts, 'disk' | 'file' | 'sha256' | 'firstLine'>) => Promise<Result>,
   ): Promise<Result> {
     const { clock, facts } = this.#options;
-    return accessFiles(clock, context, (signal) =>
+    const access = (signal: LightAbortSignal) =>
       use({
         disk: (path) => facts.disk(path, signal),
         file: (path) => facts.file(path, signal),
         sha256: (path) => facts.sha256(path, signal),
         firstLine: (path) => facts.firstLine(path, signal),
-      }),
-    );
+      });
+    return accessFiles(clock, context, access, freeSlotAfterMs);
   }
 
   async #spawn(request: SpawnRequest): Promise<SpawnResult> {

@@ -7,8 +7,10 @@ import { interpreterOf, interpreters, nullIfUnusable } from './verify-program.ts
 type AdviceFacts = Pick<HostFacts, 'file' | 'firstLine'>;
 
 const shells = /^(?:sh|bash|dash|ash|zsh|ksh)$/;
+/** Exit code with which a shell reports that a command, or the interpreter of a script, does not exist. */
+const notFound = 127;
 /** Exit codes with which a shell or `env` reports that it could not run a command. */
-const notRun = [126, 127];
+const notRun = [126, notFound];
 /** Exit code with which a shell reports a syntax error. Nagios plugins use the same code for "critical". */
 const shellError = 2;
 const sudoRefusal =
@@ -33,7 +35,9 @@ export async function scriptAdvice(
   }
   const isNotRun = startError !== undefined || notRun.includes(exitCode!);
   if (!isNotRun && !(shells.test(name) && exitCode === shellError)) return '';
-  return adviceForFile(posix.resolve(cwd, script ?? argv[0]!), startError, facts);
+  // Some programs are started by a shell (see `commandOf` in spawner.ts), which reports ENOENT as an exit code.
+  const error = script === undefined && exitCode === notFound ? 'ENOENT' : startError;
+  return adviceForFile(posix.resolve(cwd, script ?? argv[0]!), error, facts);
 }
 
 async function adviceForFile(

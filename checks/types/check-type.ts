@@ -44,9 +44,10 @@ export interface RunContext {
   readonly memory?: CheckMemory | undefined;
   /**
    * Lets another check start in place of this run, which then no longer counts against the limits for concurrent checks.
-   * It is for runs that wait for a file system that hangs, so that they do not delay healthy checks.
+   * It is for runs that wait for a file system that hangs, so that they do not delay healthy checks. Returns a function
+   * that makes the run count again.
    */
-  readonly freeSlot?: (() => void) | undefined;
+  readonly freeSlot?: (() => () => void) | undefined;
 }
 
 /**

@@ -4,9 +4,6 @@ import { LightAbortController, type LightAbortSignal } from '../../proto/light-a
 import { afterRunning } from '../../proto/running-time.ts';
 import type { RunContext } from './check-type.ts';
 
-/** After waiting this long for a file system, a run no longer counts against the limits for concurrent checks. */
-const freeSlotAfterMs = 250;
-
 /** Resolves with null when `promise` has not settled after `timeoutMs`. The operation itself continues. */
 export function orNullAfter<Result>(
   clock: Pick<Clock, 'nowMs' | 'after'>,
@@ -21,16 +18,24 @@ export function orNullAfter<Result>(
 
 /**
  * Runs `access`, which must pass its signal to the methods of `HostFacts`. Rejects with a `FileSystemHangError` when the
- * timeout of `context` has expired or the check is stopped.
+ * timeout of `context` has expired or the check is stopped. From `freeSlotAfterMs` until `access` ends, the run does not
+ * count against the limits for concurrent checks.
  */
 export async function accessFiles<Result>(
   clock: Pick<Clock, 'nowMs' | 'after'>,
   { timeoutMs, signal, freeSlot }: Pick<RunContext, 'timeoutMs' | 'signal' | 'freeSlot'>,
   access: (signal: LightAbortSignal) => Promise<Result>,
+  freeSlotAfterMs = 250,
 ): Promise<Result> {
   const abort = new LightAbortController();
   const giveUp = () => abort.abort();
-  const timers = [afterRunning(clock, timeoutMs, giveUp), clock.after(freeSlotAfterMs, () => freeSlot?.())];
+  let takeSlotAgain: (() => void) | undefined;
+  const timers = [
+    afterRunning(clock, timeoutMs, giveUp),
+    clock.after(freeSlotAfterMs, () => {
+      takeSlotAgain = freeSlot?.();
+    }),
+  ];
   signal.addEventListener('abort', giveUp, { once: true });
   try {
     return await new Promise<Result>((resolve, reject) => {
@@ -46,5 +51,6 @@ export async function accessFiles<Result>(
   } finally {
     for (const timer of timers) timer.cancel();
     signal.removeEventListener('abort', giveUp);
+    takeSlotAgain?.();
   }
 }

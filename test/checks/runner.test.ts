@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { type CheckTypes, passing, type RunContext } from '../../checks/types/check-type.ts';
+import { accessFiles } from '../../checks/types/timeout.ts';
 import { VirtualClock } from '../sim/machine/clock.ts';
 import { VirtualProcess } from '../sim/machine/process.ts';
 import { define, every10s, FakeCheckTypes, host } from './fakes.ts';
@@ -53,6 +54,29 @@ test('the memory of a check survives a restart and a new definition, but not its
   after.remove('web');
   after.put(every10s());
   expect(await after.runNow('web')).toMatchObject({ output: 'run 1' });
+});
+
+test('a run that has waited for its files counts against the limit again', async () => {
+  const sleep = (ms: number) => new Promise<void>((resolve) => clock.after(ms, resolve));
+  let started = 0;
+  const run = async (_spec: unknown, context: RunContext) => {
+    started++;
+    await accessFiles(clock, context, () => sleep(300));
+    await sleep(2_000);
+    return passing('');
+  };
+  const checkTypes: CheckTypes = { classOf: () => 'host', load: async () => ({ run }) };
+  const clock = new VirtualClock();
+  const { runner } = host({ checkTypes, clock });
+  for (let at = 0; at < 64; at++) {
+    runner.put(every10s({ id: `c${at}`, interval: '1h' }));
+    void runner.runNow(`c${at}`);
+  }
+  // The limit is 16. While the first 16 runs wait for their files, 16 more start.
+  await clock.settleFor(2_000);
+  expect(started).toBe(32);
+  await clock.settleFor(10_000);
+  expect(started).toBeGreaterThanOrEqual(64);
 });
 
 test('an inconclusive result makes a new check passing, but ends no failure', async () => {

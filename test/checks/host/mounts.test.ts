@@ -124,6 +124,26 @@ test.each(['ro tmpfs ro', 'ro tmpfs rw'])(
   },
 );
 
+test('a mount that is read-only on purpose has no problem', () => {
+  expect(runsOf('/data', '/dev/sdb /data ext4 ro')('rw ext4 ro')).toBeNull();
+  expect(runsOf('/data')('rw overlay ro,lowerdir=/a:/b')).toBeNull();
+  expect(runsOf('/data')('rw overlay ro,lowerdir=/a,upperdir=/b')).toMatch(/has become read-only/);
+});
+
+test('a bind mount in /etc/fstab may be read-only like its source, but may not become so', () => {
+  const states = ['ro ext4 ro', 'rw ext4 rw', 'ro ext4 ro'];
+  const problem = 'the file system has become read-only';
+  expect(states.map(runsOf('/data', '/image /data none bind'))).toEqual([null, null, problem]);
+  expect(runsOf('/data', '/image /data none bind,rw')('ro ext4 ro')).toMatch(/says read-write/);
+});
+
+test('an automounter may unmount a file system that a check has seen', () => {
+  const memory: CheckMemory = new Map();
+  const idle = { '/': 'rw ext4 rw', '/net': 'rw autofs rw' };
+  const states = [{ ...idle, '/net/nas': 'rw nfs4 rw' }, idle].map(mountinfo);
+  expect(states.map((text) => mountProblem('/net/nas', text, '', text, memory))).toEqual([null, null]);
+});
+
 test("the mounts are those of the host, without the sandbox's", () => {
   const host = mountinfo({ '/': 'rw ext4 rw', '/data': 'rw xfs rw' });
   const sandbox = parseMountinfo(

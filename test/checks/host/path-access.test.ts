@@ -59,6 +59,13 @@ describeWithFuse('paths on another file system', () => {
     expect(result).toMatchObject({ status: 'passing', output: `${cwd}\n$x y\n` });
   });
 
+  test('a script there whose interpreter is missing gets the same advice as elsewhere', async () => {
+    await mount('nas');
+    writeFileSync(`${folder}/source/old`, '#!/no/python\n', { mode: 0o750 });
+    const { output } = await realSandbox().checkType.run(script([`${folder}/nas/old`]), context());
+    expect(output).toContain('needs /no/python, which does not exist');
+  });
+
   test('the error names the mount that hangs, and not the one with the link to it', async () => {
     await mount('home');
     (await mount('nas')).hang();
