@@ -81,8 +81,9 @@ export class CronReports {
   }
 
   /**
-   * Resolves with 'recorded' if the leader has the report, and with 'kept' if this agent has stored it to send it later.
-   * Rejects with the leader's refusal, such as NOT_FOUND or RATE_LIMITED, or with BUSY if no more reports can be kept.
+   * Resolves with 'recorded' if the leader has the report or does not need it, and with 'kept' if this agent has stored it
+   * to send it later. Rejects with the leader's refusal, such as NOT_FOUND or RATE_LIMITED, or with BUSY if no more
+   * reports can be kept.
    */
   async submit(given: CronReport): Promise<'recorded' | 'kept'> {
     const { clock, stored } = this.#ports;
@@ -98,6 +99,8 @@ export class CronReports {
     // A report must not overtake the kept reports of its job.
     const mustQueue = this.#kept.some(({ secret }) => secret === report.secret);
     if (!mustQueue && (await this.#sendInTime(report))) return 'recorded';
+    // A report to `/log` has no effect, so it must not take the place that the end of the run needs.
+    if (report.signal === 'log') return 'recorded';
     this.#requireRoom(report.secret);
     // Reports that were sent at the same time may fail in another order.
     const isLater = ({ sender, sequence }: KeptReport) =>

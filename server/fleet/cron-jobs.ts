@@ -75,7 +75,8 @@ export function pingCommand(
   const job = parsed('cron_jobs', row);
   if (job.isPostOnly && !isPost)
     throw new ExpectedError('PERMISSION_DENIED', 'this cron job has post_only: send the report with POST');
-  if (signal === 'log' || isRepeated(run, report)) return null;
+  // The kept copy of a report that was already applied may correct the time of that report.
+  if (signal === 'log' || (isRepeated(run, report) && !report.wasKept)) return null;
   const atWallMs = Math.max(0, nowWallMs - ageMs);
   if (signal === 'start') return { ...report, atWallMs, status: 'started' };
   const isSuccess = signal === 'success' || signal === 0;

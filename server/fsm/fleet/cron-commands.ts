@@ -58,9 +58,15 @@ export type CronPing = {
     }
 );
 
+type ReportId = Pick<CronPing, 'sender' | 'sequence'>;
+
+function isSameReport(one: ReportId, other: ReportId): boolean {
+  return one.sender === other.sender && one.sequence === other.sequence;
+}
+
 /** Whether this report has already been applied. */
-export function isRepeated(run: CronRun, report: Pick<CronPing, 'sender' | 'sequence'>): boolean {
-  return run.recent.some(({ sender, sequence }) => sender === report.sender && sequence === report.sequence);
+export function isRepeated(run: CronRun, report: ReportId): boolean {
+  return run.recent.some((applied) => isSameReport(applied, report));
 }
 
 /**
@@ -82,7 +88,7 @@ export function applyCronPing(change: FleetChange, ping: CronPing): ApplyResult 
   const { state, catalog, wallMs } = change;
   const before = state.cronRuns.get(state.cronSecrets.get(ping.secret) ?? '');
   if (before === undefined) return reject('NOT_FOUND', 'no cron job has this URL');
-  if (isRepeated(before, ping)) return unchanged;
+  if (isRepeated(before, ping)) return correctTime(change, before, ping);
   const { name } = before;
   const { sender, sequence, runId, atWallMs } = ping;
   const isOvertaken = hasLaterEnd(before, ping, wallMs);
@@ -94,7 +100,8 @@ export function applyCronPing(change: FleetChange, ping: CronPing): ApplyResult 
   };
   if (ping.status === 'started') {
     const hasEnded = isOvertaken && run.recent.some((report) => report.endedRunId === runId);
-    const started = hasEnded ? run.started : withStart(run.started, { runId, atWallMs, isLate: false });
+    const start = { sender, sequence, runId, atWallMs, isLate: false };
+    const started = hasEnded ? run.started : withStart(run.started, start);
     if (started.length > startedMax)
       return reject(
         'BAD_REQUEST',
@@ -115,10 +122,39 @@ export function applyCronPing(change: FleetChange, ping: CronPing): ApplyResult 
     }
     return {};
   }
-  const isCurrent = state.fleet.cron_jobs.get(name)?.revision === ping.revision;
-  const expectedWallMs = isCurrent ? ping.expectedWallMs : null;
+  const expectedWallMs = nextRunOf(state, name, ping);
   setCronRun(state, name, { ...run, started, expectedWallMs, lastEnd: { sender, sequence, atWallMs } });
   setCronStatus(change, name, ping, 'check');
+  return {};
+}
+
+/** Returns the next run that the leader has computed for a report, or null if the definition has changed since. */
+function nextRunOf(
+  state: FleetChange['state'],
+  name: string,
+  ping: { readonly revision: number; readonly expectedWallMs: number },
+): number | null {
+  return state.fleet.cron_jobs.get(name)?.revision === ping.revision ? ping.expectedWallMs : null;
+}
+
+/**
+ * Handles a report that has already been applied. A server that was paused for 100 s reads the first copy from its
+ * socket only afterwards, and so dates it 100 s too late. The copy that the agent has kept has the right time.
+ */
+function correctTime({ state, wallMs }: FleetChange, before: CronRun, ping: CronPing): ApplyResult {
+  const { sender, sequence, atWallMs } = ping;
+  const isMisdated = (applied: ReportId & { readonly atWallMs: number }) =>
+    isSameReport(applied, ping) && applied.atWallMs > atWallMs + jitterMs;
+  const run = { ...before, catchingUpWallMs: wallMs };
+  if (ping.status === 'started') {
+    if (!run.started.some(isMisdated)) return unchanged;
+    const started = run.started.map((start) => (isMisdated(start) ? { ...start, atWallMs } : start));
+    setCronRun(state, run.name, { ...run, started });
+  } else {
+    if (run.lastEnd === null || !isMisdated(run.lastEnd)) return unchanged;
+    const expectedWallMs = nextRunOf(state, run.name, ping);
+    setCronRun(state, run.name, { ...run, expectedWallMs, lastEnd: { sender, sequence, atWallMs } });
+  }
   return {};
 }
 

@@ -14,8 +14,12 @@ import { count } from '../table.ts';
 export const fleetRow = fleetSource.extend({ name: z.string(), revision: count });
 export type FleetRow = Readonly<z.infer<typeof fleetRow>>;
 
+/** Identifies a report: the agent process that received it, and the number that this process gave it. */
+const reportId = { sender: z.string(), sequence: count };
+
 /** A run that has reported its start but not yet its end. */
 const startedRun = z.object({
+  ...reportId,
   /** The `rid` in the URL of the report, or ''. */
   runId: z.string(),
   atWallMs: z.number(),
@@ -23,9 +27,6 @@ const startedRun = z.object({
   isLate: z.boolean(),
 });
 export type StartedRun = Readonly<z.infer<typeof startedRun>>;
-
-/** Identifies a report: the agent process that received it, and the number that this process gave it. */
-const reportId = { sender: z.string(), sequence: count };
 
 /** The state of one cron job. Times are Unix milliseconds. */
 export const cronRun = z.object({

@@ -112,6 +112,7 @@ test('made-up secrets are limited, leave room for a known job, and are dropped w
   ];
   expect(await submit({ secret: 'guess' })).toBe('NOT_FOUND');
   expect(await times(unconfirmed + 5, () => ({ secret: makeSecret(random) }))).toEqual(['kept', 'BUSY']);
+  expect(await times(ofJob, () => ({ signal: 'log' }))).toEqual(['recorded']);
   expect(await times(ofJob + 5, () => ({ signal: 'fail' }))).toEqual(['kept', 'BUSY']);
   expect(keptCount()).toBe(unconfirmed + ofJob);
   network.isDown = false;

@@ -185,6 +185,21 @@ test('a kept report counts for the run at its own time, not for a later run that
   expect(await at('24 05:00:10')).toMatch(/^critical The job was due at 2026-11-24T03:00:00Z/);
 });
 
+test('a start that a paused server reads late is still ended by the kept end of its run', async () => {
+  const { at } = await started();
+  await at('23 03:10:00', 'start', { sequence: 1e6 });
+  await at('23 03:10:01', 'start', { sequence: 1e6, ageMs: 601_000, wasKept: true });
+  await at('23 03:10:02', 'success', { sequence: 1e6 + 1, ageMs: 542_000, wasKept: true });
+  expect(await at('23 12:00:00')).toMatch(/^passing The job succeeded after 1m0s/);
+});
+
+test('a success that a paused server reads late does not count for a run that was missed meanwhile', async () => {
+  const { at } = await started({ cron: '0 * * * *', grace: '5m' });
+  await at('22 14:10:00', 'success', { sequence: 1e6 });
+  await at('22 14:10:01', 'success', { sequence: 1e6, ageMs: 70 * 60_000, wasKept: true });
+  expect(await at('22 14:10:20')).toMatch(/^critical The job was due at 2026-11-22T14:00:00Z/);
+});
+
 test('a leader that was paused waits for kept reports before it marks a job as late', async () => {
   const { at, pause, virtual } = await started();
   pause(100_000);
