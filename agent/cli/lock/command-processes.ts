@@ -20,6 +20,8 @@ import type { RunningCommand } from './supervise.ts';
  * The end of the input means that `rollcall lock` was killed. It is a shell script because a shell needs less memory
  * than Node.js and survives `killall node`. A timer ends its `sleep` with SIGKILL, because a process that the shell
  * has only just forked can lose a SIGTERM. `kill_all` runs twice, for processes that were started during the first run.
+ * It kills the known processes before it searches for others, because reading the environment of any process on the
+ * host blocks while that process waits for a file system that hangs.
  */
 const watchdogScript = `
 marker=$1 stop_timeout=$2
@@ -32,7 +34,8 @@ find_all() {
   with_descendants $known $(grep -ls "$marker" /proc/[0-9]*/environ | cut -d/ -f3) | sort -u
 }
 kill_all() {
-  kill -KILL $(find_all) "-$group"
+  kill -KILL $(with_descendants $known) "-$group"
+  kill -KILL $(find_all)
 }
 while read -r seconds next_group pids; do
   group=$next_group known=$pids

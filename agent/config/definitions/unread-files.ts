@@ -16,6 +16,8 @@ export interface UnreadFile {
 
 /** Matches a key such as `cron_jobs` in YAML, JSON or HCL. */
 const definitionKey = new RegExp(`(?:^|[{,])[ \\t]*["']?(?:${fleetKinds.join('|')})["']?[ \\t]*[:={]`, 'm');
+/** Folders that are not searched. Other endings say nothing about a folder, which may be named `shop.pl` after a domain. */
+const ignoredFolder = /\.(disabled|off)$|^(\.git|lost\+found)$/;
 /** Limits of the search, for somebody who names a folder such as their home by mistake. */
 const entriesMax = 10_000;
 const searchedBytesMax = 16 * 1024 * 1024;
@@ -44,12 +46,13 @@ export async function findUnreadFiles(
       const path = join(folder, name);
       const realPath = await realPathOf(path);
       const isHidden = isInHiddenFolder || name.startsWith('.');
+      const isAFolder = await isFolder(path);
       // `.#web.yaml` is the lock of Emacs, a link that points nowhere.
-      const isIrrelevant = name === '.git' || name.startsWith('.#') || notConfiguration.test(name);
+      const isIrrelevant = name.startsWith('.#') || (isAFolder ? ignoredFolder : notConfiguration).test(name);
       if (isIrrelevant || isBackup(name, names) || seen.has(realPath)) continue;
       seen.add(realPath);
       try {
-        if (await isFolder(path)) await search(path, true, isHidden);
+        if (isAFolder) await search(path, true, isHidden);
         else if (
           (isConfigName(name.toLowerCase()) && !isHidden && !settings.includes(resolve(path))) ||
           (await hasDefinitionKey(path))

@@ -1,4 +1,7 @@
-import { expect, onTestFinished, test } from 'vitest';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { CommandProcesses } from '../../../../agent/cli/lock/command-processes.ts';
 
 function start(...argv: string[]): CommandProcesses {
@@ -17,6 +20,19 @@ test('the watchdog kills the command at the time that was set last', async () =>
   const command = start('sleep', '600');
   command.killAfter(600_000);
   command.killAfter(10);
+  expect(await command.exited).toBe(137);
+});
+
+test('the watchdog kills the command also if its search of /proc hangs', async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'watchdog-'));
+  onTestFinished(() => {
+    vi.unstubAllEnvs();
+    rmSync(folder, { recursive: true });
+  });
+  writeFileSync(join(folder, 'grep'), '#!/bin/sh\nexec sleep 600\n', { mode: 0o755 });
+  vi.stubEnv('PATH', `${folder}:${process.env.PATH}`);
+  const command = start('sleep', '600');
+  command.killAfter(0);
   expect(await command.exited).toBe(137);
 });
 

@@ -27,6 +27,8 @@ test.each([
   ['jobs/db.yaml', job],
   ['a/b/c/d/e/db.yaml', job],
   ['.jobs/db.yaml', job],
+  ['shop.example/db.yaml', job],
+  ['shop.pl/db.yaml', job],
   ['.db.yaml', job],
   ['db.YAML', job],
   ['db.yaml.txt', '{"cron_jobs": []}'],
@@ -54,6 +56,7 @@ test('prune accepts the other files of a repository, and a subfolder that is nam
   put('Makefile', 'apply:\n\trollcall apply --prune .');
   put('.github/ci.yml', 'on: push');
   for (const name of ['README.md', 'old.yaml.disabled', 'web.yaml~', '.web.yaml.swp']) put(name, job);
+  put('old.disabled/db.yaml', job);
   symlinkSync('.', join(folder, 'loop'));
   expect(await problemsOf(true, 'jobs')).toEqual([]);
 });
