@@ -55,6 +55,7 @@ const longSuites = [
   'interop/keys-and-locks',
   'interop/nomad',
   'interop/nomad-acl',
+  'interop/podman',
   'interop/services',
   'interop/snmpd',
   'interop/starttls',
@@ -94,6 +95,7 @@ const firstRunOnly = [
   'interop/keys-and-locks',
   'interop/nomad',
   'interop/nomad-acl',
+  'interop/podman',
   'mutants/mutants',
   'sim/**/*',
 ].map((name) => `test/${name}.test.ts`);

@@ -59,7 +59,7 @@ export interface RunContext {
 
 /**
  * Runs the checks of one type. Expected failures, such as a refused connection, are returned as critical results; only
- * bugs throw. Only `os_service` and `snmp` keep state between runs.
+ * bugs throw. Some types, such as `container` and `snmp`, keep state between runs.
  */
 export interface CheckType<Spec> {
   run(spec: Spec, context: RunContext): Promise<CheckResult>;

@@ -9,6 +9,7 @@ import type { CheckSpec } from './definitions.ts';
 const uses = {
   programs: 'runs a program',
   docker: 'runs a program in a container',
+  containers: 'reads the state of containers',
   key_files: 'reads a certificate or key file',
   file: 'takes a value from a file',
   env: 'takes a value from the environment',
@@ -39,6 +40,7 @@ export function rightsNeeded(spec: CheckSpec, source: string): FleetRight[] {
   return [
     ...(spec.type === 'script' ? (['programs'] as const) : []),
     ...(spec.type === 'docker' ? (['docker'] as const) : []),
+    ...(spec.type === 'container' ? (['containers'] as const) : []),
     ...(namesFile(spec) ? (['key_files'] as const) : []),
     ...referencesIn(source),
   ];

@@ -26,6 +26,7 @@ export const checkTypeSchemas = [
   host.ttl,
   host.alias,
   program.osService,
+  program.container,
   host.disk,
   host.memory,
   host.load,

@@ -41,7 +41,7 @@ const graceMsDefault = 3_600_000;
  * measure the host of the checking agent instead.
  */
 const hostTypes: ReadonlySet<string> = new Set(
-  'alias clock disk docker file_age load memory os_service process ttl'.split(' '),
+  'alias clock container disk docker file_age load memory os_service process ttl'.split(' '),
 );
 
 const selectKey = z

@@ -1,4 +1,4 @@
-/** Check types that run a program on this host or in a container, or that ask the service manager. */
+/** Check types that run a program on this host or in a container, or that ask the service manager or the container engine. */
 import { z } from 'zod';
 import type { SpawnLimits } from '../../host.ts';
 import { checkTypeSchema, networkTimeoutMs, scriptTimeoutMs } from './check-type.ts';
@@ -96,6 +96,36 @@ export const docker = checkTypeSchema({
   },
 });
 
+export const container = checkTypeSchema({
+  type: 'container',
+  chosenBy: ['container'],
+  timetable: 'required',
+  timeoutMs: networkTimeoutMs,
+  keys: {
+    container: z
+      .string()
+      .optional()
+      .describe(
+        'Name of a container of Docker or Podman that must not have crashed, be unhealthy or keep restarting. With `*` in it, reports each matching container that fails.',
+      ),
+    container_socket: z
+      .string()
+      .optional()
+      .describe(
+        'Path of the Unix socket of Docker or Podman; default: /var/run/docker.sock, or /run/podman/podman.sock if that does not exist.',
+      ),
+    exclude: excludeKey,
+  },
+  spec(raw, refuse) {
+    const name = raw.container ?? '';
+    if (!/^[\w.*-]+$/.test(name)) refuse('container', 'must be the name of a container, or a pattern with *');
+    const socketPath = raw.container_socket ?? '';
+    if (socketPath !== '' && !/^\/[^\0]+$/.test(socketPath))
+      refuse('container_socket', 'must be an absolute path, such as /run/podman/podman.sock');
+    return { name, socketPath, ...patternOf(name, raw.exclude, refuse) };
+  },
+});
+
 export const osService = checkTypeSchema({
   type: 'os_service',
   chosenBy: ['os_service'],
@@ -105,7 +135,9 @@ export const osService = checkTypeSchema({
     os_service: z
       .string()
       .optional()
-      .describe('Unit of systemd that has to be active, with its instances, and must not keep restarting. With `*` in it, reports each matching unit that has failed or keeps restarting.'),
+      .describe(
+        'Unit of systemd that has to be active, with its instances, and must not keep restarting. With `*` in it, reports each matching unit that has failed or keeps restarting.',
+      ),
     exclude: excludeKey,
   },
   spec(raw, refuse) {

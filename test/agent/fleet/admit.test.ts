@@ -17,13 +17,17 @@ test.each([
   [{ args: ['/bin/true'] }, 'programs'],
   [{ ScriptArgs: ['/bin/true'] }, 'programs'],
   [{ docker_container_id: 'db', args: ['true'] }, 'docker'],
+  [{ container: 'db' }, 'containers'],
+  [{ container: '*' }, 'containers'],
   [{ http: 'https://example.com', tls_ca_file: '/etc/ca.pem' }, 'key_files'],
   [{ grpc: 'db:1', grpc_use_tls: true, tls_cert_file: '/etc/cert.pem' }, 'key_files'],
   [{ http: 'https://example.com', body: `\${file:${import.meta.filename}}` }, 'file'],
   [{ http: 'https://example.com', header: { Token: ['${env:HOME}'] } }, 'env'],
 ])('%j runs only with the right %s, whatever the servers say', async (keys, right) => {
   const check = { ...parsed(keys), rights: [] };
-  const others = ['programs', 'docker', 'key_files', 'file', 'env'].filter((each) => each !== right);
+  const others = ['programs', 'docker', 'containers', 'key_files', 'file', 'env'].filter(
+    (each) => each !== right,
+  );
   expect(await specOf(check, others)).toMatchObject({
     type: 'refused',
     reason: expect.stringContaining(`allow: [${right}]`),

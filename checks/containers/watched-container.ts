@@ -1,0 +1,164 @@
+/** Judges one container. It remembers restarts and the cause of an exit between runs, because the engine forgets them. */
+import type { Clock } from '../../proto/host.ts';
+import { type CheckResult, critical, passing, warning } from '../types/check-type.ts';
+import { loopWindowMs, RestartHistory, restartsInLoopMin } from '../types/restart-history.ts';
+import type { Container, ContainerState, Engine } from './engine.ts';
+import { type ExitCause, exitsOf, findExitCause, guessExitCause } from './exits.ts';
+
+/** The events that prove a stop come a moment after the exit. A run waits until an exit is this old to call it a crash. */
+const stopEventsDelayMs = 2_000;
+/** On a busy host those events can come later still, so the runs in this time after an exit read the events again. */
+const lateEventsMsMax = 60_000;
+
+export class WatchedContainer {
+  readonly #clock: Clock;
+  readonly #firstSeenMs: number;
+  readonly #history = new RestartHistory();
+  #restarts = 0;
+  #wasSeenRunning = false;
+  /** The last exit, identified by the time at which its run began. */
+  #exit: { readonly startedAt: string; readonly cause: ExitCause; readonly isFinal: boolean } | undefined;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+    this.#firstSeenMs = clock.nowMs();
+  }
+
+  /** Returns a result whose output continues the words "Container NAME". Rejects if a request to the engine fails. */
+  async judge(engine: Engine, container: Container): Promise<CheckResult> {
+    const { Status, Error: startError } = container.State;
+    switch (Status) {
+      case 'running':
+        this.#wasSeenRunning = true;
+        return this.#judgeRunning(engine, container);
+      case 'restarting':
+        return this.#judgeRestarting(engine, container);
+      // Podman says `stopped` until it has cleaned up after an exit.
+      case 'exited':
+      case 'stopped':
+        // Podman also stores the errors of other commands in this field.
+        if (startError && !engine.isPodman) return critical(`could not be started: ${startError}`);
+        return this.#judgeExit(engine, container);
+      case 'created':
+        return startError ? critical(`could not be started: ${startError}`) : passing('has not been started');
+      case 'paused':
+        return passing('is paused');
+      case 'dead':
+        return critical(`is dead: the engine could not remove it. ${startError}`.trim());
+      default:
+        return passing(`is in the state ${Status}`, { isInconclusive: true });
+    }
+  }
+
+  async #judgeRunning(engine: Engine, container: Container): Promise<CheckResult> {
+    const { State, RestartCount } = container;
+    const loop = await this.#findLoop(engine, container);
+    if (loop !== null) return critical(loop);
+    const health = State.Health?.Status ?? '';
+    if (health === 'unhealthy') {
+      const reason = State.Health?.Log?.at(-1)?.Output.trim();
+      return critical(reason ? `is unhealthy: ${reason}` : 'is unhealthy');
+    }
+    if (health === 'starting') return passing('is running, but not healthy yet', { isInconclusive: true });
+    // After a restart of the agent, a loop that was a problem must not end only because its restarts were forgotten.
+    const mayBeLoop =
+      this.#hasRestartedLately(container) && this.#clock.nowMs() - this.#firstSeenMs < loopWindowMs;
+    const text = health === 'healthy' ? 'is running and healthy' : 'is running';
+    return passing(RestartCount > 0 ? `${text}, restarts: ${RestartCount}` : text, {
+      isInconclusive: mayBeLoop,
+    });
+  }
+
+  async #judgeRestarting(engine: Engine, container: Container): Promise<CheckResult> {
+    const loop = await this.#findLoop(engine, container);
+    if (loop !== null) return critical(loop);
+    const text = `${describeExit(container.State)}, and is being restarted`;
+    // One crash with a quick restart is no problem.
+    const hasFailed = container.State.ExitCode !== 0 && container.RestartCount >= restartsInLoopMin;
+    return hasFailed ? critical(text) : passing(text, { isInconclusive: true });
+  }
+
+  /**
+   * Returns a description if the container keeps restarting, or null. The events show a loop in the first run, and
+   * have the exit codes. The restart counter shows it also when the engine has lost the events.
+   */
+  async #findLoop(engine: Engine, container: Container): Promise<string | null> {
+    const { Id, RestartCount, State } = container;
+    const needsEvents =
+      this.#hasRestartedLately(container) || (this.#restarts > 0 && RestartCount > this.#restarts);
+    const exits = needsEvents
+      ? exitsOf(await engine.events(Id, Date.parse(State.StartedAt) - loopWindowMs))
+      : [];
+    this.#restarts = RestartCount;
+    const last = exits.at(-1);
+    if (last !== undefined) this.#history.recordExit(last.isClean);
+    const sinceWallMs = this.#clock.wallMs() - loopWindowMs;
+    // Older exits came before somebody started the container, for example with `docker restart`.
+    const failures = exits
+      .slice(-RestartCount)
+      .filter(({ isClean, atWallMs }) => !isClean && atWallMs >= sinceWallMs);
+    const isCounted = this.#history.isLoopAfter(RestartCount, this.#clock.nowMs());
+    if (!isCounted && failures.length < restartsInLoopMin) return null;
+    return `keeps restarting, restarts: ${RestartCount}${last ? `, last exit code: ${last.exitCode}` : ''}`;
+  }
+
+  #hasRestartedLately({ RestartCount, State }: Container): boolean {
+    return (
+      RestartCount >= restartsInLoopMin && this.#clock.wallMs() - Date.parse(State.StartedAt) < loopWindowMs
+    );
+  }
+
+  async #judgeExit(engine: Engine, container: Container): Promise<CheckResult> {
+    const { State } = container;
+    const text = describeExit(State);
+    // Podman has no state for a container that is about to be restarted. It shows the container as exited for a moment.
+    const policy = container.HostConfig?.RestartPolicy?.Name || 'no';
+    const mayRestart = engine.isPodman && policy !== 'no' && this.#ageMs(State) < stopEventsDelayMs;
+    if (State.ExitCode === 0 && !State.OOMKilled) {
+      return mayRestart && container.RestartCount > 0
+        ? this.#judgeRestarting(engine, container)
+        : passing(text);
+    }
+    const known = await this.#causeOfExit(engine, container);
+    const cause = known === 'unknown' ? guessExitCause(engine, container) : known;
+    if (cause === 'stopped') return passing(`was stopped on purpose (exit code ${State.ExitCode})`);
+    const latest = mayRestart ? await engine.inspect(container.Id) : null;
+    if (latest !== null && latest.RestartCount > container.RestartCount)
+      return this.#judgeRestarting(engine, container);
+    if (known === 'crashed') return critical(text);
+    const doubt = `${text}. The engine no longer knows whether somebody stopped it`;
+    if (cause === 'crashed') return critical(doubt);
+    // Many hosts have containers that were stopped long before the check began. They are no reason to notify anybody.
+    return this.#wasSeenRunning ? warning(doubt) : passing(doubt, { isInconclusive: true });
+  }
+
+  async #causeOfExit(engine: Engine, container: Container): Promise<ExitCause> {
+    const { State } = container;
+    const earlier = this.#exit?.startedAt === State.StartedAt ? this.#exit : undefined;
+    if (earlier?.isFinal) return earlier.cause;
+    const ageMs = this.#ageMs(State);
+    let cause = await findExitCause(engine, container);
+    if (cause !== 'stopped' && ageMs < stopEventsDelayMs) {
+      const waitMs = Math.max(0, Math.min(stopEventsDelayMs - Math.max(0, ageMs), engine.remainingMs / 2));
+      await new Promise<void>((resolve) => this.#clock.after(waitMs, resolve));
+      cause = await findExitCause(engine, container);
+    }
+    if (cause === 'unknown' && earlier !== undefined) cause = earlier.cause;
+    this.#exit = {
+      startedAt: State.StartedAt,
+      cause,
+      isFinal: cause === 'stopped' || ageMs > lateEventsMsMax,
+    };
+    return cause;
+  }
+
+  #ageMs({ FinishedAt }: ContainerState): number {
+    return this.#clock.wallMs() - Date.parse(FinishedAt);
+  }
+}
+
+function describeExit({ ExitCode, OOMKilled }: ContainerState): string {
+  if (OOMKilled) return `ran out of memory, and exited with code ${ExitCode}`;
+  // Podman 4.3.1 does not always set `OOMKilled`.
+  return `exited with code ${ExitCode}${ExitCode === 137 ? ' (SIGKILL, for example for lack of memory)' : ''}`;
+}

@@ -1,0 +1,264 @@
+/**
+ * The rules of the `container` check that need Docker, a failing engine or minutes of time. The states and events are
+ * those that Docker 20.10.24 gave. `test/interop/podman.test.ts` runs the check against a real Podman.
+ */
+import { describe, expect, test } from 'vitest';
+import type { ContainerState } from '../../../checks/containers/engine.ts';
+import { hostLookup } from '../../../checks/host/dns/lookup.ts';
+import { hostHttp } from '../../../checks/host/network/http.ts';
+import { containerCheck } from '../../../checks/types/container.ts';
+import { type HttpClient, NetworkError } from '../../../proto/check-host.ts';
+import type { Clock } from '../../../proto/host.ts';
+import { hostClock } from '../../../proto/host-clock.ts';
+import type { SpecOf } from '../../../proto/schema/definitions.ts';
+import { define } from '../fakes.ts';
+import { context } from '../real-host.ts';
+
+const epochWallMs = Date.parse('2026-01-01T00:00:00Z');
+const timeAt = (seconds: number) => new Date(epochWallMs + seconds * 1_000).toISOString();
+const specOf = (keys: object) => define({ interval: '30s', ...keys }).spec as SpecOf<'container'>;
+
+type Event = readonly [seconds: number, action: string, exitCode?: number];
+interface Scene {
+  readonly state?: Partial<ContainerState> & { StoppedByUser?: boolean };
+  readonly restarts?: number;
+  readonly policy?: string;
+  readonly events?: readonly Event[];
+  /** The code of the network error with which inspecting the container fails. */
+  readonly fails?: string;
+}
+
+/** A container that started at second 0 and exited at second 100. */
+function exited(ExitCode: number, events: readonly Event[] = [], more: Scene = {}): Scene {
+  return { ...more, events, state: { Status: 'exited', ExitCode, FinishedAt: timeAt(100), ...more.state } };
+}
+
+/** An engine whose containers, sockets and time the test sets. Waiting on its clock takes no real time. */
+class Host implements HttpClient, Clock {
+  seconds = 200;
+  containers: Record<string, Scene> = {};
+  socketErrors: Record<string, string> = {};
+  isPodman = false;
+
+  nowMs = () => this.seconds * 1_000;
+  wallMs = () => epochWallMs + this.nowMs();
+  after(delayMs: number, run: () => void) {
+    this.seconds += delayMs / 1_000;
+    return hostClock().after(0, run);
+  }
+
+  /** Returns a function that runs the same check each time. A second call stands for a restart of the agent. */
+  check(container = 'web') {
+    const checkType = containerCheck(this, this, ['/docker.sock', '/podman.sock']);
+    const spec = specOf({ container });
+    return () => checkType.run(spec, context());
+  }
+
+  request: HttpClient['request'] = async ({ url, socketPath }) => {
+    const code = this.socketErrors[socketPath!];
+    if (code !== undefined) throw new NetworkError(code, code);
+    const body = Buffer.from(
+      this.#lines(new URL(url))
+        .map((line) => JSON.stringify(line))
+        .join('\n'),
+    );
+    const headers: Record<string, string> = this.isPodman ? { 'libpod-api-version': '5.8.2' } : {};
+    return { status: 200, statusText: 'OK', headers, body, certificate: null };
+  };
+
+  #lines({ pathname, searchParams }: URL): unknown[] {
+    if (pathname === '/containers/json')
+      return [Object.keys(this.containers).map((Id) => ({ Id, Names: [`/linked/${Id}`, `/${Id}`] }))];
+    if (pathname === '/events') {
+      const { events = [] } = this.containers[JSON.parse(searchParams.get('filters')!).container[0]]!;
+      const since = Number(searchParams.get('since')) - epochWallMs / 1_000;
+      return events
+        .filter(([seconds]) => seconds >= since && seconds <= this.seconds)
+        .map(([seconds, Action, exitCode]) => ({
+          Action,
+          timeNano: Date.parse(timeAt(seconds)) * 1e6,
+          Actor: { Attributes: { exitCode: exitCode?.toString() } },
+        }));
+    }
+    const Id = pathname.split('/').at(-2)!;
+    const { state, restarts = 0, policy = 'no', fails } = this.containers[Id]!;
+    if (fails !== undefined) throw new NetworkError(fails, fails);
+    const State = {
+      Status: 'running',
+      ExitCode: 0,
+      OOMKilled: false,
+      Error: '',
+      StartedAt: timeAt(0),
+      FinishedAt: '0001-01-01T00:00:00Z',
+      ...state,
+    };
+    return [{ Id, State, RestartCount: restarts, HostConfig: { RestartPolicy: { Name: policy } } }];
+  }
+}
+
+function hostWith(web: Scene): Host {
+  return Object.assign(new Host(), { containers: { web } });
+}
+
+const outOfMemory = { state: { OOMKilled: true } };
+const unhealthy = { Status: 'unhealthy', Log: [{ Output: 'old' }, { Output: 'no database\n' }] };
+
+// biome-ignore format: one line for each case
+test.each<[string, Scene, string, string]>([
+  ['docker stop', exited(143, [[99, 'kill'], [100, 'die', 143], [100.1, 'stop']]), 'passing', 'stopped on purpose'],
+  ['docker stop of a program that then exits with 1', exited(1, [[100, 'die', 1], [100.1, 'stop']]), 'passing', 'stopped on purpose'],
+  ['docker kill', exited(137, [[100, 'kill'], [100.1, 'die', 137]]), 'passing', 'stopped on purpose'],
+  ['SIGTERM from the host', exited(143, [[100, 'die', 143]]), 'critical', 'exited with code 143'],
+  ['a crash after docker restart', exited(137, [[-1, 'stop'], [0, 'start'], [100, 'die', 137]]), 'critical', 'code 137'],
+  ['a crash during a reload', exited(4, [[99, 'kill'], [100, 'die', 4]]), 'critical', 'code 4'],
+  ['SIGKILL long after a reload', exited(137, [[20, 'kill'], [100, 'die', 137]]), 'critical', 'code 137'],
+  ['no memory during a reload', exited(137, [[99, 'kill'], [100, 'die', 137]], outOfMemory), 'critical', 'ran out of memory'],
+  ['no memory, without events', exited(137, [], outOfMemory), 'critical', 'ran out of memory'],
+  ['an error, without events', exited(1), 'critical', 'no longer knows'],
+  ['an error with a restart policy, without events', exited(1, [], { policy: 'unless-stopped' }), 'passing', 'stopped on purpose'],
+  ['a failed start after a stop', exited(128, [[100, 'stop']], { state: { Error: 'port is taken' } }), 'critical', 'port is taken'],
+  ['a failed first start', { state: { Status: 'created', Error: 'no such file' } }, 'critical', 'could not be started'],
+  ['an unhealthy container', { state: { Health: unhealthy } }, 'critical', 'is unhealthy: no database'],
+  ['a paused container that is marked unhealthy', { state: { Status: 'paused', Health: unhealthy } }, 'passing', 'is paused'],
+  ['the first automatic restart', { state: { Status: 'restarting', ExitCode: 2 }, restarts: 1 }, 'passing', 'being restarted'],
+  ['the fifth automatic restart', { state: { Status: 'restarting', ExitCode: 2 }, restarts: 5 }, 'critical', 'being restarted'],
+])('%s', async (_title, scene, status, text) => {
+  expect(await hostWith(scene).check()()).toMatchObject({ status, output: expect.stringContaining(text) });
+});
+
+test('a run between the exit and the stop event waits for that event', async () => {
+  const host = hostWith(
+    exited(1, [
+      [100, 'die', 1],
+      [101, 'stop'],
+    ]),
+  );
+  host.seconds = 100.5;
+  expect((await host.check()()).status).toBe('passing');
+});
+
+test.each([
+  [
+    'passing',
+    exited(1, [
+      [100, 'die', 1],
+      [100, 'stop'],
+    ]),
+  ],
+  ['critical', exited(137, [[100, 'die', 137]])],
+])('an exit stays %s when the engine loses its events', async (status, scene) => {
+  const host = hostWith(scene);
+  host.seconds = 110;
+  const run = host.check();
+  await run();
+  host.containers.web = { ...scene, events: [] };
+  expect((await run()).status).toBe(status);
+});
+
+test('exit code 137 without events is a warning if the container was seen running, and otherwise changes nothing', async () => {
+  const host = hostWith({});
+  const run = host.check();
+  await run();
+  host.containers.web = exited(137);
+  expect((await run()).status).toBe('warning');
+  expect(await host.check()()).toMatchObject({ status: 'passing', isInconclusive: true });
+});
+
+test('the flag StoppedByUser of Podman proves a stop, but not after a signal to reload', async () => {
+  const flag = { state: { StoppedByUser: true } };
+  const host = Object.assign(hostWith(exited(1, [[100, 'die', 1]], flag)), { isPodman: true });
+  expect((await host.check()()).status).toBe('passing');
+  host.containers.web = exited(
+    1,
+    [
+      [20, 'kill'],
+      [100, 'die', 1],
+    ],
+    flag,
+  );
+  expect((await host.check()()).status).toBe('critical');
+});
+
+test('a container whose health check has no result yet does not end a problem', async () => {
+  const run = hostWith({ state: { Health: { Status: 'starting', Log: [] } } }).check();
+  expect(await run()).toMatchObject({ status: 'passing', isInconclusive: true });
+});
+
+describe('restarts', () => {
+  test('the counter shows a loop without events, until five minutes have passed without a restart', async () => {
+    const host = hostWith({ restarts: 40, state: { StartedAt: timeAt(190) } });
+    const run = host.check();
+    expect(await run()).toMatchObject({ status: 'passing', isInconclusive: true });
+    host.seconds = 230;
+    host.containers.web = { restarts: 43, state: { StartedAt: timeAt(225) } };
+    expect((await run()).output).toBe('Container web keeps restarting, restarts: 43');
+    host.seconds = 540;
+    expect(await run()).toMatchObject({ status: 'passing', isInconclusive: false });
+  });
+
+  test.each([
+    [0, 30, 'passing'],
+    [0, 1, 'critical'],
+    [1, 30, 'critical'],
+  ])('exit code %i after each run of %i seconds is %s', async (code, runSeconds, status) => {
+    const host = hostWith({});
+    const run = host.check();
+    await run();
+    const events = [200, 240, 280].flatMap((at): Event[] => [
+      [at, 'start'],
+      [at + runSeconds, 'die', code],
+    ]);
+    host.seconds = 330;
+    host.containers.web = { restarts: 3, events, state: { StartedAt: timeAt(320) } };
+    expect((await run()).status).toBe(status);
+  });
+});
+
+describe('an engine that fails', () => {
+  test.each([
+    ['EACCES', 'permission denied for /docker.sock'],
+    ['ECONNREFUSED', 'nothing listens at /docker.sock'],
+    ['ETIMEDOUT', '/docker.sock did not respond within 1m'],
+    ['ENOENT', 'there is no socket at /docker.sock.'],
+  ])(
+    '%s is explained, and neither ends problems nor moves the check to another engine',
+    async (code, text) => {
+      const host = hostWith({});
+      const run = host.check('*');
+      await run();
+      host.socketErrors['/docker.sock'] = code;
+      expect(await run()).toEqual({ status: 'critical', output: expect.stringContaining(text) });
+    },
+  );
+
+  test('a container that cannot be read keeps its status, and the others are judged', async () => {
+    const host = new Host();
+    host.containers = { db: { fails: 'ETIMEDOUT' }, web: exited(3) };
+    expect(await host.check('*')()).toMatchObject({
+      status: 'critical',
+      output: expect.stringContaining('Container db cannot be read'),
+      items: [
+        { name: 'db', status: 'passing', isInconclusive: true },
+        { name: 'web', status: 'critical' },
+      ],
+    });
+  });
+
+  test('the output names all sockets that were tried', async () => {
+    const checkType = containerCheck(hostHttp(hostLookup()), hostClock(), ['/none/a.sock', '/none/b.sock']);
+    const outputOf = async (keys: object) =>
+      (await checkType.run(specOf({ container: '*', ...keys }), context())).output;
+    expect(await outputOf({})).toContain('there is no socket at /none/a.sock or /none/b.sock');
+    expect(await outputOf({ container_socket: '/none/c.sock' })).toContain(
+      'there is no socket at /none/c.sock.',
+    );
+  });
+});
+
+test.each([
+  [{ container: 'shop/web' }, 'must be the name of a container'],
+  [{ container: 'web', container_socket: 'unix:///run/docker.sock' }, 'must be an absolute path'],
+  [{ container: 'web', exclude: ['db'] }, 'needs a pattern'],
+])('%j is refused', (keys, text) => {
+  expect(() => specOf(keys)).toThrow(text);
+});
