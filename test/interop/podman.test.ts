@@ -1,7 +1,7 @@
 /** The `container` check against a real Podman, through its Docker socket. The image is only BusyBox, so no registry is needed. */
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { copyFileSync, existsSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { copyFileSync, existsSync, mkdirSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -68,7 +68,8 @@ describeWithPeers('container checks with Podman', ['podman', 'runc', 'busybox'],
   describe.runIf(process.getuid?.() === 0)('as root, which Podman needs here', () => {
     beforeAll(async () => {
       folder = mkdtempSync(join(tmpdir(), 'podman-'));
-      mkdirSync(join(folder, 'image'));
+      mkdirSync(join(folder, 'image/bin'), { recursive: true });
+      symlinkSync('/busybox', join(folder, 'image/bin/sh'));
       copyFileSync(findProgram('busybox')!, join(folder, 'image/busybox'));
       await execute('tar', ['-C', 'image', '-cf', 'image.tar', '.'], { cwd: folder });
       await podman('import', 'image.tar', 'box');
@@ -131,7 +132,7 @@ describeWithPeers('container checks with Podman', ['podman', 'runc', 'busybox'],
     });
 
     test('an unhealthy container is critical, with the output of its health check', async () => {
-      const command = JSON.stringify(['CMD', '/busybox', 'sh', '-c', 'echo no database; exit 1']);
+      const command = 'echo no database; exit 1';
       await start('web', wait, `--health-cmd=${command}`, '--health-retries=1', '--health-interval=disable');
       await expect(podman('healthcheck', 'run', 'web')).rejects.toThrow();
       expect(await check({ container: 'web' })()).toMatchObject({
