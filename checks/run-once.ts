@@ -6,7 +6,13 @@ import type { LightAbortController } from '../proto/light-abort.ts';
 import { afterRunning } from '../proto/running-time.ts';
 import type { CheckDefinition, CheckSpec } from '../proto/schema/definitions.ts';
 import { findOpenFileError } from './open-file-limits.ts';
-import { type CheckResult, type CheckTypes, critical, type RunContext } from './types/check-type.ts';
+import {
+  type CheckResult,
+  type CheckTypes,
+  cannotCheck,
+  critical,
+  type RunContext,
+} from './types/check-type.ts';
 
 /**
  * Extra time after the check's timeout in which the check type may clean up what it started. It exceeds the longest
@@ -25,7 +31,7 @@ export function runOnce(
   return new Promise((resolve) => {
     const overtime = afterRunning(host.clock, timeoutMs + overtimeMs, () => {
       abort.abort();
-      finish(critical(`The check did not end after its timeout of ${timeoutMs} ms`));
+      finish(cannotCheck(`The check did not end after its timeout of ${timeoutMs} ms`));
     });
     let abortTimer: Timer | null = null;
     abort.signal.addEventListener('abort', () => {
@@ -46,6 +52,6 @@ async function run(checkTypes: CheckTypes, spec: CheckSpec, context: RunContext)
     const checkType = await checkTypes.load(spec.type);
     return await checkType.run(spec, context);
   } catch (error) {
-    return critical(`The check could not be run: ${findOpenFileError(error) ?? messageOf(error)}`);
+    return cannotCheck(`The check could not be run: ${findOpenFileError(error) ?? messageOf(error)}`);
   }
 }

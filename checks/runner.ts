@@ -29,6 +29,8 @@ export interface CheckRunnerOptions {
   readonly checkTypes: CheckTypes;
   readonly onChange: (change: StatusChange) => void;
   readonly onRun?: (report: RunReport) => void;
+  /** See `ScheduledCheckHost.skipsOwnFailures`. Default: false. */
+  readonly skipsOwnFailures?: boolean;
   readonly limits?: ConcurrencyLimits;
   readonly outputBytesMax?: number;
   readonly discardOutput?: boolean;

@@ -45,6 +45,11 @@ export interface ScheduledCheckHost {
   readonly checkTypes: CheckTypes;
   readonly limiter: ConcurrencyLimiter;
   readonly timers: SharedTimers;
+  /**
+   * If true, a run that this agent could not do (`CheckResult.cannotCheck`) makes the check stale instead of counting as
+   * a failure. Such runs then do not count toward `failures_before_critical`, and no recovery has to follow them.
+   */
+  readonly skipsOwnFailures?: boolean;
   outputLimits(): OutputLimits;
   onChange(change: StatusChange): void;
   onRun(report: RunReport): void;
@@ -145,6 +150,11 @@ export class ScheduledCheck {
   #onResult(report: RunReport): CheckState {
     const { status, output, isInconclusive } = report.result;
     this.#lastRun = report;
+    if (report.result.cannotCheck && this.#host.skipsOwnFailures) {
+      this.#setState(markStale(this.#state, this.#now()), 'stale');
+      this.#host.onRun(report);
+      return this.#state;
+    }
     // An inconclusive result, such as the first reading of a rate, must not make a failing check pass. A pending check
     // does accept such a result. Otherwise its service would stay out of service discovery for a whole interval.
     if (!isInconclusive || ['pending', 'passing'].includes(this.#state.status)) {

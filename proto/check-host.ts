@@ -15,10 +15,16 @@ export class NetworkError extends Error {
    * timeout expired.
    */
   readonly code: string;
+  /**
+   * Whether this host could not even try to reach the other side, for example because it has no IPv6, no free file
+   * descriptor or no readable CA file. Such an error says nothing about the health of the other side.
+   */
+  readonly isLocal: boolean;
 
-  constructor(code: string, message: string) {
+  constructor(code: string, message: string, isLocal = false) {
     super(message);
     this.code = code;
+    this.isLocal = isLocal;
   }
 }
 

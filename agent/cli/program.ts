@@ -38,6 +38,7 @@ const commands: Readonly<Record<string, readonly [summary: string, load: () => P
   keygen: ['Generate a gossip encryption key.', () => import('./commands/keygen.ts')],
   keyring: ['Manage gossip encryption keys.', () => import('./commands/keyring.ts')],
   'force-leave': ['Retire a failed or stopped node.', () => import('./commands/force-leave.ts')],
+  retire: ['Retire a service that failed and was deregistered.', () => import('./commands/retire.ts')],
   reload: ['Reload the configuration of an agent.', () => import('./commands/reload.ts')],
   maint: ['Control maintenance mode of a node or service.', () => import('./commands/maint.ts')],
   ack: ['Acknowledge a failure, so that it is not notified again.', () => import('./commands/ack.ts')],

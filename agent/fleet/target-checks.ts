@@ -9,7 +9,6 @@ import { CheckRunner } from '../../checks/runner.ts';
 import { firstRunMsDefault } from '../../checks/schedule.ts';
 import type { OutputLimits } from '../../checks/scheduled-check.ts';
 import type { CheckTypes } from '../../checks/types/check-type.ts';
-import { isRefusal } from '../../checks/types/refused.ts';
 import { isExpected } from '../../proto/errors.ts';
 import type { Clock } from '../../proto/host.ts';
 import { Notifier, sleep } from '../../proto/notifier.ts';
@@ -63,6 +62,7 @@ export class TargetChecks {
   /** Ids of the results that must still be sent to the leader; null if all results must be sent. */
   #unsent: Set<string> | null = new Set();
   #isUrgent = false;
+  #discardsOutput = false;
 
   constructor(ports: TargetChecksPorts) {
     const { node, clock, checkTypes } = ports;
@@ -75,7 +75,7 @@ export class TargetChecks {
       ports.onRun(report);
       if (!report.result.isInconclusive) this.#update(report.definition.id);
     };
-    this.runner = new CheckRunner({ node, clock, checkTypes, onChange, onRun });
+    this.runner = new CheckRunner({ node, clock, checkTypes, onChange, onRun, skipsOwnFailures: true });
   }
 
   /**
@@ -86,6 +86,7 @@ export class TargetChecks {
     const before = this.#results;
     if (before.size + checks.length === 0) return;
     this.runner.setOutputLimits(limits);
+    this.#discardsOutput = limits.discard;
     this.#results = new Map();
     const fresh = checks.filter(
       ({ target, revision, definition }) =>
@@ -139,7 +140,8 @@ export class TargetChecks {
     const view = this.runner.view(id);
     if (before === undefined || view === undefined) return;
     const { definition, successes, failures } = view;
-    const status = view.status !== 'stale' && isRefusal(view.lastResult) ? 'refused' : view.status;
+    const ownFailure = view.lastResult?.cannotCheck ? view.lastResult : null;
+    const status = ownFailure === null ? view.status : 'refused';
     const hasReachedThreshold =
       status === 'critical'
         ? failures >= definition.failuresBeforeCritical
@@ -151,8 +153,10 @@ export class TargetChecks {
     const isSame = status === before.status && isConfirmed === before.isConfirmed;
     // Update the output when the status changes or while the check is failing, because the reason may change. A new
     // output alone waits for the next regular report. New outputs of a passing check are not sent.
-    const isCurrent = status !== before.status || (status !== 'passing' && view.result !== 'passing');
-    const output = isCurrent ? view.output.slice(0, reportedLengthMax) : before.output;
+    const isCurrent =
+      status !== before.status || ownFailure !== null || (status !== 'passing' && view.result !== 'passing');
+    const newest = this.#discardsOutput ? '' : (ownFailure ?? view).output;
+    const output = isCurrent ? newest.slice(0, reportedLengthMax) : before.output;
     if (isSame && output === before.output) return;
     this.#results.set(id, { ...before, status, isConfirmed, output });
     this.#unsent?.add(id);

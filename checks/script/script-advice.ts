@@ -66,6 +66,18 @@ export function hasCheckedNothing(exitCode: number | null, output: string): bool
   return exitCode === 0 && /check_log: .{1,4096}: (?:Read-only file system|Permission denied)$/m.test(output);
 }
 
+/** Exit code with which a Nagios plugin reports the state UNKNOWN. */
+const pluginUnknown = 3;
+
+/**
+ * Whether a script says that it could not do its work: a shell did not find or could not run a command, or a Nagios
+ * plugin reports UNKNOWN. The exit code 3 alone is not enough, because other programs use it for ordinary failures.
+ */
+export function reportsOwnFailure(exitCode: number | null, output: string): boolean {
+  if (exitCode === pluginUnknown) return /\bUNKNOWN\b|^Usage:|Operation not permitted/m.test(output);
+  return exitCode !== null && notRun.includes(exitCode);
+}
+
 /**
  * Returns a one-line hint if the output suggests that the restrictions of rollcall's systemd service blocked the
  * script, or '' otherwise.

@@ -22,6 +22,12 @@ export interface CheckResult {
    * a failing check recover.
    */
   readonly isInconclusive?: boolean;
+  /**
+   * Whether this agent could not run the check, for example because a program is missing. For a local check the status
+   * counts as usual, because nobody else watches that service. For a target (a host or URL that several agents check),
+   * such a result is no vote, and the leader looks for another agent.
+   */
+  readonly cannotCheck?: boolean;
   readonly metrics?: readonly Metric[];
   /** More facts about the run, such as exit code, signal and times. */
   readonly details?: Readonly<Record<string, string | number | boolean | null>>;
@@ -65,4 +71,9 @@ export function warning(output: string, more: Partial<CheckResult> = {}): CheckR
 
 export function critical(output: string, more: Partial<CheckResult> = {}): CheckResult {
   return { status: 'critical', output, ...more };
+}
+
+/** The critical result of a check that this agent could not run. See `CheckResult.cannotCheck`. */
+export function cannotCheck(output: string): CheckResult {
+  return critical(output, { cannotCheck: true });
 }

@@ -6,7 +6,7 @@ import { type Http2Client, type Http2Response, NetworkError } from '../../proto/
 import type { SpecOf } from '../../proto/schema/definitions.ts';
 import { formatAddress } from '../../proto/text/address.ts';
 import { type CheckResult, type CheckType, critical, passing } from './check-type.ts';
-import { withAdvice } from './network-failure.ts';
+import { networkFailure } from './network-failure.ts';
 
 const path = '/grpc.health.v1.Health/Check';
 /** Maximum size of a response. A valid response has only seven bytes. */
@@ -46,9 +46,11 @@ export function grpcCheck(http2: Http2Client): CheckType<SpecOf<'grpc'>> {
         if (!(error instanceof NetworkError)) throw error;
         return error.code === 'ETIMEDOUT'
           ? rpcError('DeadlineExceeded', error.message)
-          : rpcError(
-              'Unavailable',
-              `connection error: desc = "transport: Error while dialing ${withAdvice(error)}"`,
+          : networkFailure(error, (message) =>
+              rpcErrorText(
+                'Unavailable',
+                `connection error: desc = "transport: Error while dialing ${message}"`,
+              ),
             );
       }
     },
@@ -71,7 +73,11 @@ function resultOf({ status, headers, trailers, body }: Http2Response, name: stri
 }
 
 function rpcError(code: string, description: string): CheckResult {
-  return critical(`rpc error: code = ${code} desc = ${description}`);
+  return critical(rpcErrorText(code, description));
+}
+
+function rpcErrorText(code: string, description: string): string {
+  return `rpc error: code = ${code} desc = ${description}`;
 }
 
 /** Encodes `HealthCheckRequest { string service = 1 }` as an uncompressed gRPC frame. */

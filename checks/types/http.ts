@@ -10,9 +10,9 @@ import type { Clock } from '../../proto/host.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
 import { firstBytes, textOf } from '../output-buffer.ts';
 import type { ResultStatus } from '../status-machine.ts';
-import { type CheckResult, type CheckType, critical, type RunContext } from './check-type.ts';
+import type { CheckResult, CheckType, RunContext } from './check-type.ts';
 import { assertResponse, bodyAssertedBytesMax, needsBody, needsCertificate } from './http-assertion.ts';
-import { withAdvice } from './network-failure.ts';
+import { networkFailure } from './network-failure.ts';
 
 /** Maximum number of redirects to follow, as in Go. */
 const redirectsMax = 10;
@@ -50,7 +50,10 @@ export function httpCheck(http: HttpClient, clock: Pick<Clock, 'nowMs' | 'wallMs
         if (!(error instanceof NetworkError)) throw error;
         // Go's format: Get "http://…": reason
         const method = spec.method.charAt(0).toUpperCase() + spec.method.slice(1).toLowerCase();
-        return critical(`${method} "${spec.url}": ${wrongScheme(spec.url, error) ?? withAdvice(error)}`);
+        return networkFailure(
+          error,
+          (message) => `${method} "${spec.url}": ${wrongScheme(spec.url, error) ?? message}`,
+        );
       }
     },
   };

@@ -2,10 +2,11 @@
  * Sends a ping every second until the first response, with the host's `ping` program: raw sockets need privileges that the
  * agent should not have.
  */
+import type { SpawnResult } from '../../proto/host.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
 import { textOf } from '../output-buffer.ts';
 import type { Sandbox } from '../script/sandbox.ts';
-import { type CheckType, critical } from './check-type.ts';
+import { type CheckType, cannotCheck, critical } from './check-type.ts';
 import { compareToThresholds, metric } from './thresholds.ts';
 
 /** How long before the check's timeout `ping` is told to give up, so that it can still print its output. */
@@ -22,12 +23,16 @@ export function icmpCheck(sandbox: Sandbox): CheckType<SpecOf<'icmp'>> {
       // Unlike `-W`, `-w` sends another packet when one is lost.
       const args = ['ping', '-n', '-c', '1', '-w', String(seconds), host];
       const run = await sandbox.run({ args, cwd: '/', env: { LC_ALL: 'C' } }, context);
-      if (!run.ok) return critical(`icmp checks need the host's ping program: ${run.reason}`);
+      if (!run.ok) return cannotCheck(`icmp checks need the host's ping program: ${run.reason}`);
       const pingOutput = textOf(run.result.output);
       const roundTrip = /time[=<]([\d.]+) ?ms/.exec(pingOutput)?.[1];
-      if (notPermitted.test(pingOutput)) return critical(`ICMP ${host}: ${permissionAdvice}\n${pingOutput}`);
+      if (notPermitted.test(pingOutput))
+        return cannotCheck(`ICMP ${host}: ${permissionAdvice}\n${pingOutput}`);
       if (run.result.exitCode !== 0 || roundTrip === undefined) {
-        return critical(`ICMP ${host}: no response\n${pingOutput}`);
+        if (hasTried(run.result, pingOutput)) return critical(`ICMP ${host}: no response\n${pingOutput}`);
+        return cannotCheck(
+          `ICMP ${host}: this host could not send a ping\n${run.result.startError ?? pingOutput}`,
+        );
       }
       const thresholds = { warning: warningMs, critical: criticalMs };
       const rtt = { ...metric('rtt', Number(roundTrip), 'ms', thresholds), min: 0 };
@@ -36,4 +41,17 @@ export function icmpCheck(sandbox: Sandbox): CheckType<SpecOf<'icmp'>> {
       ]);
     },
   };
+}
+
+/** What the ping programs of iputils, BusyBox and GNU print for a host name that has no address. */
+const unknownName = /not known|name resolution|No address associated|bad address|unknown host/i;
+/** What ping prints when the kernel of this host does not send the packet, for example because of a firewall rule. */
+const notSent = /send(?:msg|to): (?:Operation not permitted|Network (?:is )?unreachable|No buffer space)/;
+
+/**
+ * Whether a ping that got no response has failed because of the other host. Otherwise ping gave up before it sent
+ * anything, for example with "connect: Network is unreachable" on a host without IPv6, and then prints no statistics.
+ */
+function hasTried({ timedOut }: SpawnResult, output: string): boolean {
+  return !notSent.test(output) && (timedOut || output.includes(' transmitted') || unknownName.test(output));
 }

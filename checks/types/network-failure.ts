@@ -1,10 +1,11 @@
 import { NetworkError } from '../../proto/check-host.ts';
-import { type CheckResult, critical } from './check-type.ts';
+import { type CheckResult, cannotCheck, critical } from './check-type.ts';
 
 /** Turns a NetworkError into a critical result. Any other error is a bug and is rethrown. */
 export function networkFailure(error: unknown, toOutput = (message: string) => message): CheckResult {
   if (!(error instanceof NetworkError)) throw error;
-  return critical(toOutput(withAdvice(error)), { details: { error: error.code } });
+  const output = toOutput(withAdvice(error));
+  return { ...(error.isLocal ? cannotCheck(output) : critical(output)), details: { error: error.code } };
 }
 
 const unknownIssuer = [
@@ -22,7 +23,7 @@ const advice: Readonly<Record<string, string>> = {
 /**
  * Returns the error's message. For common TLS errors, it adds which key in the check's definition usually fixes them.
  */
-export function withAdvice({ code, message }: NetworkError): string {
+function withAdvice({ code, message }: NetworkError): string {
   const key = advice[code];
   return key === undefined ? message : `${message} (${key})`;
 }

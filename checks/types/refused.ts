@@ -10,11 +10,7 @@ import { type CheckResult, type CheckType, warning } from './check-type.ts';
  * is only a warning, because nothing is known to have failed.
  */
 export function refusal(reason: string): CheckResult {
-  return warning(`This applied check is not run: ${reason}.`, { details: { isRefused: true } });
-}
-
-export function isRefusal(result: CheckResult | null): boolean {
-  return result?.details?.isRefused === true;
+  return warning(`This applied check is not run: ${reason}.`, { cannotCheck: true });
 }
 
 export const refusedCheck: CheckType<SpecOf<'refused'>> = { run: async ({ reason }) => refusal(reason) };

@@ -6,9 +6,9 @@ import { openFileErrors } from '../open-file-limits.ts';
 import { OutputBuffer, textOf } from '../output-buffer.ts';
 import { parsePerfdata, perfdataBytesMax } from '../perfdata.ts';
 import type { Sandbox, SandboxResult } from '../script/sandbox.ts';
-import { hasCheckedNothing, restrictionAdvice } from '../script/script-advice.ts';
+import { hasCheckedNothing, reportsOwnFailure, restrictionAdvice } from '../script/script-advice.ts';
 import type { ResultStatus } from '../status-machine.ts';
-import { type CheckResult, type CheckType, critical } from './check-type.ts';
+import { type CheckResult, type CheckType, cannotCheck, critical } from './check-type.ts';
 
 export function scriptCheck(sandbox: Sandbox): CheckType<SpecOf<'script'>> {
   return {
@@ -16,7 +16,7 @@ export function scriptCheck(sandbox: Sandbox): CheckType<SpecOf<'script'>> {
       // Capture more output than the check keeps, so that metrics in a long output are not cut off.
       const outputBytesMax = Math.max(context.outputBytesMax, perfdataBytesMax);
       const run = await sandbox.run(spec, { ...context, outputBytesMax });
-      if (!run.ok) return critical(run.reason);
+      if (!run.ok) return cannotCheck(run.reason);
       return resultOf(
         run,
         truncate(run.result, context.outputBytesMax),
@@ -42,7 +42,7 @@ function resultOf(
 ): CheckResult {
   const { exitCode, signal, timedOut, startError, durationMs, outputBytes, leftProcesses = false } = result;
   if (startError !== undefined) {
-    return critical(advice || `fork/exec ${argv[0]}: ${startErrors[startError] ?? startError}`);
+    return cannotCheck(advice || `fork/exec ${argv[0]}: ${startErrors[startError] ?? startError}`);
   }
   const details = { exitCode, signal, timedOut, durationMs, outputBytes, leftProcesses };
   if (timedOut) {
@@ -50,8 +50,10 @@ function resultOf(
   }
   const text = output === '' && signal !== null ? `Killed by ${signal}` : output;
   const whole = textOf(result.output);
+  const isUnchecked = hasCheckedNothing(exitCode, whole);
   return {
-    status: hasCheckedNothing(exitCode, whole) ? 'critical' : exitStatus(exitCode, warningExitCodes),
+    status: isUnchecked ? 'critical' : exitStatus(exitCode, warningExitCodes),
+    ...((isUnchecked || advice !== '' || reportsOwnFailure(exitCode, whole)) && { cannotCheck: true }),
     output: [advice, text, restrictionAdvice(whole)].filter((part) => part !== '').join('\n'),
     metrics: parsePerfdata(whole),
     details,

@@ -23,6 +23,7 @@ export const eventKinds = [
   'service.registered',
   'service.deregistered',
   'service.changed',
+  'service.retired',
   'maintenance.started',
   'maintenance.ended',
   'outage.started',

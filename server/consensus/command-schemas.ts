@@ -132,6 +132,7 @@ const fields: { [Kind in Exclude<CommandKind, Declared>]: ShapeOf<Omit<Body<Kind
   'session.expire': { ids: list(name), appliedIndex: count },
   'kv.write': { operations: list(keyOperation), bytesMax: number },
   'problems.expire': {},
+  'service.retire': { name },
   'fleet.put': {
     after: count,
     datacenter: name,

@@ -20,7 +20,7 @@ export interface Assignment {
   readonly mayMove: boolean;
   /**
    * The agents that have refused to run one of the checks of this target (the host or URL to check), for example
-   * because a variable is not set. They are chosen only if no other agent is left.
+   * because a variable is not set or a program is missing. They are chosen only if no other agent is left.
    */
   readonly refusing: ReadonlySet<string>;
 }

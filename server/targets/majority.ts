@@ -79,6 +79,11 @@ export function outputOf(status: string, views: readonly AgentView[]): string {
   return `${output.trimEnd()}\n${agreeing.length} of ${views.length} ${agents}: ${summaryOf(views)}`.trim();
 }
 
+/** Returns the part of a failing check's output that `outputOf` has copied from an agent. */
+export function reasonIn(output: string): string {
+  return output.slice(0, Math.max(0, output.lastIndexOf('\n')));
+}
+
 /** Lists each agent's status, such as `web-1 critical, web-2 passing, web-3 no result yet`. */
 export function summaryOf(views: readonly AgentView[]): string {
   return views

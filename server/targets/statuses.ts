@@ -6,6 +6,7 @@
 
 import { builtInChecks, isReservedCheckId } from '../../proto/schema/built-in-checks.ts';
 import type { CheckRow } from '../../proto/schema/catalog.ts';
+import { targetCheckId } from '../../proto/schema/constants.ts';
 import type { Target } from '../../proto/schema/definitions/fleet.ts';
 import type { CheckDefinition } from '../../proto/schema/definitions.ts';
 import { isReachable } from '../../proto/schema/member-report.ts';
@@ -17,7 +18,7 @@ import { parsedOrNull, unreadableText } from '../fsm/fleet/definitions.ts';
 import type { FleetRow } from '../fsm/fleet/state.ts';
 import type { LeaderContext } from '../leader/context.ts';
 import { AwaitedAgents, restartMs } from './awaited.ts';
-import { isUsable, type Majority, majorityOf, outputOf, summaryOf } from './majority.ts';
+import { isUsable, type Majority, majorityOf, outputOf, reasonIn, summaryOf } from './majority.ts';
 import type { Reports } from './reports.ts';
 
 /**
@@ -32,6 +33,13 @@ const cronIntervalMs = 60_000;
  */
 const uncheckedMsMin = 15_000;
 const uncheckedMsMax = 60_000;
+/**
+ * The shortest time between two writes of a new reason for one failing check. A reason can differ in every run, for
+ * example by a request id. So with many such checks the time is `reasonMsEach` for each of them, which limits these
+ * writes to 20 a second: with 2,000 checks, each gets a new reason every 100 s.
+ */
+const reasonMsMin = 10_000;
+const reasonMsEach = 50;
 
 type Leader = Pick<LeaderContext, 'clock' | 'state' | 'gossip'>;
 type Check = Pick<TargetUpdate, 'check' | 'status' | 'output'>;
@@ -55,6 +63,8 @@ export class TargetStatuses {
    * wait, restarting two of three agents would let the third decide the status alone.
    */
   readonly #lost = new Map<string, { readonly agents: number; readonly untilMs: number }>();
+  /** When a new reason was last written for a check, by `targetCheckId`. Has only the checks that must still wait. */
+  readonly #reasonWrittenMs = new Map<string, number>();
 
   constructor(leader: Leader, reports: Reports) {
     this.#leader = leader;
@@ -67,6 +77,9 @@ export class TargetStatuses {
    */
   *compare(rows: readonly FleetRow[], nowMs: number, updates: TargetUpdate[]): Work<void> {
     for (const [name, { untilMs }] of this.#lost) if (untilMs <= nowMs) this.#lost.delete(name);
+    const pauseMs = Math.max(reasonMsMin, reasonMsEach * this.#reasonWrittenMs.size);
+    for (const [key, writtenMs] of this.#reasonWrittenMs)
+      if (nowMs - writtenMs >= pauseMs) this.#reasonWrittenMs.delete(key);
     const before = this.#since;
     const since = new Map<string, number>();
     const lastedMs = (key: string) => nowMs - since.set(key, before.get(key) ?? nowMs).get(key)!;
@@ -117,8 +130,12 @@ export class TargetStatuses {
       updates.push({ target: name, revision, ...check, evidence });
     };
     const target = parsedOrNull('targets', row);
+    const { disagreement } = builtInChecks;
+    const warning = catalog.check(name, disagreement.id);
+    // The output of the warning names the tied checks, so a new leader knows them too.
+    const isWarnedOf = (id: string) => warning?.output.includes(tieHeadline(id)) === true;
     const ties: string[] = [];
-    let isDecided = true;
+    let hasTieEnded = false;
     for (const check of this.#ownChecks(row)) {
       const { id, status: current } = check;
       const definition = target?.checks.find((each) => each.definition.id === id)?.definition;
@@ -126,32 +143,30 @@ export class TargetStatuses {
       const { status, isChecked, isWaiting, ...majority } = this.#majority(row, id, current);
       // If half of the agents see a failure, treat that as a tie, whether the other agents disagree or have no result.
       const isTie = majority.isTie || majority.isHalfWorse;
-      isDecided &&= !isTie && !isWaiting;
+      const limitMs = intervalsMax * (definition?.intervalMs || cronIntervalMs);
+      const isLongTie = isTie && lastedMs(`tie ${name}/${id}`) >= limitMs;
+      if (isLongTie || (isWarnedOf(id) && (isTie || isWaiting))) ties.push(id);
+      else hasTieEnded ||= isWarnedOf(id);
       if (status !== current) {
         const views = this.#views(row, id);
         update({ check: id, status, output: outputOf(status, views) }, views);
-      } else if (isChecked && !isWaiting) {
-        const output = this.#newerOutput(row, check);
+      } else {
+        let output = isChecked && !isWaiting ? this.#newerOutput(row, check) : check.output;
+        if (output === check.output) output = this.#withCurrentReason(row, check, nowMs);
         if (output !== check.output) update({ check: id, status, output }, null);
       }
-      if (isChecked && !isTie) continue;
-      const limitMs = intervalsMax * (definition?.intervalMs || cronIntervalMs);
-      if (isTie) {
-        if (lastedMs(`tie ${name}/${id}`) >= limitMs) ties.push(id);
-      } else if (current !== 'stale') {
-        const uncheckedMs = Math.min(uncheckedMsMax, Math.max(uncheckedMsMin, limitMs));
-        if (lastedMs(`unchecked ${name}/${id}`) < uncheckedMs) continue;
-        const views = this.#views(row, id);
-        const output = target === null ? unreadableText(row) : uncheckedText(views);
-        update({ check: id, status: 'stale', output }, views);
-      }
+      if (isChecked || isTie || current === 'stale') continue;
+      const uncheckedMs = Math.min(uncheckedMsMax, Math.max(uncheckedMsMin, limitMs));
+      if (lastedMs(`unchecked ${name}/${id}`) < uncheckedMs) continue;
+      const views = this.#views(row, id);
+      const output = target === null ? unreadableText(row) : uncheckedText(views);
+      update({ check: id, status: 'stale', output }, views);
     }
-    const { disagreement } = builtInChecks;
-    const hasTie = catalog.check(name, disagreement.id) !== undefined;
-    if (ties.length > 0 && !hasTie) {
+    if (ties.length > 0 && (hasTieEnded || !ties.every(isWarnedOf))) {
       const output = ties.map((id) => tieText(id, this.#views(row, id))).join('\n');
       update({ check: disagreement.id, status: 'warning', output }, this.#views(row, ties[0]!));
-    } else if (hasTie && isDecided) update({ check: disagreement.id, status: '', output: '' }, null);
+    } else if (warning !== undefined && ties.length === 0)
+      update({ check: disagreement.id, status: '', output: '' }, null);
   }
 
   /** Updates how long the leader has waited for a usable result from each agent that is assigned to this check. */
@@ -191,6 +206,28 @@ export class TargetStatuses {
     if (status === 'pending' || status === 'stale')
       return output.includes(summaryOf(views)) ? output : tieText(id, views);
     return output.endsWith(summaryOf(views)) && !isOfOldDefinition ? output : outputOf(status, views);
+  }
+
+  /**
+   * Returns the output of a failing check with the reason that its agents report now, for example a timeout where the
+   * connection was refused at first. Returns the stored output if an agent still reports its reason, or if the last new
+   * reason was written too recently.
+   */
+  #withCurrentReason(row: FleetRow, { id, status, output }: CheckRow, nowMs: number): string {
+    if (status === 'passing' || status === 'pending') return output;
+    const key = targetCheckId(row.name, id);
+    if (this.#reasonWrittenMs.has(key)) return output;
+    const views = this.#views(row, id);
+    let current = output;
+    if (status === 'stale') {
+      if (views.length > 0 && views.every((view) => view.status === 'refused'))
+        current = uncheckedText(views);
+    } else {
+      const reasons = views.filter((view) => view.status === status).map((view) => view.output.trim());
+      if (reasons.length > 0 && !reasons.includes(reasonIn(output))) current = outputOf(status, views);
+    }
+    if (current !== output) this.#reasonWrittenMs.set(key, nowMs);
+    return current;
   }
 
   /**
@@ -264,5 +301,9 @@ function tieText(check: string, views: readonly AgentView[]): string {
     views.find(({ status }) => status === 'critical') ??
     views.find(({ status }) => status === 'warning') ??
     {};
-  return `The agents disagree about the check ${check}, so it keeps its status: ${summaryOf(views)}.\n${output}`.trim();
+  return `${tieHeadline(check)}: ${summaryOf(views)}.\n${output}`.trim();
+}
+
+function tieHeadline(check: string): string {
+  return `The agents disagree about the check ${check}, so it keeps its status`;
 }

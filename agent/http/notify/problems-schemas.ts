@@ -51,4 +51,9 @@ export const operations = {
     summary: 'What is wrong now, and who was notified or why not. Needs a leader.',
     answer: problemList,
   },
+  'PUT /v1/problems/retire': {
+    summary:
+      'Stop expecting back the failed instances of a service that were deregistered. Status 404 if it has none.',
+    query: { service: 'Name of the service.' },
+  },
 } satisfies Operations;

@@ -1,10 +1,12 @@
 /**
  * `/v1/problems`: lists the checks, nodes, services and servers that are currently failing, as the servers track them.
  */
+
+import { ExpectedError } from '../../../proto/errors.ts';
 import { isExpectedProblem, notificationsJson } from '../../../proto/problem-summary.ts';
 import type { ListedProblem } from '../../../proto/schema/rpc/problems.ts';
 import { isoTime } from '../../../proto/text/iso-time.ts';
-import { json } from '../response.ts';
+import { empty, json } from '../response.ts';
 import { defineRoutes } from '../route.ts';
 import type { ApiProblem } from './problems-schemas.ts';
 
@@ -30,6 +32,18 @@ export const problemRoutes = defineRoutes(schemas, {
           Expected: expected,
         })),
       });
+    },
+  },
+  'PUT /v1/problems/retire': {
+    access: 'operator:write',
+    handler: async (request, { rpc }) => {
+      const name = request.get('service');
+      if (name === '') throw new ExpectedError('BAD_REQUEST', 'Missing value for service');
+      if ((await rpc.call('service.retire', { name })).isRetired) return empty();
+      throw new ExpectedError(
+        'NOT_FOUND',
+        `no failed instance of the service ${JSON.stringify(name)} was deregistered, so there is nothing to retire. To retire a host, run \`rollcall force-leave\``,
+      );
     },
   },
 });

@@ -96,6 +96,8 @@ function Sentence({ event, checkName }: { event: HealthEvent; checkName: string 
       );
     case 'node.retired':
       return <>{node} was retired</>;
+    case 'service.retired':
+      return <>The removed instances of {service} were retired</>;
     case 'node.missing':
       return (
         <>

@@ -96,9 +96,12 @@ export class NameServers {
       const reasons = this.#servers.map(
         (server) => `on ${formatAddress(server)}: ${failures.get(server) ?? noResponse}`,
       );
+      // A timeout or SERVFAIL can be the fault of the name's own servers. A refusal does not depend on the name.
+      const refusals = [failureTexts.ECONNREFUSED, failureTexts.EREFUSED];
       throw new LookupError(
         signal.aborted ? 'ETIMEDOUT' : 'EAI_AGAIN',
         `lookup ${name} ${reasons.join('; ')}`,
+        this.#servers.every((server) => refusals.includes(failures.get(server))),
       );
     }
   }

@@ -4,10 +4,13 @@
  */
 
 import type dns from 'node:dns';
+import { isIPv6 } from 'node:net';
 import { NetworkError, type Resolver } from '../../../proto/check-host.ts';
 import type { LightAbortSignal } from '../../../proto/light-abort.ts';
 import { formatAddress } from '../../../proto/text/address.ts';
+import { exchangeWith } from '../network/datagrams.ts';
 import { withinDeadline } from '../network/deadline.ts';
+import { firstSuccess } from '../network/first-success.ts';
 import { networkError } from '../network/network-error.ts';
 import { hostLookup, type Lookup } from './lookup.ts';
 import { LookupError, NameServers } from './name-servers.ts';
@@ -31,7 +34,18 @@ export function hostResolver(resolvConfPath = '/etc/resolv.conf', lookup: Lookup
         const nameServers = new NameServers(servers, conf.timeoutMs);
         const query = async (resolver: dns.promises.Resolver) =>
           ((await resolver.resolve(name, type)) as readonly DnsRecord[]).map(toText);
-        return nameServers.query(name, query, signal);
+        return nameServers.query(name, query, signal).catch(async (error) => {
+          if (server === null || !(error instanceof LookupError) || !error.isLocal) throw error;
+          // The check is about this name server, so its refusal is a real failure. But c-ares also reports a refusal if
+          // this host has no route to the server. Connecting a socket, which sends nothing, throws in that case.
+          const attempts = servers.map(
+            ({ host, port }) =>
+              (stop: LightAbortSignal) =>
+                exchangeWith({ address: host, family: isIPv6(host) ? 6 : 4 }, port, async () => {}, stop),
+          );
+          await firstSuccess(attempts, 0, signal);
+          throw new LookupError(error.code, error.message);
+        });
       };
       const answer = await withinDeadline(limits, timedOut, work).catch((error) => {
         throw error instanceof NetworkError ? error : networkError(error, 'udp', name);

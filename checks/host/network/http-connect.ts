@@ -57,7 +57,7 @@ export async function connectToUrl(
 }
 
 async function connectToProxy(proxy: URL, lookup: Lookup, signal: LightAbortSignal): Promise<Socket> {
-  if (proxy.protocol === 'socks5:') throw new NetworkError('PROXY', 'SOCKS proxies are not supported');
+  if (proxy.protocol === 'socks5:') throw new NetworkError('PROXY', 'SOCKS proxies are not supported', true);
   const endpoint = endpointOf(proxy);
   try {
     const socket = await connectTcp(endpoint, lookup, signal);
@@ -65,7 +65,8 @@ async function connectToProxy(proxy: URL, lookup: Lookup, signal: LightAbortSign
     return await startTls(socket, await tlsOptions(defaultTls, endpoint.host), signal);
   } catch (error) {
     const { code, message } = networkError(error, 'tcp', endpoint);
-    throw new NetworkError(code, `proxyconnect tcp: ${message}`);
+    // Without its proxy, this host cannot find out whether the server behind the proxy is healthy.
+    throw new NetworkError(code, `proxyconnect tcp: ${message}`, true);
   }
 }
 

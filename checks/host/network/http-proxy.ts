@@ -108,5 +108,11 @@ export async function openTunnel(
   const [response] = (await unlessAborted(signal, once(request, 'connect'))) as [http.IncomingMessage];
   if (response.statusCode === 200) return;
   const { statusCode, statusMessage } = response;
-  throw new NetworkError('PROXY', `proxy ${proxy.host} refused to connect: ${statusCode} ${statusMessage}`);
+  // With 403 and 407 the proxy refuses to work for this host. With 5xx it could not reach the server.
+  const isLocal = statusCode === 403 || statusCode === 407;
+  throw new NetworkError(
+    'PROXY',
+    `proxy ${proxy.host} refused to connect: ${statusCode} ${statusMessage}`,
+    isLocal,
+  );
 }

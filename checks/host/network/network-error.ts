@@ -20,9 +20,16 @@ const connectTexts: Readonly<Record<string, string>> = {
  * the check connected to.
  */
 export function networkError(error: unknown, network: string, target: Endpoint | string): NetworkError {
-  if (error instanceof LookupError) return new NetworkError(error.code, `dial ${network}: ${error.message}`);
+  if (error instanceof LookupError)
+    return new NetworkError(error.code, `dial ${network}: ${error.message}`, error.isLocal);
   if (error instanceof NetworkError) return error;
-  const { code = 'UNKNOWN', message, address: host, port, reason } = mostUseful(error);
+  const cause = mostUseful(error, network);
+  const { code, message } = reworded(cause, network, target);
+  return new NetworkError(code, message, isLocal(cause, network));
+}
+
+function reworded(cause: DialError, network: string, target: Endpoint | string): NetworkError {
+  const { code = 'UNKNOWN', message, address: host, port, reason } = cause;
   if (code === 'EMFILE' || code === 'ENFILE') return new NetworkError(code, openFileErrors[code]);
   const address = host && port ? formatAddress({ host, port }) : textOf(target);
   const connectText = connectTexts[code];
@@ -58,26 +65,41 @@ function isCertificateError(code: string): boolean {
   );
 }
 
-/**
- * Error codes that mean this host cannot reach such an address at all, for example IPv6 on an IPv4-only host. The error
- * from another address of the target is more useful.
- */
-const noRoute = new Set(['ENETUNREACH', 'EADDRNOTAVAIL', 'EAFNOSUPPORT']);
+/** Error codes that only this host can cause: it lacks a resource, the address family, or the permission. */
+const localCodes = new Set(
+  'EMFILE ENFILE ENOBUFS ENOMEM EAGAIN EADDRINUSE EADDRNOTAVAIL EAFNOSUPPORT EPROTONOSUPPORT EPERM'.split(
+    ' ',
+  ),
+);
+/** Error codes that come either from the routing table of this host, or in an ICMP message from a router on the way. */
+const routeCodes = new Set(['ENETUNREACH', 'EHOSTUNREACH', 'EACCES', 'EINVAL']);
+
+/** Whether the attempt failed before a packet left this host. See `NetworkError.isLocal`. */
+function isLocal({ code = '', message, syscall }: DialError, network: string): boolean {
+  if (!routeCodes.has(code)) return localCodes.has(code);
+  // A UDP socket learns of an ICMP message when it receives. For TCP, Node.js adds the local address to the message only
+  // if the system call `connect` fails at once.
+  return network === 'udp' ? syscall !== 'recvmsg' : message.includes(' - Local (');
+}
 
 interface DialError {
   readonly code?: string;
   readonly message: string;
   readonly address?: string;
   readonly port?: number;
+  readonly syscall?: string;
   /** OpenSSL's reason, without the numbers and file names of the message. */
   readonly reason?: string;
 }
 
-/** Picks the error to report when several addresses were tried: the first error whose code is not in `noRoute`. */
-function mostUseful(error: unknown): DialError {
+/**
+ * Picks the error to report when several addresses were tried: the first error that this host has not caused itself. On
+ * a host without IPv6, that is the error of the IPv4 address.
+ */
+function mostUseful(error: unknown, network: string): DialError {
   if (error instanceof AggregateError && error.errors.length > 0) {
-    const errors = error.errors.map(mostUseful);
-    return errors.find(({ code = '' }) => !noRoute.has(code)) ?? errors[0]!;
+    const errors = error.errors.map((each) => mostUseful(each, network));
+    return errors.find((each) => !isLocal(each, network)) ?? errors[0]!;
   }
   return error instanceof Error ? (error as DialError) : { message: String(error) };
 }

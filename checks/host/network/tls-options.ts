@@ -1,7 +1,9 @@
 /** Converts TLS settings of a check definition to Node's options. */
 import { isIP } from 'node:net';
 import type { ConnectionOptions } from 'node:tls';
+import { NetworkError } from '../../../proto/check-host.ts';
 import type { TlsSettings } from '../../../proto/schema/definitions.ts';
+import { findOpenFileError } from '../../open-file-limits.ts';
 import { secureContext } from './trusted-cas.ts';
 
 /**
@@ -14,6 +16,11 @@ export async function tlsOptions(settings: TlsSettings, host: string): Promise<C
     rejectUnauthorized: !settings.skipVerify,
     // SNI does not allow IP addresses. Without a server name, Node verifies the certificate against `host`.
     servername: settings.serverName || (isIP(host) === 0 ? host.replace(/\.$/, '') : ''),
-    secureContext: await secureContext(settings),
+    secureContext: await secureContext(settings).catch(rethrowAsLocal),
   };
+}
+
+/** Marks an error in loading the CA file, the certificate or the key as a fault of this host and not of the server. */
+function rethrowAsLocal(error: NodeJS.ErrnoException): never {
+  throw new NetworkError(error.code ?? 'TLS_FILES', findOpenFileError(error) ?? error.message, true);
 }

@@ -74,6 +74,9 @@ export async function secureContext({
   keyFile,
 }: TlsSettings): Promise<tls.SecureContext> {
   const pems = caPem ? [caPem, ''] : await trustedPems(caFile);
+  // OpenSSL accepts a file without certificates, and would then report every server as not trusted.
+  if (!caPem && caFile !== '' && !pems[0].includes('CERTIFICATE-----'))
+    throw new Error(`${caFile} contains no certificate in PEM format`);
   const cert = certFile === '' ? undefined : await readText(certFile);
   const key = certFile === '' ? undefined : await readText(keyFile || certFile);
   const texts = [...pems, cert, key];

@@ -32,7 +32,8 @@ const targetResult = z.object({
   /** The version of the target's definition with which the agent ran the check; see `AssignedTarget.revision`. */
   revision: count,
   /**
-   * The status after the agent has applied the check's thresholds, or `refused` if the agent does not run the check.
+   * The status after the agent has applied the check's thresholds, or `refused` if the agent may not or cannot run the
+   * check, for example because its host has no `ping` program.
    */
   status: z.enum([...checkStatuses, 'refused']),
   /**

@@ -158,6 +158,11 @@ export const problemsRpc = {
      */
     isRevoked?: boolean;
   }>(),
+  /**
+   * Stops expecting the failed instances of a service back that were deregistered. `rollcall retire` uses this.
+   * `isRetired` is false if the service has no such instances.
+   */
+  'service.retire': call(z.object({ name: z.string().max(512) })).returns<{ isRetired: boolean }>(),
   /** Announces that the agent is about to leave the cluster permanently, for `rollcall leave`. */
   'node.leaving': call(z.object({ node: z.string().max(512), nodeId: z.string() })).returns<Nothing>(),
 };

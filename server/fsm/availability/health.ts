@@ -54,8 +54,8 @@ export function healthOfParts(catalog: Catalog, node: NodeRow): PartHealth[] {
     if (serviceId !== '' && !byService.has(serviceId)) byService.set(serviceId, newFindings());
     const findings = serviceId === '' ? ofNode : byService.get(serviceId)!;
     if (isReservedCheckId(id)) findings.isInMaintenance ||= isMaintenanceId(id);
-    else {
-      if (affectsDiscovery(check)) add(findings, check, node);
+    else if (affectsDiscovery(check)) {
+      add(findings, check, node);
       if (node.external && serviceId === '') addToTarget(ofTarget, check);
     }
   }
@@ -67,7 +67,7 @@ export function healthOfParts(catalog: Catalog, node: NodeRow): PartHealth[] {
     const hasNoResult = own.checks > 0 && own.pending === own.checks;
     return hasNoResult || all.some(({ isUnknown }) => isUnknown) ? 'unknown' : 'up';
   };
-  // An external node without checks is unknown, because neither an agent nor a check shows that it is up.
+  // An external node without checks that affect discovery is unknown, because neither an agent nor a check shows that it is up.
   ofTarget.isUnknown ||= ofTarget.checks === 0;
   const parts = [{ id: '', service: '', health: healthOf(node.external ? ofTarget : noFindings) }];
   for (const { id, name } of services)

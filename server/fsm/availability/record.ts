@@ -2,6 +2,7 @@
  * Records the availability of nodes and services as a side effect of the commands that change the catalog. Availability
  * has no Raft command of its own.
  */
+import type { AbsenceEvidence } from '../../../proto/schema/absence.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import type { CatalogChanges } from '../../catalog/catalog.ts';
 import type { Change } from '../change.ts';
@@ -11,13 +12,17 @@ import { type AvailabilityState, type CountedNode, type Part, putTrack, trackOf 
 import { advance, type RecordTime, withGap } from './time.ts';
 import { emptyTrack, type Move, withMinimum, withMove } from './track.ts';
 
-export type RecordChange = Change<AvailabilityState & Pick<ProblemsState, 'absentNodes'>>;
+export type RecordChange = Change<
+  AvailabilityState & Pick<ProblemsState, 'absentNodes' | 'removedInstances'>
+>;
 
 /**
  * Number of recent health changes kept for each service instance. When the servers learn only afterwards that a node
  * was down, they can correct the uptime history only as far back as these changes reach.
  */
 const changesMax = 6;
+/** If only the agent of a host was gone, and for at most this long, that time is unknown instead of down. */
+const restartMsMax = 60_000;
 
 /**
  * Records the availability changes that a command has caused. Call it after each command, once the problems have been
@@ -32,7 +37,7 @@ export function recordChanges(change: RecordChange, { nodes, services }: Catalog
     const { Kind, Node, Cause } = event;
     const exit = newest.get(Node);
     if (Cause === 'late' && (Kind === 'node.recovered' || Kind === 'node.joined') && exit !== undefined)
-      recordAbsence(change, Node, Date.parse(exit.ObservedAt), Date.parse(event.ObservedAt));
+      recordAbsence(change, event, Date.parse(exit.ObservedAt));
     // When a node that has already left is retired (no longer expected back), the catalog does not change. The loop
     // over the changed `nodes` below would miss that node, so record it here.
     if (Kind === 'node.retired') recordNode(change, Node, change.wallMs);
@@ -42,7 +47,33 @@ export function recordChanges(change: RecordChange, { nodes, services }: Catalog
     const event = newest.get(node);
     recordNode(change, node, event === undefined ? change.wallMs : Date.parse(event.ObservedAt));
   }
+  recordRemovals(change, services);
+  // Retiring a service, or the end of a wait for its checks, does not change the catalog.
+  const { countedRemovals, removedInstances } = change.state;
+  if (countedRemovals.size !== removedInstances.size) recordRemovals(change, [...countedRemovals]);
   for (const name of services) recordMinimum(change, name);
+}
+
+/**
+ * Begins or ends the down time that continues after the failed instances of a service were deregistered (see
+ * `server/fsm/problems/removed-instances.ts`). Does nothing for a service in `names` whose history is up to date.
+ */
+export function recordRemovals(change: RecordChange, names: Iterable<string>): void {
+  const { countedRemovals, removedInstances } = change.state;
+  for (const name of names) {
+    const isDown = removedInstances.has(name);
+    if (isDown === countedRemovals.has(name)) continue;
+    if (!countedRemovals.delete(name)) countedRemovals.add(name);
+    const event = change.events.findLast(
+      ({ Kind, ServiceName }) => ServiceName === name && Kind !== 'service.changed',
+    );
+    move(change, '', name, {
+      fromRecordedMs: recordedOf(change, event?.ObservedAt ? Date.parse(event.ObservedAt) : change.wallMs),
+      untilRecordedMs: Number.POSITIVE_INFINITY,
+      before: isDown ? 'absent' : 'down',
+      after: isDown ? 'down' : 'absent',
+    });
+  }
 }
 
 /** Records in the uptime history that the cluster had no leader from `sinceMs` (Unix milliseconds) until now. */
@@ -56,9 +87,11 @@ export function recordLeaderless(change: RecordChange, sinceWallMs: number): voi
  */
 export function recordNode(change: RecordChange, node: string, observedWallMs: number): void {
   const { countedNodes, absentNodes } = change.state;
-  const known = countedNodes.get(node);
   const row = change.catalog.node(node);
   const state = row?.state ?? '';
+  let known = countedNodes.get(node);
+  if (known !== undefined && known.state !== 'alive' && state === 'alive')
+    known = afterReturn(change, node, known);
   let found: readonly PartHealth[] = [];
   if (row !== undefined && state !== 'left') found = healthOfParts(change.catalog, row);
   else if (absentNodes.has(node))
@@ -115,12 +148,52 @@ function whileAbsent(part: Part): PartHealth {
 }
 
 /**
- * Records afterwards that a node was down from `goneWallMs` until it returned at `returnedWallMs`, both in Unix milliseconds.
+ * Whether the event `returned` (`node.joined` or `node.recovered`) ends a short restart of the agent, during which the
+ * host and its services kept running. If the agent does not say why it was gone, an orderly stop counts as a restart.
  */
-function recordAbsence(change: RecordChange, node: string, goneWallMs: number, returnedWallMs: number): void {
+function isShortRestart(returned: HealthEvent, absentMs: number): boolean {
+  const { Absence, AbsentMs = 0 } = (returned.Evidence ?? {}) as AbsenceEvidence;
+  const isRestart =
+    Absence === undefined
+      ? returned.From === 'left'
+      : Absence === 'agent_restarted' || Absence === 'agent_killed';
+  return isRestart && Math.max(absentMs, AbsentMs) <= restartMsMax;
+}
+
+/**
+ * Corrects the history of a node that has returned in this command, if only its agent was restarted. The absence was
+ * recorded as down time, because a restart looks like an outage until it is over. It becomes unknown time, except for
+ * instances that were down before. Returns `known` with these corrections.
+ */
+function afterReturn(change: RecordChange, node: string, known: CountedNode): CountedNode {
+  const returned = change.events.findLast(
+    ({ Kind, Node }) => Node === node && (Kind === 'node.joined' || Kind === 'node.recovered'),
+  );
+  if (returned === undefined) return known;
+  const parts = known.parts.map((part): Part => {
+    const [fromRecordedMs, before] = part.changes.at(-1)!;
+    const absentMs = timeOf(change).nowRecordedMs - fromRecordedMs;
+    if (before !== 'failed' || part.changes.at(-2)?.[1] === 'down' || !isShortRestart(returned, absentMs))
+      return part;
+    const untilRecordedMs = Number.POSITIVE_INFINITY;
+    move(change, node, part.service, { fromRecordedMs, untilRecordedMs, before, after: 'unknown' });
+    return { ...part, changes: part.changes.with(-1, [fromRecordedMs, 'unknown']) };
+  });
+  return { ...known, parts };
+}
+
+/**
+ * Records afterwards that a node was gone from `goneWallMs` (Unix milliseconds) until the event `returned` was observed.
+ */
+function recordAbsence(change: RecordChange, returned: HealthEvent, goneWallMs: number): void {
+  const { Node: node, ObservedAt } = returned;
   const known = change.state.countedNodes.get(node);
-  const [sinceMs, endRecordedMs] = [recordedOf(change, goneWallMs), recordedOf(change, returnedWallMs)];
+  const [sinceMs, endRecordedMs] = [
+    recordedOf(change, goneWallMs),
+    recordedOf(change, Date.parse(ObservedAt)),
+  ];
   if (known === undefined || endRecordedMs <= sinceMs) return;
+  const isRestart = isShortRestart(returned, endRecordedMs - sinceMs);
   const parts = known.parts.map((part) => {
     const changes = part.changes.flatMap(([startRecordedMs, before], at): Part['changes'] => {
       const nextRecordedMs = part.changes[at + 1]?.[0] ?? Number.POSITIVE_INFINITY;
@@ -130,10 +203,11 @@ function recordAbsence(change: RecordChange, node: string, goneWallMs: number, r
       ];
       if (fromRecordedMs >= untilRecordedMs || before === 'maintenance' || before === 'failed')
         return [[startRecordedMs, before]];
-      move(change, node, part.service, { fromRecordedMs, untilRecordedMs, before, after: 'failed' });
+      const after = isRestart && before !== 'down' ? 'unknown' : 'failed';
+      move(change, node, part.service, { fromRecordedMs, untilRecordedMs, before, after });
       return [
         [startRecordedMs, before],
-        [fromRecordedMs, 'failed'],
+        [fromRecordedMs, after],
         [untilRecordedMs, before],
       ];
     });

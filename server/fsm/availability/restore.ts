@@ -6,7 +6,7 @@
 import type { RestoreContext } from '../table.ts';
 import { pastOf, pastPeriods, withPeriods } from './past.ts';
 import { joined, type Period } from './periods.ts';
-import { type RecordChange, recordMinimum, recordNode } from './record.ts';
+import { type RecordChange, recordMinimum, recordNode, recordRemovals } from './record.ts';
 import { type AvailabilityState, putTrack, subjectKinds, trackOf } from './state.ts';
 import { wallPeriods } from './subject.ts';
 import { advance, type RecordTime, wallOf } from './time.ts';
@@ -26,6 +26,7 @@ export function restoreAvailability(
   state.recordTime = time;
   const nodes = new Set([...state.countedNodes.keys(), ...catalog.names(), ...state.absentNodes.keys()]);
   for (const node of nodes) recordNode(change, node, wallMs);
+  recordRemovals(change, [...state.countedRemovals, ...state.removedInstances.keys()]);
   for (const name of state.tracks.service.present.keys()) recordMinimum(change, name);
   if (!isSameLog && saved.recordTime !== null) addEarlier(state, time, saved, saved.recordTime);
 }

@@ -54,6 +54,8 @@ export interface AvailabilityState {
   recordTime: RecordTime | null;
   readonly tracks: Readonly<Record<SubjectKind, Tracks>>;
   readonly countedNodes: Map<string, CountedNode>;
+  /** The services whose history counts one instance as down for their failed instances that were deregistered. */
+  readonly countedRemovals: Set<string>;
 }
 
 export const subjectKinds = ['service', 'node'] as const;
@@ -65,7 +67,12 @@ export const removedMax = 10_000;
 
 export function emptyAvailability(): AvailabilityState {
   const empty = (): Tracks => ({ present: new Map(), removed: new Map(), forgottenRecordedMs: 0 });
-  return { recordTime: null, tracks: { service: empty(), node: empty() }, countedNodes: new Map() };
+  return {
+    recordTime: null,
+    tracks: { service: empty(), node: empty() },
+    countedNodes: new Map(),
+    countedRemovals: new Set(),
+  };
 }
 
 export function trackOf({ present, removed }: Tracks, name: string): Track | undefined {

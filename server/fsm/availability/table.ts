@@ -56,6 +56,12 @@ export const availabilityTable = defineTable({
       load: ({ countedNodes }, row) => countedNodes.set(...row),
       isRestored: false,
     },
+    countedRemoval: {
+      schema: z.string(),
+      save: ({ countedRemovals }) => countedRemovals,
+      load: ({ countedRemovals }, name) => countedRemovals.add(name),
+      isRestored: false,
+    },
   },
   restore: (change: TableChange, saved, context) => restoreAvailability(change, saved, context),
   commands: {},

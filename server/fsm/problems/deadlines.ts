@@ -70,9 +70,11 @@ function removedRows(state: ProblemsState, clusterMs: number): ProblemRow[] {
   return expired.filter((row) => isWaitingForChecks(row) || !row.causes.some((key) => staying.has(key)));
 }
 
-/** The ended problems that have been kept long enough. */
+/** The ended problems that have been kept long enough. Those of removed instances stay, because they explain why a service is down. */
 function oldRows(state: ProblemsState, clusterMs: number): ProblemRow[] {
-  return allRows(state).filter((row) => row.ended !== null && isExpired(row, clusterMs));
+  const needed = new Set([...state.removedInstances.values()].flatMap(({ causes }) => causes));
+  const isNeeded = ({ id, key }: ProblemRow) => needed.has(key) && !state.earlierProblems.has(id);
+  return allRows(state).filter((row) => row.ended !== null && isExpired(row, clusterMs) && !isNeeded(row));
 }
 
 function isExpired({ expiresClusterMs }: ProblemRow, clusterMs: number): boolean {

@@ -56,7 +56,7 @@ export function momentOf({ state, wallMs }: Change, event?: HealthEvent): Moment
 }
 
 /** A bad status of a subject. `start` is the start period that applies if the failure begins a new problem. */
-export type Failure = Pick<ProblemRow, 'subject' | 'status' | 'output' | 'start' | 'causes'>;
+export type Failure = Pick<ProblemRow, 'subject' | 'status' | 'output' | 'start' | 'causes' | 'instances'>;
 
 /** Records that a subject is failing. Continues the existing problem of the subject, or begins a new problem. Returns the stored row. */
 export function fail(change: ProblemChange, failure: Failure, at: Moment): ProblemRow {

@@ -26,6 +26,9 @@ export function restoreProblems(
     !isKept(node) && (catalog.node(node) !== undefined || saved.absentNodes.has(node));
   const shifted = (clusterMs: number | null) => (clusterMs === null ? null : clusterMs + shiftMs);
   for (const row of newestRows(state)) if (!isKept(row.subject.node)) end(change, row, momentOf(change), '');
+  // The removed instances of a service belong to its problem, so they are taken whenever that problem is.
+  for (const [name, removed] of saved.removedInstances)
+    if (!state.problems.get('')?.has(name)) state.removedInstances.set(name, removed);
   for (const row of newestRows(saved)) {
     const { node, serviceName } = row.subject;
     if (node === '' ? state.problems.get('')?.has(serviceName) : !isTaken(node)) continue;

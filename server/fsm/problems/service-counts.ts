@@ -2,9 +2,11 @@
 import { consulServiceName } from '../../../proto/schema/constants.ts';
 import type { ProblemList } from '../../../proto/schema/rpc/problems.ts';
 import type { State } from '../state.ts';
+import { removedCount } from './removed-instances.ts';
 
-/** One entry for each service, sorted by name. Instances on stopped hosts are expected. The built-in service `consul` is left out. */
-export function serviceCounts({ catalog, absentNodes }: Readonly<State>): ProblemList['services'] {
+/** One entry for each service, sorted by name. Instances on stopped hosts and removed failed instances are expected. The built-in service `consul` is left out. */
+export function serviceCounts(state: Readonly<State>): ProblemList['services'] {
+  const { catalog, absentNodes } = state;
   const counts = new Map<string, ProblemList['services'][number]>();
   for (const [name, { up, down, maintenance }] of catalog.discovery.all()) {
     counts.set(name, {
@@ -18,6 +20,10 @@ export function serviceCounts({ catalog, absentNodes }: Readonly<State>): Proble
     const { healthy = 0, expected = 0, stopped = 0 } = counts.get(name) ?? {};
     if (name !== consulServiceName)
       counts.set(name, { name, healthy, expected: expected + 1, stopped: stopped + 1 });
+  }
+  for (const name of state.removedInstances.keys()) {
+    const { healthy = 0, expected = 0, stopped = 0 } = counts.get(name) ?? {};
+    counts.set(name, { name, healthy, expected: expected + removedCount(state, name), stopped });
   }
   return [...counts.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
 }

@@ -4,11 +4,15 @@ import { serfHealth } from '../../../proto/schema/constants.ts';
 import { withKeys } from '../../../proto/with-keys.ts';
 import type { ServiceInstances } from '../../catalog/discovery.ts';
 import { type MissingInstance, missingInstances } from './missing-instances.ts';
+import { removedCount } from './removed-instances.ts';
 import type { ProblemChange, ProblemRow } from './state.ts';
 
-/** The instances of a service in the catalog, and the instances on missing hosts, which the catalog no longer has. */
+/** The instances of a service in the catalog, and those that count as failed although the catalog no longer has them. */
 export interface Instances extends ServiceInstances {
+  /** The instances on missing hosts, followed by the failed instances that were deregistered. */
   readonly missing: readonly MissingInstance[];
+  /** How many of `missing` were deregistered. */
+  readonly removed: number;
 }
 
 /** Returns undefined if the service has no instances. `missing` is left empty for a service that is healthy anyway. */
@@ -16,12 +20,14 @@ export function instancesOf({ state, catalog }: ProblemChange, name: string): In
   const registered = catalog.discovery.of(name);
   const isFine = registered !== undefined && registered.up.size > 0 && registered.minimums.size === 0;
   // Finding missing instances reads all stopped hosts. That is too slow for the usual case: a healthy service without `min_passing`.
-  const missing =
+  const onMissingHosts =
     isFine && state.problems.get('')?.get(name)?.ended !== null ? [] : missingInstances(state, name);
-  if (registered !== undefined) return withKeys(registered, { missing });
+  const removed = removedCount(state, name);
+  const missing = onMissingHosts.concat(Array(removed).fill(state.removedInstances.get(name)));
+  if (registered !== undefined) return withKeys(registered, { missing, removed });
   if (missing.length === 0) return undefined;
   const minimums = new Map(missing.flatMap(({ minPassing }) => minPassing ?? []).map((value) => [value, 1]));
-  return { up: new Set(), down: new Set(), maintenance: new Set(), minimums, missing };
+  return { up: new Set(), down: new Set(), maintenance: new Set(), minimums, missing, removed };
 }
 
 /**

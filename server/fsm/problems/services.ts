@@ -32,10 +32,11 @@ export function updateService(change: ProblemChange, name: string): void {
   const known = state.problems.get('')?.get(name);
   const instances = instancesOf(change, name);
   if (instances === undefined) {
-    // After a deregistration or a shutdown, an instance may come back, so the problem is only paused. A retired host will not return.
+    // After a deregistration or a shutdown, an instance may come back, so the problem is only paused. What is retired will not return.
     const isRetired = change.events.some(
-      ({ Kind, Node }) =>
-        ['node.left', 'node.reaped', 'node.retired'].includes(Kind) && !state.absentNodes.has(Node),
+      ({ Kind, Node, ServiceName }) =>
+        (Kind === 'service.retired' && ServiceName === name) ||
+        (['node.left', 'node.reaped', 'node.retired'].includes(Kind) && !state.absentNodes.has(Node)),
     );
     if (isRetired) end(change, known, momentOf(change), '');
     else pause(change, known, 'deregistered', momentOf(change));
@@ -51,6 +52,7 @@ export function updateService(change: ProblemChange, name: string): void {
   // Putting the failing instances into maintenance is no recovery. That only pauses the problem, in the last line below.
   const isRepaired = up.size >= needed;
   if (wasBad && isRepaired && waitForChecks(change, known, instances)) return;
+  if (isRepaired) state.removedInstances.delete(name);
   if (minimums.size > 0 && (wasBad ? isRepaired : isBad)) {
     const [From, To] = isBad ? ['passing', 'critical'] : ['critical', 'passing'];
     change.emit({ Kind: 'service.changed', Service: name, ServiceName: name, From, To, Output: summary });
@@ -95,18 +97,44 @@ function failService(
 ): void {
   const down = firstOf(instances.down);
   const blockers = [...new Set(down.flatMap(({ blockers }) => blockers))].slice(0, causesMax);
-  const missingNodes = [...new Set(instances.missing.map(({ node }) => node))].slice(0, causesMax);
+  const onMissingHosts = instances.missing.slice(0, instances.missing.length - instances.removed);
+  const missingNodes = [...new Set(onMissingHosts.map(({ node }) => node))].slice(0, causesMax);
   const causes = [...blockers, ...missingNodes.map((node) => ({ node, id: serfHealth }))].flatMap(
     (check) => problemOf(change, check)?.key ?? [],
   );
   const texts = [...blockers.map(causeText), ...missingNodes.map((node) => `The node ${node} is missing.`)];
-  const output = [summary, ...texts.slice(0, namedCausesMax)].join('\n');
+  const lines = [summary, ...texts.slice(0, namedCausesMax)];
   const first = down[0] ?? firstOf([...instances.up, ...instances.maintenance])[0];
   const subject = {
     ...(first === undefined ? instances.missing[0]!.subject : serviceSubject(change, first.row)),
     nodes: nodesOf(instances, instances.missing),
   };
-  failWithStartPeriod(change, known, instances, { subject, status: 'critical', output, causes });
+  if (instances.removed > 0) {
+    const removed = change.state.removedInstances.get(subject.serviceName)!;
+    // Keep the old causes, so that a silence or a failed dependency that covers them still covers the service.
+    causes.push(...removed.causes.filter((key) => !causes.includes(key)));
+    lines.push(
+      `The instance on ${removed.node} had failed and was deregistered. If it will not return, run \`rollcall retire ${subject.serviceName}\`.`,
+    );
+  }
+  failWithStartPeriod(change, known, instances, {
+    subject,
+    status: 'critical',
+    output: lines.join('\n'),
+    causes,
+    instances: (known?.ended === null && known.instances) || instances.up.size + instances.down.size,
+  });
+}
+
+/**
+ * Stops counting the failed instances of a service that were deregistered. If the service has no other instances, this ends its problem
+ * and its down time. Returns false if the service has no such instances.
+ */
+export function retireService(change: ProblemChange, name: string, cause: 'operator' | 'overflow'): boolean {
+  if (!change.state.removedInstances.delete(name)) return false;
+  change.emit({ Kind: 'service.retired', Service: name, ServiceName: name, Cause: cause });
+  updateService(change, name);
+  return true;
 }
 
 /** One sentence about a check that keeps an instance out of service discovery. */

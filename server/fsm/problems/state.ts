@@ -58,6 +58,8 @@ export const problemRow = z.object({
   restarts: count,
   /** The highest number of instances that were in service discovery during the start period. Only problems of services use it. */
   upMax: count,
+  /** How many instances the service had when the problem began, without those in maintenance. Only problems of services have it. */
+  instances: count.optional(),
   isMarked: z.boolean(),
   causes: names,
   ended: z.object({ atWallMs: z.number(), status: z.string(), output: z.string() }).nullable(),
@@ -89,6 +91,23 @@ export const absentNode = z.object({
 });
 export type AbsentNode = Readonly<z.infer<typeof absentNode>>;
 
+/**
+ * The failed instances that were deregistered while their service was down. They still count as failed, until the service has enough
+ * instances again or an operator retires them. See `removed-instances.ts`.
+ */
+export const removedInstances = z.object({
+  /** Describes the whole service. */
+  subject,
+  /** The node of the instance that was removed last. */
+  node: z.string(),
+  minPassing: z.union([z.number(), z.string()]).nullable(),
+  /** How many instances the service had when its problem began. Each new instance takes the place of a removed one. */
+  expected: count,
+  /** The keys of the problems that kept the instance out of service discovery. */
+  causes: names,
+});
+export type RemovedInstances = Readonly<z.infer<typeof removedInstances>>;
+
 /** A map with two levels: first the node name, then another key such as a check id. */
 export type ByNode<Value> = Map<string, Map<string, Value>>;
 
@@ -104,6 +123,8 @@ export interface ProblemsState {
   checkStarts: ByNode<number>;
   /** The nodes that are expected back, by name, in the order in which they stopped. */
   absentNodes: Map<string, AbsentNode>;
+  /** The services that are down and have lost failed instances, by service name, oldest first. */
+  removedInstances: Map<string, RemovedInstances>;
   /** The nodes on which `rollcall leave` is running, each with a deadline in cluster time. A node that leaves by then is not expected back. */
   retiringNodes: Map<string, number>;
 }

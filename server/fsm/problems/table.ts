@@ -13,9 +13,18 @@ import { onCheckStatus, onChecksRemoved, refreshChecks } from './checks.ts';
 import { applyExpire } from './deadlines.ts';
 import { servicesOfMissingNodes } from './missing-instances.ts';
 import { onNodeEvent, retireAbsent } from './nodes.ts';
+import { onInstanceRemoved } from './removed-instances.ts';
 import { restoreProblems } from './restore.ts';
-import { updateService } from './services.ts';
-import { absentNode, newestRows, type ProblemsState, placeOf, problemRow, setIn } from './state.ts';
+import { retireService, updateService } from './services.ts';
+import {
+  absentNode,
+  newestRows,
+  type ProblemsState,
+  placeOf,
+  problemRow,
+  removedInstances,
+  setIn,
+} from './state.ts';
 
 export const problemsTable = defineTable({
   name: 'problems',
@@ -24,6 +33,7 @@ export const problemsTable = defineTable({
     earlierProblems: new Map(),
     checkStarts: new Map(),
     absentNodes: new Map(),
+    removedInstances: new Map(),
     retiringNodes: new Map(),
   }),
   records: {
@@ -51,6 +61,11 @@ export const problemsTable = defineTable({
       save: ({ absentNodes }) => absentNodes.values(),
       load: ({ absentNodes }, row) => absentNodes.set(row.subject.node, row),
     },
+    removedInstances: {
+      schema: removedInstances,
+      save: (state) => state.removedInstances.values(),
+      load: (state, row) => state.removedInstances.set(row.subject.serviceName, row),
+    },
     retiringNode: {
       schema: z.tuple([z.string(), z.number()]),
       save: ({ retiringNodes }) => retiringNodes,
@@ -62,9 +77,11 @@ export const problemsTable = defineTable({
   commands: {
     'problems.expire': { level: 1, version: 1, apply: applyExpire },
     'node.retire': { level: 1, version: 1, apply: applyRetire },
+    'service.retire': { level: 1, version: 1, apply: applyRetireService },
   },
   onEvent(change, event) {
     const { Kind } = event;
+    if (Kind === 'service.deregistered') onInstanceRemoved(change, event);
     if (Kind === 'check.added' || Kind === 'check.changed') onCheckStatus(change, event);
     else if (Kind === 'check.removed' || Kind === 'service.deregistered') onChecksRemoved(change, event);
     else if (Kind.startsWith('node.')) onNodeEvent(change, event);
@@ -74,8 +91,23 @@ export const problemsTable = defineTable({
   onCatalogChange(change, { nodes, services }) {
     for (const node of nodes) refreshChecks(change, node);
     for (const name of new Set([...services, ...servicesOfMissingNodes(change)])) updateService(change, name);
+    for (const oldest of change.state.removedInstances.keys()) {
+      if (change.state.removedInstances.size <= removedServicesMax) break;
+      retireService(change, oldest, 'overflow');
+    }
   },
 });
+
+/** Maximum number of services whose removed instances are remembered. Beyond this number, the oldest service is retired. */
+const removedServicesMax = 10_000;
+
+/** Applies the command `service.retire`, which `rollcall retire` sends. */
+function applyRetireService(
+  change: Change<ProblemsState>,
+  { name }: { name: string },
+): ApplyResult<{ isRetired: boolean }> {
+  return { isRetired: retireService(change, name, 'operator') };
+}
 
 /**
  * How long the announcement of `rollcall leave` is valid. The leave itself can still be refused. Without a limit, an ordinary reboot

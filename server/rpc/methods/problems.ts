@@ -1,5 +1,5 @@
 /**
- * RPC methods that list the open problems with who was notified of each, and that retire a node, that is, stop
+ * RPC methods that list the open problems with who was notified of each, and that retire a node or a service, that is, stop
  * expecting it back.
  */
 
@@ -52,6 +52,15 @@ export const problemMethods = defineMethods(problemsRpc, {
       });
       if (isRevoked) await removeFromRaft(request, node);
       return { isRetired, isRevoked };
+    },
+  },
+  'service.retire': {
+    access: 'operator:write',
+    runsOn: 'leader',
+    idempotency: 'idempotent',
+    handle: async ({ name }, { consensus }) => {
+      const { isRetired } = await consensus.raftNode.propose({ kind: 'service.retire', v: 1, name });
+      return { isRetired };
     },
   },
   'node.leaving': {

@@ -30,6 +30,8 @@ program(
    case "$host" in
      192.0.2.1) echo "64 bytes from 192.0.2.1: icmp_seq=1 ttl=64 time=12.5 ms"; exit 0;;
      192.0.2.3) echo "/usr/bin/ping: socket: Operation not permitted" >&2; exit 2;;
+     2001:db8::1) echo "ping: connect: Network is unreachable" >&2; exit 2;;
+     gone.test) echo "ping: gone.test: Name or service not known" >&2; exit 2;;
      *) echo "1 packets transmitted, 0 received, 100% packet loss"; exit 1;;
    esac`,
 );
@@ -121,6 +123,17 @@ test.each([
   expect(await icmpCheck(sandbox).run(spec as SpecOf<'icmp'>, context())).toMatchObject({ status });
 });
 
+test.each([
+  ['192.0.2.2', false],
+  ['gone.test', false],
+  ['192.0.2.3', true],
+  ['2001:db8::1', true],
+])('icmp: the failure for %s is a fault of this host: %s', async (icmp, isOwn) => {
+  const { spec } = define({ icmp, interval: '10s' });
+  const { cannotCheck = false } = await icmpCheck(sandbox).run(spec as SpecOf<'icmp'>, context());
+  expect(cannotCheck).toBe(isOwn);
+});
+
 test('icmp: a missing capability is not reported as a host that does not respond', async () => {
   const { spec } = define({ icmp: '192.0.2.3', interval: '10s' });
   const { output } = await icmpCheck(sandbox).run(spec as SpecOf<'icmp'>, context());
@@ -131,6 +144,7 @@ test('icmp and os_service checks name the missing program', async () => {
   const ping = define({ icmp: '127.0.0.1', interval: '10s' }).spec as SpecOf<'icmp'>;
   expect(await icmpCheck(bare).run(ping, context())).toMatchObject({
     status: 'critical',
+    cannotCheck: true,
     output: expect.stringMatching(
       /^icmp checks need the host's ping program: exec: "ping": executable file not found/,
     ),

@@ -24,6 +24,8 @@ const kinds: Readonly<Record<EventKind, string>> = {
   'check.changed': 'The status of a check has changed. A new output alone is not an event.',
   'service.registered': 'A service was registered.',
   'service.deregistered': 'A service was removed.',
+  'service.retired':
+    'The failed instances of a service that were deregistered are no longer expected back, as after `rollcall retire`.',
   'service.changed':
     'A service has fallen below its `min_passing` (`critical`), or has reached it again (`passing`).',
   'maintenance.started': 'A node or service is in maintenance mode. `Output` is the reason.',

@@ -259,6 +259,7 @@ export const generators: Readonly<Record<string, readonly Generator[]>> = {
     (w) => request('node.retire', { node: anyNode(w), evenIfAlive: w.random.chance(0.5) }),
     (w) => request('node.leaving', identity(agent(w))),
   ],
+  'service.retire': [(w) => request('service.retire', { name: w.random.pick(['', 'shop']) })],
   'cursor.put': [(w) => request('cursor.acknowledge', { name: checkId(w), offset: w.state.events.last })],
   'cursor.remove': [(w) => request('cursor.remove', { name: checkId(w) })],
   'server.ban': [(w) => request('server.remove', { id: keyOf(w, w.state.servers), address: '' })],

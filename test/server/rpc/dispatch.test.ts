@@ -162,6 +162,7 @@ const table: { [M in RpcMethod]: [allowed: Who[], params: ParamsOf<M>] } = {
   'outage.list': [agents, {}],
   'node.leaving': [ownNode, member],
   'node.retire': [operators, { node }],
+  'service.retire': [operators, { name: 'shop' }],
   'problems.list': [[...readers, 'agent', 'otherAgent', 'posingAgent'], {}],
   'raft.messages': [servers, { messages: [] }],
   'server.health': [readers, {}],

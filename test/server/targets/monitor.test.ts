@@ -11,7 +11,7 @@ type Act = TargetResult['status'] | 'unconfirmed' | 'no row' | 'asks for work' |
 type Behavior = Act | ((second: number) => Act);
 
 /** A target whose agents all see it passing. */
-async function started(agents: number, check: object = { interval: '1s' }) {
+async function started(agents: number, check: object = { interval: '1s' }, ...others: object[]) {
   const clock = new VirtualClock();
   const harness = new FsmHarness();
   const { state } = harness.fsm;
@@ -21,7 +21,7 @@ async function started(agents: number, check: object = { interval: '1s' }) {
     harness.journal(name, []);
     state.catalog.putNode({ ...state.catalog.node(name)!, journalId: `journal-${name}` });
   }
-  const checks = [{ id: 'port', tcp: 'printer:9100', timeout: '1s', ...check }];
+  const checks = [{ id: 'port', tcp: 'printer:9100', timeout: '1s', ...check }, ...others];
   harness.define({ targets: [{ name: 'printer', from: { agents }, checks }] });
   const { revision } = state.fleet.targets.get('printer')!;
   const term = new AbortController();
@@ -32,6 +32,7 @@ async function started(agents: number, check: object = { interval: '1s' }) {
     term.signal,
   );
   let runs = 0;
+  const reason = { text: (_second: number) => '' };
   /** Each report comes from a restarted agent. Returns the status of the check, and whether the target has a warning. */
   async function run(seconds: number, ...behaviors: Behavior[]): Promise<string> {
     for (let second = 0; second < seconds; second++) {
@@ -44,7 +45,7 @@ async function started(agents: number, check: object = { interval: '1s' }) {
           target: 'printer',
           check: 'port',
           revision,
-          output: '',
+          output: reason.text(second),
           isConfirmed: act !== 'unconfirmed',
         };
         const results =
@@ -64,7 +65,7 @@ async function started(agents: number, check: object = { interval: '1s' }) {
     return `${state.catalog.check('printer', 'port')!.status}${hasWarning ? ' with a warning' : ''}`;
   }
   expect(await run(2, ...names.map(() => 'passing' as const))).toBe('passing');
-  return { run, harness };
+  return { run, harness, reason };
 }
 
 const withholding: Array<[string, Behavior]> = [
@@ -129,4 +130,40 @@ test('an agent that restarts gets its own time, although another one has had no 
   const { run } = await started(4);
   expect(await run(60, 'critical', 'passing', 'passing', 'pending')).toBe('passing');
   expect(await run(25, 'critical', 'pending', 'pending', 'pending')).toBe('passing');
+});
+
+test('the warning ends when the tied check is decided, although a daily check has no result yet', async () => {
+  const { run } = await started(2, { interval: '1s' }, { id: 'daily', tcp: 'printer:80', cron: '0 3 * * *' });
+  expect(await run(5, 'critical', 'passing')).toBe('passing with a warning');
+  expect(await run(2, 'passing', 'pending')).toBe('passing with a warning');
+  expect(await run(2, 'passing', 'passing')).toBe('passing');
+});
+
+test.each([
+  ['critical', 'critical'],
+  ['warning', 'warning'],
+  ['refused', 'stale'],
+] as const)(
+  'a target whose agents report %s shows their current reason, without an event',
+  async (act, status) => {
+    const { run, harness, reason } = await started(3);
+    reason.text = () => 'HTTP 500';
+    expect(await run(20, act, act, act)).toBe(status);
+    const events = harness.events.length;
+    reason.text = () => 'HTTP 503';
+    await run(2, act, act, act);
+    const { catalog, problems } = harness.fsm.state;
+    expect(catalog.check('printer', 'port')!.output).toContain('HTTP 503');
+    expect(problems.get('printer')!.get('port')!.output).toContain('HTTP 503');
+    expect(harness.events).toHaveLength(events);
+  },
+);
+
+test('a reason that differs in every run is written every 10 s', async () => {
+  const { run, harness, reason } = await started(3);
+  await run(2, 'critical', 'critical', 'critical');
+  const { index } = harness.fsm.state;
+  reason.text = (second) => `request ${second} failed`;
+  await run(55, 'critical', 'critical', 'critical');
+  expect(harness.fsm.state.index - index).toBe(6);
 });

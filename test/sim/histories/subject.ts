@@ -60,6 +60,11 @@ export class Subject {
 
   /** The failing nodes and checks that keep all instances out of service discovery. Empty while the service is up. */
   causes: readonly Subject[] = [];
+  /**
+   * Set if a failing instance was deregistered while the service was down, until an instance is healthy again. The service then
+   * stays down for certain if both had been critical for more than a start period. After a shorter failure, both are allowed.
+   */
+  removal: { readonly check: Subject; readonly atS: number; isCertain: boolean } | null = null;
 
   // For all kinds.
 

@@ -17,6 +17,8 @@ import {
 /** The defaults of `start_period` and `missing_after`. Histories do not change them. */
 const startPeriodS = 60;
 const missingAfterS = 600;
+/** For this long after its deregistration, the problem of a check stays open and stands in for the problem of its service. */
+const removedCheckS = 30;
 
 /** A check that has never passed may continue its old start period if it is registered again within this time. */
 const slowRestartS = 300 + toleranceS;
@@ -80,6 +82,8 @@ export class Truth {
       const wholeService = this.#subject('service', '', service, service);
       // A host that returns is in service discovery with its old results until it reports new results.
       if (kind === 'boot') wholeService.lastHealthyS = nowS;
+      if (kind === 'boot' && wholeService.removal !== null) wholeService.removal.isCertain = false;
+      if (kind === 'deregister' && id === check.checkId) this.#noteRemoval(wholeService, check, nowS);
     }
     if (kind === 'register' || kind === 'boot' || kind === 'start') {
       beginStartPeriod(check, kind, nowS);
@@ -90,6 +94,15 @@ export class Truth {
     if (id !== check.checkId) return;
     check.status = kind === 'deregister' ? 'gone' : status;
     if (check.status === 'passing') endStartPeriod(check, nowS);
+  }
+
+  /** Removing a failed instance does not repair its service. Call this before the check is marked as gone. */
+  #noteRemoval(service: Subject, check: Subject, nowS: number): void {
+    if (!isCritical(service) || this.#failuresOf(check).length === 0) return;
+    const hasLasted = (subject: Subject) =>
+      isCritical(subject) && nowS - Math.max(subject.changedS, subject.lastHealthyS) > startPeriodS;
+    const isCertain = hasLasted(service) && hasLasted(check) && this.#counts(check);
+    service.removal = { check, atS: nowS, isCertain: isCertain || service.removal?.isCertain === true };
   }
 
   /** Updates a node or a check. */
@@ -113,17 +126,28 @@ export class Truth {
         this.#host(check.node).hostState !== 'retire',
     );
     const failures = instances.filter((check) => this.#counts(check)).map((check) => this.#failuresOf(check));
+    if (failures.some((ofInstance) => ofInstance.length === 0)) service.removal = null;
+    const { removal } = service;
     const isDown = instances.length > 0 && failures.every((ofInstance) => ofInstance.length > 0);
     const causes = isDown ? failures.flat() : [];
     service.causes = causes;
-    setSeverity(service, isDown ? 'critical' : '', nowS);
+    setSeverity(service, isDown || removal !== null ? 'critical' : '', nowS);
     // If all instances are stopped or in maintenance, rollcall may keep the problem open or end it.
-    if (causes.length === 0) service.lastHealthyS = nowS;
+    if (causes.length === 0 && !removal?.isCertain) service.lastHealthyS = nowS;
     service.mayNotify = causes.some(
       (cause) => cause.mayNotify || (!cause.hasPassed && this.#mayBeCrashLoop(service)),
     );
     service.mustNotify =
       service.mayNotify && causes.every((cause) => cause.mustNotify && cause.acknowledgedSeverity === '');
+    if (removal === null) return;
+    service.mayNotify = true;
+    // What held back the message about the removed instance also holds back that about its service.
+    const { check, atS, isCertain } = removal;
+    const isHeldBack =
+      !check.mayNotify ||
+      this.subjects.some((other) => other.node === check.node && other.acknowledgedS !== never);
+    if (isHeldBack) service.mustNotify = false;
+    else if (causes.length === 0) service.mustNotify = isCertain && nowS > atS + removedCheckS;
   }
 
   /** Whether the instance of this check counts for its service. After a shutdown it counts again once the host is missing. */

@@ -25,6 +25,8 @@ export interface AgentPortsOptions {
   readonly tcp: VirtualTcp;
   /** Whether a program of this host, or a device, accepts a connection. */
   isListening(target: Endpoint): boolean;
+  /** False if a fault of this host keeps it from even trying to connect. */
+  canTry(to: Endpoint): boolean;
   /** The agent is ready to answer its HTTP API. */
   onApi(api: HttpContext): void;
 }
@@ -67,12 +69,13 @@ export function agentPorts(options: AgentPortsOptions): AgentHost {
 }
 
 /** TCP checks connect to simulated programs. The simulation has no other check types. */
-function checkHost({ process, isListening }: AgentPortsOptions): AgentHost['checkHost'] {
+function checkHost({ process, isListening, canTry }: AgentPortsOptions): AgentHost['checkHost'] {
   const dialer = {
     tcp: ({ target }: { readonly target: Endpoint }) =>
       new Promise((resolve, reject) => {
         process.after(connectMs, () => {
-          if (isListening(target)) resolve({ certificate: null });
+          if (!canTry(target)) reject(new NetworkError('EMFILE', 'too many open files', true));
+          else if (isListening(target)) resolve({ certificate: null });
           else reject(new NetworkError('ECONNREFUSED', `connect ECONNREFUSED ${target.host}:${target.port}`));
         });
       }),

@@ -15,6 +15,8 @@ export class Devices {
   readonly all = new Map<string, Device>();
   /** Hosts that reach no device, as behind a wrong firewall rule. */
   readonly blocked = new Set<object>();
+  /** Hosts that cannot even try to connect to a device, as without free file descriptors. */
+  readonly unable = new Set<object>();
 
   constructor(clock: Pick<Clock, 'nowMs'>) {
     this.#clock = clock;

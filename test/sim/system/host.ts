@@ -226,10 +226,11 @@ export class SystemHost {
     };
     const isListening = (to: Endpoint) =>
       to.host === this.host.site ? this.#isListening(to.port) : this.#ports.devices.accepts(this, to.host);
+    const canTry = (to: Endpoint) => to.host === this.host.site || !this.#ports.devices.unable.has(this);
     try {
       const agent = await startAgent({
         config: this.#config(),
-        host: agentPorts({ ...this.#ports, process, disk, random, isListening, onApi }),
+        host: agentPorts({ ...this.#ports, process, disk, random, isListening, canTry, onApi }),
         folder,
         logger: this.#ports.logger,
         startServer: this.isServer

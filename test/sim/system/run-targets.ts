@@ -1,5 +1,6 @@
 /**
- * One simulated run with targets: all faults of the whole system, while devices fail and recover and one host reaches none of them.
+ * One simulated run with targets: all faults of the whole system, while devices fail and recover and one host reaches none of them,
+ * or two hosts cannot check at all.
  * No event may contradict a device, and whenever the cluster has had one leader for a while, the event log must have the state of each.
  */
 import type { HealthEvent } from '../../../proto/schema/event.ts';
@@ -50,6 +51,11 @@ export async function runTargetsSeed({
     const host = random.pick(system.hosts);
     devices.blocked.add(host);
     system.note(`${host.name} reaches no device`);
+  } else {
+    for (const host of system.clients.slice(0, 2)) {
+      devices.unable.add(host);
+      system.note(`${host.name} cannot check`);
+    }
   }
   while (clock.nowMs() < minutes * 60_000 && checker.violations.length === 0) {
     for (let left = random.int(1, 6); left > 0; left--) {

@@ -54,6 +54,24 @@ test('a failure and its end are one event and one notification each, with what e
   expect(notified()).toEqual(['firing port', 'resolved port']);
 });
 
+test('agents that cannot check are replaced; if none can, the status is unknown and never critical', async () => {
+  const thresholds = { success_before_passing: 3 };
+  const { system, checkers, statuses, wait } = await withPrinter({}, thresholds);
+  await wait(15_000);
+  for (const host of checkers().slice(0, 2)) system.devices.unable.add(host);
+  await wait(20_000);
+  expect([checkers().length, statuses()]).toEqual([3, ['pending', 'passing']]);
+  for (const host of system.hosts) system.devices.unable.add(host);
+  await wait(60_000);
+  expect(system.referenceLog.events.findLast(({ Node }) => Node === 'printer')).toMatchObject({
+    To: 'stale',
+    Output: expect.stringContaining('too many open files'),
+  });
+  system.devices.unable.clear();
+  await wait(30_000);
+  expect(statuses()).toEqual(['pending', 'passing', 'stale', 'passing']);
+});
+
 test('a dissenting agent is shown, and changes nothing even if it is the first to report to a new leader', async () => {
   const { system, checkers, statuses, notified, wait } = await withPrinter(onClients());
   const [dissenting, ...others] = checkers() as [SystemHost, ...SystemHost[]];

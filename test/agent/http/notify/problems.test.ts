@@ -127,3 +127,13 @@ test.each([
     .map((problem) => ({ ...problem, notified: [], withheld: null, acknowledgedBy: '' }));
   expect(listed.map(isExpectedProblem)).toEqual([isExpected, isExpected]);
 });
+
+test('a service stays a problem after its failed instance is deregistered, until `rollcall retire`', async () => {
+  const ofShop = async () => (await list()).find(({ Kind, ServiceName }) => Kind === 'service' && ServiceName === 'shop');
+  expect((await request('PUT', '/v1/problems/retire?service=shop')).status).toBe(404);
+  await request('PUT', '/v1/agent/service/deregister/shop');
+  await until('the removal is listed', async () => (await ofShop())?.Output.includes('rollcall retire shop'));
+  expect((await harness.request('PUT', '/v1/problems/retire?service=shop')).status).toBe(403);
+  expect(await run('retire shop')).toBe('The removed instances of shop no longer count as failed.\n');
+  expect(await ofShop()).toBeUndefined();
+});

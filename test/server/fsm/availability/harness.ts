@@ -43,10 +43,10 @@ export class AvailabilityHarness extends ProblemsHarness {
     });
   }
 
-  /** A node without an agent, with one check that does not affect discovery. */
-  target(name: string, status: string, id = 'home'): void {
+  /** A node without an agent, with one check. */
+  target(name: string, status: string, id = 'home', definition: object = {}): void {
     const node = { name, id: '', address: name, datacenter: 'dc1', taggedAddresses: null, meta: null };
-    const check = checkOf(id, { status, definition: { AffectsDiscovery: false } });
+    const check = checkOf(id, { status, definition });
     const checks = [{ ...check, node: name, serviceName: '', serviceTags: [] }];
     this.apply({
       kind: 'catalog.register',

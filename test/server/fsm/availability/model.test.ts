@@ -24,6 +24,10 @@ interface Host {
   waiting: Array<[slot: number, draft: object]>;
 }
 
+function isUp({ check, isFailed, isInMaintenance }: Host): boolean {
+  return (check === 'passing' || check === 'warning') && !isFailed && !isInMaintenance;
+}
+
 function statusOf(hosts: readonly Host[]): string {
   const registered = hosts.filter(({ check }) => check !== null);
   const inUse = registered.filter(({ isInMaintenance }) => !isInMaintenance);
@@ -37,7 +41,8 @@ function statusOf(hosts: readonly Host[]): string {
   return registered.length > 0 ? 'maintenance' : 'none';
 }
 
-function change(host: Host, slot: number, random: SeededRandom): object[] {
+/** `hasLeader`: an agent removes a critical instance only while the servers respond. */
+function change(host: Host, slot: number, random: SeededRandom, hasLeader: boolean): object[] {
   const choice = random.unit();
   if (choice < 0.1) {
     host.isInMaintenance = !host.isInMaintenance && choice < 0.03;
@@ -52,7 +57,8 @@ function change(host: Host, slot: number, random: SeededRandom): object[] {
       { kind: 'check.put', check },
     ];
   }
-  host.check = choice < 0.2 ? null : random.pick(['passing', 'warning', 'critical', 'critical'] as const);
+  const isRemoved = choice < 0.2 && (hasLeader || host.check !== 'critical');
+  host.check = isRemoved ? null : random.pick(['passing', 'warning', 'critical', 'critical'] as const);
   if (host.check === null) return [{ kind: 'service.remove', service: host.id }];
   return [{ kind: 'check.status', check: host.id, status: host.check, output: '', cause: 'check' }];
 }
@@ -68,6 +74,8 @@ function run(random: SeededRandom, days: number, rate: number) {
   const slots: string[] = [];
   const gaps: Array<[number, number]> = [];
   let lostSlot: number | null = null;
+  // A critical instance was removed while no instance was up, and since then none was up and nobody has retired it.
+  let isExpectedBack = false;
   for (let slot = 0; slot < days * slotsPerDay || lostSlot !== null; slot++) {
     if (lostSlot !== null && random.unit() < 0.15) {
       cluster.elect(beginMs + lostSlot * slotMs);
@@ -87,15 +95,25 @@ function run(random: SeededRandom, days: number, rate: number) {
         else cluster.fail(host.name);
         host.isFailed = !host.isFailed;
       } else if (isChanged && !host.isFailed) {
-        for (const draft of change(host, slot, random)) host.waiting.push([slot, draft]);
+        const wasFailing = host.check === 'critical' && !host.isInMaintenance;
+        const hasLeader = lostSlot === null && gaps.at(-1)?.[1] !== slot;
+        for (const draft of change(host, slot, random, hasLeader)) host.waiting.push([slot, draft]);
+        if (wasFailing && host.check === null) isExpectedBack = true;
       }
+      if (hosts.some(isUp)) isExpectedBack = false;
       if (lostSlot !== null || host.waiting.length === 0) continue;
       const drafts = host.waiting.splice(0).map(([at, draft]) => ({ ...draft, ageMs: (slot - at) * slotMs }));
       cluster.send(host.name, ...(drafts as JournalDraft[]));
     }
-    if (lostSlot === null && gaps.at(-1)?.[1] !== slot && random.unit() < rate / 20) lostSlot = slot;
+    if (isExpectedBack && random.unit() < 0.05) {
+      cluster.apply({ kind: 'service.retire', v: 1, name: 'shop' });
+      isExpectedBack = false;
+    }
+    // Without a leader, the servers would miss a short return of a removed service (see the limits in docs/uptime.md).
+    const mayLoseLeader = lostSlot === null && gaps.at(-1)?.[1] !== slot && !isExpectedBack;
+    if (mayLoseLeader && random.unit() < rate / 20) lostSlot = slot;
     if (random.unit() < 0.002) cluster.loadOwnSnapshot();
-    slots.push(statusOf(hosts));
+    slots.push(isExpectedBack ? 'down' : statusOf(hosts));
     cluster.pass(slotMs / 1_000);
   }
   for (const [from, until] of gaps) {

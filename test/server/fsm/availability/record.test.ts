@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { nodeMaintenance } from '../../../../proto/schema/constants.ts';
-import { startMs } from '../../fsm-harness.ts';
+import { identityOf, startMs } from '../../fsm-harness.ts';
 import { AvailabilityHarness } from './harness.ts';
 
 const day = 86_400;
@@ -260,4 +260,56 @@ test('a new cluster gets the past from snapshots in any order, and keeps its own
     expect(cluster.report().recordedSinceWallMs).toBe(startMs);
     expect(cluster.read('gone', 'node').figures).toMatchObject({ downMs: 75_000, unknownMs: 0 });
   }
+});
+
+test('a critical check of a target that does not affect discovery is no down time', () => {
+  const cluster = new AvailabilityHarness();
+  cluster.target('blog', 'passing');
+  cluster.target('blog', 'critical', 'certificate', { AffectsDiscovery: false });
+  cluster.pass(10);
+  expect(cluster.spans('blog', 'node')).toEqual(['passing 10']);
+});
+
+test.each([
+  ['left', 'agent_restarted', 10, 'unknown'],
+  ['left', undefined, 10, 'unknown'],
+  ['failed', 'agent_killed', 10, 'unknown'],
+  ['left', 'agent_restarted', 61, 'critical'],
+  ['left', 'host_rebooted', 10, 'critical'],
+  ['failed', 'unreachable', 10, 'critical'],
+  ['failed', undefined, 10, 'critical'],
+] as const)(
+  'a host that has %s for the reason %s and returns after %i s is %s',
+  (state, Absence, seconds, status) => {
+    const evidence = Absence === undefined ? null : { Absence };
+    const seen = shop();
+    if (state === 'left') seen.shutDown('web-1');
+    else seen.fail('web-1');
+    seen.pass(seconds);
+    seen.apply({ kind: 'node.alive', v: 1, identity: identityOf('web-1'), incarnation: 2, evidence });
+    seen.register('web-1', 'a', 'passing');
+    const loggedLate = shop();
+    const goneWallMs = loggedLate.wallMs;
+    loggedLate.pass(seconds);
+    const absence = { node: 'web-1', nodeId: 'id-web-1', state, evidence, goneWallMs };
+    loggedLate.apply({ kind: 'node.absence', v: 1, ...absence, returnedWallMs: loggedLate.wallMs });
+    for (const cluster of [seen, loggedLate]) {
+      cluster.pass(5);
+      for (const spans of [cluster.spans(), cluster.spans('web-1', 'node')])
+        expect(spans).toEqual(['passing 60', `${status} ${seconds}`, 'passing 5']);
+      expect(cluster.read().figures.incidents).toBe(status === 'critical' ? 1 : 0);
+    }
+  },
+);
+
+test('a restart of the agent does not interrupt the down time of a failing instance', () => {
+  const cluster = shop();
+  cluster.set('web-1', 'a', 'critical');
+  cluster.pass(20);
+  cluster.shutDown('web-1');
+  cluster.pass(10);
+  cluster.alive('web-1');
+  cluster.register('web-1', 'a', 'critical');
+  cluster.pass(5);
+  expect(cluster.read().figures).toMatchObject({ unknownMs: 0, incidents: 1 });
 });

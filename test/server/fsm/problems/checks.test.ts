@@ -108,7 +108,9 @@ test('the deployment that repairs a crash loop two minutes later has a whole sta
   cluster.wait(120);
   cluster.register('web', 'repaired', 'critical');
   cluster.wait(55);
-  expect(cluster.open().map(({ isStarting }) => isStarting)).toEqual([true, true]);
+  expect(cluster.open('check')).toMatchObject([{ isStarting: true }]);
+  // The service has been down since the crash loop, and stays down until the new instance passes.
+  expect(cluster.open('service')).toMatchObject([{ isStarting: false }]);
 });
 
 test('instances on one node do not use up the start periods of each other', () => {

@@ -32,6 +32,14 @@ function filled(): FsmHarness {
   } as const;
   harness.journal('web-1', [service, put(2, checkOf('http'))]);
   harness.failed('web-1');
+  const cart = { ...service, service: serviceOf('cart') };
+  harness.journal('web-9', [
+    cart,
+    put(2, checkOf('cart', { serviceId: 'cart' })),
+    turned(3, 'cart', 'critical'),
+  ]);
+  harness.clusterMs += 60_000;
+  harness.journal('web-9', [{ kind: 'service.remove', revision: 4, observedAtWallMs: 0, service: 'cart' }]);
   harness.journal('db-1', [
     put(1, checkOf('a', { status: 'critical' })),
     turned(2, 'a', 'passing'),

@@ -1,0 +1,17 @@
+/**
+ * `rollcall retire SERVICE`: tells the cluster that the failed instances of a service that were deregistered will not
+ * return. Until then they count as failed, so the service is a problem and its down time goes on.
+ */
+import { Command } from 'commander';
+import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
+import { type Io, stripControlChars } from '../terminal.ts';
+
+export function command(io: Io): Command {
+  return withAgent(new Command())
+    .argument('<service>', 'name of the service')
+    .action(async (service: string, options: SharedOptions) => {
+      await apiOf(options, io).put('/v1/problems/retire', { service });
+      if (options.format === 'json') return printJson(io, { Service: service });
+      await io.print(`The removed instances of ${stripControlChars(service)} no longer count as failed.\n`);
+    });
+}

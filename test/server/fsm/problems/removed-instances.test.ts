@@ -1,0 +1,112 @@
+/** A service whose failed instances are deregistered: its problem, its down time and its notifications. */
+import { expect, test } from 'vitest';
+import { serviceCounts } from '../../../../server/fsm/problems/service-counts.ts';
+import { Scenario } from '../../notify/scenario.ts';
+import { AvailabilityHarness } from '../availability/harness.ts';
+
+/** The only instance of `shop` passes for a minute, fails for a minute, and has been removed for 15 minutes. */
+function removed(): AvailabilityHarness {
+  const cluster = new AvailabilityHarness();
+  cluster.register('web-1', 'a', 'passing');
+  cluster.wait(60);
+  cluster.set('web-1', 'a', 'critical');
+  cluster.wait(60);
+  cluster.deregister('web-1', 'a');
+  cluster.loadOwnSnapshot();
+  cluster.wait(900);
+  return cluster;
+}
+
+test('the service is down and a problem until a new instance passes', () => {
+  const cluster = removed();
+  expect(cluster.open()).toMatchObject([
+    {
+      kind: 'service',
+      paused: '',
+      failingMs: 960_000,
+      output: expect.stringContaining('rollcall retire shop'),
+    },
+  ]);
+  expect(serviceCounts(cluster.fsm.state)).toMatchObject([{ name: 'shop', healthy: 0, expected: 1 }]);
+  cluster.register('web-2', 'b', 'pending');
+  cluster.wait(10);
+  cluster.set('web-2', 'b', 'passing');
+  cluster.wait(10);
+  expect(cluster.spans()).toEqual(['passing 60', 'critical 970', 'passing 10']);
+  expect(cluster.read().figures).toMatchObject({ incidents: 1, recovered: 1 });
+  cluster.deregister('web-2', 'b');
+  expect(cluster.open()).toEqual([]);
+});
+
+test('retiring the service ends its problem and its down time', () => {
+  const cluster = removed();
+  cluster.newEvents();
+  for (let times = 0; times < 2; times++) cluster.apply({ kind: 'service.retire', v: 1, name: 'shop' });
+  expect(cluster.newEvents()).toEqual([expect.stringContaining('service.retired')]);
+  cluster.wait(100);
+  expect([cluster.open(), serviceCounts(cluster.fsm.state)]).toEqual([[], []]);
+  expect(cluster.read().figures).toMatchObject({ downMs: 960_000, isOngoing: false });
+});
+
+test('a new cluster that restores a snapshot still has the service as down', () => {
+  const cluster = new AvailabilityHarness();
+  cluster.restore(removed().save());
+  expect([cluster.open('service').length, cluster.read().status]).toEqual([1, 'critical']);
+});
+
+test.each([
+  ['never passes and is removed after a minute', 'critical', 59, true],
+  ['is cancelled early in its start period', 'critical', 15, false],
+  ['fails for 10 s', 'passing', 10, true],
+  ['fails only while it is stopped', 'passing', 1, false],
+] as const)('an instance that %s', (_, first, failingS, staysDown) => {
+  const cluster = new AvailabilityHarness();
+  cluster.register('web-1', 'a', first);
+  cluster.set('web-1', 'a', 'critical');
+  cluster.wait(failingS);
+  cluster.deregister('web-1', 'a');
+  cluster.wait(120);
+  expect(cluster.lasting('service').some(({ ended }) => ended === null)).toBe(staysDown);
+  expect(cluster.read().status).toBe(staysDown ? 'critical' : '');
+});
+
+test('a failed instance is forgotten if its service has a healthy one', () => {
+  const cluster = new AvailabilityHarness();
+  for (const node of ['web-1', 'web-2']) cluster.register(node, 'a', 'passing');
+  cluster.set('web-1', 'a', 'critical');
+  cluster.wait(60);
+  cluster.deregister('web-1', 'a');
+  cluster.wait(60);
+  expect([cluster.open(), cluster.spans()]).toEqual([[], ['degraded 60', 'passing 60']]);
+});
+
+test('removed instances count for a share in min_passing until others have replaced them', () => {
+  const cluster = new AvailabilityHarness();
+  const minimum = { minPassing: '100%' };
+  for (const id of ['a', 'b', 'c']) cluster.register('web-1', id, 'passing', minimum);
+  for (const id of ['a', 'b']) cluster.set('web-1', id, 'critical');
+  cluster.wait(60);
+  cluster.register('web-2', 'd', 'passing', minimum);
+  for (const id of ['a', 'b']) cluster.deregister('web-1', id);
+  cluster.wait(60);
+  expect(cluster.open()).toMatchObject([{ kind: 'service', output: expect.stringContaining('2 of 3') }]);
+  cluster.register('web-2', 'e', 'passing', minimum);
+  expect([cluster.open(), cluster.read().status]).toEqual([[], 'passing']);
+});
+
+test('a receiver that is told of the removal of the check is told that the service is still down', () => {
+  const run = new Scenario();
+  run.instance('a', 'passing');
+  run.instance('a', 'critical');
+  run.seconds(60);
+  run.record({ kind: 'service.remove', service: 'a' });
+  run.seconds(60);
+  expect(run.titles()).toEqual([
+    expect.stringMatching(/Critical.* on web/),
+    expect.stringMatching(/Removed.* on web/),
+    'ops [Critical] service shop',
+  ]);
+  run.instance('b', 'passing');
+  run.seconds(10);
+  expect(run.titles()).toEqual([expect.stringMatching(/Recovered.*service shop/)]);
+});
