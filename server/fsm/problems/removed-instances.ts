@@ -5,6 +5,7 @@
  */
 import { startPeriodDefaultMs, stoppingMs } from '../../../proto/schema/constants.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
+import { momentOf } from './lifecycle.ts';
 import { isStarting } from './start-period.ts';
 import { counted, type ProblemChange, type ProblemRow, type ProblemsState, rowsOf } from './state.ts';
 
@@ -23,12 +24,14 @@ export function onInstanceRemoved(change: ProblemChange, event: HealthEvent): vo
   const { Node: node, Service: id, ServiceName: name } = event;
   const problem = state.problems.get('')?.get(name);
   if (problem?.ended !== null) return;
+  // Count up to the removal itself, because its report can arrive much later, for example after an election.
+  const { clusterMs } = momentOf(change, event);
   // The same command can have repaired the instance before it removed it, so look at the current state of each cause.
   const causes = rowsOf(state, node)
     .filter(({ key, subject }) => problem.causes.includes(key) && ['', id].includes(subject.service))
     .filter(({ ended, status }) => ended === null && status !== 'warning')
-    .map((row) => counted(row, state.clusterMs));
-  if (causes.length === 0 || ![counted(problem, state.clusterMs), ...causes].some(isRealFailure)) return;
+    .map((row) => counted(row, clusterMs));
+  if (causes.length === 0 || ![counted(problem, clusterMs), ...causes].some(isRealFailure)) return;
   // `discovery` still shows the catalog as it was before this command.
   const instance = [...(catalog.discovery.of(name)?.down ?? [])].find(
     ({ row }) => row.node === node && row.id === id,
