@@ -43,7 +43,9 @@ test.each([false, true])('short runs with growing pauses are notified (on other 
     run.record({ kind: 'service.remove', service: `task-${pause}` }, node);
     run.seconds(pause);
   }
-  expect(run.sent.map(({ kind }) => kind)).toEqual(['firing', 'resolved']);
+  // The service stays down after its last run. On one node, the check is notified first, and later reported as removed.
+  expect(run.sent.map(({ kind }) => kind).slice(0, -1)).toEqual(moves ? [] : ['firing', 'resolved']);
+  expect(run.titles().at(-1)).toBe('ops [Critical] service shop');
 });
 
 test.each([
