@@ -129,7 +129,8 @@ test.each([
 });
 
 test('a service stays a problem after its failed instance is deregistered, until `rollcall retire`', async () => {
-  const ofShop = async () => (await list()).find(({ Kind, ServiceName }) => Kind === 'service' && ServiceName === 'shop');
+  const ofShop = async () =>
+    (await list()).find(({ Kind, ServiceName }) => Kind === 'service' && ServiceName === 'shop');
   expect((await request('PUT', '/v1/problems/retire?service=shop')).status).toBe(404);
   await request('PUT', '/v1/agent/service/deregister/shop');
   await until('the removal is listed', async () => (await ofShop())?.Output.includes('rollcall retire shop'));

@@ -39,7 +39,9 @@ function filled(): FsmHarness {
     turned(3, 'cart', 'critical'),
   ]);
   harness.clusterMs += 60_000;
-  harness.journal('web-9', [{ kind: 'service.remove', revision: 4, observedAtWallMs: harness.wallMs, service: 'cart' }]);
+  harness.journal('web-9', [
+    { kind: 'service.remove', revision: 4, observedAtWallMs: harness.wallMs, service: 'cart' },
+  ]);
   harness.journal('db-1', [
     put(1, checkOf('a', { status: 'critical' })),
     turned(2, 'a', 'passing'),
