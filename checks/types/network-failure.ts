@@ -1,10 +1,11 @@
 import { NetworkError } from '../../proto/check-host.ts';
-import { type CheckResult, critical } from './check-type.ts';
+import { type CheckResult, cannotCheck, critical } from './check-type.ts';
 
 /** Turns a NetworkError into a critical result. Any other error is a bug and is rethrown. */
 export function networkFailure(error: unknown, toOutput = (message: string) => message): CheckResult {
   if (!(error instanceof NetworkError)) throw error;
-  return critical(toOutput(withAdvice(error)), { details: { error: error.code } });
+  const output = toOutput(withAdvice(error));
+  return { ...(error.isLocal ? cannotCheck(output) : critical(output)), details: { error: error.code } };
 }
 
 const setCaFile = 'set tls_ca_file to the certificate of its CA';

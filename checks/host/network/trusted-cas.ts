@@ -105,6 +105,9 @@ export async function secureContext(
   preferred?: KeyKind,
 ): Promise<tls.SecureContext> {
   const pems = caPem ? [caPem, ''] : await trustedPems(caFile, signal);
+  // OpenSSL accepts a file without certificates, and would then report every server as not trusted.
+  if (!caPem && caFile !== '' && !pems[0].includes('CERTIFICATE-----'))
+    throw new Error(`${caFile} contains no certificate in PEM format`);
   const cert = certFile === '' ? undefined : await readTextFile(certFile, signal);
   const key = certFile === '' ? undefined : await readTextFile(keyFile || certFile, signal);
   const inputs = [...pems, cert, key, allowLegacy, preferred];
