@@ -4,7 +4,7 @@
  * and checks are accepted, and the agent's next anti-entropy run removes any that the agent does not know.
  */
 
-import { builtInChecks } from '../../../proto/schema/built-in-checks.ts';
+import { agentPrefix, builtInChecks } from '../../../proto/schema/built-in-checks.ts';
 import type { NodeRow } from '../../../proto/schema/catalog.ts';
 import type { WireBody } from '../../../proto/schema/command.ts';
 import { withKeys } from '../../../proto/with-keys.ts';
@@ -105,6 +105,10 @@ function registrationError(change: Change, body: Register): { error: CommandErro
       `failed inserting node: node id ${id} is used by the running agent ${former.name} (${former.address})`,
     );
   }
+  // The leader's warnings about an agent, such as `_agent_reachability`, say that the agent runs. The node may have failed, left or been
+  // removed since the leader proposed the warning.
+  if (row?.state !== 'alive' && body.checks.some((check) => check.id.startsWith(agentPrefix)))
+    return reject('BAD_REQUEST', `cannot add a warning about the agent of ${name}, which is not alive`);
   for (const check of body.checks) {
     if (check.serviceId === '' || check.serviceId === body.service?.id) continue;
     if (catalog.service(name, check.serviceId) === undefined) {

@@ -101,3 +101,18 @@ test('gossip does not change external nodes', () => {
   harness.commitMembership(membershipOf(['id-s1']));
   expect(harness.newEvents()).toEqual([]);
 });
+
+test.each([
+  ['alive', '_agent_reachability', ['check.added >warning']],
+  ['failed', '_agent_reachability', []],
+  ['left', '_agent_sync', []],
+  ['unknown', '_agent_stalled', []],
+])('for a node that is %s, a warning %s of the leader has the events %j', (state, id, events) => {
+  const harness = new FsmHarness();
+  if (state !== 'unknown') harness.alive('db');
+  if (state === 'failed') harness.failed('db');
+  if (state === 'left') harness.commit({ kind: 'node.left', v: 1, node: 'db', life: 1, cause: 'leave' });
+  harness.newEvents();
+  harness.commit(register('db', { checks: [externalCheck(id, 'warning')] }, 'id-db'));
+  expect(harness.newEvents()).toEqual(events);
+});
