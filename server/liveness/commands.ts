@@ -72,7 +72,23 @@ export function hasLeft(facts: RowFacts, exits: readonly Observation[]): boolean
   // A leave from before the node's last return, which a restarted server may report, says nothing about this exit.
   const sinceReturn = observations.filter(saysGone).filter(({ fromAgoMs }) => fromAgoMs <= rowAgoMs);
   const usable = exits.length > 0 || observations.some(saysUp) ? exits : sinceReturn;
-  return usable.some((exit) => exit.state === 'left' && isLeaveBelieved(facts, exit));
+  return (
+    usable.some((exit) => exit.state === 'left' && isLeaveBelieved(facts, exit)) ||
+    wasLeavingBeforeElection(facts)
+  );
+}
+
+/**
+ * Whether a member has heard the node announce its leave to the previous leader, which was replaced before it could log the leave. That
+ * member lists the node as `leaving` until its own gossip notices that the node is gone, which can be after other members have declared
+ * a failure.
+ */
+function wasLeavingBeforeElection(facts: RowFacts): boolean {
+  const announced = facts.observations
+    .filter(({ state, evidence }) => state === 'leaving' && evidence === null)
+    .map((observation) => ({ ...observation, state: 'left' as const }));
+  const observations = [...announced, ...facts.observations.filter(saysUp)];
+  return currentExits({ ...facts, observations }).some((leave) => isBeforeElection(facts, leave));
 }
 
 /** The time that agents need to find a new leader and send it their reports. */
@@ -86,8 +102,11 @@ const catchUpMs = 120_000;
  * the election, when the agent had no leader to tell.
  */
 function isLeaveBelieved(facts: RowFacts, leave: Observation): boolean {
-  if (!needsOwnAgent(facts) || isOwnLeave(leave)) return true;
-  return facts.leadingMs < catchUpMs && leave.fromAgoMs > facts.leadingMs - newLeaderMs;
+  return !needsOwnAgent(facts) || isOwnLeave(leave) || isBeforeElection(facts, leave);
+}
+
+function isBeforeElection({ leadingMs }: RowFacts, leave: Observation): boolean {
+  return leadingMs < catchUpMs && leave.fromAgoMs > leadingMs - newLeaderMs;
 }
 
 /** The evidence from the pings of the servers, for a failure about which no agent has sent evidence. */

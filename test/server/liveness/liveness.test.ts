@@ -219,6 +219,24 @@ test('a node that left without a leader gets its event with the time of the leav
   });
 });
 
+test.each([
+  ['before the election', { fromAgoMs: 11_000 }, 'node.left'],
+  ['before the election and an earlier return', { fromAgoMs: 2 * hourMs }, 'node.failed'],
+  ['before the election, and has refuted that', { fromAgoMs: 11_000, incarnation: 0 }, 'node.failed'],
+  ['long after the election, without telling the leader', { fromAgoMs: 1_000 }, 'node.failed'],
+])('a silent node that another server has heard announce a leave %s', async (_, fields, kind) => {
+  harness.alive('web-1');
+  gossip.setMember('web-1');
+  lead();
+  await clock.settleFor(10_000);
+  results['web-1'] = ['refused', 'refused', 'refused'];
+  gossip.setMember('web-1', { state: 'suspect' });
+  report({ node: 'web-1', observer: 's2', state: 'leaving', ...fields });
+  gossip.setMember('web-1', { state: 'failed' }, declaredBy('s1'));
+  await clock.settleFor(1_000);
+  expect(harness.events.at(-1)).toMatchObject({ Kind: kind, Node: 'web-1' });
+});
+
 test('when a name moves to another node id, the previous node has failed', async () => {
   harness.alive('web-1', 'old');
   harness.newEvents();
