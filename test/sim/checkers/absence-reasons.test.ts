@@ -7,7 +7,8 @@ import { NodeHistory } from './node-history.ts';
 
 function event(atMs: number, Kind: string, To: string, Evidence: AbsenceEvidence | null = null): HealthEvent {
   const Time = new Date(wallStartMs + atMs).toISOString();
-  return { Offset: atMs, Kind, Node: 'web', To, Time, Evidence } as HealthEvent;
+  const From = Kind === 'node.failed' ? 'alive' : 'failed';
+  return { Offset: atMs, Kind, Node: 'web', From, To, Time, Evidence } as HealthEvent;
 }
 
 test.each<[AbsenceEvidence | null, boolean]>([
@@ -25,6 +26,21 @@ test.each<[AbsenceEvidence | null, boolean]>([
   const events = [
     event(108_000, 'node.failed', 'failed'),
     event(160_200, 'node.recovered', 'alive', evidence),
+  ];
+  expect(wrongReason(history, events) === '').toBe(isRight);
+});
+
+test.each([
+  ['agent_restarted', true],
+  ['unreachable', false],
+] as const)('after a failure that became a leave, the reason %s is right: %s', (Absence, isRight) => {
+  const history = new NodeHistory('web');
+  history.left('stop', 100_000);
+  history.returned(120_000);
+  const events = [
+    event(108_000, 'node.failed', 'failed'),
+    event(150_000, 'node.left', 'left'),
+    event(150_100, 'node.joined', 'alive', { Absence, AbsentMs: 20_000 }),
   ];
   expect(wrongReason(history, events) === '').toBe(isRight);
 });

@@ -21,8 +21,10 @@ const pauseMsMin = 2_000 + timerMs;
 export function wrongReason(history: NodeHistory, events: readonly HealthEvent[]): string {
   const states = events.filter(({ Node, Kind }) => Node === history.name && isNodeState(Kind));
   for (const [index, event] of states.entries()) {
-    const exit = states[index - 1];
-    if (event.To !== 'alive' || exit === undefined || exit.Kind === 'node.reaped') continue;
+    if (event.To !== 'alive' || states[index - 1]?.Kind === 'node.reaped') continue;
+    // A failed node that is then logged as left has one absence, which began with the failure.
+    const exit = states.slice(0, index).findLast(({ From }) => From === 'alive');
+    if (exit === undefined) continue;
     const [goneMs, returnedMs] = [Math.min(...timesOf(exit)), Math.min(...timesOf(event))];
     const evidence = (event.Evidence ?? {}) as AbsenceEvidence;
     const absences = history.absences.filter(
