@@ -288,6 +288,7 @@ export class RpcConnection implements Rpc {
   }
 
   #receive(chunk: Uint8Array): void {
+    this.#calls.noteData();
     this.#reader.push(chunk);
     this.#drain();
     this.#host.onData?.();

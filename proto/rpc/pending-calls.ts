@@ -7,6 +7,17 @@ export const callTimeoutMsDefault = 10_000;
 /** Maximum number of pending calls per connection; further ones are rejected with BUSY. */
 export const callsWaitingMax = 16_384;
 
+/** The error of a call that got no answer in time. Its code is TIMEOUT. */
+export class CallTimeout extends ExpectedError {
+  /** Whether other data arrived on the connection while the call waited. The other side then runs, and the answer is only late. */
+  readonly hasReceivedData: boolean;
+
+  constructor(text: string, hasReceivedData: boolean) {
+    super('TIMEOUT', text);
+    this.hasReceivedData = hasReceivedData;
+  }
+}
+
 interface Waiting {
   readonly resolve: (answer: unknown) => void;
   readonly reject: (reason: unknown) => void;
@@ -25,6 +36,7 @@ export class PendingCalls {
   readonly #waiting = new Map<number, Waiting>();
   #timer: Timer | null = null;
   #ringsMs = Number.POSITIVE_INFINITY;
+  #receivedChunks = 0;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -32,6 +44,11 @@ export class PendingCalls {
 
   get size(): number {
     return this.#waiting.size;
+  }
+
+  /** Call this method whenever data arrives on the connection, so that a `CallTimeout` can say whether the connection was silent. */
+  noteData(): void {
+    this.#receivedChunks += 1;
   }
 
   /**
@@ -44,14 +61,17 @@ export class PendingCalls {
     }
     const timeoutMs = options?.timeoutMs ?? callTimeoutMsDefault;
     const signal = options?.signal;
+    const chunksBefore = this.#receivedChunks;
     return new Promise((resolve, reject) => {
       const giveUp = (reason: ExpectedError) => {
         if (this.settle(id) === undefined) return;
         onGivenUp();
         reject(reason);
       };
-      const timeOut = () =>
-        giveUp(new ExpectedError('TIMEOUT', `rpc error: no answer to ${what} within ${timeoutMs} ms`));
+      const timeOut = () => {
+        const text = `rpc error: no answer to ${what} within ${timeoutMs} ms`;
+        giveUp(new CallTimeout(text, this.#receivedChunks > chunksBefore));
+      };
       const onAbort = () => giveUp(new ExpectedError('STOPPING', `${what} was cancelled`));
       const unlisten = () => signal?.removeEventListener('abort', onAbort);
       signal?.addEventListener('abort', onAbort, { once: true });

@@ -1,5 +1,6 @@
 /** The methods with which agents report absences to the leader, and with which the leader has the servers verify a report. */
 
+import { CallTimeout } from '../../../proto/rpc/pending-calls.ts';
 import type { Rpc } from '../../../proto/rpc.ts';
 import { livenessRpc, type Observation } from '../../../proto/schema/rpc/liveness.ts';
 import { needsOwnAgent } from '../../liveness/facts.ts';
@@ -77,14 +78,18 @@ export const livenessMethods = defineMethods(livenessRpc, {
 
 /**
  * Pings a node over each of its connections to this server. If the node is another server, that includes the connection
- * between the two servers.
+ * between the two servers. Any data from the node counts as an answer: when packets are lost, TCP can hold up the ping
+ * for seconds while the node's own messages still arrive.
  */
 function pingConnections(
   context: MethodContext,
   target: { node: string; nodeId: string },
 ): Promise<unknown>[] {
   const { node, nodeId } = target;
-  const ping = (rpc: Pick<Rpc, 'call'>) => rpc.call('agent.ping', { node }, { timeoutMs: agentTimeoutMs });
+  const ping = (rpc: Pick<Rpc, 'call'>) =>
+    rpc.call('agent.ping', { node }, { timeoutMs: agentTimeoutMs }).catch((error: unknown) => {
+      if (!(error instanceof CallTimeout && error.hasReceivedData)) throw error;
+    });
   const calls = context.agents(nodeId).map((agent) => verifyAgent(context, agent, target).then(ping));
   return context.isConnected(nodeId) ? [...calls, ping(context.rpc(nodeId))] : calls;
 }
