@@ -38,6 +38,8 @@ const runningMs = 4_000;
  */
 const reasonWaitMs = 5_000;
 const reasonRetryMs = 100;
+/** How long after the leave of an agent its last calls can still arrive. Lost packets can delay a call for many seconds. */
+const lastCallMs = 30_000;
 
 export class Liveness {
   readonly #context: LivenessContext;
@@ -84,7 +86,8 @@ export class Liveness {
 
   /**
    * Marks a node as alive because its agent has called with the right to this name and id. Resolves when the leader has logged the
-   * return or has to wait, so that the events of the checks come after the return in the log.
+   * return or has to wait, so that the events of the checks come after the return in the log. Rejects with BUSY if the agent
+   * is not in the catalog yet, and has just left.
    */
   async ensureNode({ node, nodeId }: AgentIdentity): Promise<void> {
     const { state, propose } = this.#context;
@@ -97,6 +100,17 @@ export class Liveness {
       watch.onSettled.push(resolve);
       this.#consider(node);
     });
+    // The agent's write would add the node as alive after its leave, and the silence that follows would be logged as a failure.
+    if (state().catalog.node(node)?.id !== nodeId && this.#hasJustLeft(node, nodeId))
+      throw new ExpectedError('BUSY', `${node} has left, and gossip does not report it as alive yet`);
+  }
+
+  #hasJustLeft(node: string, nodeId: string): boolean {
+    const { clock, gossip } = this.#context;
+    const member = gossip.member(node);
+    return (
+      member?.id === nodeId && member.state === 'left' && clock.wallMs() - member.sinceWallMs < lastCallMs
+    );
   }
 
   #observe(observation: Observation): void {

@@ -291,6 +291,15 @@ test('an agent is added to the catalog before its journal is applied', async () 
   expect(harness.fsm.state.catalog.node('web-1')?.state).toBe('alive');
 });
 
+test('the last call of a new agent that has just left is refused, but not a call that shows that the agent runs again', async () => {
+  gossip.setMember('web-1', { state: 'left', sinceWallMs: clock.wallMs() });
+  lead();
+  await clock.settleFor(4_000);
+  await expect(liveness.ensureNode(identityOf('web-1'))).rejects.toMatchObject({ code: 'BUSY' });
+  await clock.settleFor(30_000);
+  await expect(liveness.ensureNode(identityOf('web-1'))).resolves.toBeUndefined();
+});
+
 test('gossip changes an external node only when an agent has its name', async () => {
   const node = {
     name: 'db',
