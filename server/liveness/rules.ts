@@ -183,6 +183,9 @@ function mayJoin(facts: Facts, member: GossipMember): boolean {
   if (row?.appliedAs !== undefined) return false;
   // The node that has this name now must fail or leave first.
   if (isAliveAgent(row) && member.copyOf !== row?.id) return false;
+  // After a rename, gossip can still list the old name as alive for some seconds. When the host then stops, the old name must not take the
+  // node id back. So only the agent itself can give a new name to a node that has left.
+  if (idOwner?.state === 'left' && idOwner.journalId !== '') return callerId === member.id;
   const takesOver = row !== undefined || idOwner !== undefined || isExpectedBack;
   return !takesOver || !hasAccessControl || callerId === member.id;
 }

@@ -300,6 +300,17 @@ test('the last call of a new agent that has just left is refused, but not a call
   await expect(liveness.ensureNode(identityOf('web-1'))).resolves.toBeUndefined();
 });
 
+test('the node id of an agent that has left moves to another name only when the agent calls', async () => {
+  harness.journal('web-1', [put(1, checkOf('http'))]);
+  harness.commit({ kind: 'node.left', v: 1, node: 'web-1', life: 1, cause: 'leave' });
+  gossip.setMember('web-0', { id: 'id-web-1' });
+  lead();
+  await clock.settleFor(5_000);
+  expect(proposed).toEqual([]);
+  await liveness.ensureNode({ ...identityOf('web-0'), nodeId: 'id-web-1' });
+  expect(harness.fsm.state.catalog.nodeById('id-web-1')).toMatchObject({ name: 'web-0', state: 'alive' });
+});
+
 test('gossip changes an external node only when an agent has its name', async () => {
   const node = {
     name: 'db',
