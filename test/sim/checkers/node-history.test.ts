@@ -75,3 +75,20 @@ test('an agent that stopped right after it joined may have sent no checks', () =
   expect(history.compare([joined], 10_000)).toBe('');
   expect(startedHost().compare([joined], 10_000)).toContain('queue was passing');
 });
+
+test.each([
+  [3_000, true],
+  [6_000, false],
+])(
+  'two absences with a return of %i ms between them may be logged as the second one: %s',
+  (returnMs, isAllowed) => {
+    const history = startedHost();
+    history.left('kill', 10_000);
+    history.returned(40_000);
+    history.left('error', 40_000 + returnMs);
+    history.returned(90_000);
+    const failed = event(50_000, 'node.failed', ['alive', 'failed']);
+    const recovered = event(90_100, 'node.recovered', ['failed', 'alive']);
+    expect(history.compare([joined, queueAdded, failed, recovered], 100_000) === '').toBe(isAllowed);
+  },
+);

@@ -148,8 +148,9 @@ export class NodeHistory {
       if (isCutOff && isAbsentDuring(events, absence)) continue;
       if (untilMs <= joinedMs || Math.min(untilMs, nowMs) - fromMs < this.#loggedFromMs(absence)) continue;
       // A short return may be missing too. The event log then has two absences as one.
-      const before = this.absences[this.absences.indexOf(absence) - 1];
-      if (before !== undefined && !missing.has(before) && fromMs - before.untilMs < detectedMs.left) continue;
+      const isPartOf = (other: Absence) =>
+        Math.max(fromMs - other.untilMs, other.fromMs - untilMs) < detectedMs.left;
+      if (this.absences.some((other) => !missing.has(other) && isPartOf(other))) continue;
       return `${this.name} ${kind} at ${(fromMs / 1_000).toFixed(3)} s, and the event log does not have it`;
     }
     return '';
