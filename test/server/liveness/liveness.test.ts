@@ -219,6 +219,24 @@ test('a node that left without a leader gets its event with the time of the leav
   });
 });
 
+test.each([
+  ['before the election', { fromAgoMs: 11_000 }, 'node.left'],
+  ['before the election and an earlier return', { fromAgoMs: 2 * hourMs }, 'node.failed'],
+  ['before the election, and has refuted that', { fromAgoMs: 11_000, incarnation: 0 }, 'node.failed'],
+  ['long after the election, without telling the leader', { fromAgoMs: 1_000 }, 'node.failed'],
+])('a silent node that another server has heard announce a leave %s', async (_, fields, kind) => {
+  harness.alive('web-1');
+  gossip.setMember('web-1');
+  lead();
+  await clock.settleFor(10_000);
+  results['web-1'] = ['refused', 'refused', 'refused'];
+  gossip.setMember('web-1', { state: 'suspect' });
+  report({ node: 'web-1', observer: 's2', state: 'leaving', ...fields });
+  gossip.setMember('web-1', { state: 'failed' }, declaredBy('s1'));
+  await clock.settleFor(1_000);
+  expect(harness.events.at(-1)).toMatchObject({ Kind: kind, Node: 'web-1' });
+});
+
 test('when a name moves to another node id, the previous node has failed', async () => {
   harness.alive('web-1', 'old');
   harness.newEvents();
@@ -271,6 +289,26 @@ test('an agent is added to the catalog before its journal is applied', async () 
   gossip.setMember('web-1', { state: 'alive' });
   await liveness.ensureNode(identityOf('web-1'));
   expect(harness.fsm.state.catalog.node('web-1')?.state).toBe('alive');
+});
+
+test('the last call of a new agent that has just left is refused, but not a call that shows that the agent runs again', async () => {
+  gossip.setMember('web-1', { state: 'left', sinceWallMs: clock.wallMs() });
+  lead();
+  await clock.settleFor(4_000);
+  await expect(liveness.ensureNode(identityOf('web-1'))).rejects.toMatchObject({ code: 'BUSY' });
+  await clock.settleFor(30_000);
+  await expect(liveness.ensureNode(identityOf('web-1'))).resolves.toBeUndefined();
+});
+
+test('the node id of an agent that has left moves to another name only when the agent calls', async () => {
+  harness.journal('web-1', [put(1, checkOf('http'))]);
+  harness.commit({ kind: 'node.left', v: 1, node: 'web-1', life: 1, cause: 'leave' });
+  gossip.setMember('web-0', { id: 'id-web-1' });
+  lead();
+  await clock.settleFor(5_000);
+  expect(proposed).toEqual([]);
+  await liveness.ensureNode({ ...identityOf('web-0'), nodeId: 'id-web-1' });
+  expect(harness.fsm.state.catalog.nodeById('id-web-1')).toMatchObject({ name: 'web-0', state: 'alive' });
 });
 
 test('gossip changes an external node only when an agent has its name', async () => {
