@@ -165,7 +165,7 @@ export class ScheduledCheck {
     if (report.result.cannotCheck && this.#host.skipsOwnFailures) {
       this.#setState(markStale(this.#state, this.#now()), 'stale');
       this.#host.onRun(report);
-      return this.#state;
+      return;
     }
     // An inconclusive result, such as the first reading of a rate, must not make a failing check pass. A pending check
     // does accept such a result. Otherwise its service would stay out of service discovery for a whole interval.

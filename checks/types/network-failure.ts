@@ -31,7 +31,7 @@ const advice: ReadonlyArray<readonly [code: RegExp, text: string]> = [
 /**
  * Returns the error's message. For common TLS errors, it adds which key in the check's definition usually fixes them.
  */
-export function withAdvice({ code, message }: NetworkError): string {
+function withAdvice({ code, message }: NetworkError): string {
   const text = advice.find(([pattern]) => pattern.test(code))?.[1];
   return text === undefined ? message : `${message} (${text})`;
 }

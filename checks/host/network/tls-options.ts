@@ -2,9 +2,9 @@
 import { isIP } from 'node:net';
 import type { ConnectionOptions } from 'node:tls';
 import { NetworkError } from '../../../proto/check-host.ts';
-import { findOpenFileError } from '../../open-file-limits.ts';
 import type { LightAbortSignal } from '../../../proto/light-abort.ts';
 import type { TlsSettings } from '../../../proto/schema/definitions.ts';
+import { findOpenFileError } from '../../open-file-limits.ts';
 import { type KeyKind, secureContext } from './trusted-cas.ts';
 
 /**
