@@ -168,8 +168,8 @@ const checks: readonly Mutant[] = [
     bug: 'a service token registers `_node_maintenance`',
     test: 'test/agent/acl/built-in-checks.test.ts',
     file: 'proto/schema/definitions/check.ts',
-    from: 'if (isReservedCheckId(id))',
-    to: 'if (false)',
+    from: 'if (isReservedCheckId(id) || ',
+    to: 'if (',
   },
   {
     name: 'reserved-id-without-node-write',
