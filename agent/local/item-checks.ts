@@ -48,10 +48,15 @@ export class ItemChecks {
     const owner = state.check(parent.id)?.definition.ItemOf ?? runner.view(parent.id)?.definition.itemOf;
     if (owner !== undefined) this.#remove(owner, parent.id);
     for (const id of this.#idsOf.get(parent.id) ?? []) {
+      // An item has no row until its failure is confirmed, and is not in the runner yet when the agent starts.
       const row = state.check(id);
-      if ('pattern' in parent.spec && row?.type === parent.spec.type && row.serviceId === parent.serviceId) {
-        const definition = itemDefinition(parent, id, row.definition.StartPeriodMs);
-        putRow(definition);
+      const running = runner.view(id)?.definition;
+      const type = running?.spec.type ?? row?.type;
+      const serviceId = running?.serviceId ?? row?.serviceId;
+      if ('pattern' in parent.spec && type === parent.spec.type && serviceId === parent.serviceId) {
+        const startPeriodMs = running ? running.startPeriodMs : row?.definition.StartPeriodMs;
+        const definition = itemDefinition(parent, id, startPeriodMs);
+        if (row !== undefined) putRow(definition);
         runner.put(definition);
       } else this.#remove(parent.id, id);
     }

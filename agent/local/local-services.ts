@@ -10,7 +10,7 @@ import type { Clock } from '../../proto/host.ts';
 import { isMaintenanceId, isReservedCheckId, reservedIdText } from '../../proto/schema/built-in-checks.ts';
 import type { OwnCheck, OwnService } from '../../proto/schema/catalog.ts';
 import { withLabels } from '../../proto/schema/check-labels.ts';
-import { runsPrograms } from '../../proto/schema/definitions/runs-programs.ts';
+import { isRestrictedInApi } from '../../proto/schema/definitions/runs-programs.ts';
 import type { CheckDefinition, ServiceDefinition } from '../../proto/schema/definitions.ts';
 import type { AgentConfig } from '../config/agent-config.ts';
 import { type DefinitionChange, diffDefinitions, type Registered } from '../config/reload/config-diff.ts';
@@ -400,14 +400,17 @@ export class LocalServices {
   }
 
   /**
-   * Starts the checks that API clients have registered. Checks that run programs are removed instead if the operator
-   * has since disabled script checks.
+   * Starts the checks that API clients have registered. Checks that run programs or read containers are removed
+   * instead if the operator has since disabled script checks.
    */
   #runApiChecks({ enableScriptChecks }: LocalSettings): void {
     for (const definition of this.#ports.registrations.apiChecks()) {
-      if (enableScriptChecks || !runsPrograms(definition.spec.type)) this.#run(definition);
+      if (enableScriptChecks || !isRestrictedInApi(definition.spec.type)) this.#run(definition);
       else {
-        this.#ports.onDropped(definition.id, 'it runs a program, and enable_script_checks is not set');
+        this.#ports.onDropped(
+          definition.id,
+          'it runs a program or reads containers, and enable_script_checks is not set',
+        );
         this.#removeCheck(definition.id);
       }
     }

@@ -1,4 +1,5 @@
 /** Judges one container. It remembers restarts and the cause of an exit between runs, because the engine forgets them. */
+import type { CheckMemory } from '../../proto/check-host.ts';
 import type { Clock } from '../../proto/host.ts';
 import { type CheckResult, critical, passing, warning } from '../types/check-type.ts';
 import { loopWindowMs, RestartHistory, restartsInLoopMin } from '../types/restart-history.ts';
@@ -10,22 +11,32 @@ const stopEventsDelayMs = 2_000;
 /** On a busy host those events can come later still, so the runs in this time after an exit read the events again. */
 const lateEventsMsMax = 60_000;
 
+/** The last exit of a container, identified by the time at which its run began. */
+interface KnownExit {
+  readonly startedAt: string;
+  readonly cause: ExitCause;
+  /** Whether later events can no longer change the cause. */
+  readonly isFinal: boolean;
+}
+
 export class WatchedContainer {
   readonly #clock: Clock;
   readonly #firstSeenMs: number;
   readonly #history = new RestartHistory();
   #restarts = 0;
   #wasSeenRunning = false;
-  /** The last exit, identified by the time at which its run began. */
-  #exit: { readonly startedAt: string; readonly cause: ExitCause; readonly isFinal: boolean } | undefined;
 
   constructor(clock: Clock) {
     this.#clock = clock;
     this.#firstSeenMs = clock.nowMs();
   }
 
-  /** Returns a result whose output continues the words "Container NAME". Rejects if a request to the engine fails. */
-  async judge(engine: Engine, container: Container): Promise<CheckResult> {
+  /**
+   * Returns a result whose output continues the words "Container NAME". Rejects if a request to the engine fails. The
+   * cause of an exit is stored in `memory` under the id of the container, so that it is still known after a restart of
+   * the agent or a change of the check.
+   */
+  async judge(engine: Engine, container: Container, memory?: CheckMemory): Promise<CheckResult> {
     const { Status, Error: startError } = container.State;
     switch (Status) {
       case 'running':
@@ -38,7 +49,7 @@ export class WatchedContainer {
       case 'stopped':
         // Podman also stores the errors of other commands in this field.
         if (startError && !engine.isPodman) return critical(`could not be started: ${startError}`);
-        return this.#judgeExit(engine, container);
+        return this.#judgeExit(engine, container, memory);
       case 'created':
         return startError ? critical(`could not be started: ${startError}`) : passing('has not been started');
       case 'paused':
@@ -91,13 +102,12 @@ export class WatchedContainer {
       : [];
     this.#restarts = RestartCount;
     const last = exits.at(-1);
-    if (last !== undefined) this.#history.recordExit(last.isClean);
     const sinceWallMs = this.#clock.wallMs() - loopWindowMs;
     // Older exits came before somebody started the container, for example with `docker restart`.
     const failures = exits
       .slice(-RestartCount)
       .filter(({ isClean, atWallMs }) => !isClean && atWallMs >= sinceWallMs);
-    const isCounted = this.#history.isLoopAfter(RestartCount, this.#clock.nowMs());
+    const isCounted = this.#history.isLoopAfter(RestartCount, this.#clock.nowMs(), last);
     if (!isCounted && failures.length < restartsInLoopMin) return null;
     return `keeps restarting, restarts: ${RestartCount}${last ? `, last exit code: ${last.exitCode}` : ''}`;
   }
@@ -108,7 +118,7 @@ export class WatchedContainer {
     );
   }
 
-  async #judgeExit(engine: Engine, container: Container): Promise<CheckResult> {
+  async #judgeExit(engine: Engine, container: Container, memory?: CheckMemory): Promise<CheckResult> {
     const { State } = container;
     const text = describeExit(State);
     // Podman has no state for a container that is about to be restarted. It shows the container as exited for a moment.
@@ -119,7 +129,7 @@ export class WatchedContainer {
         ? this.#judgeRestarting(engine, container)
         : passing(text);
     }
-    const known = await this.#causeOfExit(engine, container);
+    const known = await this.#causeOfExit(engine, container, memory);
     const cause = known === 'unknown' ? guessExitCause(engine, container) : known;
     if (cause === 'stopped') return passing(`was stopped on purpose (exit code ${State.ExitCode})`);
     const latest = mayRestart ? await engine.inspect(container.Id) : null;
@@ -132,9 +142,10 @@ export class WatchedContainer {
     return this.#wasSeenRunning ? warning(doubt) : passing(doubt, { isInconclusive: true });
   }
 
-  async #causeOfExit(engine: Engine, container: Container): Promise<ExitCause> {
+  async #causeOfExit(engine: Engine, container: Container, memory?: CheckMemory): Promise<ExitCause> {
     const { State } = container;
-    const earlier = this.#exit?.startedAt === State.StartedAt ? this.#exit : undefined;
+    const stored = memory?.get(container.Id) as KnownExit | undefined;
+    const earlier = stored?.startedAt === State.StartedAt ? stored : undefined;
     if (earlier?.isFinal) return earlier.cause;
     const ageMs = this.#ageMs(State);
     let cause = await findExitCause(engine, container);
@@ -144,11 +155,11 @@ export class WatchedContainer {
       cause = await findExitCause(engine, container);
     }
     if (cause === 'unknown' && earlier !== undefined) cause = earlier.cause;
-    this.#exit = {
+    memory?.set(container.Id, {
       startedAt: State.StartedAt,
       cause,
       isFinal: cause === 'stopped' || ageMs > lateEventsMsMax,
-    };
+    } satisfies KnownExit);
     return cause;
   }
 

@@ -23,7 +23,7 @@ import { foundItems, isSelected } from './items.ts';
 export const podmanSocket = '/run/podman/podman.sock';
 const concurrentRequestsMax = 8;
 
-/** What one check keeps between its runs. */
+/** What one check keeps until the agent restarts or the check is changed. The causes of exits are in `context.memory`. */
 interface Memory {
   /**
    * The socket that has responded before. A check stays with it, so that the problems of Docker's containers do not end
@@ -59,6 +59,8 @@ export function containerCheck(
         selected.map(({ id }) => [id, before?.containers.get(id) ?? new WatchedContainer(clock)]),
       );
       memories.set(spec, { socketPath: engine.socketPath, containers });
+      const listedIds = new Set(listed.map(({ id }) => id));
+      for (const id of context.memory?.keys() ?? []) if (!listedIds.has(id)) context.memory?.delete(id);
       const { items, errors } = await judgeAll(engine, selected, containers, context);
 
       if (errors.length > 0) {
@@ -113,7 +115,7 @@ async function judgeAll(
       try {
         const container = await engine.inspect(id);
         if (container === null) continue;
-        result = await watched.get(id)!.judge(engine, container);
+        result = await watched.get(id)!.judge(engine, container, context.memory);
       } catch (error) {
         result = passing(`cannot be read: ${explain(error, engine, context)}`, { isInconclusive: true });
         errors.push(`Container ${name} ${result.output}`);

@@ -17,7 +17,15 @@ import {
 } from './check-type.ts';
 import { foundItems, isSelected } from './items.ts';
 import { loopWindowMs, RestartHistory, restartsInLoopMin } from './restart-history.ts';
-import { describe, listUnits, restartsOf, show, type Unit, waitsForRestart } from './systemctl.ts';
+import {
+  describe,
+  lastExitOf,
+  listUnits,
+  restartsOf,
+  show,
+  type Unit,
+  waitsForRestart,
+} from './systemctl.ts';
 
 /** How long a service may take to become active again after a crash. One crash with a quick restart is no problem. */
 const recoveryMsMax = 60_000;
@@ -130,15 +138,14 @@ function judge(unit: Unit, observed: Observed | undefined, nowMs: number): Check
 
   const restarts = restartsOf(unit);
   const hasCrashed = waitsForRestart(unit) && unit.Result !== 'success';
-  if (waitsForRestart(unit)) observed.history.recordExit(!hasCrashed);
+  const isLoop = observed.history.isLoopAfter(restarts, nowMs, lastExitOf(unit));
   // A service that hangs in each start is rarely seen waiting for its restart, but its counter grows.
   const isStartingAgain = restarts > observed.restarts && !observed.history.exitsCleanly;
   observed.restarts = restarts;
   if (!isChanging) observed.downSinceMs = null;
   else if (hasCrashed || isStartingAgain) observed.downSinceMs ??= nowMs;
 
-  if (observed.history.isLoopAfter(restarts, nowMs) || (hasCrashed && crashesQuickly(unit)))
-    return critical(`${text}; it keeps restarting`);
+  if (isLoop || (hasCrashed && crashesQuickly(unit))) return critical(`${text}; it keeps restarting`);
   if (nowMs - (observed.downSinceMs ?? nowMs) >= recoveryMsMax)
     return critical(`${text}; it has not come back after a crash`);
   // After a restart of the agent, it is not known how recent the earlier restarts of the service are.

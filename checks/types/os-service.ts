@@ -11,7 +11,7 @@ import type { ResultStatus } from '../status-machine.ts';
 import { type CheckType, critical, type RunContext, warning } from './check-type.ts';
 import { osServicePatternCheck } from './os-service-pattern.ts';
 import { RestartHistory, restartsInLoopMin } from './restart-history.ts';
-import { describe, restartsOf, show, type Unit, waitsForRestart } from './systemctl.ts';
+import { describe, lastExitOf, restartsOf, show, type Unit, waitsForRestart } from './systemctl.ts';
 
 /** States of units that do not run or do not exist. */
 const criticalStates = new Set(['inactive', 'failed', 'deactivating', 'maintenance']);
@@ -41,8 +41,7 @@ export function osServiceCheck(
         (most, part) => (restartsOf(part) > restartsOf(most) ? part : most),
         unit,
       );
-      if (waitsForRestart(restarted)) history.recordExit(restarted.Result === 'success');
-      const isLoop = history.isLoopAfter(restartsOf(restarted), clock.nowMs());
+      const isLoop = history.isLoopAfter(restartsOf(restarted), clock.nowMs(), lastExitOf(restarted));
 
       const down = parts.filter((part) => isMissingPart(part, unit));
       if (down.length > 0) {

@@ -7,37 +7,42 @@ export const restartsInLoopMin = 3;
 export const loopWindowMs = 300_000;
 const samplesMax = 300;
 
+/** An exit that a run of the check has seen. A program that exits cleanly is restarted by design, which is no crash loop. */
+export interface SeenExit {
+  readonly isClean: boolean;
+  /** For how long the restarts after a clean exit are taken to be clean too. The default is five minutes. */
+  readonly validMs?: number;
+}
+
 export class RestartHistory {
   #samples: ReadonlyArray<{ readonly restarts: number; readonly atMs: number }> = [];
-  #exitsCleanly = false;
+  /** Until when restarts do not count, because of a clean exit. Null if they count. */
+  #cleanUntilMs: number | null = null;
 
-  /** Whether the last exit that `recordExit` was told of was successful. */
+  /** Whether the last call of `isLoopAfter` took the restarts for clean ones. */
   get exitsCleanly(): boolean {
-    return this.#exitsCleanly;
-  }
-
-  /**
-   * Records whether the unit's last exit was successful. A program that exits successfully is restarted by design,
-   * which is not a crash loop.
-   */
-  recordExit(isSuccess: boolean): void {
-    this.#exitsCleanly = isSuccess;
+    return this.#cleanUntilMs !== null;
   }
 
   /**
    * Records the restart counter and returns whether the unit is in a crash loop: three restarts within five minutes, or
-   * the same rate if the check runs less often.
+   * the same rate if the check runs less often. `exit` is the last exit, if this run has seen it. Restarts do not count
+   * for a limited time after a clean exit. The time is limited because the check may never see the exits of a later loop.
    */
-  isLoopAfter(restarts: number, nowMs: number): boolean {
+  isLoopAfter(restarts: number, nowMs: number, exit?: SeenExit): boolean {
     const previous = this.#samples.at(-1);
     // `systemctl restart` resets the counter.
     const wasReset = previous !== undefined && restarts < previous.restarts;
-    const recent = wasReset
-      ? []
-      : this.#samples.filter((sample) => sample === previous || nowMs - sample.atMs <= loopWindowMs);
+    if (exit?.isClean) this.#cleanUntilMs = nowMs + (exit.validMs ?? loopWindowMs);
+    else if (exit !== undefined || wasReset || nowMs > (this.#cleanUntilMs ?? nowMs))
+      this.#cleanUntilMs = null;
+    const recent =
+      wasReset || this.exitsCleanly
+        ? []
+        : this.#samples.filter((sample) => sample === previous || nowMs - sample.atMs <= loopWindowMs);
     this.#samples = [...recent, { restarts, atMs: nowMs }].slice(-samplesMax);
     const oldest = this.#samples[0]!;
     const windows = Math.max(1, (nowMs - oldest.atMs) / loopWindowMs);
-    return !this.#exitsCleanly && restarts - oldest.restarts >= restartsInLoopMin * windows;
+    return restarts - oldest.restarts >= restartsInLoopMin * windows;
   }
 }

@@ -2,6 +2,7 @@
 import { textOf } from '../output-buffer.ts';
 import type { Sandbox } from '../script/sandbox.ts';
 import type { RunContext } from './check-type.ts';
+import type { SeenExit } from './restart-history.ts';
 
 const properties = [
   'Id',
@@ -11,6 +12,8 @@ const properties = [
   'SubState',
   'Result',
   'NRestarts',
+  'Restart',
+  'RestartUSec',
   'ConditionResult',
   'ConsistsOf',
   'Wants',
@@ -89,6 +92,19 @@ function parseUnit(text: string): Unit {
 
 export function waitsForRestart(unit: Unit): boolean {
   return unit.SubState.includes('auto-restart');
+}
+
+/**
+ * Returns what the properties tell about the last exit of a service, or undefined if they tell nothing. systemd forgets
+ * the result of a process when it starts the next one.
+ */
+export function lastExitOf(unit: Unit): SeenExit | undefined {
+  if (!waitsForRestart(unit)) return unit.Restart === 'on-success' ? { isClean: true } : undefined;
+  const isClean = unit.Result === 'success';
+  // A service that waits a second or more for each restart is seen waiting now and then, also when it begins to crash.
+  // So its clean exit is valid for an hour, which leaves the check enough runs to see the next exit.
+  const waitsLong = /\d(?:s|min|h|d)\b/.test(unit.RestartUSec);
+  return waitsLong ? { isClean, validMs: 3_600_000 } : { isClean };
 }
 
 /** The number of automatic restarts since the unit was last started by a command or by another unit. */

@@ -3,7 +3,7 @@
 import { ExpectedError } from '../../../proto/errors.ts';
 import { checkFields } from '../../../proto/filter/catalog-fields.ts';
 import { lazyImport } from '../../../proto/lazy-import.ts';
-import { runsPrograms } from '../../../proto/schema/definitions/runs-programs.ts';
+import { isRestrictedInApi, runsPrograms } from '../../../proto/schema/definitions/runs-programs.ts';
 import type { CheckDefinition } from '../../../proto/schema/definitions.ts';
 import { hideOwnSecrets } from '../../../proto/text/redact.ts';
 import { parseBody, parseDefinition } from '../body.ts';
@@ -90,7 +90,7 @@ async function list(
 
 async function register(request: ApiRequest, context: RouteContext): Promise<ApiResponse> {
   const definition = parseDefinition(request, (await schemas()).parseCheckDefinition);
-  rejectScripts([definition], context);
+  rejectRestricted([definition], context);
   const { serviceId } = definition;
   if (serviceId !== '' && !context.local.services().some(({ id }) => id === serviceId)) {
     throw error500(`ServiceID ${JSON.stringify(serviceId)} does not exist`, 'NOT_FOUND');
@@ -103,13 +103,15 @@ async function register(request: ApiRequest, context: RouteContext): Promise<Api
 }
 
 /**
- * Throws if a definition runs a program and `enable_script_checks` is off. Script checks let every API client run
- * programs on this host, so the operator must allow them explicitly.
+ * Throws if a definition runs a program or reads containers, and `enable_script_checks` is off. Such checks let every
+ * API client run programs on this host or use its Unix sockets, so the operator must allow them explicitly.
  */
-export function rejectScripts(definitions: readonly CheckDefinition[], context: RouteContext): void {
-  if (context.config().enableScriptChecks || !definitions.some(({ spec }) => runsPrograms(spec.type))) return;
+export function rejectRestricted(definitions: readonly CheckDefinition[], context: RouteContext): void {
+  const type = definitions.map(({ spec }) => spec.type).find(isRestrictedInApi);
+  if (type === undefined || context.config().enableScriptChecks) return;
+  const subject = runsPrograms(type) ? 'Scripts' : 'Container checks';
   throw error500(
-    "Scripts are disabled on this agent from remote calls; to enable, configure 'enable_script_checks' to true",
+    `${subject} are disabled on this agent from remote calls; to enable, configure 'enable_script_checks' to true`,
   );
 }
 

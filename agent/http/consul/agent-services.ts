@@ -11,7 +11,7 @@ import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, empty, json } from '../response.ts';
 import { defineRoutes, type RouteContext } from '../route.ts';
 import { parseEnable } from './agent.ts';
-import { persisted, rejectScripts } from './agent-checks.ts';
+import { persisted, rejectRestricted } from './agent-checks.ts';
 import type { HashedService } from './agent-services-schemas.ts';
 import { applyFilter } from './filter-fields.ts';
 import { shapeLocalService } from './json-shapes.ts';
@@ -58,7 +58,7 @@ async function register(request: ApiRequest, context: RouteContext): Promise<Api
   const replaced = context.local.services().find(({ id }) => id === definition.id);
   if (replaced !== undefined) request.access.require('service:write', replaced.name);
   requireReplacedChecks(request.access, context, definition.checks);
-  rejectScripts(definition.checks, context);
+  rejectRestricted(definition.checks, context);
   const replaceChecks = request.has('replace-existing-checks');
   const checks = definition.checks.map((check) => withAliasToken(request, check));
   const hasNodeWrite = request.access.allows('node:write', context.facts.node);

@@ -6,3 +6,11 @@ const names: ReadonlySet<CheckTypeName> = new Set(['docker', 'script'] satisfies
 export function runsPrograms(name: CheckTypeName): boolean {
   return names.has(name);
 }
+
+/**
+ * Whether an API client may register this type only with `enable_script_checks`. A `container` check runs no program,
+ * but it uses the agent's access to a container engine, or to any other Unix socket that the definition names.
+ */
+export function isRestrictedInApi(name: CheckTypeName): boolean {
+  return runsPrograms(name) || name === 'container';
+}

@@ -83,6 +83,26 @@ test('thresholds count for each item, and `retry_interval` applies to an unconfi
   expect(rows()).toEqual({ units: 'passing', 'units:b': 'critical' });
 });
 
+test.each(['reload', 'registration'])(
+  'a %s of the same definition keeps the failure counts of items',
+  async (way) => {
+    const keys = { interval: '1h', failures_before_critical: 3 };
+    const { run, rows, local } = hostWith(keys);
+    const defineAgain = () =>
+      way === 'reload'
+        ? local.apply({ ...noFiles, checks: [units(keys)] })
+        : local.registerCheck(units(keys));
+    local.apply(noFiles);
+    const seen = [];
+    for (let count = 0; count < 3; count++) {
+      defineAgain();
+      seen.push(rows()['units:a']);
+      await run({ a: 'critical' });
+    }
+    expect([...seen, rows()['units:a']]).toEqual([undefined, undefined, undefined, 'critical']);
+  },
+);
+
 test('items survive a change of their check, but not the loss of its pattern or its removal', async () => {
   const { run, rows, local, state, clock } = hostWith();
   const reload = async (...checks: ReturnType<typeof units>[]) => {

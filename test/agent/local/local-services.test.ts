@@ -277,6 +277,15 @@ test('a script check of an API client is removed when enable_script_checks is di
   expect(first.status('backup')).toBeUndefined();
 });
 
+test('without enable_script_checks, a container check of an API client is removed, and one from a file stays', () => {
+  const { local } = localHost();
+  const checks = [define({ id: 'file', container: '*', interval: '1h' })];
+  local.start(files({ checks, enableScriptChecks: true }));
+  local.registerCheck(define({ id: 'api', container: '*', interval: '1h' }));
+  local.apply(files({ checks }));
+  expect(local.checks().map(({ id }) => id)).toEqual(['file']);
+});
+
 test('`measured` has the metrics of the newest run of each check', async () => {
   const { local, kinds, clock } = localHost();
   local.start(files({ checks: [every10s({ id: 'door' }), define({ id: 'job', ttl: '1m' })] }));

@@ -47,11 +47,11 @@ class Host implements HttpClient, Clock {
     return hostClock().after(0, run);
   }
 
-  /** Returns a function that runs the same check each time. A second call stands for a restart of the agent. */
-  check(container = 'web') {
+  /** Returns a function that runs the same check each time. A second call with the same `memory` stands for a restart of the agent. */
+  check(container = 'web', memory = new Map<string, unknown>()) {
     const checkType = containerCheck(this, this, ['/docker.sock', '/podman.sock']);
     const spec = specOf({ container });
-    return () => checkType.run(spec, context());
+    return () => checkType.run(spec, context({ memory }));
   }
 
   request: HttpClient['request'] = async ({ url, socketPath }) => {
@@ -153,6 +153,21 @@ test.each([
   await run();
   host.containers.web = { ...scene, events: [] };
   expect((await run()).status).toBe(status);
+});
+
+test('a stop is remembered across a restart of the agent, until the container starts again or is removed', async () => {
+  const host = hostWith(exited(1, [[100, 'stop']]));
+  const before = new Map<string, unknown>();
+  await host.check('*', before)();
+  host.containers.web = exited(1);
+  const memory = new Map<string, unknown>(JSON.parse(JSON.stringify([...before])));
+  const run = host.check('web', memory);
+  expect((await run()).output).toContain('stopped on purpose');
+  host.containers.web = exited(1, [], { state: { StartedAt: timeAt(50) } });
+  expect((await run()).status).toBe('critical');
+  host.containers = {};
+  await run();
+  expect(memory.size).toBe(0);
 });
 
 test('exit code 137 without events is a warning if the container was seen running, and otherwise changes nothing', async () => {

@@ -106,6 +106,23 @@ test('one crash is no problem, but three restarts in five minutes are, until the
   expect(await statuses(states)).toEqual(['passing', 'unknown', 'passing', 'critical', 'passing', 'unknown']);
 });
 
+test.each([
+  ['always', '100ms', 10, 'critical'],
+  ['always', '10s', 10, 'passing'],
+  ['always', '1min 30s', 10, 'passing'],
+  ['always', '10s', 70, 'critical'],
+  ['on-success', '100ms', 70, 'passing'],
+])(
+  'with Restart=%s and RestartSec=%s, many restarts in the %i minutes after a successful exit are %s',
+  async (Restart, RestartUSec, minutes, status) => {
+    const states = [
+      unit('activating/auto-restart', { Restart, RestartUSec }),
+      unit('active/running', { Restart, RestartUSec, NRestarts: minutes }),
+    ];
+    expect((await statuses(states, minutes * 60)).at(-1)).toBe(status);
+  },
+);
+
 test('a unit that does not come back within a minute after a crash is critical', async () => {
   expect(await statuses([waiting(0), waiting(0), waiting(0), running(1)])).toEqual([
     'unknown',

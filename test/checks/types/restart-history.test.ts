@@ -14,8 +14,18 @@ test('with a long interval, only frequent restarts are a crash loop', () => {
   expect(loops(60, [0, 4, 400])).toEqual([false, false, true]);
 });
 
-test('restarts after a successful exit are not a crash loop', () => {
+function afterCleanExit(restarts: number): RestartHistory {
   const history = new RestartHistory();
-  history.recordExit(true);
-  expect(loops(1, [0, 9], history)).toEqual([false, false]);
+  history.isLoopAfter(restarts, 0, { isClean: true });
+  return history;
+}
+
+test('only the restarts in the five minutes after a clean exit do not count', () => {
+  expect(loops(2, [0, 9, 18, 27], afterCleanExit(0))).toEqual([false, false, false, true]);
+  expect(loops(2, [0, 9, 18, 19], afterCleanExit(0))).toEqual([false, false, false, false]);
+});
+
+test('restarts count again after a crash or a reset of the counter', () => {
+  expect(afterCleanExit(5).isLoopAfter(8, 60_000, { isClean: false })).toBe(true);
+  expect(loops(1, [0, 3], afterCleanExit(5))).toEqual([false, true]);
 });

@@ -15,6 +15,22 @@ test('script checks over the API need enable_script_checks, also inside services
   expect((await allowed.request('/v1/agent/check/register', { json: script })).status).toBe(200);
 });
 
+test('container checks over the API need enable_script_checks, also inside services', async () => {
+  const api = await startApi();
+  const allowed = await startApi({ config: { enableScriptChecks: true } });
+  const check = { Name: 'c', container: '*', container_socket: '/none/a.sock', Interval: '10s' };
+  for (const [path, json] of [
+    ['/v1/agent/check/register', check],
+    ['/v1/agent/service/register', { Name: 'web', Check: check }],
+    ['/v1/agent/service/register', { Name: 'db', Checks: [{ TTL: '1m' }, check] }],
+  ] as const) {
+    const { status, text } = await api.request(path, { json });
+    expect([status, text]).toEqual([500, expect.stringContaining('Container checks are disabled')]);
+    expect((await allowed.request(path, { json })).status).toBe(200);
+  }
+  expect([api.local.services(), api.local.checks()]).toEqual([[], []]);
+});
+
 test('a long TTL output is truncated at a character', async () => {
   const api = await startApi();
   await api.request('/v1/agent/check/register', { json: { Name: 't', TTL: '1m' } });
