@@ -55,7 +55,8 @@ function check(keys: object) {
     socketPath(),
   ]);
   const spec = define({ interval: '30s', ...keys }).spec as SpecOf<'container'>;
-  return () => checkType.run(spec, context());
+  const memory = new Map<string, unknown>();
+  return () => checkType.run(spec, context({ memory }));
 }
 
 async function statuses(run: ReturnType<typeof check>): Promise<Record<string, string>> {
