@@ -73,9 +73,10 @@ const pluginUnknown = 3;
 /**
  * Whether a script says that it could not do its work: a shell did not find or could not run a command, or a Nagios
  * plugin reports UNKNOWN. The exit code 3 alone is not enough, because other programs use it for ordinary failures.
+ * Nor is a usage text: check_ping prints one when the name of its target is gone from DNS.
  */
 export function reportsOwnFailure(exitCode: number | null, output: string): boolean {
-  if (exitCode === pluginUnknown) return /\bUNKNOWN\b|^Usage:|Operation not permitted/m.test(output);
+  if (exitCode === pluginUnknown) return /\bUNKNOWN\b|Operation not permitted/.test(output);
   return exitCode !== null && notRun.includes(exitCode);
 }
 

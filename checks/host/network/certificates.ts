@@ -3,7 +3,9 @@ import { X509Certificate } from 'node:crypto';
 import type { DetailedPeerCertificate, TLSSocket } from 'node:tls';
 import { LRUCache } from 'lru-cache';
 import type { CertificateFacts } from '../../../proto/check-host.ts';
+import type { LightAbortSignal } from '../../../proto/light-abort.ts';
 import type { TlsSettings } from '../../../proto/schema/definitions.ts';
+import { rethrowAsLocal } from './tls-options.ts';
 import { trustedCertificates } from './trusted-cas.ts';
 
 /** Maximum number of certificates that are read from a server. Real chains have at most five. */
@@ -19,10 +21,14 @@ const certificatesMax = 20;
  *
  * Call this function only once for a socket, because Node.js 20 forgets the certificates when all of them are read.
  */
-export async function certificateOf(socket: TLSSocket, tls: TlsSettings): Promise<CertificateFacts | null> {
+export async function certificateOf(
+  socket: TLSSocket,
+  tls: TlsSettings,
+  signal: LightAbortSignal,
+): Promise<CertificateFacts | null> {
   const [own, ...chain] = linkedChainOf(socket);
   if (own === undefined) return null;
-  const trusted = await trustedCertificates(tls);
+  const trusted = await trustedCertificates(tls, signal).catch(rethrowAsLocal);
   // OpenSSL prefers a trusted issuer to a copy of the server's own certificate in the CA file.
   const isTrusted = (certificate: X509Certificate) =>
     certificate !== own &&

@@ -72,7 +72,7 @@ async function testTls(
     try {
       if (!request.needsCertificate) return { certificate: null, isRsa: false };
       const isRsa = socket.getPeerCertificate()?.modulus !== undefined;
-      return { certificate: await certificateOf(socket, request.tls), isRsa };
+      return { certificate: await certificateOf(socket, request.tls, signal), isRsa };
     } finally {
       await closeTls(socket, request.starttls && quitCommands[request.starttls], signal);
     }

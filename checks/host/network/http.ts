@@ -124,7 +124,7 @@ async function send(request: HttpRequest, context: Context): Promise<HttpRespons
     const isTls = socket instanceof TLSSocket && url.protocol === 'https:';
     const certificate =
       isTls && request.needsCertificate
-        ? await certificateOf(socket as TLSSocket, tlsSettings(request))
+        ? await certificateOf(socket as TLSSocket, tlsSettings(request), context.signal)
         : null;
     const exchange = isTls && (socket as TLSSocket).alpnProtocol === 'h2' ? exchangeHttp2 : exchangeHttp1;
     const { status, statusText, headers, body, bodyError } = await exchange(
@@ -134,6 +134,13 @@ async function send(request: HttpRequest, context: Context): Promise<HttpRespons
       proxy,
       context.signal,
     );
+    // Only a proxy sends 407, so the request has not reached the server. A 403 can come from either of them.
+    if (status === 407 && proxy !== null && url.protocol === 'http:')
+      throw new NetworkError(
+        'PROXY',
+        `proxy ${proxy.host} refused the request: ${status} ${statusText}`,
+        true,
+      );
     return { status, statusText, headers, body, bodyError, certificate };
   } catch (error) {
     throw request.socketPath === undefined

@@ -27,6 +27,6 @@ export async function tlsOptions(
 }
 
 /** Marks an error in loading the CA file, the certificate or the key as a fault of this host and not of the server. */
-function rethrowAsLocal(error: NodeJS.ErrnoException): never {
+export function rethrowAsLocal(error: NodeJS.ErrnoException): never {
   throw new NetworkError(error.code ?? 'TLS_FILES', findOpenFileError(error) ?? error.message, true);
 }

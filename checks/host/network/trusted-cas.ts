@@ -133,8 +133,11 @@ const parsedPems = new LRUCache<string, readonly X509Certificate[]>({
     }),
 });
 
-/** Returns the certificates of the authorities that a check with these settings trusts. */
-export async function trustedCertificates({ caFile, caPem }: TlsSettings): Promise<X509Certificate[]> {
-  const pems = caPem ? [caPem] : await trustedPems(caFile);
+/** Returns the certificates of the authorities that a check with these settings trusts. See `secureContext` for `signal`. */
+export async function trustedCertificates(
+  { caFile, caPem }: TlsSettings,
+  signal: LightAbortSignal,
+): Promise<X509Certificate[]> {
+  const pems = caPem ? [caPem] : await trustedPems(caFile, signal);
   return pems.flatMap((pem) => parsedPems.memo(pem));
 }

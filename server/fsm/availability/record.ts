@@ -6,6 +6,7 @@ import type { AbsenceEvidence } from '../../../proto/schema/absence.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import type { CatalogChanges } from '../../catalog/catalog.ts';
 import type { Change } from '../change.ts';
+import { isDownAfterRemoval } from '../problems/removed-instances.ts';
 import type { ProblemsState } from '../problems/state.ts';
 import { type Health, healthOfParts, type PartHealth } from './health.ts';
 import { type AvailabilityState, type CountedNode, type Part, putTrack, trackOf } from './state.ts';
@@ -50,7 +51,7 @@ export function recordChanges(change: RecordChange, { nodes, services }: Catalog
   recordRemovals(change, services);
   // Retiring a service, or the end of a wait for its checks, does not change the catalog.
   const { countedRemovals, removedInstances } = change.state;
-  if (countedRemovals.size !== removedInstances.size) recordRemovals(change, [...countedRemovals]);
+  if (countedRemovals.size !== removedInstances.size) recordRemovals(change, [...countedRemovals.keys()]);
   for (const name of services) recordMinimum(change, name);
 }
 
@@ -61,12 +62,14 @@ export function recordChanges(change: RecordChange, { nodes, services }: Catalog
 export function recordRemovals(change: RecordChange, names: Iterable<string>): void {
   const { countedRemovals, removedInstances } = change.state;
   for (const name of names) {
-    const isDown = removedInstances.has(name);
-    if (isDown === countedRemovals.has(name)) continue;
-    if (!countedRemovals.delete(name)) countedRemovals.add(name);
-    const event = change.events.findLast(
-      ({ Kind, ServiceName }) => ServiceName === name && Kind !== 'service.changed',
-    );
+    const wasDown = countedRemovals.get(name) ?? false;
+    const isDown = isDownAfterRemoval(change.state, name);
+    if (removedInstances.has(name)) countedRemovals.set(name, isDown);
+    else countedRemovals.delete(name);
+    if (isDown === wasDown) continue;
+    const event =
+      change.events.findLast(({ Kind, ServiceName }) => ServiceName === name && Kind !== 'service.changed') ??
+      change.events.findLast(({ Kind }) => Kind.startsWith('maintenance.'));
     move(change, '', name, {
       fromRecordedMs: recordedOf(change, event?.ObservedAt ? Date.parse(event.ObservedAt) : change.wallMs),
       untilRecordedMs: Number.POSITIVE_INFINITY,

@@ -26,7 +26,7 @@ export function restoreAvailability(
   state.recordTime = time;
   const nodes = new Set([...state.countedNodes.keys(), ...catalog.names(), ...state.absentNodes.keys()]);
   for (const node of nodes) recordNode(change, node, wallMs);
-  recordRemovals(change, [...state.countedRemovals, ...state.removedInstances.keys()]);
+  recordRemovals(change, [...state.countedRemovals.keys(), ...state.removedInstances.keys()]);
   for (const name of state.tracks.service.present.keys()) recordMinimum(change, name);
   if (!isSameLog && saved.recordTime !== null) addEarlier(state, time, saved, saved.recordTime);
 }

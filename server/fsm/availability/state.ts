@@ -54,8 +54,11 @@ export interface AvailabilityState {
   recordTime: RecordTime | null;
   readonly tracks: Readonly<Record<SubjectKind, Tracks>>;
   readonly countedNodes: Map<string, CountedNode>;
-  /** The services whose history counts one instance as down for their failed instances that were deregistered. */
-  readonly countedRemovals: Set<string>;
+  /**
+   * Has an entry for each service whose failed instances were deregistered. The value is true while the history counts one
+   * instance as down for them, and false during maintenance.
+   */
+  readonly countedRemovals: Map<string, boolean>;
 }
 
 export const subjectKinds = ['service', 'node'] as const;
@@ -71,7 +74,7 @@ export function emptyAvailability(): AvailabilityState {
     recordTime: null,
     tracks: { service: empty(), node: empty() },
     countedNodes: new Map(),
-    countedRemovals: new Set(),
+    countedRemovals: new Map(),
   };
 }
 

@@ -57,9 +57,9 @@ export const availabilityTable = defineTable({
       isRestored: false,
     },
     countedRemoval: {
-      schema: z.string(),
+      schema: z.tuple([z.string(), z.boolean()]),
       save: ({ countedRemovals }) => countedRemovals,
-      load: ({ countedRemovals }, name) => countedRemovals.add(name),
+      load: ({ countedRemovals }, row) => countedRemovals.set(...row),
       isRestored: false,
     },
   },

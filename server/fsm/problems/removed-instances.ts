@@ -7,17 +7,19 @@ import { startPeriodDefaultMs, stoppingMs } from '../../../proto/schema/constant
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import { momentOf } from './lifecycle.ts';
 import { isStarting } from './start-period.ts';
-import { counted, type ProblemChange, type ProblemRow, type ProblemsState, rowsOf } from './state.ts';
+import { counted, type ProblemChange, type ProblemRow, rowsOf } from './state.ts';
 
 /**
- * A failure of this length is real even within a start period. It is a little less than the shortest
- * `deregister_critical_service_after`, so that an instance which never passes and is removed after a minute counts as failed.
+ * An instance that has failed for this long is broken. A shorter failure can be a slow start, or a drain before a planned stop. The value
+ * is a little less than the shortest `deregister_critical_service_after`, so that an instance removed by that setting counts as broken.
  */
-const failedStartMs = startPeriodDefaultMs - stoppingMs;
+const brokenMs = startPeriodDefaultMs - stoppingMs;
 
 /**
- * Handles the event `service.deregistered`: remembers the instance if it was one of the reasons why its service is down. An instance
- * that was only being stopped, or whose deployment was cancelled early, is not remembered.
+ * Handles the event `service.deregistered`: remembers the instance if it was one of the reasons why its service is down.
+ *
+ * Only a broken instance has to be replaced. After a shorter failure, such as a drain of 5 s in a rolling deployment, the removal only
+ * keeps a service down that has no passing instance, and one passing instance ends that.
  */
 export function onInstanceRemoved(change: ProblemChange, event: HealthEvent): void {
   const { state, catalog } = change;
@@ -31,32 +33,56 @@ export function onInstanceRemoved(change: ProblemChange, event: HealthEvent): vo
     .filter(({ key, subject }) => problem.causes.includes(key) && ['', id].includes(subject.service))
     .filter(({ ended, status }) => ended === null && status !== 'warning')
     .map((row) => counted(row, clusterMs));
-  if (causes.length === 0 || ![counted(problem, clusterMs), ...causes].some(isRealFailure)) return;
+  if (causes.length === 0) return;
   // `discovery` still shows the catalog as it was before this command.
-  const instance = [...(catalog.discovery.of(name)?.down ?? [])].find(
-    ({ row }) => row.node === node && row.id === id,
-  );
+  const registered = catalog.discovery.of(name);
+  if (registered === undefined) return;
+  const { up, down, maintenance } = registered;
+  const instance = [...down].find(({ row }) => row.node === node && row.id === id);
   if (instance === undefined) return;
+  const isBroken = causes.some((row) => criticalMsOf(row) >= brokenMs);
+  const isOutage = up.size === 0 && [counted(problem, clusterMs), ...causes].some(isRealFailure);
+  if (!isBroken && !isOutage) return;
+  // Neither an instance that was added since the problem began, nor one that was stopped on purpose since then, is expected back.
+  const instances = Math.min(
+    problem.instances || 1,
+    registeredCount(state, name) + removedCount(state, name),
+  );
+  const oneInUse = Math.min(instances, 1 + maintenance.size);
   state.removedInstances.set(name, {
     subject: problem.subject,
     node,
     minPassing: instance.row.minPassing ?? null,
-    expected: problem.instances || 1,
+    expected: isBroken ? instances : Math.max(state.removedInstances.get(name)?.expected ?? 0, oneInUse),
     // A cause that ends in its start period would hold back the notification of the service for ever.
     causes: causes.filter((row) => !isStarting(row)).map(({ key }) => key),
   });
   change.markChanged('problems');
 }
 
+/** Whether the subject has failed for longer than a stop or, within a start period, a start can explain. */
 function isRealFailure(row: ProblemRow): boolean {
-  return row.failingMs - row.earlierMs >= (isStarting(row) ? failedStartMs : stoppingMs);
+  return criticalMsOf(row) >= (isStarting(row) ? brokenMs : stoppingMs);
 }
 
-/** How many failed instances of the service were removed and have not been replaced by new instances. */
-export function removedCount(
-  { catalog, removedInstances }: Pick<ProblemChange['state'], 'catalog'> & ProblemsState,
-  name: string,
-): number {
-  const { up, down } = catalog.discovery.of(name) ?? {};
-  return Math.max(0, (removedInstances.get(name)?.expected ?? 0) - (up?.size ?? 0) - (down?.size ?? 0));
+/** How long the current failure has lasted. A warning keeps an instance in service discovery, so only critical time counts. */
+function criticalMsOf({ failingMs, earlierMs, criticalMs }: ProblemRow): number {
+  return Math.min(failingMs - earlierMs, criticalMs);
+}
+
+type RemovalState = Pick<ProblemChange['state'], 'catalog' | 'removedInstances'>;
+
+/** How many failed instances of the service were removed and have not been replaced. An instance in maintenance is a replacement too. */
+export function removedCount(state: RemovalState, name: string): number {
+  return Math.max(0, (state.removedInstances.get(name)?.expected ?? 0) - registeredCount(state, name));
+}
+
+/** Whether the service has not recovered since failed instances were removed. False while all expected instances are in maintenance. */
+export function isDownAfterRemoval({ catalog, removedInstances }: RemovalState, name: string): boolean {
+  return (removedInstances.get(name)?.expected ?? 0) > (catalog.discovery.of(name)?.maintenance.size ?? 0);
+}
+
+function registeredCount({ catalog }: RemovalState, name: string): number {
+  const instances = catalog.discovery.of(name);
+  return instances === undefined ? 0 : instances.up.size + instances.down.size + instances.maintenance.size;
 }

@@ -122,7 +122,9 @@ function failService(
     status: 'critical',
     output: lines.join('\n'),
     causes,
-    instances: (known?.ended === null && known.instances) || instances.up.size + instances.down.size,
+    instances:
+      (known?.ended === null && known.instances) ||
+      instances.up.size + instances.down.size + instances.maintenance.size,
   });
 }
 

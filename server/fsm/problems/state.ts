@@ -58,7 +58,7 @@ export const problemRow = z.object({
   restarts: count,
   /** The highest number of instances that were in service discovery during the start period. Only problems of services use it. */
   upMax: count,
-  /** How many instances the service had when the problem began, without those in maintenance. Only problems of services have it. */
+  /** How many instances the service had when the problem began, including those in maintenance. Only problems of services have it. */
   instances: count.optional(),
   isMarked: z.boolean(),
   causes: names,
@@ -101,7 +101,7 @@ export const removedInstances = z.object({
   /** The node of the instance that was removed last. */
   node: z.string(),
   minPassing: z.union([z.number(), z.string()]).nullable(),
-  /** How many instances the service had when its problem began. Each new instance takes the place of a removed one. */
+  /** How many instances the service should have, including those in maintenance. Each new instance takes the place of a removed one. */
   expected: count,
   /** The keys of the problems that kept the instance out of service discovery. */
   causes: names,

@@ -1,16 +1,20 @@
 /** Which results say that this agent could not check, and which say that the other side has failed. */
+import { once } from 'node:events';
 import net from 'node:net';
+import tls from 'node:tls';
 import { afterAll, expect, test } from 'vitest';
 import { hostLookup } from '../../../checks/host/dns/lookup.ts';
 import { hostResolver } from '../../../checks/host/dns/resolver.ts';
+import { certificateOf } from '../../../checks/host/network/certificates.ts';
 import { hostDialer } from '../../../checks/host/network/dialer.ts';
 import { hostHttp } from '../../../checks/host/network/http.ts';
 import { hostHttp2 } from '../../../checks/host/network/http2.ts';
 import { networkError } from '../../../checks/host/network/network-error.ts';
 import { type CheckHost, checkTypes } from '../../../checks/types/index.ts';
 import { hostClock } from '../../../proto/host-clock.ts';
+import { LightAbortController } from '../../../proto/light-abort.ts';
 import { define } from '../fakes.ts';
-import { closedPort, closeServers, tcpServer } from '../host/servers.ts';
+import { closedPort, closeServers, httpsServer, rawServer, tcpServer, trustTestCa } from '../host/servers.ts';
 import { context, realSandbox } from '../real-host.ts';
 
 const lookup = hostLookup();
@@ -59,6 +63,7 @@ test.each([
   { grpc: closed },
   { dns: 'example.test', dns_server: closed },
   { args: ['sh', '-c', 'exit 2'] },
+  { args: ['sh', '-c', 'echo "check_ping: Invalid hostname/address - gone.invalid"; echo Usage:; exit 3'] },
   { args: ['sh', '-c', 'echo inactive; exit 3'] },
 ])('%j has failed', async (keys) => {
   expect(await run(keys)).toEqual({ status: 'critical', cannotCheck: false });
@@ -71,5 +76,26 @@ test('of two addresses, the one that this host could try decides', async () => {
   expect(networkError(new AggregateError(errors), 'tcp', 'both')).toMatchObject({
     code: 'ECONNREFUSED',
     isLocal: false,
+  });
+});
+
+test('407 is a fault of this host only if it comes from its proxy', async () => {
+  const url = `http://127.0.0.1:${await rawServer('HTTP/1.1 407 Proxy Authentication Required\r\n\r\n')}`;
+  expect(await run({ http: 'http://shop.test/', proxy: url })).toEqual({
+    status: 'critical',
+    cannotCheck: true,
+  });
+  expect(await run({ http: url })).toEqual({ status: 'critical', cannotCheck: false });
+});
+
+test('a CA file that is gone after the handshake is a fault of this host', async () => {
+  const port = await httpsServer('good', () => {});
+  const socket = tls.connect({ host: '127.0.0.1', port, rejectUnauthorized: false });
+  await once(socket, 'secureConnect');
+  const settings = { ...trustTestCa, caFile: '/nonexistent/ca.pem' };
+  const reading = certificateOf(socket, settings, new LightAbortController().signal);
+  await expect(reading.finally(() => socket.destroy())).rejects.toMatchObject({
+    code: 'ENOENT',
+    isLocal: true,
   });
 });

@@ -128,6 +128,9 @@ export class Truth {
     const failures = instances.filter((check) => this.#counts(check)).map((check) => this.#failuresOf(check));
     if (failures.some((ofInstance) => ofInstance.length === 0)) service.removal = null;
     const { removal } = service;
+    // An instance in maintenance may have replaced the removed one, which pauses the problem.
+    if (removal !== null && instances.some(({ node }) => this.#host(node).isInMaintenance))
+      removal.isCertain = false;
     const isDown = instances.length > 0 && failures.every((ofInstance) => ofInstance.length > 0);
     const causes = isDown ? failures.flat() : [];
     service.causes = causes;

@@ -113,7 +113,10 @@ function run(random: SeededRandom, days: number, rate: number) {
     const mayLoseLeader = lostSlot === null && gaps.at(-1)?.[1] !== slot && !isExpectedBack;
     if (mayLoseLeader && random.unit() < rate / 20) lostSlot = slot;
     if (random.unit() < 0.002) cluster.loadOwnSnapshot();
-    slots.push(isExpectedBack ? 'down' : statusOf(hosts));
+    // The model does not follow problems, so it asks how many instances are expected. removed-instances.test.ts tests that number.
+    const expectedCount = cluster.fsm.state.removedInstances.get('shop')?.expected ?? 1;
+    const inMaintenance = hosts.filter(({ check, isInMaintenance }) => check !== null && isInMaintenance);
+    slots.push(isExpectedBack && inMaintenance.length < expectedCount ? 'down' : statusOf(hosts));
     cluster.pass(slotMs / 1_000);
   }
   for (const [from, until] of gaps) {

@@ -1,5 +1,6 @@
 /** A service whose failed instances are deregistered: its problem, its down time and its notifications. */
 import { expect, test } from 'vitest';
+import { nodeMaintenance } from '../../../../proto/schema/constants.ts';
 import { serviceCounts } from '../../../../server/fsm/problems/service-counts.ts';
 import { Scenario } from '../../notify/scenario.ts';
 import { AvailabilityHarness } from '../availability/harness.ts';
@@ -110,3 +111,90 @@ test('a receiver that is told of the removal of the check is told that the servi
   run.seconds(10);
   expect(run.titles()).toEqual([expect.stringMatching(/Recovered.*service shop/)]);
 });
+
+/** A service whose instances have passed for a minute. */
+function passing(ids: readonly string[], minPassing = '100%'): AvailabilityHarness {
+  const cluster = new AvailabilityHarness();
+  for (const id of ids) cluster.register('web-1', id, 'passing', { minPassing });
+  cluster.wait(60);
+  return cluster;
+}
+
+function failAndRemove(cluster: AvailabilityHarness, id: string, failingS: number): void {
+  cluster.set('web-1', id, 'critical');
+  cluster.wait(failingS);
+  cluster.deregister('web-1', id);
+}
+
+function expectHealthy(cluster: AvailabilityHarness): void {
+  cluster.wait(120);
+  expect([cluster.open(), cluster.read().status]).toEqual([[], 'passing']);
+}
+
+test.each([5, 50])('a rolling deployment that drains each instance for %i s leaves no problem', (drainS) => {
+  const cluster = passing(['a', 'b', 'c']);
+  for (const id of ['a', 'b', 'c']) {
+    cluster.register('web-2', `new-${id}`, 'passing', { minPassing: '100%' });
+    failAndRemove(cluster, id, drainS);
+  }
+  expectHealthy(cluster);
+});
+
+test.each(['passing', 'warning'] as const)('scaling down by a %s instance leaves no problem', (status) => {
+  const cluster = passing(['a', 'b', 'c'], '75%');
+  cluster.set('web-1', 'c', status);
+  cluster.wait(120);
+  failAndRemove(cluster, 'c', 5);
+  expectHealthy(cluster);
+});
+
+test.each([
+  ['another instance', ['a', 'b', 'c']],
+  ['the only other instance', ['a', 'c']],
+])('an instance that is stopped while %s fails is not expected back', (_, ids) => {
+  const cluster = passing(ids);
+  cluster.set('web-1', 'a', 'critical');
+  cluster.wait(25);
+  failAndRemove(cluster, 'c', 1);
+  cluster.set('web-1', 'a', 'passing');
+  expectHealthy(cluster);
+});
+
+test('after scaling down during a failure, only the broken instance has to be replaced', () => {
+  const cluster = passing(['a', 'b', 'c']);
+  cluster.set('web-1', 'a', 'critical');
+  failAndRemove(cluster, 'c', 5);
+  failAndRemove(cluster, 'a', 60);
+  expect(cluster.open('service')).toMatchObject([{ output: expect.stringContaining('1 of 2') }]);
+  cluster.register('web-2', 'd', 'passing', { minPassing: '100%' });
+  expectHealthy(cluster);
+});
+
+test('maintenance of an instance that has returned pauses the problem and the down time', () => {
+  const cluster = removed();
+  cluster.register('web-1', 'a', 'critical');
+  cluster.addCheck('web-1', nodeMaintenance, { status: 'critical' });
+  cluster.loadOwnSnapshot();
+  cluster.wait(900);
+  expect(cluster.open('service')).toMatchObject([{ paused: 'pending' }]);
+  expect(serviceCounts(cluster.fsm.state)).toMatchObject([{ healthy: 0, expected: 1 }]);
+  cluster.deregister('web-1', 'a');
+  cluster.wait(10);
+  expect(cluster.open('service')).toMatchObject([{ paused: '' }]);
+  expect(cluster.spans()).toEqual(['passing 60', 'critical 960', 'maintenance 900', 'critical 10']);
+});
+
+test.each([10, 60])(
+  'an instance that was in maintenance all along does not replace one that failed for %i s',
+  (failingS) => {
+    const cluster = new AvailabilityHarness();
+    for (const node of ['web-1', 'web-2']) cluster.register(node, 'a', 'passing');
+    cluster.addCheck('web-2', nodeMaintenance, { status: 'critical' });
+    failAndRemove(cluster, 'a', failingS);
+    cluster.wait(120);
+    expect(cluster.open('service')).toMatchObject([
+      { paused: '', output: expect.stringContaining('0 of 2') },
+    ]);
+    expect(cluster.read().status).toBe('critical');
+  },
+);
