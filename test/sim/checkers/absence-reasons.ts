@@ -51,7 +51,9 @@ function isShortPause({ cause, fromMs, untilMs }: Absence): boolean {
 function fits({ Absence, AbsentMs = 0 }: AbsenceEvidence, first: Absence, last: Absence): boolean {
   const excessMs = AbsentMs - (last.untilMs - first.fromMs);
   const earlyMs = first.cause === 'kill' ? saveIntervalMs : 0;
-  return Absence === trueReason(first) && excessMs >= -timerMs && excessMs <= earlyMs + startMs;
+  // No single reason is true for several absences with different causes.
+  const isReasonRight = Absence === trueReason(first) || (Absence === undefined && first !== last);
+  return isReasonRight && excessMs >= -timerMs && excessMs <= earlyMs + startMs;
 }
 
 function trueReason({ cause, hasBooted }: Absence): AbsenceReason | undefined {
