@@ -107,11 +107,11 @@ export async function withServer<T>(
 
 function isGreeting(value: unknown): value is Greeting {
   if (!isRecord(value)) return false;
-  const { ca, datacenter, nowMs, seenAddress } = value;
+  const { ca, datacenter, nowWallMs, seenAddress } = value;
   return (
     typeof ca === 'string' &&
-    typeof nowMs === 'number' &&
-    !Number.isNaN(new Date(nowMs).getTime()) &&
+    typeof nowWallMs === 'number' &&
+    !Number.isNaN(new Date(nowWallMs).getTime()) &&
     typeof seenAddress === 'string' &&
     typeof datacenter === 'string' &&
     /^[a-z0-9_-]{1,64}$/.test(datacenter)
