@@ -151,9 +151,24 @@ export class NodeHistory {
       const isPartOf = (other: Absence) =>
         Math.max(fromMs - other.untilMs, other.fromMs - untilMs) < detectedMs.left;
       if (this.absences.some((other) => !missing.has(other) && isPartOf(other))) continue;
+      if (this.#followsUnseenRun(absence, missing)) continue;
       return `${this.name} ${kind} at ${(fromMs / 1_000).toFixed(3)} s, and the event log does not have it`;
     }
     return '';
+  }
+
+  /**
+   * Whether the log has the host as absent already, and lacks only a short run while the servers were disturbed. Only the agent can
+   * report that run, and the agent is still off.
+   */
+  #followsUnseenRun(absence: Absence, missing: ReadonlySet<Absence>): boolean {
+    const earlier = this.absences[this.absences.indexOf(absence) - 1];
+    if (earlier === undefined || missing.has(earlier) || absence.untilMs !== Number.POSITIVE_INFINITY)
+      return false;
+    const isShort = absence.fromMs - earlier.untilMs < detectedMs.failed;
+    return (
+      earlier.kind === absence.kind && isShort && this.disturbed.overlaps(earlier.untilMs, absence.fromMs)
+    );
   }
 
   /** The length from which an absence must be in the event log. Only the agent can report a short absence, and only while it runs. */
