@@ -148,6 +148,8 @@ export class LeaderTasks {
       limits: limits.liveness ?? {},
       isElectionLogged: () => fsm.state.electedTerm === this.#leading?.term,
       runHistory: (node, nodeId) => options.localRpc.call('agent.runHistory', { node, nodeId }),
+      reportToLeader: (observations) =>
+        options.localRpc.call('liveness.observe', { observations: [...observations] }),
       voters: () => leader.membership().voters,
       probe: (server, params, timeoutMs) =>
         (server === options.id ? options.localRpc : options.rpc(server)).call('liveness.probe', params, {

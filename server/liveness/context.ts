@@ -1,6 +1,6 @@
 /** The settings and the parts of the server that the leader uses to decide whether nodes are alive. */
 import type { ServerId } from '../../proto/raft.ts';
-import type { NodeProbe, RpcCalls } from '../../proto/rpc.ts';
+import type { NodeProbe, Observation, RpcCalls } from '../../proto/rpc.ts';
 import type { LeaderContext } from '../leader/context.ts';
 
 export interface LivenessLimits {
@@ -34,4 +34,6 @@ export interface LivenessContext
     params: RpcCalls['liveness.probe']['params'],
     timeoutMs: number,
   ): Promise<NodeProbe>;
+  /** Sends observations to whichever server is the leader, and waits some seconds for an election. Rejects with an `ExpectedError`. */
+  reportToLeader(observations: readonly Observation[]): Promise<unknown>;
 }

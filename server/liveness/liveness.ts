@@ -19,7 +19,7 @@ import type { LivenessContext } from './context.ts';
 import { type Facts, needsOwnAgent } from './facts.ts';
 import { absenceCommand, explainReturn } from './gaps.ts';
 import { NodeWatch } from './node-watch.ts';
-import { observationOf } from './observation.ts';
+import { isOwnLeave, observationOf } from './observation.ts';
 import { Reachability } from './reachability.ts';
 import { decide } from './rules.ts';
 import { verify } from './verify.ts';
@@ -28,6 +28,8 @@ const defaults = { reconnectTimeoutMs: 72 * 60 * 60 * 1000, compareIntervalMs: 6
 /** The wait after a rejected proposal, and between gossip queries for nodes that the leader does not know. */
 const retryMs = 2_000;
 const nodesPerQuery = 64;
+/** The most observations that one call of `liveness.observe` accepts. */
+const observationsPerCall = 100;
 /** The most nodes that are verified at the same time. Each verification may need a TCP connection on every server. */
 const verificationsMax = 160;
 /** A node that has answered a server within this time counts as running, so a failed ping to the node is blamed on the network. */
@@ -62,6 +64,7 @@ export class Liveness {
     const unsubscribe = gossip.onChange((change) => this.#onChange(change));
     onAbort(signal, () => {
       unsubscribe();
+      void this.#handOverLeaves();
       for (const [node, watch] of this.#watches) this.#forget(node, watch);
     });
     this.compare();
@@ -111,6 +114,24 @@ export class Liveness {
     return (
       member?.id === nodeId && member.state === 'left' && clock.wallMs() - member.sinceWallMs < lastCallMs
     );
+  }
+
+  /**
+   * At the end of the term, passes on the leaves that agents have announced to this leader and that are not logged yet. These agents
+   * have exited and cannot tell the next leader. If gossip is blocked, the next leader would log their stops as failures.
+   */
+  async #handOverLeaves(): Promise<void> {
+    const { name, state, reportToLeader } = this.#context;
+    const leaves = [...this.#watches]
+      .filter(([node]) => node !== name && state().catalog.node(node)?.state === 'alive')
+      .flatMap(([, watch]) => watch.facts(name).observations.filter(isOwnLeave))
+      .slice(0, observationsPerCall);
+    if (leaves.length === 0) return;
+    // Raft is still changing the role of this server.
+    await Promise.resolve();
+    await reportToLeader(leaves).catch((error: unknown) => {
+      if (!isExpected(error)) throw error;
+    });
   }
 
   #observe(observation: Observation): void {

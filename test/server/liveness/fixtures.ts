@@ -34,6 +34,7 @@ export function contextOf(clock: Clock, harness: FsmHarness, gossip = new FakeGo
     propose: async (body) => void harness.commit(body),
     isElectionLogged: () => true,
     runHistory: async () => ({ recordedForMs: 0, gaps: [] }),
+    reportToLeader: async () => {},
     voters: () => ['s1', 's2', 's3'],
     probe: async (server, { node, nodeId }) => {
       const result = gossip.member(node)?.id === nodeId ? await gossip.ping(node) : 'timeout';

@@ -59,3 +59,7 @@ test('seed 5: a server that is off for 20 s is logged despite splits, blocked UD
 /** Regression: the observer was cut off, and took the restart as proof of the failure that it had declared. */
 test('seed 71: an orderly restart during a cut and without a leader is no failure', () =>
   expectConvergence({ seed: 71, minutes: 3 }));
+
+/** Regression: gossip was blocked, and the only server that knew of the stop was replaced as leader before it had logged the stop. */
+test('seed 182: a replaced leader hands an announced leave to the next leader', () =>
+  expectConvergence({ seed: 182, minutes: 0.5 }));
