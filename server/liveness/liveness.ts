@@ -125,7 +125,8 @@ export class Liveness {
     const leaves = [...this.#watches]
       .filter(([node]) => node !== name && state().catalog.node(node)?.state === 'alive')
       .flatMap(([, watch]) => watch.facts(name).observations.filter(isOwnLeave))
-      .slice(0, observationsPerCall);
+      .slice(0, observationsPerCall)
+      .map((leave) => ({ ...leave, fromAgoMs: Math.round(leave.fromAgoMs) }));
     if (leaves.length === 0) return;
     // Raft is still changing the role of this server.
     await Promise.resolve();
