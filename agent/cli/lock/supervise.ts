@@ -121,9 +121,16 @@ export async function supervise(options: Supervision): Promise<number | null> {
 
   const waitForRemaining = async (running: RunningCommand) => {
     let tellMs = clock.nowMs() + quietWaitMs;
+    let before: Awaited<ReturnType<RunningCommand['processes']>> = [];
     for (let pollMs = pollMsMin; ; pollMs = Math.min(2 * pollMs, pollMsMax)) {
       const remaining = await running.processes();
-      if (remaining.length === 0) return;
+      if (remaining.length === 0) {
+        // The signal was passed on to the processes, and may have ended them since the last look.
+        if (interrupted.aborted && killTimer === undefined && before.length > 0)
+          onRemaining('stopping', before);
+        return;
+      }
+      before = remaining;
       if (killTimer !== undefined) pollMs = pollMsMin;
       else if (interrupted.aborted) {
         onRemaining('stopping', remaining);

@@ -143,3 +143,14 @@ test('processes that the command leaves running are stopped with a message after
   await clock.settleFor(60_000);
   expect(log.slice(1)).toEqual(['2000 stopping', '2000 SIGTERM', '7000 SIGKILL', '7000 result 3']);
 });
+
+test('there is a message also if the signal that was passed on has already ended those processes', async () => {
+  const { clock, log, command, user } = run(() => 'held');
+  await clock.settleFor(2_000);
+  command.exit(0);
+  await clock.settleFor(1_000);
+  user.abort();
+  command.hasProcesses = false;
+  await clock.settleFor(2_000);
+  expect(log.slice(1)).toEqual([expect.stringContaining('stopping'), expect.stringContaining('result 0')]);
+});
