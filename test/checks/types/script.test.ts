@@ -24,6 +24,7 @@ test.each([
 
 test("a missing program is critical with Consul's text", async () => {
   expect(await checkType.run(script(['/no/such/program']), context())).toEqual({
+    cannotCheck: true,
     status: 'critical',
     output: 'fork/exec /no/such/program: no such file or directory',
   });

@@ -93,3 +93,14 @@ test('the number of pending calls is limited', async () => {
   calls.rejectAll(new Error('over'));
   expect(calls.size).toBe(0);
 });
+
+test('a timeout says whether other data arrived while the call waited, so that a late ping is no proof of a failure', async () => {
+  const clock = new VirtualClock();
+  const calls = new PendingCalls(clock);
+  const timeoutOf = (id: number) => calls.wait(id, 'agent.ping', undefined, () => {}).catch((error) => error);
+  const earlier = timeoutOf(1);
+  calls.noteData();
+  const later = timeoutOf(2);
+  await clock.settleFor(callTimeoutMsDefault + 1);
+  expect([await earlier, await later]).toMatchObject([{ hasReceivedData: true }, { hasReceivedData: false }]);
+});

@@ -122,14 +122,17 @@ test('a server that returns alone after all have ended raises the alarm, and end
   expect(told().filter((text) => text.startsWith('quorum'))).toEqual(['quorum_lost', 'quorum_back']);
 });
 
-test.each([1, 3])('a pause of all hosts for an hour raises no alarm with %i servers', async (count) => {
-  const { system, wait, told, hasHeartbeat } = await startSystem(count);
-  for (const host of system.hosts) host.pause();
-  await wait(3_600);
-  for (const host of system.hosts) host.resume();
-  expect(await hasHeartbeat()).toBe(true);
-  expect(told()).toEqual([]);
-});
+test.each([1, 3])(
+  'a pause of all hosts for an hour is reported as their absence, and raises no alarm with %i servers',
+  async (count) => {
+    const { system, wait, told, hasHeartbeat } = await startSystem(count);
+    for (const host of system.hosts) host.pause();
+    await wait(3_600);
+    for (const host of system.hosts) host.resume();
+    expect(await hasHeartbeat()).toBe(true);
+    expect(new Set(told())).toEqual(new Set(['firing', 'resolved']));
+  },
+);
 
 test('a rolling restart that always hits the leader raises no alarm', async () => {
   const { system, wait, told } = await startSystem(5);

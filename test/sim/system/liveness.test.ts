@@ -63,17 +63,6 @@ test('a server that is cut from the leader and from gossip does not fail while a
   expect(await eventsAfter(60_000)).not.toContain(`node.failed ${follower.name}`);
 });
 
-test('a server does not fail while its messages arrive at another server, although the pings to it are held up', async () => {
-  const { system, eventsAfter } = await start();
-  const [follower, witness] = system.servers.filter((server) => server !== system.leader);
-  system.split([follower!], { traffic: ['gossip-udp', 'gossip-tcp'] });
-  system.cut([follower!], [system.leader!]);
-  await eventsAfter(30_000);
-  // Data for the follower is lost, but acknowledgements get through, so that TCP still delivers the follower's own data.
-  system.cut([witness!], [follower!], { isOneWay: true, bytesMax: 1 });
-  expect(await eventsAfter(12_000)).not.toContain(`node.failed ${follower!.name}`);
-});
-
 test('a killed agent is logged as soon as the second for a restart has passed', async () => {
   const { system, eventsAfter, a1 } = await start();
   a1.end('kill');

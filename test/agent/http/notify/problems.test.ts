@@ -1,7 +1,9 @@
 /** All views of the list of problems, with a real server and access control. */
+import { setTimeout as pause } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { ApiProblemList } from '../../../../agent/http/notify/problems-schemas.ts';
 import { isExpectedProblem } from '../../../../proto/problem-summary.ts';
+import { stoppingMs } from '../../../../proto/schema/constants.ts';
 import type { StatusPage } from '../../../../proto/schema/status-page.ts';
 import { until } from '../../../e2e/agents.ts';
 import { ProblemsHarness } from '../../../server/fsm/problems/harness.ts';
@@ -132,6 +134,8 @@ test('a service stays a problem after its failed instance is deregistered, until
   const ofShop = async () =>
     (await list()).find(({ Kind, ServiceName }) => Kind === 'service' && ServiceName === 'shop');
   expect((await request('PUT', '/v1/problems/retire?service=shop')).status).toBe(404);
+  // An instance that has failed only for a moment was being stopped on purpose.
+  await pause(stoppingMs + 500);
   await request('PUT', '/v1/agent/service/deregister/shop');
   await until('the removal is listed', async () => (await ofShop())?.Output.includes('rollcall retire shop'));
   expect((await harness.request('PUT', '/v1/problems/retire?service=shop')).status).toBe(403);
