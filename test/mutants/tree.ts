@@ -12,7 +12,16 @@ export interface Detection {
   readonly text: string;
 }
 
-const folders = ['agent', 'checks', 'proto', 'server', 'test/server', 'test/sim', 'test/mutants'];
+const folders = [
+  'agent',
+  'checks',
+  'proto',
+  'server',
+  'test/proto',
+  'test/server',
+  'test/sim',
+  'test/mutants',
+];
 /** A mutant with an endless loop is detected by this timeout. */
 const timeoutMs = 600_000;
 

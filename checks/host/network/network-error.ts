@@ -100,7 +100,9 @@ interface DialError {
 function mostUseful(error: unknown, network: string): DialError {
   if (error instanceof AggregateError && error.errors.length > 0) {
     const errors = error.errors.map((each) => mostUseful(each, network));
-    return errors.find((each) => !isLocal(each, network)) ?? errors[0]!;
+    const remote = errors.filter((each) => !isLocal(each, network));
+    // A router without a route says less about the service than an answer from another of its addresses.
+    return remote.find(({ code }) => code !== 'ENETUNREACH') ?? remote[0] ?? errors[0]!;
   }
   return error instanceof Error ? (error as DialError) : { message: String(error) };
 }
