@@ -65,6 +65,8 @@ export interface GossipView {
   ask(names: readonly string[]): Promise<readonly Observation[]>;
   /** Pings a member directly, over UDP and TCP. Port 0 is the default port. Rejects with BUSY or STOPPING. */
   ping(name: string, address: Endpoint): Promise<PingResult>;
+  /** Exchanges member lists with the member at this address. Resolves also if that member does not answer. Rejects with STOPPING. */
+  join(address: Endpoint): Promise<void>;
   /** Makes gossip check immediately whether the process of this member has ended. */
   probe(name: string): void;
   /** Subscribes to changes of members, including a member becoming suspect. Returns a function that unsubscribes. */

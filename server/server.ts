@@ -29,6 +29,7 @@ import { repairAdvice, SkippedEntries } from './consensus/skipped-entries.ts';
 import { transferLeadership } from './consensus/transfer-leadership.ts';
 import type { Authority } from './enrollment/authority.ts';
 import { backfillEvents } from './events/backfill.ts';
+import { findServers } from './find-servers.ts';
 import { EntryFailure, outlineOf } from './fsm/entry-failure.ts';
 import type { Applied, Fsm } from './fsm/fsm.ts';
 import { type GossipView, memberWithId } from './gossip-view.ts';
@@ -127,7 +128,7 @@ export class Server {
   #address: Endpoint | null = null;
   #consensus: Consensus | null = null;
   #leaderTasks: LeaderTasks | null = null;
-  #stopEventTasks = async (): Promise<void> => {};
+  #stopTasks = async (): Promise<void> => {};
   #monitor: ServerMonitor | null = null;
   /**
    * True after applying a Raft entry has thrown. The state may then be half changed, so new requests must not read it.
@@ -273,7 +274,7 @@ export class Server {
     this.#stopping.abort();
     this.#leaderTasks?.stop();
     this.#monitor?.alarm.stop();
-    await this.#stopEventTasks();
+    await this.#stopTasks();
     await consensus?.stop();
     await this.#transport.stop();
   }
@@ -409,11 +410,12 @@ export class Server {
     consensus.raftNode.start();
     const { events } = consensus;
     const backfill = { events, clock, logger, otherServers: () => this.#others(), rpc };
-    this.#stopEventTasks = startTask(async (signal) => {
+    this.#stopTasks = startTask(async (signal) => {
       const { history, lastLeader, raftNode } = consensus;
       await Promise.all([
         backfillEvents(backfill, signal),
         history.index.follow(clock, signal),
+        findServers({ name, clock, gossip, state: () => consensus.fsm.state }, signal),
         lastLeader.follow(
           clock,
           () => (raftNode.softState.leader === null ? null : raftNode.clusterMs),
@@ -483,7 +485,7 @@ export class Server {
     }
     this.#ports.logger.warn('deleted the corrupt Raft log; copying it again from the leader');
     this.#consensus = null;
-    await this.#stopEventTasks();
+    await this.#stopTasks();
     await consensus.stop();
     await Consensus.wipe(this.#ports.disk, this.#folders());
     await this.#enter(identity);

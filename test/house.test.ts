@@ -50,6 +50,7 @@ const serverOrder = [
     'events',
     'reads',
     'lists',
+    'find-servers.ts',
   ],
   ...[
     'notify',

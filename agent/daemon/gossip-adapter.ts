@@ -7,6 +7,7 @@ import { ExpectedError } from '../../proto/errors.ts';
 import type { Endpoint, Random } from '../../proto/host.ts';
 import type { Observation } from '../../proto/rpc.ts';
 import { isReachable, type PingResult } from '../../proto/schema/member-report.ts';
+import { formatAddress } from '../../proto/text/address.ts';
 import type { CheckHint, GossipChange, GossipMember, GossipView } from '../../server/gossip-view.ts';
 import type { Member } from '../gossip/membership.ts';
 import { checkEventName, decodeCheckEvent } from '../gossip-events/check-event.ts';
@@ -70,6 +71,10 @@ export class DeferredGossipView implements GossipView {
   async ping(name: string, address: Endpoint): Promise<PingResult> {
     if (this.#membership === null) throw new ExpectedError('BUSY', 'gossip has not started yet');
     return this.#membership.ping(name, address);
+  }
+
+  async join(address: Endpoint): Promise<void> {
+    await this.#membership?.join([formatAddress(address)]);
   }
 
   probe(name: string): void {

@@ -14,7 +14,7 @@ import { removeMapPrototypes } from './plain-data.ts';
 import { emptyState, type State, tables } from './state.ts';
 
 /** Version of the snapshot format. Servers reject snapshots of any other version. */
-const stateFormat = 3;
+const stateFormat = 4;
 
 /** The state at one index; later commands do not change it. */
 export interface StateView {

@@ -48,8 +48,8 @@ export function leaveCommand({ name: node, life }: NodeRow, cause: 'leave' | 'op
 }
 
 /**
- * The command `node.failed` or `node.left`. If the node went away before this server became the leader, the command includes that
- * time.
+ * Returns the command that logs a node as failed or left. If the node went away before this server became the leader, the command
+ * includes the time at which members saw the node go.
  */
 export function exitCommand(facts: RowFacts): CommandBody {
   const { row, leadingMs, wallMs } = facts;
@@ -62,8 +62,8 @@ export function exitCommand(facts: RowFacts): CommandBody {
 }
 
 /**
- * Whether the node has left in order and has not failed. One observer of the leave is enough, because a member that misses the leave
- * message sees a failure.
+ * Whether a node that is gone was shut down cleanly, and has not crashed. One member that saw the leave outweighs all that report a
+ * failure, because a member that misses the leave message sees a failure.
  */
 export function hasLeft(facts: RowFacts, exits: readonly Observation[]): boolean {
   const { row, observations, verification, rowAgoMs } = facts;
@@ -105,6 +105,7 @@ function isLeaveBelieved(facts: RowFacts, leave: Observation): boolean {
   return !needsOwnAgent(facts) || isOwnLeave(leave) || isBeforeElection(facts, leave);
 }
 
+/** Whether the agent left when it could not yet tell this leader, which was elected less than 2 minutes ago. */
 function isBeforeElection({ leadingMs }: RowFacts, leave: Observation): boolean {
   return leadingMs < catchUpMs && leave.fromAgoMs > leadingMs - newLeaderMs;
 }

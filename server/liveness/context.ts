@@ -23,9 +23,9 @@ export interface LivenessContext
    */
   readonly hasAccessControl: boolean;
   readonly limits: Partial<LivenessLimits>;
-  /** Whether the `leader.elected` event of this term is applied. Until then, the state lacks the last time without a leader. */
+  /** Whether the `leader.elected` event of this term is applied. Until then, the state lacks the period without a leader that has just ended. */
   isElectionLogged(): boolean;
-  /** Calls `agent.runHistory`. Rejects with an `ExpectedError` when no server gets an answer from the agent. */
+  /** Asks an agent for the times in which it did not run. Rejects with an `ExpectedError` when no server gets an answer from the agent. */
   runHistory(node: string, nodeId: string): Promise<RpcCalls['agent.runHistory']['answer']>;
   voters(): readonly ServerId[];
   /** Asks a server to ping a node (`liveness.probe`). The server may be the leader itself. */

@@ -19,7 +19,7 @@ export interface WatchFacts {
   readonly verification: Verification | null;
   readonly verifiedAgoMs: number;
   readonly isVerifying: boolean;
-  /** Whether an observation, a call of the agent or a change in gossip has arrived since the last verification began. */
+  /** Whether a member has reported the node, its agent has called or its gossip state has changed since the servers last began to ping it. */
   readonly hasNews: boolean;
   readonly reachedAgoMs: number;
   /** For how long, and how many times in a row, no server has got an answer from the node. */
@@ -27,7 +27,10 @@ export interface WatchFacts {
   readonly silentCount: number;
   /** The time since the node's entry in the leader's member list changed, or else since the doubt began. */
   readonly changedAgoMs: number;
-  /** The node id of an agent that has just called the leader or answered a call, with the right to this node name; '' if no agent has. */
+  /**
+   * The node id of the agent that has called the leader under this node name, or answered the leader's call, in the last 3 s; '' if no
+   * agent has. With access control, that agent has shown a token for the name.
+   */
   readonly callerId: string;
 }
 
@@ -37,11 +40,11 @@ export interface Facts extends WatchFacts {
   readonly member: GossipMember | undefined;
   /** The catalog row that has the node id of `member`. The row has another name if the host was renamed. */
   readonly idOwner: NodeRow | undefined;
-  /** The time since the row became alive, failed or left. */
+  /** The time since the node became alive, failed or left in the catalog. */
   readonly rowAgoMs: number;
   /** The time since this server became the leader. */
   readonly leadingMs: number;
-  /** Whether the node has been failed or left for long enough to be reaped. */
+  /** Whether the node has been absent for long enough (72 h by default) to be removed from the catalog. */
   readonly isExpired: boolean;
   /** Whether an operator has removed this enrolled host, and no agent with a token for its name has called since. */
   readonly isRevoked: boolean;
@@ -72,7 +75,10 @@ export function needsOwnAgent({
 /** How long an agent may still answer pings after it has announced its exit. */
 const exitMs = 10_000;
 
-/** The observations of a failure or leave that still hold: since then, the node has not refuted them, returned or answered a server. */
+/**
+ * Returns the reports that the node has failed or left, except outdated ones. A report is outdated if the node has since refuted the
+ * report in gossip, returned in the catalog, or answered the ping of a server.
+ */
 export function currentExits({ row, observations, reachedAgoMs, rowAgoMs }: RowFacts): Observation[] {
   const newest = Math.max(
     row.incarnation,
@@ -84,7 +90,7 @@ export function currentExits({ row, observations, reachedAgoMs, rowAgoMs }: RowF
   });
 }
 
-/** The observation whose evidence explains the failure best. */
+/** Returns the report whose evidence goes into `node.failed`. The agent's own report of an error is preferred to another member's probes. */
 export function bestEvidence(
   { row, verification }: RowFacts,
   exits: readonly Observation[],

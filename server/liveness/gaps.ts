@@ -1,6 +1,7 @@
 /**
- * Compares the gaps that an agent reports about itself (`agent/server-client/run-history.ts`) with the event log. A gap explains an
- * absence that a leader has logged, or becomes a new absence if no leader has noticed the gap.
+ * Compares the event log with an agent's gaps: the times in which the agent did not run, according to its own record
+ * (`agent/server-client/run-history.ts`). A gap either explains an absence that a leader has logged, or is logged as a new absence if no
+ * leader has noticed that the agent was gone.
  */
 import type { AbsenceEvidence } from '../../proto/schema/absence.ts';
 import type { NodeRow } from '../../proto/schema/catalog.ts';
@@ -8,21 +9,24 @@ import { serfHealth } from '../../proto/schema/constants.ts';
 import type { RunGap, RunReport } from '../../proto/schema/rpc/liveness.ts';
 import type { CommandBody } from '../fsm/command.ts';
 import type { State } from '../fsm/state.ts';
-import { isReturnRecorded } from '../fsm/tables/node-exits.ts';
+import { isReturnRecorded, type LeaderTime } from '../fsm/tables/node-exits.ts';
 import { wallMsOf } from './observation.ts';
 
 type Log = Pick<State, 'catalog' | 'nodeExits' | 'leaderless' | 'servers'>;
 
 /**
- * A leader logs a host that is gone within this time. If an agent says that it was gone for 3 days in which leaders logged nothing, then
- * the start of the gap is wrong: the disk was read-only, the data directory is from a backup, or the clock was wrong.
+ * The longest time that a leader needs to log that a host is gone. If an agent says that it was gone for 3 days in which leaders logged
+ * nothing, then the reported start is wrong: the disk was read-only, the data directory is from a backup, or the clock was wrong.
  */
 const noticedMs = 120_000;
-/** A leader logs a return within this time. A host that stays absent for longer after its agent has started has a second problem. */
+/**
+ * The longest time that a leader needs to log the return of a running agent. If a rebooted host is still logged as failed 5 minutes after
+ * its agent has started, then the reboot alone does not explain the absence.
+ */
 const returnMs = 60_000;
 /** A failure can be logged this long after the agent has started again, because the last pings must time out first. */
 const lateExitMs = 5_000;
-/** An age is too small by the time that its message took. */
+/** The time allowed for an agent's report to reach the leader. The report says "5 s ago", so the leader dates it this much too late. */
 const transitMs = 1_000;
 
 /**
@@ -43,7 +47,8 @@ export function explainReturn(
     const isCertain = exitAgoMs >= 0 && recordedForMs > exitAgoMs + lateExitMs;
     return isCertain ? { Absence: 'unreachable', AbsentMs: Math.round(exitAgoMs) } : null;
   }
-  // The gap in which the node went away. More gaps follow if the agent ran only briefly, and no leader saw it run.
+  // Find the gap during which the node was logged as gone. Later gaps belong to the same absence, because no leader saw the agent run
+  // between them.
   const first = overlapping.findLast(({ fromAgoMs }) => fromAgoMs + transitMs >= exitAgoMs);
   if (first === undefined || !isStartCredible(log, node, first, absence.goneWallMs, wallMs)) return null;
   if (absence.state === 'left' && first.state !== 'left') return null;
@@ -71,14 +76,18 @@ function contradicts(later: RunGap, first: RunGap): boolean {
   return lengthMs(later) > lengthMs(first) || (hasBooted(later) && !hasBooted(first));
 }
 
-/** The command that adds a gap of an alive node to the event log. Returns null if the log already has the gap, or should not have it. */
-export function absenceCommand(log: Log, row: NodeRow, gap: RunGap, wallMs: number): CommandBody | null {
+/**
+ * Returns the command that logs a time in which the agent of an alive node did not run. Returns null if the event log already has that
+ * absence, if the absence ended before the node joined, or if the reported times are not credible.
+ */
+export function absenceCommand(log: Log, row: NodeRow, gap: RunGap, now: LeaderTime): CommandBody | null {
+  const { wallMs } = now;
   const { name: node, id: nodeId } = row;
   const goneWallMs = wallMsOf(gap.fromAgoMs, wallMs);
   const returnedWallMs = wallMsOf(gap.untilAgoMs, wallMs);
-  // A failure that was logged after the next gap had begun belongs to that next gap.
+  // A failure that was logged just after the agent's restart belongs to this gap, unless the agent had already stopped again.
   const slackMs = Math.max(transitMs, Math.min(lateExitMs, gap.ranForMs));
-  if (isReturnRecorded(log, node, returnedWallMs, slackMs) || isBeforeJoin(log, node, returnedWallMs))
+  if (isReturnRecorded(log, node, returnedWallMs, now, slackMs) || isBeforeJoin(log, node, returnedWallMs))
     return null;
   const command = { kind: 'node.absence', v: 1, node, nodeId, state: gap.state, returnedWallMs } as const;
   if (isStartCredible(log, node, gap, returnedWallMs, wallMs))
@@ -100,7 +109,10 @@ function evidenceOf({ reason, kill, fromAgoMs, untilAgoMs }: RunGap): AbsenceEvi
   };
 }
 
-/** Whether the gap can have begun when the agent says, although the log has the node as alive until `aliveUntilWallMs`. */
+/**
+ * Whether the agent can have stopped running at the time that it reports, although the event log has the node as alive until
+ * `aliveUntilWallMs`. That is credible unless leaders had enough time to notice the absence.
+ */
 function isStartCredible(
   log: Log,
   node: string,
@@ -113,7 +125,10 @@ function isStartCredible(
   return gap.isStartKnown && timeWithLeaderMs(log, wallMs - gap.fromAgoMs, aliveUntilWallMs) <= noticedMs;
 }
 
-/** A node that was removed from the catalog, and has joined again, has lost its earlier absences. Their gaps must not be logged twice. */
+/**
+ * Whether an absence ended before the node joined the catalog. The servers forget the absences of a node that is removed from the
+ * catalog, so after the node has joined again, they would log these absences a second time.
+ */
 function isBeforeJoin({ catalog, nodeExits }: Log, node: string, returnedWallMs: number): boolean {
   const joinedWallMs = Date.parse(catalog.check(node, serfHealth)?.lastChange ?? '');
   return !nodeExits.has(node) && returnedWallMs <= joinedWallMs + transitMs;

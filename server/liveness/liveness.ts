@@ -25,18 +25,18 @@ import { decide } from './rules.ts';
 import { verify } from './verify.ts';
 
 const defaults = { reconnectTimeoutMs: 72 * 60 * 60 * 1000, compareIntervalMs: 60_000 };
-/** The wait after a rejected proposal, and between gossip queries for nodes that the leader does not know. */
+/** How long the leader waits before it repeats a rejected Raft proposal, or a gossip query for nodes that are not in its member list. */
 const retryMs = 2_000;
 const nodesPerQuery = 64;
-/** The most observations that one call of `liveness.observe` accepts. */
+/** Maximum number of observations that one call of `liveness.observe` accepts. */
 const observationsPerCall = 100;
-/** The most nodes that are verified at the same time. Each verification may need a TCP connection on every server. */
+/** Maximum number of nodes that the servers ping at the same time. Each ping may need a TCP connection on every server. */
 const verificationsMax = 160;
 /** A node that has answered a server within this time counts as running, so a failed ping to the node is blamed on the network. */
 const runningMs = 4_000;
 /**
- * How long a return waits for the agent to say why it was gone, and how often the agent is asked. An agent often answers pings a moment
- * before it has connected to a server.
+ * How long the leader delays the event of a return until the agent has said why it was gone, and how often the leader asks. A starting
+ * agent often answers pings a moment before it has connected to a server and can be asked.
  */
 const reasonWaitMs = 5_000;
 const reasonRetryMs = 100;
@@ -48,9 +48,11 @@ export class Liveness {
   readonly #signal: AbortSignal;
   readonly #sinceMs: number;
   readonly #reachability: Reachability;
-  /** The nodes in doubt, by name. The sets below hold node names too. */
+  /** The nodes whose state in the catalog may be wrong, by name. */
   readonly #watches = new Map<string, NodeWatch>();
+  /** The names of the failed nodes for which this leader has logged the probe results of an agent. */
   readonly #withEvidence = new Set<string>();
+  /** The names of the nodes that wait to be pinged, because `verificationsMax` nodes are being pinged already. */
   readonly #queued = { urgent: new Set<string>(), other: new Set<string>() };
   #verifications = 0;
 
@@ -78,13 +80,17 @@ export class Liveness {
     for (const observation of observations) this.#observe(observation);
   }
 
-  /** Returns the commands for those gaps of an agent that the event log lacks. Throws BUSY if the agent has to report them again later. */
+  /**
+   * Takes the times in which an agent did not run, and returns the commands that log those that the event log lacks. Throws BUSY if the
+   * leader cannot compare them yet. The agent then repeats its report.
+   */
   missingAbsences({ node, nodeId, gaps }: ParamsOf<'liveness.reportGaps'>): CommandBody[] {
-    const { clock, state, isElectionLogged } = this.#context;
+    const { clock, clusterMs, state, isElectionLogged } = this.#context;
     const row = state().catalog.node(node);
     if (row?.id !== nodeId || row.state !== 'alive' || !isElectionLogged())
       throw new ExpectedError('BUSY', `the leader has not yet seen that ${node} is alive`);
-    return gaps.flatMap((gap) => absenceCommand(state(), row, gap, clock.wallMs()) ?? []);
+    const now = { term: state().term, wallMs: clock.wallMs(), clusterMs: clusterMs() };
+    return gaps.flatMap((gap) => absenceCommand(state(), row, gap, now) ?? []);
   }
 
   /**
@@ -103,7 +109,7 @@ export class Liveness {
       watch.onSettled.push(resolve);
       this.#consider(node);
     });
-    // The agent's write would add the node as alive after its leave, and the silence that follows would be logged as a failure.
+    // A delayed call of an agent that has already stopped would add the node as alive, and the node would then be logged as failed.
     if (state().catalog.node(node)?.id !== nodeId && this.#hasJustLeft(node, nodeId))
       throw new ExpectedError('BUSY', `${node} has left, and gossip does not report it as alive yet`);
   }
@@ -128,7 +134,7 @@ export class Liveness {
       .slice(0, observationsPerCall)
       .map((leave) => ({ ...leave, fromAgoMs: Math.round(leave.fromAgoMs) }));
     if (leaves.length === 0) return;
-    // Raft is still changing the role of this server.
+    // This method is called while Raft changes the role of this server. Wait for the change, so that the report goes to the next leader.
     await Promise.resolve();
     await reportToLeader(leaves).catch((error: unknown) => {
       if (!isExpected(error)) throw error;
@@ -209,7 +215,8 @@ export class Liveness {
       row,
       member,
       idOwner: member && catalog.nodeById(member.id),
-      // The time is unknown for a node that has left, which has no checks, and when the clock of an earlier leader was ahead.
+      // The age comes from the check `serfHealth`. It is unknown if the node has left and lost that check, or if the clock of an earlier
+      // leader was ahead.
       rowAgoMs: rowAgoMs > -1 ? rowAgoMs : Number.POSITIVE_INFINITY,
       leadingMs: clock.nowMs() - this.#sinceMs,
       isExpired: row !== undefined && this.#isExpired(row),
@@ -226,7 +233,7 @@ export class Liveness {
     const { clusterMs, limits, state } = this.#context;
     const { nodeExits, outages, servers } = state();
     const exit = nodeExits.get(name);
-    // Nothing is reaped during an outage, because most of the failed nodes return when the outage ends.
+    // No node is removed while many hosts are down at once (an outage), because most of them return when the outage ends.
     if (exit?.life !== life || servers.has(id) || outages.size > 0) return false;
     return clusterMs() - exit.clusterMs >= (limits.reconnectTimeoutMs ?? defaults.reconnectTimeoutMs);
   }
@@ -271,7 +278,7 @@ export class Liveness {
     if ((await this.#runHistory(row.name, row.id)) !== null) watch.noteCall(row.id);
   }
 
-  /** Null if the agent does not answer, or sends an invalid answer. */
+  /** Asks an agent for the times in which it did not run. Returns null if the agent does not answer, or sends an invalid answer. */
   async #runHistory(node: string, nodeId: string): Promise<RunReport | null> {
     try {
       return runReport.safeParse(await this.#context.runHistory(node, nodeId)).data ?? null;
@@ -281,7 +288,10 @@ export class Liveness {
     }
   }
 
-  /** Adds to the command of a return why the node was gone. Returns null if the agent has not answered and should be asked again. */
+  /**
+   * Asks a returning agent why it was gone, and adds the reason to the command that logs the return. Returns null if the agent has not
+   * answered and should be asked again.
+   */
   async #withReason(command: Body<'node.alive'>, watch: NodeWatch): Promise<CommandBody | null> {
     const { clock, gossip, state, isElectionLogged } = this.#context;
     const { node, nodeId } = command.identity;

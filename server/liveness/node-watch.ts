@@ -22,7 +22,7 @@ export class NodeWatch {
   timer: Timer | null = null;
   isVerifying = false;
   isWriting = false;
-  /** Callbacks that run once, as soon as the node is neither being verified nor written. */
+  /** Callbacks that run once, as soon as the leader waits neither for pings to this node nor for a Raft command about this node. */
   readonly onSettled: Array<() => void> = [];
   /** The number of gossip queries that have asked for this node. Nodes with fewer queries are asked for first. */
   queries = 0;
@@ -78,8 +78,8 @@ export class NodeWatch {
   }
 
   /**
-   * Notes that a command is proposed. Returns the function to call when the command is applied. That function drops the facts that led
-   * to the command, and keeps observations that arrived in the meantime.
+   * Notes that the leader proposes a Raft command about this node. Returns the function to call when the command is applied. That
+   * function drops the facts that led to the command, so that they cannot cause a second event, and keeps newer observations.
    */
   beginWrite(): () => void {
     const used = [...this.#observations];
@@ -95,8 +95,8 @@ export class NodeWatch {
   }
 
   /**
-   * The facts at this moment. `leader` is the name of this server. The leader's own answer in the last verification is left out,
-   * because the caller adds the current entry of the leader's member list.
+   * Returns what is known about the node now, as input for `rules.ts`. `leader` is the name of this server. What this server's member
+   * list said during the last pings is left out, because the caller adds the current entry of that list.
    */
   facts(leader: string): WatchFacts {
     const nowMs = this.#clock.nowMs();

@@ -14,7 +14,7 @@ export function observationOf(member: GossipMember, observer: string, wallMs: nu
   return { node, nodeId, incarnation, state, fromAgoMs, ...source };
 }
 
-/** The same observation, `byMs` later. */
+/** Returns the observation with `byMs` added to its age, for example after the observation has waited for a leader. */
 export function aged(observation: Observation, byMs: number): Observation {
   return { ...observation, fromAgoMs: observation.fromAgoMs + byMs };
 }

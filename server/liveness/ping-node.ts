@@ -20,7 +20,7 @@ interface Target {
   readonly mayHaveMoved: boolean;
 }
 
-/** How long a ping may take before the RPC connections are tried too. Most pings are answered sooner, and need no call. */
+/** How long a server waits for the answer to a gossip ping before it also calls the agent over RPC. Most pings are answered sooner. */
 const callDelayMs = 100;
 
 /**

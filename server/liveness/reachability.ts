@@ -11,17 +11,17 @@ import { askServers } from './verify.ts';
 
 const intervalMs = 2_000;
 /**
- * A warning needs pings that have failed for this long and this often. Two lost pings that are 10 s apart do not show that the path
- * was broken in between.
+ * A host gets the warning `_agent_reachability` only after pings to it have failed for 9 s, and at least 3 times. Two lost pings that
+ * are 10 s apart do not show that the network was broken in between.
  */
 const lastingMs = 9_000;
 const failuresMin = 3;
-/** A path counts as repaired after this time without a failed ping. Agents repeat their reports every 5 s while their pings fail. */
+/** The network between two hosts counts as repaired after this time without a failed ping. Agents repeat their reports every 5 s while their pings fail. */
 const expiryMs = 13_000;
 /** How long a new leader keeps the warnings of the previous leader, so that the agents' reports have time to arrive. */
 const takeOverMs = 20_000;
 const pathsMax = 32_768;
-/** The most warnings that are written in one interval. */
+/** Maximum number of warnings that the leader writes every 2 s, so that a large network fault does not flood the Raft log. */
 const writesMax = 16;
 const checkId = builtInChecks.reachability.id;
 
@@ -53,8 +53,8 @@ export class Reachability {
   }
 
   /**
-   * Notes that a ping from `observer` to `node` has failed. A new broken path needs `isRunning`: otherwise the node may simply be
-   * down.
+   * Notes that a ping from `observer` to `node` has failed. `isRunning` says that the node's agent is known to run. Otherwise the node
+   * may simply be down, so the failed ping can prolong a warning but cannot lead to a new one.
    */
   noteFailure(observer: string, node: string, isRunning: boolean): void {
     const pair = [observer, node] as const;
@@ -75,8 +75,8 @@ export class Reachability {
   }
 
   /**
-   * The key of a path includes the `life` of both hosts, so that failed pings from before a failure and a return do not count
-   * afterwards.
+   * Returns the key of two hosts in `#paths`. The key includes each host's `life`, which counts its returns, so that the pings that
+   * failed while a host was down do not cause a warning after its return.
    */
   #keyOf(pair: BrokenPath['pair']): string {
     const { catalog } = this.#context.state();
@@ -97,8 +97,8 @@ export class Reachability {
     for (const [key, { pair, lastMs }] of this.#paths) {
       if (nowMs - lastMs > expiryMs || this.#aliveRows(pair).length < 2) this.#paths.delete(key);
     }
-    // Paths that broke only recently also count when the host to warn about is chosen. Otherwise the first host that reports a broken
-    // host could get the warning itself.
+    // Pings that have failed only briefly also count when the leader chooses which host gets the warning. Otherwise, when nobody can
+    // reach db-3, the warning could go to the first host that has reported db-3.
     const paths = [...this.#paths.values()];
     // A report from before the last update keeps a warning, but does not start a warning: the network may have been repaired since.
     const reported = paths.filter(({ lastMs }) => lastMs >= this.#updatedMs);
@@ -131,8 +131,8 @@ export class Reachability {
   }
 
   /**
-   * Decides a tie between two hosts: a host that already has the warning keeps the warning, and a client agent gets it before a
-   * server.
+   * Decides which of two hosts that cannot reach each other gets the warning, if both have equally many broken paths. A host that already
+   * has the warning ranks highest, then a client agent, then a server.
    */
   #rank(host: string): number {
     const { catalog, servers } = this.#context.state();

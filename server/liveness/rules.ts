@@ -22,7 +22,7 @@ import { saysGone, saysUp } from './observation.ts';
 
 export type Decision =
   | { readonly action: 'write'; readonly command: CommandBody }
-  /** Urgent verifications go first when many nodes fail at once. */
+  /** Have all servers ping the node. When many nodes are in doubt at once, the urgent ones are pinged first. */
   | { readonly action: 'verify'; readonly isUrgent: boolean }
   | { readonly action: 'wait'; readonly waitMs: number }
   /** The catalog is right about the node, so the leader stops watching the node. */
@@ -34,19 +34,22 @@ type Rule<Input> = readonly [
   decide: (facts: Input) => Decision,
 ];
 
-/** How long the result of a verification may be used. The node may have changed since an older verification. */
+/** How long the result of a verification (all servers ping the node) is used. After that, the node may have failed or returned. */
 const freshMs = 2_000;
-/** The time between two verifications: `soonMs` for a node that is about to fail, and `laterMs` for any other node in doubt. */
+/** How often the servers ping a node in doubt: every `soonMs` if the node is about to be logged as failed, and otherwise every `laterMs`. */
 const soonMs = 250;
 const laterMs = 2_000;
-/** How long a failure waits for the evidence of the agent that declared it. */
+/** How long the leader delays `node.failed`, so that the event can include the probe results of the agent that detected the failure. */
 const evidenceWaitMs = 300;
 /**
  * How long a node must be silent to be logged as failed if gossip had wrongly declared the node failed earlier. Gossip starts no new
  * suspicion for such a node, so this wait replaces gossip's suspicion timeout.
  */
 const suspicionMs = 4_000;
-/** How long a node that no member knows must be silent to be logged as failed. After a power cut, hosts get this time to boot. */
+/**
+ * How long a node must answer no server to be logged as failed if no member of gossip knows the node. After a power cut of the whole
+ * cluster, the hosts therefore have a minute to boot.
+ */
 const unknownMs = 60_000;
 
 const none = (): Decision => ({ action: 'none' });
@@ -118,7 +121,10 @@ const aliveRules: ReadonlyArray<Rule<RowFacts>> = [
   ],
 ];
 
-/** The rules for a node that the catalog has as failed or left. */
+/**
+ * The rules for a node that the catalog has as failed or left. A failed node stays failed when gossip later lists it as left, because
+ * gossip shows an operator's `force-leave` and a stop during a network split in the same way. `force-leave` calls `node.retire` instead.
+ */
 const absentRules: ReadonlyArray<Rule<RowFacts>> = [
   [
     'it answers again',
@@ -129,11 +135,6 @@ const absentRules: ReadonlyArray<Rule<RowFacts>> = [
     'it gossips and calls again, over a network that is too slow for pings',
     isBackButSlow,
     (facts) => write(returnCommand(facts)),
-  ],
-  [
-    'a failed node cannot leave by itself, so an operator removed it',
-    isRemovedInGossip,
-    ({ row }) => write(leaveCommand(row, 'operator')),
   ],
   [
     'the evidence came late',
@@ -164,7 +165,10 @@ export function decide(facts: Facts): Decision {
   return firstOf(row.state === 'alive' ? aliveRules : absentRules, { ...facts, row, observations });
 }
 
-/** Decides about a host that an operator has removed. Gossip cannot bring such a host back. Its row can still be alive after a restore. */
+/**
+ * Decides about a host whose certificate an operator has revoked. Gossip cannot bring such a host back. If a restored snapshot has the
+ * host as alive, the host is logged as left again.
+ */
 function decideRevoked({ row, isExpired }: Facts): Decision {
   if (row === undefined || row.external) return none();
   if (row.state !== 'left') return write(leaveCommand(row, 'operator'));
@@ -176,16 +180,18 @@ function firstOf<Input>(rules: ReadonlyArray<Rule<Input>>, facts: Input): Decisi
   return decision(facts);
 }
 
+/** Whether a running member of gossip may get a new catalog row, or take over a row that has its name or its node id. */
 function mayJoin(facts: Facts, member: GossipMember): boolean {
   const { row, idOwner, isExpectedBack, hasAccessControl, callerId } = facts;
   if (!isUp(member) || member.id === '' || (row?.id === member.id && !row.external)) return false;
   // A member must not take the name of a target or cron job: the target would no longer be checked, and nobody would notice.
   if (row?.appliedAs !== undefined) return false;
-  // The node that has this name now must fail or leave first.
+  // Another agent is alive under this name in the catalog. That agent must fail or leave before this member gets the name.
   if (isAliveAgent(row) && member.copyOf !== row?.id) return false;
-  // After a rename, gossip can still list the old name as alive for some seconds. When the host then stops, the old name must not take the
-  // node id back. So only the agent itself can give a new name to a node that has left.
-  if (idOwner?.state === 'left' && idOwner.journalId !== '') return callerId === member.id;
+  // After a rename, gossip can still list the old name as alive for some seconds. If the host stops or fails in that time, the old name
+  // must not take the node id back. So an absent node gets another name only when its agent calls the leader under that name.
+  if (idOwner !== undefined && idOwner.state !== 'alive' && idOwner.journalId !== '')
+    return callerId === member.id;
   const takesOver = row !== undefined || idOwner !== undefined || isExpectedBack;
   return !takesOver || !hasAccessControl || callerId === member.id;
 }
@@ -194,6 +200,7 @@ function isAliveAgent(row: Facts['row']): boolean {
   return row?.state === 'alive' && !row.external;
 }
 
+/** Whether anything suggests that a node is gone although the catalog has the node as alive. */
 function isInDoubt(facts: RowFacts): boolean {
   const { row, member, observations, verification } = facts;
   if (member?.id !== row.id || member.state === 'suspect' || !isUp(member)) return true;
@@ -223,8 +230,8 @@ function verifyEvery(intervalMs: number, facts: RowFacts): Decision {
 }
 
 /**
- * Whether a failure needs a second silent verification, because the first pings may have been lost. This rarely delays a failure: a
- * node is usually verified twice while gossip still suspects the node.
+ * Whether the servers must ping a silent node a second time before it is logged as failed, because the first pings may have been lost.
+ * This rarely delays the event: the servers usually ping a node twice while gossip still suspects the node.
  */
 function needsSecondVerification(facts: RowFacts): boolean {
   const isRefused = facts.verification?.answers.every(({ result }) => result === 'refused');
@@ -242,7 +249,7 @@ function awaitsEvidence(facts: RowFacts): boolean {
 }
 
 function mayHaveReturned({ row, member, observations, callerId }: RowFacts): boolean {
-  // A stopping server can become leader once more after its node has left.
+  // A stopping server can become the leader once more after it was logged as left. That server must not log its own return.
   if (member?.state === 'leaving') return false;
   return callerId === row.id || observations.some(saysUp);
 }
@@ -251,25 +258,19 @@ function isAgentItself(facts: RowFacts): boolean {
   return !needsOwnAgent(facts) || facts.callerId === facts.row.id;
 }
 
-/**
- * Whether an operator has removed a failed node with Serf's `force-leave` message. Any member can send that message, so with access
- * control the operator must call `node.retire` with a token instead.
- */
-function isRemovedInGossip(facts: RowFacts): boolean {
-  const { row, member, hasAccessControl } = facts;
-  return !hasAccessControl && row.state === 'failed' && member?.state === 'left' && isMemberNewer(facts);
-}
-
+/** Whether an absent node is back although all pings time out: gossip has seen the node return, and its agent has called the leader. */
 function isBackButSlow(facts: RowFacts): boolean {
   const { row, member, callerId, silentMs } = facts;
   const isAlive = member?.id === row.id && isReachable(member) && isMemberNewer(facts);
   return isAlive && callerId === row.id && silentMs >= suspicionMs;
 }
 
+/** Whether the node's state in the leader's member list has changed more recently than its state in the catalog. */
 function isMemberNewer({ member, wallMs, rowAgoMs }: RowFacts): boolean {
   return member !== undefined && wallMs - member.sinceWallMs <= rowAgoMs;
 }
 
+/** Returns an agent's probe results for a failure that was logged without them; undefined if there are none to add. */
 function lateEvidence(facts: RowFacts): unknown {
   const { row, observations, hasEvidence } = facts;
   if (row.state !== 'failed' || hasEvidence) return undefined;

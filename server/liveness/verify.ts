@@ -22,7 +22,7 @@ export interface Verification {
 
 /** How long the leader waits for the answer of a server. This is longer than the longest ping. */
 const timeoutMs = 8_000;
-/** How long the leader still waits for the remaining servers when enough servers have replied. */
+/** How long the leader waits for the ping results of the remaining servers after half of the voters have replied. */
 const othersMs = 250;
 
 /** Has all servers ping the node, and resolves as soon as the outcome is known. `onAnswer` gets every answer, including later ones. */

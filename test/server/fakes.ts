@@ -40,6 +40,8 @@ export class FakeGossip implements GossipView {
     return this.#members.get(name)?.state === 'alive' ? 'answered' : 'refused';
   }
 
+  async join(): Promise<void> {}
+
   probe(): void {}
 
   onStallHint(): () => void {

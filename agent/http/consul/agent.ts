@@ -1,10 +1,11 @@
 /** `/v1/agent/…`: the agent itself and its membership in the cluster. */
 
-import { ExpectedError, isExpected } from '../../../proto/errors.ts';
+import { ExpectedError } from '../../../proto/errors.ts';
 import { sleep } from '../../../proto/notifier.ts';
 import { mapSliced } from '../../../proto/slices/lists.ts';
 import { runSliced, startRead } from '../../../proto/slices/scheduler.ts';
 import { consulVersion } from '../../../proto/version.ts';
+import { serverAddressFromTags } from '../../gossip-runtime/member-tags.ts';
 import { error500, multiError } from '../consul-errors.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, empty, json } from '../response.ts';
@@ -93,7 +94,6 @@ async function forceLeave(
 ): Promise<ApiResponse<{ Revoked: true }>> {
   const name = request.param;
   const state = membership.members().find((member) => member.name === name)?.state;
-  const hasLeft = state === 'left';
   // Force-leave also revokes the certificate of an enrolled node, but normally not while the catalog shows the node as
   // alive. The catalog learns of a failure a few seconds after gossip does, so revoke anyway if gossip already knows
   // that the node is gone.
@@ -101,18 +101,15 @@ async function forceLeave(
     request.has('revoke') || (Boolean(config().enrollment) && ['left', 'failed', undefined].includes(state));
   const isMember = await membership.forceLeave(name, { prune: request.has('prune') });
   const params = { node: name, ...(evenIfAlive && { evenIfAlive }) };
-  const retire = () =>
-    rpc.call('node.retire', params, { timeoutMs: 3_000 }).catch((error) => {
-      // Without ACLs a failed RPC call is harmless: the next leader learns from gossip that the member was removed.
-      // With ACLs the leader does not trust gossip about removals, so the API client must see the error.
-      if (isExpected(error) && isMember && !hasLeft && request.token === undefined)
-        return { isRetired: false, isRevoked: false };
-      throw error;
-    });
+  // A gossip pool without rollcall servers, as during a move from Serf, has no catalog to change.
+  const hasServers = membership.members().some((member) => serverAddressFromTags(member) !== null);
+  if (isMember && !hasServers && request.token === undefined) return empty();
+  // Only this call retires the node, that is, tells the servers to stop expecting it back. The leader does not take that
+  // from gossip, so the API client must see an error.
+  const retire = () => rpc.call('node.retire', params, { timeoutMs: 3_000 });
   let result = await retire();
-  // With ACLs, only this request can retire the node, that is, tell the servers to stop expecting it back. The catalog
-  // may not have learned of the node's failure yet, so retry for a few seconds.
-  const awaitsFailure = state === 'failed' && request.token !== undefined;
+  // The catalog may not have learned of the node's failure yet, so retry for a few seconds.
+  const awaitsFailure = state === 'failed';
   for (let retries = 0; awaitsFailure && !result.isRetired && !result.isRevoked && retries < 4; retries++) {
     await sleep(clock, 1_000, request.signal);
     result = await retire();

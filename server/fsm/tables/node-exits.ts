@@ -11,6 +11,22 @@ import { type ApplyResult, unchanged } from '../outcome.ts';
 import type { ProblemsState } from '../problems/state.ts';
 import { count, defineTable, sortedEntries } from '../table.ts';
 
+const pastAbsence = z.object({
+  goneWallMs: z.number(),
+  returnedWallMs: z.number(),
+  /** The Raft term in which the return was logged; 0 if that was in another cluster. */
+  term: count,
+  /** The leader's wall clock minus the cluster time when the return was logged. Within a term, only setting the wall clock changes this. */
+  clockOffsetMs: z.number(),
+});
+
+/** The present time on both clocks of the leader, and the leader's term. */
+export interface LeaderTime {
+  readonly term: number;
+  readonly wallMs: number;
+  readonly clusterMs: number;
+}
+
 const nodeExit = z.object({
   /** The `life` of the node that ended with its last `node.failed` or `node.left` event. */
   life: count,
@@ -21,7 +37,7 @@ const nodeExit = z.object({
   /** How and when the present absence began; null while the node is alive. */
   current: z.object({ state: z.enum(['failed', 'left']), goneWallMs: z.number() }).nullable(),
   /** The absences that have ended, the last one to be logged first. */
-  past: z.array(z.object({ goneWallMs: z.number(), returnedWallMs: z.number() })).readonly(),
+  past: z.array(pastAbsence).readonly(),
 });
 export type NodeExit = Readonly<z.infer<typeof nodeExit>>;
 
@@ -49,21 +65,22 @@ export const nodeExitsTable = defineTable({
     for (const [node, exit] of saved.nodeExits) {
       if (isKept(node)) continue;
       const offset = isSameLog ? exit.offset : 0;
-      state.nodeExits.set(node, { ...exit, offset, clusterMs: exit.clusterMs + shiftMs });
+      const past = isSameLog ? exit.past : exit.past.map((absence) => ({ ...absence, term: 0 }));
+      state.nodeExits.set(node, { ...exit, offset, past, clusterMs: exit.clusterMs + shiftMs });
     }
   },
   commands: {
     'node.evidence': { level: 1, version: 1, apply: applyNodeEvidence },
   },
   onEvent({ state, wallMs }: TableChange, { Kind, Node, Cause, ObservedAt }) {
-    const { nodeExits, absentNodes, catalog } = state;
+    const { nodeExits, absentNodes, catalog, term, clusterMs } = state;
     // A reaped node that is expected back keeps its entry, so that its return can say how long the node was gone.
     if (Kind === 'node.reaped') return !(Cause === 'reap' && absentNodes.has(Node)) && nodeExits.delete(Node);
     if (Kind === 'node.retired') return catalog.node(Node) === undefined && nodeExits.delete(Node);
     const exit = Kind === 'node.recovered' || Kind === 'node.joined' ? nodeExits.get(Node) : undefined;
     if (exit?.current == null) return false;
     const returnedWallMs = Cause === 'late' ? Date.parse(ObservedAt) : wallMs;
-    nodeExits.set(Node, withReturn(exit, returnedWallMs));
+    nodeExits.set(Node, withReturn(exit, returnedWallMs, { term, wallMs, clusterMs }));
     return true;
   },
 });
@@ -73,8 +90,11 @@ const transitMs = 3_000;
 /** Number of ended absences that are remembered for each node. An agent remembers as many of its own gaps. */
 const pastMax = 32;
 
-function withReturn(exit: NodeExit, returnedWallMs: number): NodeExit {
-  const absence = { goneWallMs: exit.current!.goneWallMs, returnedWallMs };
+function withReturn(exit: NodeExit, returnedWallMs: number, now: LeaderTime): NodeExit {
+  const clockOffsetMs = now.wallMs - now.clusterMs;
+  // If the wall clock was set back during the absence, the stored start is too late, and may even be after the return.
+  const goneWallMs = Math.min(exit.current!.goneWallMs, exit.clusterMs + clockOffsetMs);
+  const absence = { goneWallMs, returnedWallMs, term: now.term, clockOffsetMs };
   return { ...exit, current: null, past: [absence, ...exit.past].slice(0, pastMax) };
 }
 
@@ -82,14 +102,24 @@ function withReturn(exit: NodeExit, returnedWallMs: number): NodeExit {
  * Whether the event log has the node as absent at the moment at which its agent began to run again. The start of an absence is not
  * compared, because the agent and the leader can date the start very differently. An absence that was logged up to
  * `slackMs` after that moment counts too. So does a moment that is older than all absences of a full list, which may have had it.
+ *
+ * `wallMs` is on the leader's clock as it is `now`. If that clock was set an hour ahead since this leader logged an absence, then the
+ * stored times of the absence are moved by an hour for the comparison.
  */
 export function isReturnRecorded(
   { nodeExits }: NodeExitsState,
   node: string,
   wallMs: number,
+  now: LeaderTime,
   slackMs = 500,
 ): boolean {
-  const past = nodeExits.get(node)?.past ?? [];
+  const past = (nodeExits.get(node)?.past ?? []).map(
+    ({ goneWallMs, returnedWallMs, term, clockOffsetMs }) => {
+      // Between two terms the cluster time may stand still, which would look like a step of the wall clock.
+      const stepMs = term === now.term ? now.wallMs - now.clusterMs - clockOffsetMs : 0;
+      return { goneWallMs: goneWallMs + stepMs, returnedWallMs: returnedWallMs + stepMs };
+    },
+  );
   if (past.length >= pastMax && past.every(({ goneWallMs }) => wallMs < goneWallMs)) return true;
   return past.some(
     ({ goneWallMs, returnedWallMs }) =>

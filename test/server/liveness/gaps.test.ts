@@ -21,6 +21,12 @@ function gapOf(fromAgoMs: number, untilAgoMs: number, fields: Partial<RunGap> = 
   return { fromAgoMs, untilAgoMs, ranForMs: untilAgoMs, ...crash, ...fields };
 }
 
+/** Lets time pass on the wall clock and on the clock of the cluster. */
+function pass(ms: number): void {
+  harness.wallMs += ms;
+  harness.clusterMs += ms;
+}
+
 function electAfter(leaderlessMs: number): void {
   term += 1;
   const leaderlessSinceWallMs = harness.wallMs - leaderlessMs;
@@ -31,7 +37,8 @@ function electAfter(leaderlessMs: number): void {
 /** Returns the new events. */
 function report(gap: RunGap, wallMs = harness.wallMs) {
   const { state } = harness.fsm;
-  const command = absenceCommand(state, state.catalog.node('web')!, gap, wallMs);
+  const now = { term: state.term, wallMs, clusterMs: harness.clusterMs + wallMs - harness.wallMs };
+  const command = absenceCommand(state, state.catalog.node('web')!, gap, now);
   harness.newEvents();
   if (command !== null) harness.commit(command);
   return harness.events.splice(0);
@@ -70,6 +77,33 @@ test('a failure that a leader logged just after a gap belongs to that gap, unles
   harness.alive('web');
   expect(report(gapOf(70_000, 10_000), returnedWallMs + 10_000)).toEqual([]);
   expect(report(gapOf(70_000, 10_000, { ranForMs: 500 }), returnedWallMs + 10_000)).toHaveLength(2);
+});
+
+test.each([
+  ['after the return', 0, hourMs],
+  ['after the return', 0, -hourMs],
+  ['during the absence', hourMs, 0],
+  ['during the absence', -hourMs, 0],
+])("an absence is logged once if the leader's clock is set %s (%i ms, %i ms)", (_, duringMs, afterMs) => {
+  harness.failed('web');
+  pass(30_000);
+  harness.wallMs += duringMs;
+  harness.alive('web');
+  harness.wallMs += afterMs;
+  pass(25_000);
+  expect(report(gapOf(62_000, 25_000))).toEqual([]);
+  // A later reboot that no leader has noticed is still logged.
+  expect(report(gapOf(13_000, 10_000))).toHaveLength(2);
+});
+
+test('a power cut of all servers just after a return is not taken for a step of the clock', () => {
+  harness.failed('web');
+  pass(30_000);
+  harness.alive('web');
+  harness.wallMs += hourMs;
+  harness.beginTerm();
+  electAfter(hourMs);
+  expect(report(gapOf(hourMs, 10_000))).toHaveLength(2);
 });
 
 test('a data directory from an old backup does not make a host absent since the backup', () => {
@@ -130,9 +164,9 @@ test('after a long crash loop, the absences that the servers no longer remember 
   const firstReturnWallMs = harness.wallMs + 30_000;
   for (let round = 0; round < 40; round++) {
     harness.failed('web');
-    harness.wallMs += 30_000;
+    pass(30_000);
     harness.alive('web');
-    harness.wallMs += 4_000;
+    pass(4_000);
   }
   const untilAgoMs = harness.wallMs - firstReturnWallMs;
   expect(report(gapOf(untilAgoMs + 30_000, untilAgoMs, { ...killed, ranForMs: 4_000 }))).toEqual([]);

@@ -188,7 +188,7 @@ test('a second failure during the first proposal is not lost', async () => {
   expect(harness.events.at(-1)?.Evidence).toEqual(declaredBy('second'));
 });
 
-test('a leave is not a failure, and an operator can remove a failed node', async () => {
+test('a leave is not a failure, and gossip does not retire a failed node', async () => {
   harness.alive('web-1');
   harness.alive('web-2');
   harness.failed('web-2');
@@ -199,10 +199,7 @@ test('a leave is not a failure, and an operator can remove a failed node', async
   gossip.setMember('web-2', { state: 'left' });
   await clock.settleFor(1_000);
   const left = harness.events.filter((event) => event.Kind === 'node.left');
-  expect(left.map((event) => [event.Node, event.Cause])).toEqual([
-    ['web-1', 'leave'],
-    ['web-2', 'operator'],
-  ]);
+  expect(left.map((event) => [event.Node, event.Cause])).toEqual([['web-1', 'leave']]);
 });
 
 test('a node that left without a leader gets its event with the time of the leave', async () => {
@@ -300,16 +297,20 @@ test('the last call of a new agent that has just left is refused, but not a call
   await expect(liveness.ensureNode(identityOf('web-1'))).resolves.toBeUndefined();
 });
 
-test('the node id of an agent that has left moves to another name only when the agent calls', async () => {
-  harness.journal('web-1', [put(1, checkOf('http'))]);
-  harness.commit({ kind: 'node.left', v: 1, node: 'web-1', life: 1, cause: 'leave' });
-  gossip.setMember('web-0', { id: 'id-web-1' });
-  lead();
-  await clock.settleFor(5_000);
-  expect(proposed).toEqual([]);
-  await liveness.ensureNode({ ...identityOf('web-0'), nodeId: 'id-web-1' });
-  expect(harness.fsm.state.catalog.nodeById('id-web-1')).toMatchObject({ name: 'web-0', state: 'alive' });
-});
+test.each(['left', 'failed'])(
+  'the node id of an agent that has %s moves to another name only when the agent calls',
+  async (state) => {
+    harness.journal('web-1', [put(1, checkOf('http'))]);
+    if (state === 'failed') harness.failed('web-1');
+    else harness.commit({ kind: 'node.left', v: 1, node: 'web-1', life: 1, cause: 'leave' });
+    gossip.setMember('web-0', { id: 'id-web-1' });
+    lead();
+    await clock.settleFor(5_000);
+    expect(proposed).toEqual([]);
+    await liveness.ensureNode({ ...identityOf('web-0'), nodeId: 'id-web-1' });
+    expect(harness.fsm.state.catalog.nodeById('id-web-1')).toMatchObject({ name: 'web-0', state: 'alive' });
+  },
+);
 
 test('gossip changes an external node only when an agent has its name', async () => {
   const node = {

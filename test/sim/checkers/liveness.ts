@@ -23,10 +23,8 @@ export function missedFailure(
   events: readonly HealthEvent[],
   nowMs: number,
 ): string {
-  for (const { fromMs, untilMs: sampledUntilMs } of gone.list) {
+  for (const { fromMs, untilMs } of gone.list) {
     const dueMs = fromMs + loggedMs;
-    // The truth is sampled, so the log may have a return before it.
-    const untilMs = sampledUntilMs - 1_000;
     if (dueMs > Math.min(untilMs, nowMs)) continue;
     const states = events.filter(({ Node, Kind }) => Node === name && isNodeState(Kind));
     const later = states.filter((event) => timeOf(event) > dueMs && timeOf(event) < untilMs);

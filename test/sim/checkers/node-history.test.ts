@@ -40,10 +40,12 @@ test('a check that was removed later must be in the event log', () => {
   expect(history.compare([joined, queueAdded], 20_000)).toContain('shop was passing');
 });
 
-test('a result from the time when the agent leaves may be missing until the host returns', () => {
+test('a result that was still in the journal when the agent ended may be missing until the host returns', () => {
   const history = startedHost();
   history.left('stop', 30_000);
   history.ran('queue', 'critical', 31_500);
+  expect(history.compare([joined, queueAdded, left], 40_000)).toContain('queue was passing, critical');
+  history.unsentRecords = 1;
   expect(history.compare([joined, queueAdded, left], 40_000)).toBe('');
   history.returned(50_000);
   expect(history.compare([joined, queueAdded, left], 60_000)).toContain('queue was passing, critical');

@@ -182,9 +182,6 @@ export class NodeHistory {
     const ofChecks = events.filter(({ Kind }) => Kind.startsWith('check.'));
     const [first] = ofChecks;
     const syncedMs = first === undefined ? Number.POSITIVE_INFINITY : timeOf(first);
-    // Checks still run while the agent leaves. The servers get these results when the host returns.
-    const leaving = this.absences.at(-1);
-    const leftMs = leaving?.untilMs === Number.POSITIVE_INFINITY ? leaving.fromMs : Number.POSITIVE_INFINITY;
     for (const [check, results] of this.#results) {
       const logged: string[] = [];
       for (const { Check, To } of ofChecks) {
@@ -195,7 +192,7 @@ export class NodeHistory {
       if (logged.length === 0 && (this.#removedMs.get(check) ?? Number.POSITIVE_INFINITY) < syncedMs)
         continue;
       const statuses = results.map(({ status }) => status);
-      const needed = results.filter(({ atMs }) => atMs < leftMs).length - this.unsentRecords;
+      const needed = results.length - this.unsentRecords;
       // Of the results before that, the servers get only the last one.
       const latest = results.findLastIndex(({ atMs }) => atMs < syncedMs);
       const skippedMax = Math.max(0, Math.min(latest, needed + this.unsentRecords - 1));

@@ -57,6 +57,34 @@ test('a server that restarts while only Raft gets through, and then leads, joins
   expect(system.clients[0]!.api!.membership.member(server.name)?.state).toBe('alive');
 });
 
+test('servers that restart on both sides of a split find each other soon after the repair', async () => {
+  const system = await WholeSystem.create({ seed: 'restarts', servers: 4, agents: 0 });
+  const { clock, servers } = system;
+  system.start();
+  await clock.settleFor(15_000);
+  for (const server of servers) server.end('kill');
+  const repair = system.split(servers.slice(0, 2), { traffic: ['gossip-udp', 'gossip-tcp'] });
+  for (const server of servers) server.start();
+  await clock.settleFor(40_000);
+  const sizes = () => servers.map(({ api }) => api!.membership.members().length);
+  expect(sizes()).toEqual([2, 2, 2, 2]);
+  repair();
+  await clock.settleFor(10_000);
+  expect(sizes()).toEqual([4, 4, 4, 4]);
+});
+
+test('a host that stops during a split stays failed, and is not logged as removed by an operator', async () => {
+  const { system, clock, exitsOfClients } = await start();
+  const repair = system.split(system.clients.slice(0, 2));
+  await clock.settleFor(20_000);
+  system.clients[0]!.stop();
+  await clock.settleFor(10_000);
+  repair();
+  await clock.settleFor(90_000);
+  expect(system.leader!.api!.membership.member('a1')?.state).toBe('left');
+  expect(exitsOfClients()).toEqual(['a1 failed', 'a2 failed']);
+});
+
 test('a copy that takes a new node id is back at once, and does not wait for the servers with its gossip port closed', async () => {
   const { system, clock } = await start();
   const copy = system.addHost('copy', false);

@@ -117,6 +117,7 @@ export class WholeSystem {
       logger: silent,
       receivers: this.receivers,
       devices: this.devices,
+      onReturn: () => this.truth.sample(),
       onEnd: (ended, error) => this.#onEnd(ended, error),
     });
     this.hosts.push(host);
@@ -132,7 +133,11 @@ export class WholeSystem {
   /** Drops all packets between two groups, or does what `rule` says. Returns the function that repairs it. */
   cut(from: readonly SystemHost[], to: readonly SystemHost[], rule: FirewallRule = {}): () => void {
     const sites = (hosts: readonly SystemHost[]) => hosts.map(({ host }) => host.site);
-    return this.network.firewall.add({ ...rule, from: sites(from), to: sites(to) });
+    const remove = this.network.firewall.add({ ...rule, from: sites(from), to: sites(to) });
+    return () => {
+      remove();
+      this.truth.sample();
+    };
   }
 
   /** Separates these hosts from all others. Returns the function that repairs it. */

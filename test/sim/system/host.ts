@@ -40,6 +40,8 @@ export interface SystemHostPorts {
   readonly logger: AgentLogger;
   readonly receivers: SimReceivers;
   readonly devices: Devices;
+  /** The agent has started or was resumed. */
+  onReturn(): void;
   /** The agent ended by itself, and not because of a full disk. */
   onEnd(host: SystemHost, error: Error | null): void;
 }
@@ -116,7 +118,7 @@ export class SystemHost {
     this.#api = null;
     this.#agent = null;
     // With a full disk it may not get far enough to return.
-    if (!this.host.disk.isFull) this.history.returned(this.#ports.clock.nowMs());
+    if (!this.host.disk.isFull) this.#returned();
     void this.#run(process)
       .catch((error: Error) => error)
       .then((failure) => {
@@ -129,11 +131,10 @@ export class SystemHost {
     const { host, clock } = this.#ports;
     const { starts } = host;
     this.#stopping = true;
-    this.history.unsentRecords = this.api?.journalLength() ?? 0;
     this.history.left('stop', clock.nowMs());
     const ended = this.#agent?.stop() ?? Promise.resolve();
     void ended.then(() => {
-      if (host.up && host.starts === starts) host.kill();
+      if (host.up && host.starts === starts) this.end('kill');
     });
   }
 
@@ -159,7 +160,12 @@ export class SystemHost {
 
   resume(): void {
     this.host.resume();
+    this.#returned();
+  }
+
+  #returned(): void {
     this.history.returned(this.#ports.clock.nowMs());
+    this.#ports.onReturn();
   }
 
   /** The next start uses another `node_name`. Like every start, it must continue with the last results of the checks. */
@@ -243,7 +249,7 @@ export class SystemHost {
       });
       if (process.stopped) return null;
       this.#agent = agent;
-      if (this.up) this.history.returned(process.nowMs());
+      if (this.up) this.#returned();
       const failure = await ended;
       if (!isExpected(failure, 'NODE_ID_IN_USE')) this.#fail();
       this.#api = null;

@@ -106,6 +106,7 @@ export class LastingFaults {
     const full = chosen.filter(({ host }) => !host.disk.isFull);
     const set = (isFull: boolean) => {
       for (const { host } of full) host.disk.isFull = isFull;
+      this.#system.truth.sample();
     };
     set(true);
     return { text: `full disk: ${this.#names(full)}`, hosts: full, repair: () => set(false) };

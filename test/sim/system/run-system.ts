@@ -41,11 +41,6 @@ export interface SystemRunResult {
 const holdMs = [0, 10_000, 25_000, 45_000, 65_000, 130_000, 130_000];
 /** After lasting faults, the next attempt to reach a failed member or a receiver may be this far away. */
 const backOffMs = 60_000;
-/**
- * After lasting faults, a restarted member may lack others until a push/pull with a member that knows them. Partners are chosen at random,
- * so that can take several rounds of 30 s.
- */
-const morePushPullsMs = 120_000;
 const pollMs = 500;
 /** After this time, the timeline shows what is missing. */
 const slowMs = 10_000;
@@ -154,19 +149,17 @@ class SystemRun {
     const fromMs = clock.nowMs();
     let missing = '';
     let shown = '';
-    const limitMs = () =>
-      convergeMsMax + (extraMs > 0 && missing.startsWith('member list') ? morePushPullsMs : 0);
     do {
       await clock.settleFor(pollMs);
       missing = await notConverged(this.#system);
       if (missing === '' || missing === shown || clock.nowMs() - fromMs < slowMs) continue;
       shown = missing;
       this.#system.note(`  not converged yet: ${missing}`);
-    } while (missing !== '' && violations.none && clock.nowMs() - fromMs < limitMs());
+    } while (missing !== '' && violations.none && clock.nowMs() - fromMs < convergeMsMax);
     violations.check(
       missing === '' || !violations.none,
       'convergence',
-      () => `${limitMs() / 1_000} s after the last fault: ${missing}`,
+      () => `${convergeMsMax / 1_000} s after the last fault: ${missing}`,
     );
     if (!violations.none) return;
     const tookMs = clock.nowMs() - fromMs;

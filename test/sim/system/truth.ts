@@ -26,7 +26,10 @@ export class Truth {
     this.#system.clock.after(sampleMs, () => this.start());
   }
 
-  /** Call it before each fault, or a state that lasts less than the interval is missed. */
+  /**
+   * Call it before each fault, or a state that lasts less than the interval is missed. Call it also when a host returns or a fault is
+   * repaired, because the event log can have the return a few milliseconds later.
+   */
   sample(): void {
     const { hosts, network, receivers } = this.#system;
     const { rules } = network.firewall;

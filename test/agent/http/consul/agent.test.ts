@@ -124,6 +124,14 @@ test('force-leave', async () => {
   expect(api.logged).toEqual(['force-leave client1 prune', 'force-leave nope']);
 });
 
+test('force-leave fails if the servers cannot retire the node', async () => {
+  const api = await startApi();
+  api.members.push(member('s1', { tags: { rc_port: '8300' } }), member('web', { state: 'failed' }));
+  api.server.call = () => Promise.reject(new ExpectedError('NO_LEADER'));
+  const response = await api.request('/v1/agent/force-leave/web', { method: 'PUT' });
+  expect([response.status, response.text]).toEqual([500, 'No cluster leader']);
+});
+
 test('reload returns its changes, or the error in the configuration', async () => {
   const api = await startApi();
   expect((await api.request('/v1/agent/reload', { method: 'PUT' })).json()).toMatchObject({

@@ -110,6 +110,8 @@ export class FakeGossipView implements GossipView {
     return this.#answers(name) ? 'answered' : 'timeout';
   }
 
+  async join(): Promise<void> {}
+
   probe(): void {}
 
   onStallHint(): () => void {
