@@ -14,7 +14,7 @@ import { startApi } from './start/api.ts';
 import { gossipLeave, startCluster, startRetryJoin } from './start/cluster.ts';
 import { type AgentContext, type AgentOptions, agentContext } from './start/context.ts';
 import { startEnrolledTasks } from './start/enrolled-host.ts';
-import { openLocal, startChecks } from './start/local.ts';
+import { openLocal, startChecks, stopChecks } from './start/local.ts';
 import { makeReloader } from './start/reload.ts';
 import { announceRetirement, connectToServers, type ServerConnection } from './start/server-connection.ts';
 import { ownApi } from './watches/own-api.ts';
@@ -82,6 +82,7 @@ async function startParts(context: AgentContext, autoReload: AutoReload): Promis
   const leaveGossip = gossipLeave(cluster, connection.reportLeave);
   const agent: Agent = {
     stop: async (failure = null) => {
+      stopChecks(local);
       try {
         if (failure === null && current.config.leaveOnTerminate) await leaveGossip(false);
       } finally {

@@ -94,6 +94,16 @@ export function startChecks({ current, host }: AgentContext, { local, fleet }: L
   host.onDiskProblem?.((problem) => local.services.agentChecks.report('disk', problem));
 }
 
+/**
+ * Aborts the running checks and starts no more. The agent calls this as soon as it is told to stop, because leaving the
+ * cluster takes over a second. If the host is shutting down, its other services stop during that time, and their checks
+ * would report failures. The later stop of the agent's parts waits for the aborted runs.
+ */
+export function stopChecks({ local, fleet }: LocalParts): void {
+  void local.services.runner.stop();
+  void fleet.stop();
+}
+
 function completeCheckHost(
   { checkHost, clock }: AgentHost,
   rpc: () => Rpc,

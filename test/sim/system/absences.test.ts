@@ -24,6 +24,18 @@ test('a clean stop is no failure while UDP is blocked', async () => {
   expect(exitsOfClients()).toEqual(['a1 left']);
 });
 
+test('programs that end while their host shuts down do not make their checks fail', async () => {
+  const { system, clock } = await start();
+  // The checks run every 5 s. With a shutdown each second, some check is due while its agent leaves the cluster.
+  for (const host of system.clients) {
+    host.shutDown();
+    for (const program of host.programs) program.isUp = false;
+    await clock.settleFor(1_000);
+  }
+  await clock.settleFor(10_000);
+  expect(system.referenceLog.events.filter(({ To }) => To === 'critical')).toEqual([]);
+});
+
 test('after all servers were down, the log gets a stop and a pause, and no host that was only cut off from its observer', async () => {
   const { system, clock, exitsOfClients } = await start();
   const [stopped, paused, isolated] = system.clients;
