@@ -15,17 +15,22 @@ import { counted, deleteIn, isFailing, type ProblemChange, type ProblemRow, rows
 import { subjectOf } from './subject.ts';
 
 const badStatuses: ReadonlySet<string> = new Set(['warning', 'critical', 'stale']);
-/** How long an agent may take to register its checks again after its node has returned. A check that is not back by then was removed. */
+/**
+ * How long an agent may take to register its checks again after its node has returned. A check that is not
+ * registered again within this time is treated as removed.
+ */
 const registerMs = 60_000;
 
 /** Handles the events `check.added` and `check.changed`. */
 export function onCheckStatus(change: ProblemChange, event: HealthEvent): void {
   const { state, catalog } = change;
   const { Node: node, Check: check, To: status } = event;
-  // Services stop while their host shuts down. A failure that arrives after the node has left is therefore no problem.
+  // Ignore a failure that is reported after the node has left, because it is normal for services to stop
+  // while their host shuts down.
   if (catalog.node(node)?.state === 'left' && status !== 'passing') return;
   const at = momentOf(change, event);
-  // The same command may have removed the check again. Its names and labels are then only known from its problem.
+  // The command that caused this event may also have removed the check from the catalog. In that case, take
+  // the names and labels of the check from its stored problem.
   const known = catalog.check(node, check) === undefined ? state.problems.get(node)?.get(check) : undefined;
   const subject = {
     ...(known?.subject ?? subjectOf(catalog, node, check)),
@@ -61,9 +66,11 @@ function observe(
 }
 
 /**
- * Whether the registration of a check that was passing means that the check is starting again, and so needs a new start period. That is
- * the case if the check has no result, or if it fails within a minute after its node has returned. The event `check.added` does not
- * cover this: after a power cut the check is still in the catalog, so registering it again adds nothing.
+ * Whether a check that the catalog shows as passing needs a new start period when it is registered again. The
+ * check needs one if it now has no result, or if it fails within a minute after its node has returned.
+ *
+ * The event `check.added` begins all other start periods, but is missing here: after a power cut the check is
+ * still in the catalog, so registering the check again adds nothing.
  */
 export function startsAnew(
   { state, catalog, wallMs }: ProblemChange,
@@ -86,7 +93,8 @@ function inheritProblem(change: ProblemChange, subject: ProblemSubject, at: Mome
   const { node, check } = subject;
   const row =
     state.problems.get(node)?.get(check) ??
-    // Take the predecessor that failed last. Otherwise the runs of a crash loop could alternate between two problems.
+    // If several removed checks match, take the check that failed last. Otherwise the runs of a crash loop
+    // could alternate between two problems.
     rowsOf(state, node)
       .filter(
         (other) =>
@@ -101,7 +109,10 @@ function inheritProblem(change: ProblemChange, subject: ProblemSubject, at: Mome
   put(change, { ...afterShutdown(row, at.clusterMs), subject });
 }
 
-/** Handles the events `check.removed` and `service.deregistered`. The second event stands for all checks of the instance. */
+/**
+ * Handles the events `check.removed` and `service.deregistered` by pausing or ending the problems of the
+ * removed checks. `service.deregistered` means that all checks of that service instance were removed.
+ */
 export function onChecksRemoved(change: ProblemChange, event: HealthEvent): void {
   const at = momentOf(change, event);
   for (const row of rowsOf(change.state, event.Node)) {
@@ -114,8 +125,10 @@ export function onChecksRemoved(change: ProblemChange, event: HealthEvent): void
 }
 
 /**
- * Whether the removal of a built-in check must not be reported as a recovery. The check which says that the agents disagree about a
- * target is also removed when all agents see the target fail, or when no agent is left to check the target.
+ * Whether a built-in check was removed because things got worse, so that its removal must not be reported as
+ * a recovery. This applies only to the check that warns when agents disagree about a target (a host or URL
+ * without an agent). That check is also removed when all agents see the target fail, or when no agent is left
+ * to check the target.
  */
 function endsInFailure({ catalog }: ProblemChange, { subject: { node, check } }: ProblemRow): boolean {
   const isFailed = ({ id, status }: CheckRow) => !isReservedCheckId(id) && badStatuses.has(status);
@@ -123,10 +136,11 @@ function endsInFailure({ catalog }: ProblemChange, { subject: { node, check } }:
 }
 
 /**
- * Continues the problems of the checks of a node that has returned.
+ * Resumes the problems of a node's checks when the node returns after a failure or shutdown.
  *
- * Checks that the catalog dropped when the node left get a minute to be registered again; after that their problems end. Checks that are
- * still in the catalog, as those of a server are, cause no `check.added`, so their start period and their problem are resumed here.
+ * If the catalog dropped a check when the node left, the agent has one minute to register the check again;
+ * otherwise the problem ends. Checks that stayed in the catalog, such as the checks of a server, cause no
+ * `check.added` event, so this function resumes their start periods and problems itself.
  */
 export function resumeChecks(change: ProblemChange, node: string, at: Moment): void {
   const { state, catalog } = change;
@@ -139,7 +153,8 @@ export function resumeChecks(change: ProblemChange, node: string, at: Moment): v
     });
   }
   for (const { id, status, output, modifyIndex } of catalog.checksOf(node)) {
-    // A check that this command has written has an event of its own, which `onCheckStatus` handles.
+    // Skip the checks that this command has written. Each such check has its own event, which `onCheckStatus`
+    // handles.
     if (id === serfHealth || isMaintenanceId(id) || modifyIndex === change.index) continue;
     const row = state.problems.get(node)?.get(id);
     if (row !== undefined && isFailing(row)) continue;
@@ -150,8 +165,9 @@ export function resumeChecks(change: ProblemChange, node: string, at: Moment): v
 }
 
 /**
- * Copies changes that cause no event from the catalog into the failing problems of a node: names, labels, the length of the start period,
- * and the output of external checks. Also forgets the start times of checks that no longer exist.
+ * Keeps the details of a node's failing checks up to date in their problems. Names, labels, the length of the
+ * start period and the output of external checks can change without an event, so this function copies them
+ * from the catalog. Also forgets the start times of checks that no longer exist.
  */
 export function refreshChecks(change: ProblemChange, node: string): void {
   const { state, catalog, index } = change;

@@ -1,6 +1,7 @@
 /**
- * Changes that only need time to pass: a stopped node becomes missing, the problem of a removed check ends, and old problems are deleted.
- * The state machine reads no clock, so the leader calls `dueCommand` regularly and proposes `problems.expire` when a deadline has passed.
+ * Handles the changes to problems that happen when a deadline passes: a stopped node becomes missing, the
+ * problem of a removed check ends, and old problems are deleted. The state machine reads no clock, so the
+ * leader calls `dueCommand` regularly and proposes `problems.expire` when a deadline has passed.
  */
 import type { ApplyResult } from '../outcome.ts';
 import { end, momentOf } from './lifecycle.ts';
@@ -17,7 +18,10 @@ import {
   placeOf,
 } from './state.ts';
 
-/** How long the deletion of an old problem may be overdue. Waiting lets one Raft command delete many problems. */
+/**
+ * How long the leader may postpone deleting an expired problem. Waiting lets one Raft command delete many
+ * problems.
+ */
 const deleteSlackMs = 60_000;
 
 /** Returns the command `problems.expire` if any deadline has passed at the given time, and otherwise null. */
@@ -55,8 +59,9 @@ function missingNodes({ absentNodes }: ProblemsState, clusterMs: number): Absent
 }
 
 /**
- * The paused problems whose time is up. The problem of a service is left out while one of its causes is on a host that is expected back,
- * because shutting down the host of a failing instance does not repair the service.
+ * Returns the paused problems whose deadline has passed. The problem of a service is left out while one of
+ * the checks or nodes that caused it is on a host that is expected back, because shutting down the host of a
+ * failing instance does not repair the service.
  */
 function removedRows(state: ProblemsState, clusterMs: number): ProblemRow[] {
   const open = newestRows(state).filter(({ ended }) => ended === null);
@@ -70,7 +75,10 @@ function removedRows(state: ProblemsState, clusterMs: number): ProblemRow[] {
   return expired.filter((row) => isWaitingForChecks(row) || !row.causes.some((key) => staying.has(key)));
 }
 
-/** The ended problems that have been kept long enough. Those of removed instances stay, because they explain why a service is down. */
+/**
+ * Returns the ended problems that are old enough to be deleted. The problems of failed instances that were
+ * deregistered are kept, because they explain why their service is still down.
+ */
 function oldRows(state: ProblemsState, clusterMs: number): ProblemRow[] {
   const needed = new Set([...state.removedInstances.values()].flatMap(({ causes }) => causes));
   const isNeeded = ({ id, key }: ProblemRow) => needed.has(key) && !state.earlierProblems.has(id);

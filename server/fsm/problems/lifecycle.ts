@@ -16,23 +16,31 @@ import { afterSlowRestart, endClusterMsOf, isStarting } from './start-period.ts'
 import { counted, isFailing, type ProblemChange, type ProblemRow, placeOf, rowsOf, setIn } from './state.ts';
 
 /**
- * A failure within this time after a recovery reopens the problem, and the durations add up. Without this, a check that keeps failing
- * for 10 s at a time would never outlast a route's `delay` of 30 s.
+ * If a check, node or service fails again within this time after a recovery, its previous problem is reopened
+ * and the durations add up. Without this, a check that keeps failing for 10 s at a time would never outlast a
+ * route's `delay` of 30 s.
  */
 const reopenMs = 60_000;
 /**
- * How long a problem stays open after its subject is deregistered. Schedulers restart a crashed instance by deregistering it and
- * registering it again, and a crash loop should be one problem. Nomad waits up to 19 s in between.
+ * How long a problem stays open after its check or service is deregistered. Schedulers restart a crashed
+ * instance by deregistering it and registering it again, and a crash loop should be one problem. Nomad waits
+ * up to 19 s in between.
  */
 const deregisteredMs = 30_000;
-/** How long an ended problem is kept, so that the leader can still notify it and a restart can continue it. */
+/**
+ * How long an ended problem is kept. In that time the leader can still send a notification about the problem,
+ * and a restarted check can continue the problem.
+ */
 const keepEndedMs = 10 * 60_000;
-/** Maximum size of `ProblemsState.earlierProblems`. Beyond this size, the oldest entry is dropped. */
+/**
+ * Maximum number of ended problems that are kept after a newer problem has replaced them
+ * (`ProblemsState.earlierProblems`). Beyond this number, the oldest is dropped.
+ */
 const earlierMax = 10_000;
 /** Maximum number of characters of a check's output that a problem stores. */
 const outputLengthMax = 2_000;
 
-/** Returns as much of a check's output as a problem stores: its beginning and its end. */
+/** Shortens the output of a check to the length that a problem stores, by cutting out the middle. */
 export function storedOutput(output: string): string {
   return withoutMiddle(output, outputLengthMax);
 }
@@ -48,8 +56,9 @@ export interface Moment {
 }
 
 /**
- * The moment at which the agent observed the event, which can be long before the servers learn of it, for example after an election.
- * Without an event, or if the event has no such time, this is the moment of the command.
+ * Returns the moment at which the agent observed the event. That can be long before the servers learn of the
+ * event, for example after an election. Returns the moment of the current Raft command if there is no event,
+ * or if the event has no `ObservedAt`.
  */
 export function momentOf({ state, wallMs }: Change, event?: HealthEvent): Moment {
   const observedWallMs = event?.ObservedAt ? Math.min(wallMs, Date.parse(event.ObservedAt)) : wallMs;
@@ -61,10 +70,16 @@ export function momentOf({ state, wallMs }: Change, event?: HealthEvent): Moment
   };
 }
 
-/** A bad status of a subject. `start` is the start period that applies if the failure begins a new problem. */
+/**
+ * A report that a check, node or service is failing. `start` is the start period that applies if the failure
+ * begins a new problem.
+ */
 export type Failure = Pick<ProblemRow, 'subject' | 'status' | 'output' | 'start' | 'causes' | 'instances'>;
 
-/** Records that a subject is failing. Continues the existing problem of the subject, or begins a new problem. Returns the stored row. */
+/**
+ * Records that a check, node or service is failing, by continuing its existing problem or beginning a new
+ * problem. Returns the stored problem.
+ */
 export function fail(change: ProblemChange, failure: Failure, at: Moment): ProblemRow {
   const [node, place] = placeOf(failure.subject);
   const known = change.state.problems.get(node)?.get(place);
@@ -78,7 +93,8 @@ export function fail(change: ProblemChange, failure: Failure, at: Moment): Probl
   const row = before ?? { ...newRow(change, failure, at), ...(known && { key: known.key }) };
   const isCritical = failure.status !== 'warning';
   const isWorse = row.ended !== null || (isCritical && row.status === 'warning');
-  // Critical times add up only if they are close together. After more than a minute as a warning, the count begins at zero.
+  // `criticalMs` adds up separate critical phases only if they are close together. After more than a minute
+  // with the status `warning`, `criticalMs` starts again at zero.
   const wasLongWarning = known?.status === 'warning' && at.clusterMs - known.countedClusterMs > reopenMs;
   return put(change, {
     ...row,
@@ -87,7 +103,9 @@ export function fail(change: ProblemChange, failure: Failure, at: Moment): Probl
     start: row.start,
     severityOffset: isWorse ? at.offset : row.severityOffset,
     criticalMs: isCritical && wasLongWarning ? 0 : row.criticalMs,
-    // Nomad makes a check fail just before it stops the instance. To recognize that, the newest failure is measured separately.
+    // When the problem of a service or of its check is reopened, remember how long the earlier failures
+    // lasted, so that the newest failure can be measured alone. A very short failure may just be Nomad
+    // stopping the instance.
     earlierMs: row.ended?.status === 'passing' && row.subject.service !== '' ? row.failingMs : row.earlierMs,
     criticalSinceWallMs: row.criticalSinceWallMs ?? (isCritical ? at.wallMs : null),
     countedClusterMs: Math.max(row.countedClusterMs, at.clusterMs),
@@ -99,15 +117,17 @@ export function fail(change: ProblemChange, failure: Failure, at: Moment): Probl
 }
 
 /**
- * Decides whether a failure belongs to the existing problem of its subject. If so, returns that problem with the start period that
- * applies from now on. Returns undefined if the failure is a new problem.
+ * Decides whether a new failure continues the previous problem (`row`) of the same check, node or service. If
+ * so, returns that problem with the start period that applies from now on. Returns undefined if the failure
+ * is a new problem.
  */
 function continued(row: ProblemRow, { start }: Failure, at: Moment): ProblemRow | undefined {
   const breakMs = at.clusterMs - row.countedClusterMs;
   if (row.ended === null) {
     // A failure of less than 3 s may only have been the old instance stopping, so a new instance gets its own start period.
     const wasStopping = row.start === null && row.failingMs - row.earlierMs < stoppingMs;
-    // Only problems of services have causes, and only a shutdown or maintenance of the hosts pauses such a problem for this long.
+    // Give a service a new start period when its hosts return from a reboot or maintenance. Nothing else
+    // pauses the problem of a service for more than 30 s. Only problems of services have `causes`.
     const isAfterReboot =
       row.paused !== '' && breakMs > deregisteredMs && isStarting(row) && row.causes.length > 0;
     return wasStopping || isAfterReboot ? { ...row, start } : row;
@@ -115,7 +135,8 @@ function continued(row: ProblemRow, { start }: Failure, at: Moment): ProblemRow 
   const isInNewStart = at.clusterMs < endClusterMsOf(start);
   const hasRecovered = row.ended.status === 'passing' || row.ended.status === 'alive';
   if (!hasRecovered) return isInNewStart ? afterSlowRestart(row, breakMs) : undefined;
-  // Being critical during a start is normal, so that time is never added to a real failure before or after the start.
+  // After a recent recovery, reopen the old problem, unless the old or the new failure lies in a start
+  // period. Being critical during a start is normal, so that time must not be added to a real failure.
   return breakMs <= reopenMs && !isInNewStart && !isStarting(row) ? { ...row, start: null } : undefined;
 }
 
@@ -127,9 +148,11 @@ export function isNodeKey(key: string): boolean {
 function newRow({ state, index }: ProblemChange, failure: Failure, at: Moment): ProblemRow {
   const [node, place] = placeOf(failure.subject);
   const key = `${node.replaceAll('%', '%25').replaceAll('/', '%2F')}/${place}`;
-  // A problem keeps its key when a restarted check with a new id takes it over. If the old id is used again, it needs another key.
+  // Another problem can already have this key, because a problem keeps its key when a restarted check with a
+  // new id takes the problem over. If a check then uses the old id again, its problem needs a different key.
   const isTaken = rowsOf(state, node).some((row) => row.key === key && placeOf(row.subject)[1] !== place);
-  // The offset alone would not be a unique id, because one event can begin the problems of a check and of several services.
+  // The id includes a hash of the key. The offset of the event alone would not be unique, because one event
+  // can begin the problems of a check and of several services.
   const digest = createHash('sha256').update(`${index} ${key}`).digest('hex').slice(0, 8);
   return withKeys(failure, {
     key: isTaken ? `${key}/${at.offset}` : key,
@@ -152,8 +175,9 @@ function newRow({ state, index }: ProblemChange, failure: Failure, at: Moment): 
 }
 
 /**
- * Keeps a problem open while its subject has no result, and stops counting its durations. If the reason is `deregistered`, the problem
- * ends 30 s later unless the subject returns. Does nothing if there is no open problem.
+ * Pauses a problem: the problem stays open, but its durations stop growing. Used while a check, node or
+ * service has no current result. If `paused` is `deregistered`, the problem ends 30 s later unless the check
+ * or service is registered again. Does nothing if there is no open problem.
  */
 export function pause(
   change: ProblemChange,
@@ -168,8 +192,8 @@ export function pause(
 }
 
 /**
- * Ends a problem. `status` says why: `passing` or `alive` for a recovery, `left` for a retired node, and '' if the subject was removed.
- * Does nothing if there is no open problem.
+ * Ends a problem. `status` says why: `passing` or `alive` for a recovery, `left` for a retired node, and ''
+ * if the check, node or service was removed. Does nothing if there is no open problem.
  */
 export function end(
   change: ProblemChange,
@@ -188,14 +212,17 @@ export function end(
   });
 }
 
-/** Stores the row as the newest problem of its subject, and returns the row. */
+/** Stores `row` as the newest problem of its check, node or service, and returns `row`. */
 export function put(change: ProblemChange, row: ProblemRow): ProblemRow {
   setIn(change.state.problems, ...placeOf(row.subject), row);
   change.markChanged('problems');
   return row;
 }
 
-/** Keeps an ended problem that a new problem of the same subject is about to replace. */
+/**
+ * Saves an ended problem in `earlierProblems` before a new problem of the same check, node or service
+ * replaces it. The leader may still have to send a notification about the ended problem.
+ */
 function keepEarlier({ state: { earlierProblems } }: ProblemChange, row: ProblemRow): void {
   earlierProblems.set(row.id, row);
   const [oldest] = earlierProblems.keys();

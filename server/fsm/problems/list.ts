@@ -9,7 +9,10 @@ import { serverProblem } from './servers.ts';
 import { isStarting } from './start-period.ts';
 import { allRows, counted, isFailing, type ProblemRow, rowsOf } from './state.ts';
 
-/** A cache for problems that are paused or have ended. They are the majority, and their durations no longer grow. */
+/**
+ * Caches the list entries of problems that are paused or have ended. Most problems are in these states, and
+ * their entries no longer change.
+ */
 const unchanging = new WeakMap<ProblemRow, Problem>();
 
 type Now = { readonly clusterMs: number };
@@ -20,8 +23,9 @@ export function listProblems(state: Readonly<State>, now: Now): Problem[] {
 }
 
 /**
- * Like `listProblems`, but faster in a large cluster, where nearly all stored problems have ended. An ended problem is included only if it
- * may explain the open problem of a service: it is one of the causes, or its subject was removed.
+ * Lists the open problems. Faster than `listProblems` in a large cluster, where nearly all stored problems
+ * have ended. An ended problem is included only if it may explain why a service is down: the service lists
+ * that problem as a cause, or the problem ended because its check or node was removed.
  */
 export function listOpenProblems(state: Readonly<State>, now: Now): Problem[] {
   const causes = new Set(rowsOf(state, '').flatMap((row) => (row.ended === null ? row.causes : [])));

@@ -17,8 +17,9 @@ export function missingInstances({ absentNodes }: ProblemsState, name: string): 
 }
 
 /**
- * The names of the services that have to be judged again because this command made a node missing, or ended the problem of a node. The
- * catalog cannot report these services as changed, because it no longer has their instances.
+ * Returns the names of the services whose problems must be updated because this command reported a node as
+ * missing, or ended the problem of a node. The catalog cannot report these services as changed, because the
+ * instances of a stopped node are no longer in the catalog.
  */
 export function servicesOfMissingNodes({ state, events }: ProblemChange): string[] {
   const lost = events.flatMap(({ Kind, Node }) =>
@@ -27,7 +28,8 @@ export function servicesOfMissingNodes({ state, events }: ProblemChange): string
   const hasEnded = events.some(
     ({ Kind, Node }) => Kind.startsWith('node.') && state.problems.get(Node)?.get('')?.ended,
   );
-  // The record of a node that has returned or was retired is deleted already, so every failing service may be affected.
+  // When a node returns or is retired, its list of services is deleted before this code runs. So update every
+  // failing service, since any of them may have had an instance on that node.
   const failing = hasEnded ? rowsOf(state, '').filter(isFailing) : [];
   return [...lost, ...failing.map(({ subject }) => subject.serviceName)].sort();
 }

@@ -55,7 +55,10 @@ export function expectBack(
   if (state.absentNodes.size > absentMax) retireAbsent(change, oldest!, 'overflow');
 }
 
-/** Stops expecting a node back by emitting `node.retired`, which ends its problems. Returns false if the node was not expected back. */
+/**
+ * Retires a node that was expected back after a shutdown or failure: emits `node.retired`, which ends the
+ * problems of the node. Returns false if the node was not expected back.
+ */
 export function retireAbsent(change: ProblemChange, node: string, cause: HealthEvent['Cause']): boolean {
   if (!change.state.absentNodes.has(node)) return false;
   change.emit({ Kind: 'node.retired', Node: node, Cause: cause, Life: change.catalog.node(node)?.life ?? 0 });
@@ -90,7 +93,7 @@ export function onNodeEvent(change: ProblemChange, event: HealthEvent): void {
       return;
     }
     case 'node.evidence':
-      // Evidence that says nothing must not replace the sentence of the failure.
+      // Show the new explanation of why the node failed. If the reason is unknown, keep the original message.
       if (own?.status === 'failed' && (event.Evidence as FailureEvidence).Reason !== 'unknown')
         put(change, { ...own, output: storedOutput(output) });
       return;
@@ -98,7 +101,8 @@ export function onNodeEvent(change: ProblemChange, event: HealthEvent): void {
     case 'node.recovered':
       state.absentNodes.delete(node);
       state.retiringNodes.delete(node);
-      // The output says why the host was gone, and becomes the text of the recovery notification.
+      // End the problem of the node. The output of the event says why the host was gone, and becomes the text
+      // of the recovery notification.
       end(change, own && withRealStart(own, event, at.wallMs), at, 'alive', output);
       resumeChecks(change, node, at);
       return;
@@ -119,8 +123,10 @@ export function onNodeEvent(change: ProblemChange, event: HealthEvent): void {
 }
 
 /**
- * Moves the start of a node's problem back to when the host really went away, which only the returning agent knows. After a power cut
- * of an hour, a host that boots late is logged as failed only a minute after the election.
+ * Corrects the start time of a node's problem when the node returns, because only its agent knows how long
+ * the host was really away. For example, after a power cut of an hour for the whole cluster, the servers
+ * notice a host that boots late only a minute after they have elected a leader. Its problem should begin an
+ * hour earlier.
  */
 function withRealStart(problem: ProblemRow, { Evidence }: HealthEvent, returnedWallMs: number): ProblemRow {
   const { AbsentMs = 0 } = (Evidence ?? {}) as AbsenceEvidence;

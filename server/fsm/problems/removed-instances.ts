@@ -10,31 +10,38 @@ import { isStarting } from './start-period.ts';
 import { counted, type ProblemChange, type ProblemRow, rowsOf } from './state.ts';
 
 /**
- * An instance that has failed for this long is broken. A shorter failure can be a slow start, or a drain before a planned stop. The value
- * is a little less than the shortest `deregister_critical_service_after`, so that an instance removed by that setting counts as broken.
+ * If an instance is deregistered after failing for this long (57 s), the instance counts as broken, and its
+ * service stays down until the instance is replaced. A shorter failure can be a slow start, or a drain before
+ * a planned stop. The value is just below the shortest `deregister_critical_service_after`, so that an
+ * instance removed by that setting always counts as broken.
  */
 const brokenMs = startPeriodDefaultMs - stoppingMs;
 
 /**
- * Handles the event `service.deregistered`: remembers the instance if it was one of the reasons why its service is down.
+ * Handles the event `service.deregistered`. If the instance was failing and its service is down, remembers
+ * the instance, so that removing it does not look like a recovery.
  *
- * Only a broken instance has to be replaced. After a shorter failure, such as a drain of 5 s in a rolling deployment, the removal only
- * keeps a service down that has no passing instance, and one passing instance ends that.
+ * An instance that had failed for `brokenMs` (57 s) counts as failed until it is replaced. After a shorter
+ * failure, such as a drain of 5 s in a rolling deployment, the instance counts only while the service has no
+ * passing instance.
  */
 export function onInstanceRemoved(change: ProblemChange, event: HealthEvent): void {
   const { state, catalog } = change;
   const { Node: node, Service: id, ServiceName: name } = event;
   const problem = state.problems.get('')?.get(name);
   if (problem?.ended !== null) return;
-  // Count up to the removal itself, because its report can arrive much later, for example after an election.
+  // Measure the failure up to the time when the agent saw the removal. The servers can learn of the removal
+  // much later, for example after an election.
   const { clusterMs } = momentOf(change, event);
-  // The same command can have repaired the instance before it removed it, so look at the current state of each cause.
+  // Find the problems that keep this instance out of service discovery. Skip problems that are no longer
+  // critical, because one command can contain both the recovery of an instance and its removal.
   const causes = rowsOf(state, node)
     .filter(({ key, subject }) => problem.causes.includes(key) && ['', id].includes(subject.service))
     .filter(({ ended, status }) => ended === null && status !== 'warning')
     .map((row) => counted(row, clusterMs));
   if (causes.length === 0) return;
-  // `discovery` still shows the catalog as it was before this command.
+  // The removed instance can still be looked up here, because `catalog.discovery` shows the state before the
+  // current command.
   const registered = catalog.discovery.of(name);
   if (registered === undefined) return;
   const { up, down, maintenance } = registered;
@@ -43,7 +50,8 @@ export function onInstanceRemoved(change: ProblemChange, event: HealthEvent): vo
   const isBroken = causes.some((row) => criticalMsOf(row) >= brokenMs);
   const isOutage = up.size === 0 && [counted(problem, clusterMs), ...causes].some(isRealFailure);
   if (!isBroken && !isOutage) return;
-  // Neither an instance that was added since the problem began, nor one that was stopped on purpose since then, is expected back.
+  // Work out how many instances the service should have: as many as when its problem began, or fewer if
+  // instances were stopped on purpose since then. Instances that were added later do not raise the number.
   const instances = Math.min(
     problem.instances || 1,
     registeredCount(state, name) + removedCount(state, name),
@@ -54,13 +62,17 @@ export function onInstanceRemoved(change: ProblemChange, event: HealthEvent): vo
     node,
     minPassing: instance.row.minPassing ?? null,
     expected: isBroken ? instances : Math.max(state.removedInstances.get(name)?.expected ?? 0, oneInUse),
-    // A cause that ends in its start period would hold back the notification of the service for ever.
+    // Leave out the problems of checks that were removed during their start period. Such a problem counts as
+    // starting for ever, so the service would never be notified.
     causes: causes.filter((row) => !isStarting(row)).map(({ key }) => key),
   });
   change.markChanged('problems');
 }
 
-/** Whether the subject has failed for longer than a stop or, within a start period, a start can explain. */
+/**
+ * Whether a check, node or service has been critical for too long to be explained by a normal stop (3 s) or,
+ * during a start period, by a slow start (57 s).
+ */
 function isRealFailure(row: ProblemRow): boolean {
   return criticalMsOf(row) >= (isStarting(row) ? brokenMs : stoppingMs);
 }
@@ -77,7 +89,10 @@ export function removedCount(state: RemovalState, name: string): number {
   return Math.max(0, (state.removedInstances.get(name)?.expected ?? 0) - registeredCount(state, name));
 }
 
-/** Whether the service has not recovered since failed instances were removed. False while all expected instances are in maintenance. */
+/**
+ * Whether a service still counts as down because its failed instances were deregistered and it has not
+ * recovered since. Returns false while all instances that the service should have are in maintenance.
+ */
 export function isDownAfterRemoval({ catalog, removedInstances }: RemovalState, name: string): boolean {
   return (removedInstances.get(name)?.expected ?? 0) > (catalog.discovery.of(name)?.maintenance.size ?? 0);
 }

@@ -1,6 +1,7 @@
 /**
- * Restores the problems when an operator restores a snapshot. A running agent knows its checks better than an old snapshot does. So, as
- * in the catalog, the nodes of agents that the cluster knows keep their current problems, and other nodes get those of the snapshot.
+ * Restores the problems when an operator restores a snapshot. A running agent knows its checks better than an
+ * old snapshot does. So a node whose agent the cluster already knows keeps its current problems, just as it
+ * keeps its checks in the catalog. All other nodes get their problems from the snapshot.
  */
 import { isFleetNodeIn } from '../fleet/state.ts';
 import type { RestoreContext } from '../table.ts';
@@ -15,7 +16,9 @@ export function restoreProblems(
   { catalogBefore, isSameLog, shiftMs }: RestoreContext,
 ): void {
   const { state, catalog } = change;
-  // Whether the node keeps its current problems. The name '' stands for whole services, which are judged again at the end.
+  // Whether the node keeps its current problems instead of the problems in the snapshot. The problems of
+  // whole services are stored under the node name ''. They are kept too, and are updated at the end of this
+  // function.
   const isKept = (node: string) =>
     node === '' ||
     catalogBefore.node(node)?.external === false ||
@@ -26,7 +29,8 @@ export function restoreProblems(
     !isKept(node) && (catalog.node(node) !== undefined || saved.absentNodes.has(node));
   const shifted = (clusterMs: number | null) => (clusterMs === null ? null : clusterMs + shiftMs);
   for (const row of newestRows(state)) if (!isKept(row.subject.node)) end(change, row, momentOf(change), '');
-  // The removed instances of a service belong to its problem, so they are taken whenever that problem is.
+  // Restore the list of a service's failed and deregistered instances only if the problem of that service is
+  // restored too, which is when the service has no stored problem now.
   for (const [name, removed] of saved.removedInstances)
     if (!state.problems.get('')?.has(name)) state.removedInstances.set(name, removed);
   for (const row of newestRows(saved)) {

@@ -5,7 +5,10 @@ import type { State } from '../state.ts';
 import type { ServerWarning } from '../tables/server-warnings.ts';
 import { subjectOf } from './subject.ts';
 
-/** The names under which a warning appears as if it were a check. Silences match `node` and `check`, and titles show `name`. */
+/**
+ * Returns the node, check id and check name under which a warning of the servers is listed, as if the warning
+ * were a failing check. Silences match `node` and `check`, and the titles of notifications show `name`.
+ */
 export function namesOf({ kind, node, subject }: Pick<ServerWarning, 'kind' | 'node' | 'subject'>) {
   const names = {
     voter: 'Raft voter',
@@ -23,7 +26,7 @@ export function severityOf(warning: ServerWarning): Problem['severity'] {
   return warning.kind === 'delivery' || warning.kind === 'notify' ? 'critical' : 'warning';
 }
 
-/** The problem for an open warning, with its durations up to `wallMs`. */
+/** Converts an open warning of the servers to a problem, with its durations counted up to `wallMs`. */
 export function serverProblem({ catalog }: Readonly<State>, warning: ServerWarning, wallMs: number): Problem {
   const { node, output, offset, sinceWallMs } = warning;
   const { check, name } = namesOf(warning);

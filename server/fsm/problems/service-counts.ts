@@ -4,7 +4,11 @@ import type { ProblemList } from '../../../proto/schema/rpc/problems.ts';
 import type { State } from '../state.ts';
 import { removedCount } from './removed-instances.ts';
 
-/** One entry for each service, sorted by name. Instances on stopped hosts and removed failed instances are expected. The built-in service `consul` is left out. */
+/**
+ * Returns the numbers of healthy and expected instances of each service, sorted by name. `expected` includes
+ * instances on stopped hosts, and failed instances that were deregistered. The built-in service `consul` is
+ * left out.
+ */
 export function serviceCounts(state: Readonly<State>): ProblemList['services'] {
   const { catalog, absentNodes } = state;
   const counts = new Map<string, ProblemList['services'][number]>();

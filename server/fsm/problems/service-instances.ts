@@ -1,4 +1,7 @@
-/** Which instances a service has, how many of them have to be in service discovery, and which problems keep the others out. */
+/**
+ * Helpers for deciding whether a service has too few instances. They find its instances, the number that must
+ * be in service discovery, and the problems of the checks that keep instances out of service discovery.
+ */
 import type { CheckRow } from '../../../proto/schema/catalog.ts';
 import { serfHealth } from '../../../proto/schema/constants.ts';
 import { withKeys } from '../../../proto/with-keys.ts';
@@ -9,17 +12,24 @@ import type { ProblemChange, ProblemRow } from './state.ts';
 
 /** The instances of a service in the catalog, and those that count as failed although the catalog no longer has them. */
 export interface Instances extends ServiceInstances {
-  /** The instances on missing hosts, followed by the failed instances that were deregistered. */
+  /**
+   * The instances that count as failed but are no longer in the catalog: first the instances on hosts that
+   * did not return from a shutdown, then the failed instances that were deregistered.
+   */
   readonly missing: readonly MissingInstance[];
-  /** How many of `missing` were deregistered. */
+  /** How many entries of `missing` are failed instances that were deregistered. */
   readonly removed: number;
 }
 
-/** Returns undefined if the service has no instances. `missing` is left empty for a service that is healthy anyway. */
+/**
+ * Returns the instances of the named service, or undefined if it has none. To save time, instances on missing
+ * hosts are left out if they cannot make the service a problem.
+ */
 export function instancesOf({ state, catalog }: ProblemChange, name: string): Instances | undefined {
   const registered = catalog.discovery.of(name);
   const isFine = registered !== undefined && registered.up.size > 0 && registered.minimums.size === 0;
-  // Finding missing instances reads all stopped hosts. That is too slow for the usual case: a healthy service without `min_passing`.
+  // Skip the search for instances on missing hosts in the usual case, a healthy service without
+  // `min_passing`. The search is slow, because it reads the records of all stopped hosts.
   const onMissingHosts =
     isFine && state.problems.get('')?.get(name)?.ended !== null ? [] : missingInstances(state, name);
   const removed = removedCount(state, name);

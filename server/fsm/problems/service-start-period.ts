@@ -9,11 +9,20 @@ import { type Instances, neededOf, problemOf } from './service-instances.ts';
 import { endClusterMsOf, isStarting, startOf } from './start-period.ts';
 import { counted, isFailing, type ProblemChange, type ProblemRow } from './state.ts';
 
-/** How long a service can wait for its instances. */
+/**
+ * How long the notification about a service with too few instances may wait for instances that are still
+ * starting.
+ */
 interface Wait {
-  /** The time after which too few instances are passing or starting. */
+  /**
+   * The end of the wait. After this time, the passing and the starting instances together are fewer than the
+   * service needs.
+   */
   readonly untilClusterMs: number;
-  /** The longest start period of the instances, and at least the default. The start period of the service is never longer. */
+  /**
+   * Upper limit for the start period of the service: the longest `start_period` among the checks that it
+   * waits for, and at least the default of one minute.
+   */
   readonly periodMs: number;
 }
 
@@ -26,11 +35,13 @@ export function failWithStartPeriod(
 ): void {
   const at = momentOf(change);
   const current = known !== undefined && isFailing(known) ? counted(known, at.clusterMs) : undefined;
-  // The service was down because of a node, and that node is back. Its checks need time for their first results.
+  // Detect that the service was down because of a failed or missing node, and that this node is back. The
+  // service then gets a new start period, because the checks on that node need time for their first results.
   const hasNodeReturned =
     failure.causes.length === 0 && known?.ended === null && known.causes.some(isNodeKey);
   const isPastStart = current !== undefined && !isStarting(current) && !hasNodeReturned;
-  // After 3 s the failure is more than an old instance stopping, and new instances no longer hold the notification back.
+  // Once a service has been down for 3 s outside a start period, the outage is real and not just an old
+  // instance stopping. Instances that start after that must not delay the notification.
   const isLasting = isPastStart && current.failingMs - current.earlierMs >= stoppingMs;
   const { untilClusterMs, periodMs } = isLasting
     ? { untilClusterMs: 0, periodMs: 0 }
@@ -38,8 +49,10 @@ export function failWithStartPeriod(
   const leftMs = untilClusterMs - at.clusterMs;
   const start = leftMs > 0 ? { clusterMs: at.clusterMs, periodMs: leftMs } : null;
   const row = fail(change, { ...failure, start }, at);
-  // The period begins again whenever more instances pass than before, so that four instances can start one after the other. A new
-  // instance alone is not enough, or instances that replace each other and never pass would extend the period for ever.
+  // The start period of the service begins again whenever more instances pass than ever before in this
+  // problem, so that instances can start one after the other. Merely registering an instance does not restart
+  // the period. Otherwise, instances that replace each other and never pass would delay the notification for
+  // ever.
   const upMax = Math.max(row.upMax, instances.up.size);
   const isRenewed = hasNodeReturned || (isStarting(row) && upMax > row.upMax);
   const clusterMs = isRenewed ? at.clusterMs : row.start?.clusterMs;
@@ -51,12 +64,17 @@ export function failWithStartPeriod(
   });
 }
 
-/** Works out how long enough instances are still starting. If two more are needed, the second latest end of a start period decides. */
+/**
+ * Works out how long a service with too few instances can still hope to get enough from the instances that
+ * are starting. For example, if two more instances are needed and three start periods end in 10, 20 and 30 s,
+ * the service waits 20 s.
+ */
 function waitFor(change: ProblemChange, instances: Instances): Wait {
   const { up, down, missing, maintenance } = instances;
   const needed = neededOf(instances);
   let periodMs = startPeriodDefaultMs;
-  // An instance is starting for as long as all checks that keep it out of service discovery are in their start periods.
+  // For each instance that is out of service discovery, find the time until which it counts as starting. That
+  // is the earliest end of a start period among the checks that keep the instance out.
   const endsClusterMs = [...down].map(({ blockers }) => {
     let endClusterMs = Infinity;
     for (const check of blockers) {
@@ -69,7 +87,8 @@ function waitFor(change: ProblemChange, instances: Instances): Wait {
     return endClusterMs;
   });
   endsClusterMs.push(...missing.map(() => -Infinity));
-  // If fewer instances are registered than are needed, a deployment may be about to register the rest. They count as starting.
+  // If fewer instances are registered than are needed, a deployment may be about to register the rest. Treat
+  // the instances that are not registered yet as starting.
   const unregistered = Math.max(0, needed - up.size - endsClusterMs.length - maintenance.size);
   const awaited = needed - up.size - unregistered;
   const untilClusterMs =

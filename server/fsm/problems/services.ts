@@ -32,7 +32,8 @@ export function updateService(change: ProblemChange, name: string): void {
   const known = state.problems.get('')?.get(name);
   const instances = instancesOf(change, name);
   if (instances === undefined) {
-    // After a deregistration or a shutdown, an instance may come back, so the problem is only paused. What is retired will not return.
+    // The service has no instances left. End its problem if the service or a host was retired. After an
+    // ordinary deregistration or shutdown, only pause the problem, because an instance may come back.
     const isRetired = change.events.some(
       ({ Kind, Node, ServiceName }) =>
         (Kind === 'service.retired' && ServiceName === name) ||
@@ -49,7 +50,8 @@ export function updateService(change: ProblemChange, name: string): void {
   const wasBad = known?.ended === null;
   if (!isBad && !wasBad) return;
   const summary = `Instances of ${name} in service discovery: ${up.size} of ${up.size + down.size + missing.length + maintenance.size}${minimums.size > 0 ? ` (min_passing needs ${needed})` : ''}.`;
-  // Putting the failing instances into maintenance is no recovery. That only pauses the problem, in the last line below.
+  // Only enough instances in service discovery count as a recovery. If the failing instances are put into
+  // maintenance instead, the last line of this function pauses the problem.
   const isRepaired = up.size >= needed;
   if (wasBad && isRepaired && waitForChecks(change, known, instances)) return;
   if (isRepaired) state.removedInstances.delete(name);
@@ -111,7 +113,8 @@ function failService(
   };
   if (instances.removed > 0) {
     const removed = change.state.removedInstances.get(subject.serviceName)!;
-    // Keep the old causes, so that a silence or a failed dependency that covers them still covers the service.
+    // Keep the problems of the deregistered instances as causes. A silence or a failed dependency that
+    // suppressed those problems then still suppresses the notification about the service.
     causes.push(...removed.causes.filter((key) => !causes.includes(key)));
     lines.push(
       `The instance on ${removed.node} had failed and was deregistered. If it will not return, run \`rollcall retire ${subject.serviceName}\`.`,
@@ -129,8 +132,8 @@ function failService(
 }
 
 /**
- * Stops counting the failed instances of a service that were deregistered. If the service has no other instances, this ends its problem
- * and its down time. Returns false if the service has no such instances.
+ * Stops counting the failed instances of a service that were deregistered. If the service has no other
+ * instances, this ends its problem and its down time. Returns false if the service has no such instances.
  */
 export function retireService(change: ProblemChange, name: string, cause: 'operator' | 'overflow'): boolean {
   if (!change.state.removedInstances.delete(name)) return false;
@@ -146,7 +149,11 @@ function causeText({ node, id, name, status, serviceId }: CheckRow): string {
   return serviceId === '' ? `${text} If it should only notify, give it affects_discovery: false.` : text;
 }
 
-/** The sorted names of the nodes on which a service has instances, for routes that exclude nodes. Empty with more than 100 instances. */
+/**
+ * Returns the sorted names of the nodes on which a service has instances. A route such as `node:
+ * "!staging-*"` needs these names to exclude the service. Returns an empty list if the service has more than
+ * 100 instances.
+ */
 export function nodesOf(
   { up, down, maintenance }: ServiceInstances,
   missing: readonly MissingInstance[],
@@ -180,8 +187,9 @@ export function serviceSubject(
 }
 
 /**
- * The first 100 instances, sorted by node and id, so that all servers choose the same causes. The list is cut back whenever it reaches
- * 200 entries, because sorting thousands of instances at every change during a large outage would be too slow.
+ * Returns the first 100 instances in the order of node and id, so that every server lists the same instances
+ * as the causes of a problem. Sorting thousands of instances at every change during a large outage would be
+ * too slow, so the working list is sorted and cut to 100 whenever it reaches 200 entries.
  */
 function firstOf(instances: Iterable<Instance>): Instance[] {
   let first: Instance[] = [];

@@ -25,12 +25,21 @@ import {
   type StartPeriod,
 } from './state.ts';
 
-/** The longest break after a deregistration over which an unfinished start period continues. */
+/**
+ * If a check is deregistered during its start period and comes back within this time, the check gets only the
+ * rest of that period. After a longer break it gets a new period.
+ */
 const slowRestartMs = 5 * 60_000;
-/** How many restarts without a passing result are tolerated. One more is a crash loop, however short each run is. */
+/**
+ * How often a check may restart without passing and still be in its start period. The third restart ends the
+ * period, so that a crash loop is notified however short each run is.
+ */
 const restartsMax = 2;
 
-/** The start period that follows from the last registration of a check or start of its agent. Null if the check has passed since. */
+/**
+ * Returns the start period of a check, which began when the check was last registered or its agent last
+ * started. Returns null if the check has passed since then.
+ */
 export function startOf({ state, catalog }: ProblemChange, node: string, id: string): StartPeriod | null {
   const clusterMs = state.checkStarts.get(node)?.get(id);
   if (clusterMs === undefined) return null;
@@ -42,7 +51,10 @@ export function endClusterMsOf(start: StartPeriod | null): number {
   return start === null ? -Infinity : start.clusterMs + start.periodMs;
 }
 
-/** Whether the subject has failed only within its start period so far. For a failing problem, call `counted` first. */
+/**
+ * Whether a problem is still within its start period, in which it is not notified. For a problem that is
+ * failing right now, call `counted` first to bring its times up to date.
+ */
 export function isStarting({ start, countedClusterMs }: ProblemRow): boolean {
   return start !== null && start.periodMs > 0 && countedClusterMs < endClusterMsOf(start);
 }
@@ -53,9 +65,10 @@ export function afterShutdown(row: ProblemRow, returnClusterMs: number): Problem
 }
 
 /**
- * Continues a problem that ended in its start period because the subject was deregistered, now that the subject is back. The break does
- * not count: a check that failed for 20 s and returns two minutes later has 40 s left. Returns undefined if the old period was over or
- * the break was too long; the failure is then a new problem.
+ * Continues the start period of a check that was deregistered while it was starting, and is now registered
+ * again. The break in between does not count: with a period of one minute, a check that failed for 20 s and
+ * returns two minutes later has 40 s left. Returns undefined if the old period was over or the break was
+ * longer than 5 minutes; the failure is then a new problem.
  */
 export function afterSlowRestart(row: ProblemRow, breakMs: number): ProblemRow | undefined {
   if (!isStarting(row) || breakMs > slowRestartMs) return undefined;
@@ -83,7 +96,8 @@ export function afterRemoval(
   if (row.subject.service === '' || !isFailing(row) || !isStarting(counted(row, removalClusterMs)))
     return row;
   const { node, serviceName, checkName } = row.subject;
-  // If the service has too few instances, the problem of the service reports the crash loop.
+  // If the whole service already has an open problem, that problem reports the crash loop, and the check need
+  // not.
   if (state.problems.get('')?.get(serviceName)?.ended === null) return row;
   const failedStarts = newestRows(state).filter(
     ({ subject, start, paused, ended }) =>
@@ -93,9 +107,12 @@ export function afterRemoval(
       subject.serviceName === serviceName &&
       subject.checkName === checkName,
   );
-  // One notification is enough for the whole loop. The next can follow when the notified problem is deleted, after 10 minutes.
+  // Stop if an earlier run of this crash loop has already outlasted its start period, because one
+  // notification is enough. Another run can be notified after 10 minutes, when the problem of that earlier
+  // run is deleted.
   if (!failedStarts.every(isStarting)) return row;
-  // Go back from run to run. Runs that overlap are no restarts: a deployment that is cancelled on five nodes at once is no crash loop.
+  // Look for three earlier runs, each of which ended before the next began. Runs that overlap are not
+  // restarts: a deployment that is cancelled on five nodes at once is not a crash loop.
   let runClusterMs = row.start!.clusterMs;
   for (let restarts = 0; restarts <= restartsMax; restarts++) {
     const before = failedStarts.filter(

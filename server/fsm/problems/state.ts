@@ -9,7 +9,10 @@ import { count } from '../table.ts';
 const texts = z.record(z.string(), z.string());
 const names = z.array(z.string()).readonly();
 
-/** What a problem is about. `ProblemSubject` in `proto/schema/rpc/problems.ts` explains the fields. */
+/**
+ * The check, node or service that a problem is about. `ProblemSubject` in `proto/schema/rpc/problems.ts`
+ * explains the fields.
+ */
 const subject = z.object({
   node: z.string(),
   service: z.string(),
@@ -47,8 +50,9 @@ export const problemRow = z.object({
   criticalMs: z.number(),
   earlierMs: z.number(),
   /**
-   * The time up to which `failingMs` and `criticalMs` have been counted; `counted` adds the time since then. For a problem that is paused
-   * or has ended, this is the last moment at which the subject was failing.
+   * The time up to which `failingMs` and `criticalMs` have been counted; `counted` adds the time since then.
+   * For a problem that is paused or has ended, this is the last moment at which the check, node or service
+   * was failing.
    */
   countedClusterMs: z.number(),
   paused: z.enum(['', 'deregistered', 'left', 'pending']),
@@ -56,9 +60,15 @@ export const problemRow = z.object({
   start: startPeriod.nullable(),
   /** How often the check was restarted in its start period without having passed. Too many restarts end the period. */
   restarts: count,
-  /** The highest number of instances that were in service discovery during the start period. Only problems of services use it. */
+  /**
+   * The highest number of instances that were in service discovery during the start period of a service. The
+   * period begins again whenever this number rises. Unused for problems of checks and nodes.
+   */
   upMax: count,
-  /** How many instances the service had when the problem began, including those in maintenance. Only problems of services have it. */
+  /**
+   * How many instances the service had when the problem began, including those in maintenance. Not set for
+   * problems of checks and nodes.
+   */
   instances: count.optional(),
   isMarked: z.boolean(),
   causes: names,
@@ -82,11 +92,17 @@ export const absentNode = z.object({
   hadJournal: z.boolean().optional(),
   /** The service name of each instance that ran on the node. A name occurs twice if the node had two instances of that service. */
   services: names,
-  /** The instances that count as failed once the node is missing: all that were not in maintenance. `subject` describes the whole service. */
+  /**
+   * The service instances of the node that were not in maintenance when it stopped. They count as failed once
+   * the node is reported as missing. `subject` has the names and labels for the problem of their service.
+   */
   instances: z.array(
     z.object({ node: z.string(), subject, minPassing: z.union([z.number(), z.string()]).nullable() }),
   ),
-  /** The maintenance that was enabled when the node stopped: the reason, by the id of the maintenance check. */
+  /**
+   * The maintenance modes that were enabled on the node or its services when the node stopped. Maps the id of
+   * each maintenance check to the reason that the operator gave.
+   */
   maintenance: texts,
 });
 export type AbsentNode = Readonly<z.infer<typeof absentNode>>;
@@ -96,14 +112,17 @@ export type AbsentNode = Readonly<z.infer<typeof absentNode>>;
  * instances again or an operator retires them. See `removed-instances.ts`.
  */
 export const removedInstances = z.object({
-  /** Describes the whole service. */
+  /** The name, tags and labels of the service, by which routes and silences select its problem. */
   subject,
   /** The node of the instance that was removed last. */
   node: z.string(),
   minPassing: z.union([z.number(), z.string()]).nullable(),
-  /** How many instances the service should have, including those in maintenance. Each new instance takes the place of a removed one. */
+  /**
+   * How many instances the service should have, including those in maintenance. If this is 3 and two
+   * instances are registered, one removed instance still counts as failed.
+   */
   expected: count,
-  /** The keys of the problems that kept the instance out of service discovery. */
+  /** The keys of the problems that kept the last removed instance out of service discovery. */
   causes: names,
 });
 export type RemovedInstances = Readonly<z.infer<typeof removedInstances>>;
@@ -113,17 +132,23 @@ export type ByNode<Value> = Map<string, Map<string, Value>>;
 
 export interface ProblemsState {
   /**
-   * The newest problem of each subject, whether open or ended. The problem of a check is stored under its node and check id, the problem
-   * of a node under the node and '', and the problem of a whole service under '' and the service name.
+   * The newest problem of each check, node and service, whether open or ended. The problem of a check is
+   * stored under its node and check id, the problem of a node under the node and '', and the problem of a
+   * whole service under '' and the service name.
    */
   problems: ByNode<ProblemRow>;
-  /** Ended problems whose subject has a newer problem, by problem id. They are kept because the leader may still have to notify them. */
+  /**
+   * Ended problems that a newer problem of the same check, node or service has replaced, by problem id. They
+   * are kept because the leader may still have to send notifications about them.
+   */
   earlierProblems: Map<string, ProblemRow>;
   /** The cluster time at which each check was registered or its agent started. The entry is deleted when the check passes. */
   checkStarts: ByNode<number>;
   /** The nodes that are expected back, by name, in the order in which they stopped. */
   absentNodes: Map<string, AbsentNode>;
-  /** The services that are down and have lost failed instances, by service name, oldest first. */
+  /**
+   * The failed instances that were deregistered while their service was down, by service name, oldest first.
+   */
   removedInstances: Map<string, RemovedInstances>;
   /** The nodes on which `rollcall leave` is running, each with a deadline in cluster time. A node that leaves by then is not expected back. */
   retiringNodes: Map<string, number>;
@@ -132,12 +157,16 @@ export interface ProblemsState {
 /** The Raft command that is being applied, with access to the problems. */
 export type ProblemChange = Change<ProblemsState>;
 
-/** Whether the subject is failing right now: the problem has not ended and is not paused. */
+/** Whether the check, node or service is failing right now: the problem has not ended and is not paused. */
 export function isFailing(row: ProblemRow): boolean {
   return row.ended === null && row.paused === '';
 }
 
-/** Returns the row with `failingMs` and `criticalMs` counted up to the given time. Stored rows are only updated when something happens. */
+/**
+ * Returns a copy of the problem whose durations `failingMs` and `criticalMs` include the time up to
+ * `clusterMs`. The stored durations lag behind, because a stored problem is only updated when something
+ * happens to it.
+ */
 export function counted(row: ProblemRow, clusterMs: number): ProblemRow {
   const addedMs = clusterMs - row.countedClusterMs;
   if (!isFailing(row) || addedMs <= 0) return row;
@@ -159,19 +188,22 @@ export function rowsOf({ problems }: ProblemsState, node: string): ProblemRow[] 
   return [...(problems.get(node)?.values() ?? [])];
 }
 
-/** The newest problem of every subject. */
+/** Returns the newest problem of every check, node and service, whether open or ended. */
 export function newestRows({ problems }: ProblemsState): ProblemRow[] {
   const all: ProblemRow[] = [];
   for (const rows of problems.values()) for (const row of rows.values()) all.push(row);
   return all;
 }
 
-/** Every stored problem, including ended problems whose subject has a newer problem. */
+/** Returns every stored problem, including ended problems that a newer problem has replaced. */
 export function allRows(state: ProblemsState): ProblemRow[] {
   return [...state.earlierProblems.values()].concat(newestRows(state));
 }
 
-/** The two keys under which `ProblemsState.problems` stores the problem of this subject. */
+/**
+ * Returns the outer and the inner key under which the two-level map `ProblemsState.problems` stores the
+ * problem of this check, node or service.
+ */
 export function placeOf({ node, check, serviceName }: ProblemRow['subject']): [node: string, key: string] {
   return [node, node === '' ? serviceName : check];
 }

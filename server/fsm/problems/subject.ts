@@ -6,7 +6,10 @@ import { labelsOf } from '../../../proto/schema/check-labels.ts';
 import type { ProblemSubject } from '../../../proto/schema/rpc/problems.ts';
 import type { Catalog } from '../../catalog/catalog.ts';
 
-/** Describes a check, or the node itself if `check` is ''. Fields that the catalog does not have are empty. */
+/**
+ * Returns the names, tags and labels of a check from the catalog, or those of the node itself if `check` is
+ * ''. Fields that the catalog does not have are empty.
+ */
 export function subjectOf(catalog: Catalog, node: string, check = ''): ProblemSubject {
   const nodeRow = catalog.node(node);
   const row = catalog.check(node, check);

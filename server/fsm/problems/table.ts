@@ -85,7 +85,8 @@ export const problemsTable = defineTable({
     if (Kind === 'check.added' || Kind === 'check.changed') onCheckStatus(change, event);
     else if (Kind === 'check.removed' || Kind === 'service.deregistered') onChecksRemoved(change, event);
     else if (Kind.startsWith('node.')) onNodeEvent(change, event);
-    // Returning true would raise the index of this table. The functions above do that themselves when they change a problem.
+    // Returning true would mark this table as changed and wake blocking queries. The handlers above do that
+    // themselves, and only when they change a problem.
     return false;
   },
   onCatalogChange(change, { nodes, services }) {
@@ -110,8 +111,9 @@ function applyRetireService(
 }
 
 /**
- * How long the announcement of `rollcall leave` is valid. The leave itself can still be refused. Without a limit, an ordinary reboot
- * weeks later would then retire the node.
+ * How long the servers remember that `rollcall leave` was started on a node. If the node leaves within this
+ * time, it is retired instead of being expected back. The limit is needed because the leave can still be
+ * refused; an ordinary reboot weeks later must not retire the node.
  */
 const retiringMs = 120_000;
 
