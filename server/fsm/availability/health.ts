@@ -80,9 +80,9 @@ function newFindings(): Findings {
 }
 
 /**
- * Counts a check in the summary of its node or service instance (`findings`). A check counts as down if service
- * discovery would treat it as critical. The exception is a check that is only waiting for a result, which counts as
- * unknown.
+ * Adds the status of a check to `findings`, the summary of its node or service instance. The check counts as
+ * down if service discovery would treat it as critical. The exception is a check that is only waiting for a
+ * result, which counts as unknown.
  */
 function add(findings: Findings, check: CheckRow, node: NodeRow): void {
   const { status } = check;
@@ -96,8 +96,8 @@ function add(findings: Findings, check: CheckRow, node: NodeRow): void {
 function addToTarget(findings: Findings, { status }: CheckRow): void {
   findings.checks += 1;
   if (status === 'critical') findings.isDown = true;
-  // A target (a host or URL without an agent) is unknown only if all its checks are pending or stale. If one such check
-  // were enough, a check that rarely runs would turn the target's up time into unknown time, while down time would
-  // still be counted.
+  // Count the checks that are pending or stale. A target (a host or URL without an agent) is unknown only if
+  // all its checks are in these states. Otherwise a single check that rarely runs would turn most of the
+  // target's up time into unknown time, and make its availability look worse.
   else if (status !== 'passing' && status !== 'warning') findings.pending += 1;
 }

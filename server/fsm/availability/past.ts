@@ -10,9 +10,9 @@ import { joined, measure, noTotals, type Period, statuses, sum, type Totals } fr
 import { dayMs, keptFromRecordedMs, type RecordTime, wallOf } from './time.ts';
 
 /**
- * When the uptime history of a service or node exceeds `periodsMax` periods, whole days are replaced with their totals
- * until `reducedMax` periods remain. Such a day still takes two periods: one with its totals, and one that crosses
- * midnight.
+ * Limits the size of the uptime history of one service or node. When the history has more than `periodsMax`
+ * periods, the days with the most status changes are replaced with their daily totals, until `reducedMax`
+ * periods remain.
  */
 const periodsMax = 1_100;
 const reducedMax = 900;
@@ -34,8 +34,8 @@ export const packedPast = z
      */
     starts: someBytes.refine(({ length }) => length > 0 && length % startBytes === 0),
     /**
-     * The encoded totals of the periods with the status `flapping`, each of which stands for many status changes that
-     * were merged; null if there is no such period.
+     * The encoded up time, down time and incident counts of each period with the status `flapping`. Such a
+     * period replaces many status changes of one day to save space. Null if there is no such period.
      */
     totals: someBytes.nullable(),
   })
@@ -54,7 +54,7 @@ export const packedPast = z
   .nullable();
 export type Past = z.infer<typeof packedPast>;
 
-/** Unpacks the stored periods. `untilMs` is the end of the last period. */
+/** Unpacks the stored periods. `untilRecordedMs` is the end of the last period. */
 export function pastPeriods(past: Past, untilRecordedMs: number): Period[] {
   if (past === null) return [];
   const rows = past.totals === null ? [] : (decode(past.totals) as number[][]);
@@ -82,7 +82,10 @@ export function withPeriods(past: Past, periods: readonly Period[], time: Record
   return pastOf(pastPeriods(longer, periods.at(-1)!.untilMs), time);
 }
 
-/** Packs periods for storage. Drops the periods that are too old, and reduces the rest if there are too many. */
+/**
+ * Packs the periods of an uptime history for storage. Drops the periods that are older than the retention
+ * time. If too many periods remain, replaces the busiest days with their totals.
+ */
 export function pastOf(all: readonly Period[], time: RecordTime): Past {
   const keptRecordedMs = keptFromRecordedMs(time);
   // Compute the totals before dropping old periods. An incident may span the cutoff, and its full length can only be
@@ -115,8 +118,8 @@ function reduced(periods: ReturnType<typeof measure>, time: RecordTime): typeof 
     const { totals } = sum(group.periods, fromMs, untilMs);
     group.periods = [{ fromMs, untilMs, status: 'flapping', totals }];
   }
-  // There can still be too many periods if long gaps in the recording have caused more days to be kept than the
-  // retention time requires. In that case, drop the oldest periods.
+  // Drop the oldest periods if there are still too many. That can happen after long times without a leader,
+  // which do not count toward the retention time, so that the history covers more days than usual.
   return groups.flatMap((group) => group.periods).slice(-reducedMax);
 }
 

@@ -33,7 +33,10 @@ export interface Totals {
   unknownMs: number;
   /** Number of incidents that began within these periods. */
   began: number;
-  /** 1 if some of the down time belongs to an incident that began before these periods, and otherwise 0. */
+  /**
+   * 1 if an incident that began before these periods has down time within them, and otherwise 0. Adding
+   * `began` gives the number of incidents in these periods.
+   */
   continued: number;
   /**
    * Number of incidents that ended with a recovery. `recoveryMs` is the sum of their full lengths, and `longestMs` is
@@ -94,9 +97,11 @@ export function joined(periods: readonly Period[]): Period[] {
 }
 
 /**
- * Marks the time in `gaps`, during which no leader was recording, as unknown. Down time in a gap is kept if it is
- * certain: a host had failed and was not seen again, or an agent reported later that a failure began or ended in the
- * gap. Maintenance and `absent` are kept too. In the result, `failed` is replaced by `down`.
+ * Marks the times in which no leader was recording uptime (`gaps`) as unknown. A period keeps its status
+ * during a gap only if that status is certain:
+ * - `failed`: the host had failed before and was not seen again. The result has `down` in place of `failed`.
+ * - `down`, if an agent reported later that the failure began or ended during the gap.
+ * - `maintenance` and `absent`.
  */
 export function withGaps(periods: readonly Period[], gaps: readonly Gap[]): Period[] {
   const result: Period[] = [];

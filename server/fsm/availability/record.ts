@@ -18,11 +18,15 @@ export type RecordChange = Change<
 >;
 
 /**
- * Number of recent health changes kept for each service instance. When the servers learn only afterwards that a node
- * was down, they can correct the uptime history only as far back as these changes reach.
+ * Number of recent health changes kept for each service instance. The servers need these changes to correct
+ * the uptime history when they learn only afterwards that a node was down. Anything before the oldest kept
+ * change cannot be corrected.
  */
 const changesMax = 6;
-/** If only the agent of a host was gone, and for at most this long, that time is unknown instead of down. */
+/**
+ * The longest agent restart that the uptime history counts as unknown time instead of down time. Applies only
+ * if the host itself kept running.
+ */
 const restartMsMax = 60_000;
 
 /**
@@ -49,15 +53,18 @@ export function recordChanges(change: RecordChange, { nodes, services }: Catalog
     recordNode(change, node, event === undefined ? change.wallMs : Date.parse(event.ObservedAt));
   }
   recordRemovals(change, services);
-  // Retiring a service, or the end of a wait for its checks, does not change the catalog.
+  // A service can stop counting as down without a change in the catalog, for example through `rollcall
+  // retire`. Such a service is not in `services`, so look at all services whose failed instances were
+  // deregistered.
   const { countedRemovals, removedInstances } = change.state;
   if (countedRemovals.size !== removedInstances.size) recordRemovals(change, [...countedRemovals.keys()]);
   for (const name of services) recordMinimum(change, name);
 }
 
 /**
- * Begins or ends the down time that continues after the failed instances of a service were deregistered (see
- * `server/fsm/problems/removed-instances.ts`). Does nothing for a service in `names` whose history is up to date.
+ * Keeps a service down in the uptime history after its failed instances were deregistered, and ends that down
+ * time when the service recovers or is retired (see `server/fsm/problems/removed-instances.ts`). `names` are
+ * the services to look at; a service whose history is already correct is skipped.
  */
 export function recordRemovals(change: RecordChange, names: Iterable<string>): void {
   const { countedRemovals, removedInstances } = change.state;
@@ -79,7 +86,10 @@ export function recordRemovals(change: RecordChange, names: Iterable<string>): v
   }
 }
 
-/** Records in the uptime history that the cluster had no leader from `sinceMs` (Unix milliseconds) until now. */
+/**
+ * Records in the uptime history that the cluster had no leader from `sinceWallMs` (Unix milliseconds) until
+ * now.
+ */
 export function recordLeaderless(change: RecordChange, sinceWallMs: number): void {
   change.state.recordTime = withGap(timeOf(change), recordedOf(change, sinceWallMs));
 }
@@ -186,7 +196,8 @@ function afterReturn(change: RecordChange, node: string, known: CountedNode): Co
 }
 
 /**
- * Records afterwards that a node was gone from `goneWallMs` (Unix milliseconds) until the event `returned` was observed.
+ * Corrects the uptime history when the servers learn of a node's absence only after the node is back. The
+ * absence lasted from `goneWallMs` (Unix milliseconds) until the agent observed the event `returned`.
  */
 function recordAbsence(change: RecordChange, returned: HealthEvent, goneWallMs: number): void {
   const { Node: node, ObservedAt } = returned;

@@ -54,8 +54,8 @@ function addEarlier(
       const own = trackOf(tracks, name) ?? emptyTrack(removedRecordedMs);
       const missed = row.missed && ([recordedOf(row.missed[0]), recordedOf(row.missed[1])] as const);
       const untilMs = Math.min(endRecordedMs, own.recent[0]![0]);
-      // In the usual case, reuse the snapshot's packed history as it is. Unpacking a year of history for every node
-      // would take too long for one command.
+      // If no times have to be shifted, which is the usual case, reuse the snapshot's packed history as it
+      // is. Unpacking a year of history for every node would take too long for one command.
       const isPastTaken =
         savedTime.aheadMs === 0 && shiftMs === 0 && own.past === null && row.recent[0]![0] < untilMs;
       const earlier = wallPeriods(isPastTaken ? { ...row, past: null } : row, savedTime).map((period) => ({

@@ -1,4 +1,7 @@
-/** The replicated state of availability. Rows are replaced, never changed in place. */
+/**
+ * The data that the servers replicate for the uptime history of services and nodes. Rows are replaced, never
+ * changed in place.
+ */
 import { z } from 'zod';
 import type { SubjectKind } from '../../../proto/schema/rpc/availability.ts';
 import { healths } from './health.ts';
@@ -21,7 +24,10 @@ const part = z
   .readonly();
 export type Part = z.infer<typeof part>;
 
-/** The health of a node and its service instances as it was last entered into the uptime histories. */
+/**
+ * The last recorded health of a node and its service instances. Comparing this record with the catalog shows
+ * which changes still have to be added to the uptime history.
+ */
 export const countedNode = z
   .object({
     /** The node's state in the catalog, such as `alive`. */
@@ -42,9 +48,9 @@ export interface Tracks {
   /** The histories of the services or nodes that are no longer registered, in the order of their removal. */
   readonly removed: Map<string, Track>;
   /**
-   * When more than `removedMax` services or nodes have been removed, the oldest of their histories are deleted early.
-   * This field is the time at which the most recent of those services or nodes was removed; 0 if no history was deleted
-   * early.
+   * Tells reports up to when they may be incomplete. If more than `removedMax` services or nodes have been
+   * removed, the oldest of their histories are deleted early. This field is the latest removal time among the
+   * deleted histories; 0 if no history was deleted early.
    */
   forgottenRecordedMs: number;
 }
@@ -55,8 +61,9 @@ export interface AvailabilityState {
   readonly tracks: Readonly<Record<SubjectKind, Tracks>>;
   readonly countedNodes: Map<string, CountedNode>;
   /**
-   * Has an entry for each service whose failed instances were deregistered. The value is true while the history counts one
-   * instance as down for them, and false during maintenance.
+   * The services whose failed instances were deregistered, by name. The value is true while the uptime
+   * history counts the removed instances as one instance that is down. The value is false while the service
+   * is in maintenance.
    */
   readonly countedRemovals: Map<string, boolean>;
 }

@@ -61,7 +61,7 @@ export class Subject {
     };
   }
 
-  /** Returns the figures of each day in `startsWallMs` that begins before `untilMs`. */
+  /** Returns the figures of each day in `startsWallMs` that begins before `untilWallMs`. */
   days(startsWallMs: readonly number[], untilWallMs: number): AvailabilityFigures[] {
     return startsWallMs
       .filter((startWallMs) => startWallMs < untilWallMs)
@@ -71,8 +71,8 @@ export class Subject {
   }
 
   /**
-   * Returns the incidents that have down time between `sinceWallMs` and `untilMs`, each with its full length. Incidents
-   * within `flapping` periods are missing, because such periods store only totals.
+   * Returns the incidents that have down time between `sinceWallMs` and `untilWallMs`, each with its full
+   * length. Incidents within `flapping` periods are missing, because such periods store only totals.
    */
   incidents(sinceWallMs: number, untilWallMs: number): Incident[] {
     const found: Incident[] = [];

@@ -8,8 +8,9 @@ import { availabilityDays } from '../../../proto/schema/constants.ts';
 
 export const dayMs = 86_400_000;
 /**
- * Clock jumps and leaderless times shorter than this are ignored. The clocks of two leaders always differ a little, and
- * an ordinary election takes less time.
+ * Jumps of the wall clock, and times without a leader, are ignored in the uptime history if they are shorter
+ * than this. The clocks of two leaders always differ a little, and an ordinary election should not leave a
+ * gap in the history.
  */
 const toleranceMs = 5_000;
 /**
@@ -93,9 +94,10 @@ function jumpForward(time: RecordTime, jumpMs: number, wallMs: number): RecordTi
 }
 
 /**
- * Handles a backward jump of the wall clock. If it corrects an earlier forward jump, the gap that the forward jump left
- * in the uptime history is marked as undone. Otherwise the clock either was always ahead or is wrong now, and the whole
- * history shifts back with the clock.
+ * Adjusts the clock of the uptime history after the wall clock was set back. If this corrects an earlier
+ * forward jump, the unknown time that the forward jump added to the history is removed again (marked
+ * `isUndone`). Otherwise all recorded times are displayed earlier by the size of the jump, as if the wall
+ * clock had always been ahead.
  */
 function jumpBack(time: RecordTime, backMs: number, wallMs: number): RecordTime {
   const at = time.gaps.findLastIndex(({ fromRecordedMs, untilRecordedMs, isUndone }) => {

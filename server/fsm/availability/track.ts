@@ -26,16 +26,20 @@ export const track = z
   .object({
     past: packedPast,
     recent: z.array(counts).min(1).readonly(),
-    /** The span of time for which changes were reported too late to be recorded; null if that never happened. */
+    /**
+     * The span of time in which the history may be wrong, because an agent reported a change after that part
+     * of the history had been packed. Null if that never happened. Figures that cover this span are marked as
+     * estimated.
+     */
     missed: z.tuple([z.int(), z.int()]).readonly().nullable(),
   })
   .readonly();
 export type Track = z.infer<typeof track>;
 
 /**
- * An uptime history has a `recent` part, which late reports from agents can still correct, and a packed `past` part.
- * Rows move from `recent` to `past` once this many are too old to expect a correction. Newer rows move only when
- * `recent` has more than `recentMax` rows.
+ * Limits for the `recent` part of an uptime history, which late reports from agents can still correct. Rows
+ * move from `recent` to the packed `past` part as soon as `oldMax` rows are too old to expect a correction.
+ * Newer rows move only when `recent` has more than `recentMax` rows.
  */
 const oldMax = 16;
 const recentMax = 128;
@@ -46,7 +50,7 @@ const removedAtOnce = 32;
  */
 const lateMs = 10 * 60_000;
 
-/** Creates the uptime history of a service or node, starting at `fromMs` with no instances. */
+/** Creates the uptime history of a service or node, starting at `fromRecordedMs` with no instances. */
 export function emptyTrack(fromRecordedMs: number): Track {
   return { past: null, recent: [[fromRecordedMs, 0, 0, 0, 0, 0, 0]], missed: null };
 }
@@ -60,8 +64,8 @@ export interface Move {
 }
 
 /**
- * Returns a copy of the uptime history in which one instance has the health `after` instead of `before`, from `fromMs`
- * to `untilMs`.
+ * Returns a copy of the uptime history in which one instance has the health `after` instead of `before`, from
+ * `fromRecordedMs` to `untilRecordedMs`.
  */
 export function withMove(
   known: Track,
@@ -175,9 +179,10 @@ function countToMove(recent: Counts[], { nowRecordedMs, gaps }: RecordTime): num
     (gap !== undefined && nowRecordedMs - gap.untilRecordedMs < lateMs ? gap.fromRecordedMs : nowRecordedMs) -
     lateMs;
   if (recent[recent.length > recentMax ? 1 : oldMax]![0] < oldRecordedMs) {
-    // Do not split a down period inside a gap (a time without a leader). `withGaps` takes a down period that starts or
-    // ends inside a gap as reported by an agent, and would count both halves as certain down time instead of unknown
-    // time.
+    // Choose where to cut between the rows that move to `past` and the rows that stay. The cut must not
+    // divide a down period during a gap (a time without a leader). Both halves would then start or end inside
+    // the gap, which `withGaps` takes as proof that an agent saw the failure. The gap would count as down
+    // time instead of unknown time.
     const isSplit = (row: Counts, at: number) =>
       statusOf(row) === 'down' &&
       statusOf(recent[at - 1]!) === 'down' &&
@@ -191,8 +196,9 @@ function countToMove(recent: Counts[], { nowRecordedMs, gaps }: RecordTime): num
 }
 
 /**
- * Deletes up to `removedAtOnce` of the shortest rows that did not change the status. Never deletes two adjacent rows,
- * so that no change is shifted far in time.
+ * Makes room in the recent part of an uptime history by deleting up to `removedAtOnce` rows. Deletes the
+ * shortest rows that have the same status as the row before them. Never deletes two adjacent rows, so that no
+ * change is shifted far in time.
  */
 function removeShortest(recent: Counts[]): void {
   const statuses = recent.map(statusOf);
