@@ -1,4 +1,7 @@
-/** Signed links in notifications, which acknowledge an incident without a token. */
+/**
+ * Builds and verifies the signed links in notifications with which a person can acknowledge an incident
+ * without an ACL token.
+ */
 import { createHmac, timingSafeEqual } from 'node:crypto';
 
 /**

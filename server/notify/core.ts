@@ -29,9 +29,10 @@ export interface CoreOptions extends DeliveriesOptions {
 }
 
 /**
- * Settings for the pause between two calls of `reconcile`. That function looks at every problem, and without a pause it
- * would keep the leader from other work. Each problem beyond the first 100 adds 0.2 ms to the pause, up to 2 s in
- * total. Twenty problems that have ended count as one.
+ * Settings for the pause between two calls of `reconcile`, the function that decides what to notify.
+ * `reconcile` looks at every problem, so without a pause it would keep the leader from other work. Each
+ * problem beyond the first 100 adds 0.2 ms, up to 2 s: 5,100 open problems mean a pause of 1 s. An ended
+ * problem counts as a twentieth of an open problem.
  */
 const pause = { fromProblems: 100, endedWeight: 0.05, perProblemMs: 0.2, maxMs: 2_000 };
 
@@ -164,9 +165,9 @@ export class NotifyCore {
 }
 
 /**
- * Whether the stored version of an incident (`before`) is good enough, so that `after` need not be written to Raft. An
- * incident that covers more than `alertsMax` problems is written only when it produces a notification. The next leader
- * rebuilds the skipped changes from the current problems.
+ * Whether a change to an incident (from `before` to `after`) can be left out of the Raft log. To keep the log
+ * small, an incident with more than `alertsMax` problems is written only when it produces a notification. The
+ * next leader rebuilds the skipped changes from the current problems.
  */
 function isSaved(before: Incident, after: Incident): boolean {
   return before === after || (after.members.length > alertsMax && before.number === after.number);

@@ -64,8 +64,8 @@ export class Deliveries {
     this.retryFailed(({ result }) => result.detail === unknownReceiver);
     const notices = recordsOf<Notice>(records, 'notice').sort((a, b) => a.sequence - b.sequence);
     for (const notice of notices) this.#route(notice, now);
-    // The saved sequence number in `position` can be lower than that of the newest saved notification, because the
-    // previous leader may have stopped between the two Raft writes. Take the higher number.
+    // Continue from the highest saved sequence number. `position` alone is not enough, because the previous
+    // leader may have stopped after saving a notification but before saving `position`.
     const position = records.get('position') as Position | undefined;
     this.#sequence = Math.max(position?.sequence ?? 0, notices.at(-1)?.sequence ?? 0);
     this.#savedSequence = this.#sequence;
@@ -148,7 +148,7 @@ export class Deliveries {
     return failed.length;
   }
 
-  /** Returns the earliest cluster time at which `toSend` may return an attempt. */
+  /** Returns the earliest cluster time at which `toSend` may have a notification to send. */
   dueClusterMs({ clusterMs }: Now): number {
     return earliest(this.outboxes.values(), (outbox) => outbox.dueClusterMs(clusterMs));
   }

@@ -36,8 +36,9 @@ const retryMs = { first: 1_000, max: 60_000 };
  */
 const workingRetryMsMax = 4_000;
 /**
- * After `unreachableAfter` failed attempts in a row, the status shows the receiver as unreachable. After `probingAfter`
- * failed attempts in a row, the outbox may switch to sending only one notification at a time.
+ * Thresholds for failed delivery attempts in a row. After `unreachableAfter` failures, the status shows the
+ * receiver as unreachable. After `probingAfter` failures, the outbox may switch to sending only one
+ * notification at a time.
  */
 const unreachableAfter = 3;
 const probingAfter = 10;
@@ -51,8 +52,9 @@ const refusedRetryMsMax = { rateLimited: 5_000, unauthorized: 240_000 };
  */
 const limitedBacklog = 10;
 /**
- * Maximum number of attempts for a mail that has reached some of its recipients but not all. The limit applies only if
- * another notification is waiting behind that mail.
+ * Maximum number of attempts to send a mail that the mail server accepts for only some of its recipients. The
+ * limit keeps such a mail from blocking the queue, and applies only while another notification is waiting
+ * behind the mail.
  */
 const partialAttemptsMax = 6;
 
@@ -99,7 +101,9 @@ export class Outbox {
   readonly #failedLanes = new Set<string>();
   /** Cluster time of the next attempt while the receiver is unreachable. */
   #probeAtClusterMs = 0;
-  /** Cluster time at which the pause ends that the receiver asked for with `Retry-After`. */
+  /**
+   * Cluster time before which nothing is sent, because the receiver has asked for a pause with `Retry-After`.
+   */
   #retryAfterClusterMs = 0;
   #lastError = '';
   /** Cluster time of the last successful delivery. */
@@ -302,8 +306,8 @@ export class Outbox {
         ? this.#backoff.waitMs(this.#failures - probingAfter + 1)
         : this.#backoff.waitMs(this.#failures, refusedRetryMsMax[this.#refusal]);
     this.#probeAtClusterMs = nowClusterMs + pauseMs;
-    // The outbox is sending one notification at a time, with the pause set above after each failure. That pause
-    // replaces the back-off of the individual notification.
+    // Clear the retry delay of this notification. While the whole receiver is failing, the outbox pauses as a
+    // whole after each failure, and a second delay is not needed.
     waiting.notBeforeClusterMs = 0;
   }
 

@@ -84,8 +84,8 @@ export class RecordChanges {
   }
 
   put(key: string, value: unknown, unit = key): void {
-    // An earlier change of this key may be pending under the default `unit`, which is the key itself. Drop that change,
-    // because it could otherwise be written after this newer one.
+    // Drop an earlier change of the same key that was added without a `unit`. Changes are written unit by
+    // unit, so the earlier change could otherwise be written last and overwrite this change.
     this.#units.get(key)?.delete(key);
     this.#units.set(unit, (this.#units.get(unit) ?? new Map()).set(key, value));
   }

@@ -1,4 +1,7 @@
-/** Which receivers are notified of a problem, and by which route. */
+/**
+ * Applies the notification routes to a problem, to find out which receivers are notified and after which
+ * delay.
+ */
 import type { RouteConfig, Severity } from '../../proto/schema/notify/settings.ts';
 import { isActive } from './route-hours.ts';
 import { matches, type Subject } from './route-match.ts';
@@ -43,8 +46,9 @@ export function recipientsOf(
 }
 
 /**
- * Returns the entries of `recipients` that apply to the receiver at `wallMs` (Unix milliseconds): the first active
- * route that names it as `receiver`, and every active route that escalates to it.
+ * Returns the routes in `recipients` by which the receiver is notified at `wallMs` (Unix milliseconds). These
+ * are the first route within its `hours` that names the receiver directly, and every route within its `hours`
+ * that escalates to the receiver.
  */
 export function activeRecipients(
   recipients: readonly Recipient[],
@@ -58,7 +62,10 @@ export function activeRecipients(
   return active.filter((recipient) => recipient === direct || recipient.escalatesAfterMs > 0);
 }
 
-/** Returns the entry of `activeRecipients` that notifies the receiver soonest. */
+/**
+ * Returns the route that notifies the receiver soonest, among the routes that are active at `wallMs`. Returns
+ * undefined if no route is active.
+ */
 export function activeRecipient(
   recipients: readonly Recipient[],
   receiver: string,

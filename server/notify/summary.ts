@@ -44,8 +44,9 @@ export function summarize(waiting: readonly Notice[]): Summary | null {
       if (notice.severity === 'critical' && notice.kind !== 'summary') critical.add(keyOf(alert));
     }
   }
-  // The newest critical problems (`kept`) are sent individually, so remove their checks from the summary. The summary
-  // arrives after those notifications, and would leave the reader with an outdated state.
+  // Remove from the summary the checks whose newest critical notification (in `kept`) is sent individually.
+  // The summary arrives after that notification, so it would otherwise leave the reader with an outdated
+  // state of the check.
   const outdated = kept.flatMap(({ alerts }) => alerts).filter((alert) => states.delete(keyOf(alert)));
   if (replaced.length < 2 && outdated.length === 0) return null;
   const rankOf = (alert: Alert) => {

@@ -1,4 +1,4 @@
-/** Text and HTML of a mail. */
+/** Builds the plain text and the HTML body of a notification mail. */
 import type { Notification } from '../notification.ts';
 import { escapeMarkup } from './common/escape-markup.ts';
 import { linksOf } from './common/links.ts';

@@ -25,7 +25,9 @@ const tags = {
   resolved: 'white_check_mark',
 } as const;
 
-/** Error codes of ntfy 2.11 and 2.27. */
+/**
+ * The error codes in ntfy's responses that need special handling. They are the same in ntfy 2.11 and 2.27.
+ */
 const codes = { invalidTopic: 40009, reservedTopic: 40010, tooManyWrongTokens: 42909 };
 
 export const ntfy: MakeReceiver<'ntfy'> = (config, ports) => ({

@@ -28,9 +28,9 @@ const burstMs = 5_000;
  */
 const holdMs = 9_500;
 /**
- * Settings for holding notifications back longer while many nodes keep failing. Once 3 notifications about such a burst
- * were sent, the next one may be held back for 500 ms per failing node, up to a minute. Gossip needs about a minute to
- * detect 200 failed nodes.
+ * Limits the number of notifications during a long burst of node failures. After 3 notifications about the
+ * burst, the next notification may wait 500 ms for each failing node, up to a minute: 100 nodes mean 50 s.
+ * The wait is this long because gossip needs about a minute to detect 200 failed nodes.
  */
 const longHold = { afterNumber: 3, perNodeMs: 500, maxMs: 60_000 };
 /**
@@ -120,8 +120,9 @@ function groupReadyClusterMs({ kind, incident, news }: Batch): number {
     if (kind === 'single') return atClusterMs;
     if (incident === undefined) return atClusterMs + route.groupWaitMs;
     if (kind !== 'group') return Math.max(atClusterMs, incident.notifiedClusterMs + burstMs);
-    // Wait `group_interval` after the incident's last notification, or after the problem became due if that was
-    // earlier. Otherwise each reminder or acknowledgement sent in the meantime would restart the wait.
+    // Add the problem to the open incident of its group once `group_interval` has passed. Count from the
+    // incident's last notification, or from the time when the problem became due if that is earlier.
+    // Otherwise each reminder or acknowledgement sent in the meantime would restart the wait.
     return Math.max(atClusterMs, Math.min(atClusterMs, incident.notifiedClusterMs) + route.groupIntervalMs);
   });
 }
@@ -131,10 +132,10 @@ function isRecent({ now }: Pass, atClusterMs: number): boolean {
 }
 
 /**
- * Returns the ids of problems that are unrelated to a mass failure, so that they can be notified without waiting for it
- * to end. For example, one disk check fails while 200 nodes are failing. A mass failure means that many nodes, or the
- * same check on many nodes, have failed. The set is empty if there is no mass failure, or if the other problems are
- * many too.
+ * Returns the ids of problems that are unrelated to an ongoing mass failure, so that they are notified
+ * without waiting for the mass failure to end. An example is one disk check that fails while 200 nodes are
+ * failing. A mass failure means that many nodes, or the same check on many nodes, have failed. Returns an
+ * empty set if there is no mass failure, or if there are `outage.min` or more other problems.
  */
 function unrelatedOf(pass: Pass, times: FoundNews['times']): Set<string> {
   const { min } = pass.input.config.outage;
@@ -187,9 +188,10 @@ function afterBurst(
     isReported ? firstClusterMs + Math.min(count * longHold.perNodeMs, longHold.maxMs) : 0,
   );
   if (!pass.hasReached(Math.min(endClusterMs, limitClusterMs))) return [];
-  // Decide whether to combine the problems into one message. For a receiver that people read, they are combined once
-  // `outage.min` nodes are affected. A receiver that is a program is sent each problem separately, unless the failures
-  // look like an outage that has not been detected yet.
+  // Decide whether to combine the problems into one message. Receivers that people read, such as a chat, get
+  // one message as soon as `outage.min` nodes are affected. Programs such as PagerDuty get each problem
+  // separately, unless the number of failures is large and still growing, or a combined message has just been
+  // sent.
   const isGrowing = endClusterMs > pass.now.clusterMs && count >= 2 * config.outage.min;
   const isMany = isGrowing || continued.length > 0 || (receiver.isForPeople && count >= config.outage.min);
   return batches.map((batch) => {

@@ -53,9 +53,9 @@ export function alertOf(problem: Problem, kind: Incident['kind']): Alert {
 }
 
 /**
- * Updates the stored state of one failure in an incident after a notification has listed that failure. If the
- * notification showed it as a warning, the stored severity drops to warning, so that a return to critical causes a new
- * notification.
+ * Remembers that a notification has shown this failure with its current severity. If a critical failure was
+ * shown as a warning, the stored severity drops to warning, so that the receiver is notified again if the
+ * failure returns to critical.
  */
 export function asListed(member: Member): Member {
   return member.current === 'warning' ? { ...member, severity: 'warning' } : member;

@@ -33,8 +33,9 @@ export interface News {
   /** Cluster time at which the notification became due. */
   readonly atClusterMs: number;
   /**
-   * The existing incident that already contains this problem, and the problem's entry in it. Set if the receiver was
-   * told about the problem before, but as a mere warning or as acknowledged, and so must be notified again.
+   * Set if the receiver was told about this problem before, but must be notified again because the warning
+   * has become critical or its acknowledgement has ended. Holds the existing incident and the problem's entry
+   * in that incident.
    */
   readonly known?: Membership | undefined;
 }
@@ -60,9 +61,9 @@ export function progressOf(pass: Pass, problem: Problem): Progress | null {
   const earlier = before?.suppressedBy ?? (problem.isMarked && isUnseen(pass, problem) ? 'silence' : null);
   const isGone =
     !isOpen || problem.paused === 'deregistered' || (problem.kind === 'service' && problem.paused !== '');
-  // If a problem was suppressed (by a silence, for example) until it ended or its check was deregistered, keep it
-  // suppressed, so that it is not notified afterwards. Suppression by a check's start period is not kept, because
-  // `problem.isStarting` already tells whether the problem ended within that period.
+  // If a problem was suppressed (by a silence, for example) until it ended or its check was deregistered,
+  // keep it suppressed, so that it is not notified afterwards. A start period need not be remembered in this
+  // way, because `problem.isStarting` stays true after the problem has ended.
   const suppressedBy = suppression?.kind ?? (isGone && earlier !== 'start_period' ? earlier : null);
   const isAcknowledged = pass.acknowledgedBy(problem) !== null;
   const isReleased =
@@ -123,8 +124,9 @@ export function findNews(
 }
 
 /**
- * Whether the incident in `known` is about an earlier problem of the same check or node, which has already recovered.
- * That incident is about to be resolved, so `problem` needs a new incident.
+ * Whether `problem` needs a new incident although the receiver still has an open incident (`known`) about the
+ * same check or node. That is the case if the open incident is about an earlier failure that has recovered,
+ * and is about to be resolved.
  */
 function isEnding(problem: Problem, known: Membership | undefined): boolean {
   if (known === undefined || known.member.current !== null) return false;
@@ -134,9 +136,10 @@ function isEnding(problem: Problem, known: Membership | undefined): boolean {
 }
 
 /**
- * Determines with which severity and when this receiver is notified of the problem. Returns the worst severity whose
- * notification is due or was already created. If there is no such severity, returns the current severity with the
- * future time at which it becomes due. Returns null if waiting alone will not lead to a notification.
+ * Determines when, and with which severity, this receiver should be notified of the problem. A problem that
+ * was critical long enough to be notified is reported as critical, even if it is only a warning by now.
+ * Otherwise the result has the current severity, and its time may be in the future. Returns null if waiting
+ * alone will not lead to a notification, for example during a silence.
  */
 function dueOf(pass: Pass, problem: Problem, receiver: string, known: Membership | undefined): Due | null {
   const { clusterMs } = pass.now;
@@ -167,9 +170,10 @@ function dueOf(pass: Pass, problem: Problem, receiver: string, known: Membership
 function isUnseenAs(pass: Pass, problem: Problem, severity: Severity): boolean {
   if (!isUnseen(pass, problem)) return false;
   if (severity === problem.severity) return true;
-  // The problem is a warning now, but was critical at some earlier time. That may have been long ago, because a problem
-  // that recurs keeps the critical time of its earlier failures. So assume that `reconcile` missed a critical phase
-  // only if the problem is new, or was a warning at the previous call.
+  // The problem is a warning now, but was critical at some earlier time. Decide whether that critical phase
+  // fell between the previous call of `reconcile` and this call, and so still has to be notified. Assume so
+  // only if the problem is new or was a warning at the previous call. Otherwise the critical phase may belong
+  // to a failure long ago, because a reopened problem keeps its `criticalSinceWallMs`.
   return (
     problem.offset > pass.input.previous.offset ||
     pass.before.progress.get(problem.id)?.severity === 'warning'
@@ -223,9 +227,9 @@ export function readyClusterMsOf(pass: Pass, problem: Problem, receiver: string,
 }
 
 /**
- * Returns how much longer the newest failure of a recurring problem must last before it is notified. The earlier
- * failures may already add up to the route's delay. The newest failure still gets a short delay of its own, because it
- * may only mean that the service instance is being stopped.
+ * Returns how much longer a check or service that has failed again after a recovery must keep failing before
+ * it is notified. Its earlier failures may already add up to the route's `delay`. The newest failure must
+ * still last for up to 3 s by itself, because it may only mean that the service instance is being stopped.
  */
 function stoppingLeftMs(pass: Pass, problem: Problem, { receiver, delayMs }: Recipient): number {
   const { failingMs, earlierMs } = problem;
@@ -254,9 +258,10 @@ function delayLeftMs(pass: Pass, problem: Problem, recipient: Recipient, severit
 }
 
 /**
- * Decides whether the notification about a whole service can be skipped because the receiver is told about its cause (a
- * failed check or node) at least as early. Returns that cause, or undefined if the service must be notified. If a route
- * to the receiver matches on `kind`, the result is always undefined, and the receiver is told about both.
+ * Avoids two notifications about one failure: a receiver is not told that a service is down if it is told at
+ * least as early about the check or node that took the service down. Returns the problem of that check or
+ * node, or undefined if the service must be notified. If a route to the receiver matches on `kind`, the
+ * receiver is told about both, and the result is always undefined.
  */
 export function notifiedCause(pass: Pass, problem: Problem, recipient: Recipient): Problem | undefined {
   if (problem.causes.length === 0) return undefined;

@@ -9,9 +9,9 @@ import { groupBy, type Pass } from './pass.ts';
 import type { ReceiverInput } from './types.ts';
 
 /**
- * Creates the notification about a batch of new problems, and returns the updated incident in a list. Returns `[]` and
- * creates nothing if the notification would only announce an outage, and fewer than `outage.min` of the outage's
- * problems are routed to this receiver.
+ * Creates the notification about a batch of new problems, and returns a list that holds the updated incident.
+ * A batch without new problems only announces an outage. If fewer than `outage.min` of the outage's problems
+ * are routed to this receiver, that announcement is skipped and the list is empty.
  */
 export function fire(pass: Pass, receiver: ReceiverInput, batch: Batch): Incident[] {
   const before = batch.incident?.members ?? [];
@@ -75,9 +75,10 @@ function memberOf(pass: Pass, receiver: ReceiverInput, { kind }: Batch, news: Ne
 }
 
 /**
- * Returns the problems that an outage notification includes in addition to the new ones. These are problems that were
- * notified separately before the outage was detected, and problems that are suppressed because a node that they depend
- * on has failed. The latter are left out if that node is silenced or in maintenance.
+ * Returns the older problems that a notification about an outage lists besides the new problems:
+ * - problems that were notified separately before the outage was detected;
+ * - problems that are suppressed because a node that they depend on has failed, unless that node is silenced
+ *   or in maintenance.
  */
 function restOfOutage(
   pass: Pass,

@@ -20,13 +20,14 @@ const steadyMs = 300_000;
  */
 const improvedMs = 30_000;
 /**
- * Replaces `group_interval` for an incident that combines problems from several routes, and so has no single route to
- * take the interval from.
+ * How long to collect recoveries before sending `partly_resolved` for an incident that combines problems from
+ * several routes. Other incidents use the `group_interval` of their route.
  */
 const combinedIntervalMs = 60_000;
 /**
- * The `partly_resolved` notification is postponed while more nodes or checks of the incident keep recovering, but by at
- * most this many times `group_interval`.
+ * Limits how long the `partly_resolved` notification is postponed while more nodes or checks of an incident
+ * keep recovering. The limit is a multiple of `group_interval`: with an interval of one minute, the
+ * notification is sent at most 5 minutes after the first recovery.
  */
 const recoveryIntervalsMax = 5;
 
@@ -43,9 +44,9 @@ export function withCurrentState(pass: Pass, receiver: ReceiverInput, incident: 
 }
 
 /**
- * If the acknowledgement of a failure has expired, marks the failure as ended in its incident and unlinks it from its
- * problem. The problem then opens a new incident. That is necessary because PagerDuty never pages again for an incident
- * that was acknowledged.
+ * Makes PagerDuty page again after an acknowledgement has expired. PagerDuty never pages again for an
+ * incident that was acknowledged, so this function marks the failure as ended in the old incident and removes
+ * its link to the problem. The problem then opens a new incident.
  */
 function withoutEndedAcknowledgement(pass: Pass, member: Member): Member {
   if (!member.isAcknowledged || member.current === null) return member;
@@ -79,7 +80,8 @@ function currentMember(pass: Pass, { receiver, kind }: Incident, member: Member)
   const output = isHidden ? member.alert.output : shortOutput(currentOutput(problem), kind);
   const resolvedWallMs =
     current === null ? Math.max(problem?.ended?.atWallMs ?? wallMs, member.alert.sinceWallMs) : null;
-  // A host that returns may say that it went away earlier than the servers knew.
+  // Correct the start time in the alert when a host returns, because its agent may report that the host went
+  // away earlier than the servers had noticed.
   const realStartWallMs = status === 'alive' ? problem!.sinceWallMs : Number.POSITIVE_INFINITY;
   const sinceWallMs = Math.min(member.alert.sinceWallMs, realStartWallMs);
   const isSteady = clusterMs - member.changedClusterMs >= steadyMs || status === '' || status === 'left';
@@ -94,9 +96,10 @@ function currentMember(pass: Pass, { receiver, kind }: Incident, member: Member)
 }
 
 /**
- * Returns the output to show for a problem. If the problem has ended without a new output, its last failure text gets
- * the prefix "Before:", so that it is not mistaken for the current state. That text is dropped for a node that was
- * reported as missing, because it only contains advice.
+ * Returns the check output to show in a notification about a problem. If the problem has ended without a new
+ * output, returns the last failure text with the prefix "Before:", so that nobody mistakes that text for the
+ * current state. For a node that was missing, the old text is left out, because its advice on retiring the
+ * node no longer applies.
  */
 function currentOutput({ ended, output, status }: Problem): string {
   if (ended === null) return output;
@@ -143,9 +146,9 @@ export function followUp(pass: Pass, receiver: ReceiverInput, incident: Incident
 }
 
 /**
- * Whether the alert's service instance was deregistered. If so, its check cannot flap any more, and the incident can
- * end without the usual wait for flapping to stop. A `steady` notification after that wait would seem to be about the
- * instance that replaced it.
+ * Whether the service instance of this alert was deregistered. The incident of a flapping check then ends at
+ * once, without the usual 5 minutes of waiting for the flapping to stop. A later message that the check is
+ * steady again would seem to be about the instance that replaced the deregistered instance.
  */
 function isDeregistered({ input }: Pass, { node, service }: Member['alert']): boolean {
   const { catalog } = input.state;

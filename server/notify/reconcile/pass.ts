@@ -20,7 +20,9 @@ export class Pass {
   readonly input: ReconcileInput;
   readonly now: Now;
   readonly before: Notified;
-  /** The problems by id, oldest first. Ended problems that nothing refers to any more are left out. */
+  /**
+   * The problems by id, oldest first. Problems that have ended and need no further notification are left out.
+   */
   readonly problems: ReadonlyMap<string, Problem>;
   /**
    * The newest problem of each node, check or service, by problem key. An open problem takes precedence over ended
@@ -104,9 +106,10 @@ export class Pass {
   }
 
   /**
-   * The problem of a whole service is suppressed if all the check and node failures that cause it are suppressed.
-   * Returns that suppression, or null. The start period (grace time) of a new instance does not count as a suppression
-   * if an earlier instance already failed to start. Otherwise a crash loop would never be notified.
+   * Returns why the problem of a whole service is suppressed through its causes, or null. The service is
+   * suppressed if all check and node failures that keep it down are suppressed, for example by a silence. The
+   * start period of a new instance does not count as a suppression if an earlier instance already failed to
+   * start, because a crash loop would otherwise never be notified.
    */
   #suppressionOfCauses(problem: Problem): Suppression | null {
     if (problem.causes.length === 0) return null;
@@ -149,8 +152,8 @@ export class Pass {
 }
 
 /**
- * Returns the problems without those that have ended and need no further notification. In a large cluster nearly all
- * problems are of that kind, and sorting and indexing them would take most of the time.
+ * Filters out the problems that have ended and need no further notification. In a large cluster nearly all
+ * stored problems are of that kind, and sorting and indexing them would take most of the time of `reconcile`.
  */
 function relevantProblems(
   all: readonly Problem[],

@@ -1,7 +1,7 @@
 /**
- * Compares what each receiver should know, according to the current problems and routes, with what the receiver has
- * been told, and returns the missing notifications. `reconcile` is a pure function. It keeps no route, deadline or
- * acknowledgement from an earlier call, so none of them can be out of date.
+ * Compares what each receiver should know, according to the current problems and routes, with what the
+ * receiver has been told, and returns the missing notifications. `reconcile` is a pure function. It reads
+ * routes, deadlines and acknowledgements anew in each call, so a change to any of them takes effect at once.
  */
 import type { Incident } from '../../fsm/tables/notify.ts';
 import { earliest, never } from '../now.ts';
@@ -50,8 +50,9 @@ export function reconcile(input: ReconcileInput, before: Notified): Reconciled {
 function unchangedMs(pass: Pass): number {
   const { now, state, receivers } = pass.input;
   const isSending = pass.refreshes.length > 0 || receivers.some(({ outbox }) => outbox.count > 0);
-  // The end of a check's start period is measured against the timestamps of Raft commands, not against this server's
-  // wall clock. So estimate the current time from the newest command's timestamp.
+  // Estimate the current time on the clock of the state machine, from the timestamp of the newest Raft
+  // command and the time that has passed since. The start periods of checks are measured on that clock, which
+  // can differ from this server's wall clock.
   const stateWallMs = state.events.wallMs + now.clusterMs - state.clusterMs;
   const suppressedMs = earliest([...pass.progress.keys()], (id) => {
     const problem = pass.problems.get(id)!;

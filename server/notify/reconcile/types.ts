@@ -50,8 +50,8 @@ export interface ReconcileInput {
 }
 
 /**
- * Records that a failure has lasted long enough to be notified to one receiver. From then on the failure is notified
- * even if it ends before the notification is created.
+ * Records when one receiver is to be notified of a failure. Once that time is reached, the failure is
+ * notified even if it ends before the notification is created.
  */
 export interface Due {
   readonly receiver: string;

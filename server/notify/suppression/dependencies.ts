@@ -1,4 +1,7 @@
-/** Whether a failure is the consequence of another one, according to `depends_on`. */
+/**
+ * Finds out whether a check or node is failing because something in its `depends_on` has failed. Such a
+ * failure is not notified.
+ */
 import type { CheckRow } from '../../../proto/schema/catalog.ts';
 import { type Dependency, dependenciesOf } from '../../../proto/schema/check-labels.ts';
 import type { Catalog } from '../../catalog/catalog.ts';
@@ -14,7 +17,7 @@ export const nodeDependenciesKey = 'depends_on';
  */
 const visitsMax = 500;
 
-/** What has failed: a check, or a node if `check` is ''. */
+/** Identifies a failed check, or a node if `check` is ''. */
 export interface Failure {
   readonly node: string;
   readonly check: string;
@@ -94,7 +97,8 @@ function failuresOf(state: Readonly<State>, dependency: Dependency, ownNode: str
   const name = node === '' ? ownNode : node;
   if (check === '') return nodeFailures(state, name);
   const row = catalog.check(name, check);
-  // A node that was shut down has no checks in the catalog.
+  // The check may be missing from the catalog because its node was shut down. In that case, the state of the
+  // node decides.
   if (row === undefined) return state.absentNodes.has(name) ? nodeFailures(state, name) : [];
   return isDown(row) ? [{ node: name, check }] : nodeFailures(state, name);
 }

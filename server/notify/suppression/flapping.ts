@@ -29,8 +29,8 @@ const sampleMs = 60_000;
 const flappingPercent = 20;
 const steadyPercent = 5;
 /**
- * Once a flapping check has been failing for this long without interruption, it is notified as failing instead of as
- * flapping.
+ * Once a flapping check has been failing for this long without interruption, the receivers are told that the
+ * check is failing instead of flapping.
  */
 export const lastingMs = 60_000;
 

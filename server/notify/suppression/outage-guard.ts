@@ -95,9 +95,10 @@ export function* surveyOutages(
 }
 
 /**
- * Picks the scope (a datacenter or a service tag) that best describes the failures. Among the scopes that cover nearly
- * all failing nodes, it picks the one in which the largest share of nodes is failing. For example, if a service with
- * the tag `web` fails on all its nodes, that is an outage of the tag `web` and not of the datacenter.
+ * Chooses whether to report an outage for a datacenter or for a service tag. Among the datacenters and tags
+ * that cover nearly all failing nodes, chooses the one in which the largest share of nodes is failing. For
+ * example, if a service with the tag `web` fails on all its nodes, that is an outage of the tag `web` and not
+ * of the datacenter.
  */
 function mostSpecific(
   large: ReadonlyArray<readonly [OutageScope, Members]>,
@@ -110,9 +111,10 @@ function mostSpecific(
 }
 
 /**
- * Returns the scopes (the datacenter and service tags) in which the node counts toward an outage. If a scope already
- * has an outage, the node counts if it failed after that outage began. In other scopes it counts if it failed after
- * `fromWallMs`.
+ * Returns the datacenter and the service tags (the scopes) for which this node counts as failing when outages
+ * are detected. Only recent failures count: failures since the start of the scope's outage if it has one, and
+ * otherwise failures since `fromWallMs`. A node that belongs to an existing outage does not count toward a
+ * new outage.
  */
 function failingScopes(
   { catalog, nodeExits, outages }: Input,
@@ -183,10 +185,10 @@ function failuresOf(
 }
 
 /**
- * Returns the set of nodes with which this node is counted when detecting an outage. Normally that is its datacenter.
- * Nodes that `rollcall apply` created, such as targets (hosts or URLs without an agent), are counted separately.
- * Otherwise thousands of healthy targets could hide the loss of all real hosts, and failing targets could look like an
- * outage of the datacenter.
+ * Returns the name of the group in which this node is counted when outages are detected. Normally the group
+ * is the node's datacenter. Nodes that `rollcall apply` created, such as targets (hosts or URLs without an
+ * agent), are counted separately. Otherwise thousands of healthy targets could hide the loss of all real
+ * hosts, and failing targets could look like an outage of the datacenter.
  */
 const scopeOfNode = ({ datacenter, appliedAs }: NodeRow): OutageScope =>
   appliedAs?.replace('_', ' ') ?? `datacenter ${datacenter}`;
@@ -196,7 +198,10 @@ function isCritical({ status, type, id }: CheckRow): boolean {
   return status === 'critical' && type !== 'maintenance' && id !== serfHealth;
 }
 
-/** The outage to which an alert belongs, or null. */
+/**
+ * Returns the ongoing outage (a mass failure in a datacenter or of a service tag) that this failure is part
+ * of, or null.
+ */
 export function outageOf(
   { catalog, outages }: Pick<State, 'catalog' | 'outages'>,
   alert: Pick<Alert, 'node' | 'service' | 'check' | 'sinceWallMs'>,

@@ -14,7 +14,7 @@ export interface Suppression {
   readonly kind: 'silence' | 'maintenance' | 'start_period' | 'parent';
   /** Explanation for display, such as `consequence of the failure of node router-1`. */
   readonly reason: string;
-  /** End of a silence, Unix milliseconds. */
+  /** When the silence ends, in Unix milliseconds. Set only for the kind `silence`. */
   readonly untilWallMs?: number;
   /**
    * The failed dependency (from `depends_on`) that is the root cause, and whether a silence or maintenance applies to

@@ -62,9 +62,9 @@ function groupOf(alerts: readonly Alert[], total: number): string {
 const stateWords: Readonly<Record<string, string>> = { stale: 'no new results' };
 
 /**
- * The word with which a title describes the end of a problem, by the problem's last status. The table includes failing
- * statuses, because a receiver is also told that a problem has ended when its route does not match the problem's new
- * severity.
+ * Maps the last status of a problem to the word with which a title reports its end. `warning` and `critical`
+ * are included, because a problem also ends for a receiver when its severity changes and the receiver's route
+ * does not match the new severity.
  */
 const endWords: Readonly<Record<string, string>> = {
   '': 'Removed',
@@ -144,7 +144,11 @@ export function durationOf(alerts: readonly Alert[], atWallMs: number): string {
   return durationText(Math.max(0, (endWallMs ?? atWallMs) - startWallMs));
 }
 
-/** When an agent could not save the time at which it stopped, its absence is logged as beginning at the moment of its return. */
+/**
+ * Whether these alerts are about nodes that were away for an unknown length of time. That happens when an
+ * agent could not save the time at which it stopped. Its absence is then logged as beginning and ending at
+ * the moment of its return.
+ */
 function isLengthUnknown(alerts: readonly Alert[]): boolean {
   return alerts.every(
     ({ status, sinceWallMs, resolvedWallMs }) => status === 'alive' && sinceWallMs === resolvedWallMs,

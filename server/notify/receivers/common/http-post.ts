@@ -63,7 +63,8 @@ export async function request(
   const response = await ports.request({
     method,
     url: message.url,
-    // A configured header replaces ours, however it is capitalized.
+    // A header from the receiver's configuration replaces rollcall's header of the same name, regardless of
+    // upper and lower case.
     headers: Object.fromEntries(
       new Map(Object.entries(headers).map((header) => [header[0].toLowerCase(), header])).values(),
     ),
