@@ -25,8 +25,9 @@ export interface RunLoopOptions {
   readonly memory: CheckMemory;
   outputBytesMax(): number;
   /**
-   * Called with the result of each run. Returns the new state of the check, and those of the failing items that its
-   * pattern found. The state that needs the next run first determines when that run starts.
+   * Called with the result of each run. Returns the new state of the check and, for a check with a pattern,
+   * the states of its failing mounts, units or containers. Each state asks for a time of the next run, and
+   * the earliest time is used.
    */
   onResult(report: RunReport): readonly CheckState[];
   /** Called after `onResult`, when the next run is scheduled. */

@@ -29,7 +29,10 @@ export interface CheckRunnerOptions {
   readonly checkTypes: CheckTypes;
   readonly onChange: (change: StatusChange) => void;
   readonly onRun?: (report: RunReport) => void;
-  /** See `ScheduledCheckHost.skipsOwnFailures`. Default: false. */
+  /**
+   * Whether a run that this agent could not perform makes the check stale instead of failing. See
+   * `ScheduledCheckHost.skipsOwnFailures`. Default: false.
+   */
   readonly skipsOwnFailures?: boolean;
   readonly limits?: ConcurrencyLimits;
   readonly outputBytesMax?: number;
@@ -129,7 +132,10 @@ export class CheckRunner {
     return check !== undefined;
   }
 
-  /** Gives the check of an item its result, which is part of a run of the check whose pattern found the item. */
+  /**
+   * Records a result for the check of a single mount, unit or container. Such a check never runs by itself;
+   * its result comes from a run of the check whose pattern found it.
+   */
   recordRun(id: string, report: Omit<RunReport, 'definition'>): void {
     const check = this.#checks.get(id);
     check?.recordRun({ ...report, definition: check.definition });

@@ -47,8 +47,9 @@ export interface ScheduledCheckHost {
   readonly limiter: ConcurrencyLimiter;
   readonly timers: SharedTimers;
   /**
-   * If true, a run that this agent could not do (`CheckResult.cannotCheck`) makes the check stale instead of counting as
-   * a failure. Such runs then do not count toward `failures_before_critical`, and no recovery has to follow them.
+   * If true, a run that this agent could not perform (`CheckResult.cannotCheck`), for example because a
+   * program is missing, makes the check stale instead of failing. Such runs do not count toward
+   * `failures_before_critical`.
    */
   readonly skipsOwnFailures?: boolean;
   outputLimits(): OutputLimits;

@@ -237,7 +237,10 @@ export interface HostMount {
   readonly device: string;
   /** The folder of the file system that is mounted. It is `/`, except for bind mounts and Btrfs subvolumes. */
   readonly root: string;
-  /** Whether the host cannot write to this mount. A mount that is read-only only in the agent's sandbox does not count. */
+  /**
+   * Whether the host cannot write to this mount. False if the mount is writable for the host, and only the
+   * agent's systemd sandbox has made it read-only.
+   */
   readonly isReadOnly: boolean;
   /** Whether the file system is read-only although the mount is not. The kernel does that after a disk error. */
   readonly isReadOnlyAfterError: boolean;

@@ -63,8 +63,9 @@ export interface Disk {
    */
   space?(folder: string): Promise<DiskSpace>;
   /**
-   * Waits for `writing`, but resolves early if the disk hangs. The writing then goes on when the disk responds again. It is
-   * for data that the agent can do without, so Raft must never use it. Optional: disks that cannot hang leave it out.
+   * Waits for the write `writing`, but resolves early if the disk hangs. The write then continues when the
+   * disk responds again. Use this method only for data that the agent can afford to lose, and so never for
+   * Raft. Disks that cannot hang need not implement it.
    */
   unlessHanging?(writing: Promise<void>): Promise<void>;
 }

@@ -15,7 +15,7 @@ export function exitProcess(exitCode: number, waitedMs = 0): void {
   if (waitedMs >= fileOperationsMsMax) {
     process.removeAllListeners('SIGTERM');
     process.kill(process.pid, exitCode === 0 ? 'SIGTERM' : 'SIGKILL');
-    // Process 1 of a container ignores its own signals.
+    // The signal has no effect if the agent is process 1 of a container, so try a normal exit as well.
     process.exit(exitCode);
   }
   setTimeout(exitProcess, pollMs, exitCode, waitedMs + pollMs);

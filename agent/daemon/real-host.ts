@@ -149,7 +149,10 @@ function openDisk({ dataDir, server }: AgentConfig, clock: Clock): HostDisk {
   return { disk, lock, onDiskProblem: diskProblems(dataDir, disk) };
 }
 
-/** Returns the function that subscribes to problems of the data directory: it hangs, or writes to `fallback` fail. */
+/**
+ * Returns a function with which a listener subscribes to problems of the data directory. A problem is
+ * reported while the file system hangs, or while writes to the disk `fallback` fail.
+ */
 function diskProblems(dataDir: string, fallback?: FallbackDisk): NonNullable<AgentHost['onDiskProblem']> {
   const hang = `cannot write to ${dataDir}: the file system has not responded for ${hangSeconds} seconds`;
   return (listener) => {

@@ -69,7 +69,8 @@ export async function runAgent(config: AgentConfig, reload: () => Promise<Loaded
   } catch (error) {
     throw isUserError(error) ? new Exit(exitFailed, oneLine(error)) : error;
   } finally {
-    // The process normally ends by itself now. A file operation or a script that hangs would keep it alive.
+    // Force the exit if the process has not ended by itself in time. A file operation or a script that hangs
+    // would otherwise keep the process alive.
     setTimeout(exitProcess, lingerMsMax, exitCode).unref();
     await folder?.release();
     signals.close();

@@ -48,7 +48,10 @@ export async function examineDisk({ dataDir, server }: AgentConfig): Promise<rea
   );
 }
 
-/** Each step is a disk operation of its own, because five slow flushes together would count as a disk that hangs. */
+/**
+ * Measures the median time to flush a small file in `folder`. Each step runs as a separate disk operation,
+ * because five slow flushes in one operation could take so long that the agent would report a hanging disk.
+ */
 async function medianFlushMs(folder: string): Promise<number> {
   const path = join(folder, `.doctor-${randomUUID()}`);
   const file = await diskOperations.run(() => open(path, 'wx', 0o600));

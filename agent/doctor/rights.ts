@@ -39,7 +39,7 @@ export async function existingFolder(path: string): Promise<string> {
  * leave such files behind.
  */
 async function examineDataDir(dataDir: string): Promise<Result[]> {
-  // `examineDisk` reports a disk that hangs.
+  // Skip this test while the disk hangs, because the test would hang too. `examineDisk` reports the hang.
   if (diskOperations.isHanging) return [];
   const folder = await existingFolder(dataDir);
   const denied = await unwritable(folder, folder === dataDir ? 2 : 0);

@@ -12,7 +12,10 @@ import { hasSecretForm } from '../../proto/text/own-secrets.ts';
 import { makeUuid } from '../../proto/text/uuid.ts';
 import type { StoredValue } from '../local/registrations.ts';
 
-/** What a job has sent. `cron.ping` in `proto/schema/rpc/fleet.ts` explains the fields. */
+/**
+ * One report that a cron job has sent to the agent. `cron.ping` in `proto/schema/rpc/fleet.ts` explains the
+ * fields.
+ */
 export type CronReport = Pick<ParamsOf<'cron.ping'>, 'secret' | 'signal' | 'body' | 'runId' | 'isPost'>;
 
 interface KeptReport extends CronReport {
@@ -21,10 +24,13 @@ interface KeptReport extends CronReport {
   readonly receivedWallMs: number;
 }
 
-/** The content of the file in the data directory. */
+/** What the agent stores about the reports of cron jobs in its data directory. */
 export interface SavedCronReports {
   readonly reports: readonly KeptReport[];
-  /** Hashes of the secrets that the servers have accepted from this agent, oldest first. */
+  /**
+   * Hashes of the job secrets for which the leader has accepted a report from this agent, oldest first. These
+   * secrets are known to be valid, so their reports may use more of the storage (see `keptReportsMax`).
+   */
   readonly confirmed: readonly string[];
 }
 
@@ -37,16 +43,23 @@ export interface CronReportsPorts {
 }
 
 /**
- * How many reports the agent keeps: in total, for one job, and for all secrets that the servers have never accepted
- * from this agent. Without a leader, the agent cannot tell whether such a secret is valid, and anybody can make one up.
- * The lower limit leaves room for the known jobs.
+ * How many reports of cron jobs the agent stores while no leader is reachable: in total, for one job, and for
+ * all unconfirmed secrets together. A secret is unconfirmed if the leader has never accepted it from this
+ * agent, so anybody could have made it up. The lower limit for these secrets keeps made-up reports from using
+ * up the room of real jobs.
  */
 export const keptReportsMax = { total: 1_000, ofJob: 250, unconfirmed: 250 };
 const confirmedMax = 10_000;
-/** How long a job waits for the leader. After that the report is kept, because many clients give up after 5 or 10 s. */
+/**
+ * How long the agent waits for the leader before it stores a cron job's report and answers the job. The wait
+ * is short because many HTTP clients give up after 5 or 10 s.
+ */
 const answerMs = 3_000;
 const retryMs = 1_000;
-/** Number of jobs whose kept reports are sent at the same time. The reports of one job are sent one after the other. */
+/**
+ * Number of cron jobs whose stored reports are sent to the leader at the same time. The reports of one job
+ * are sent one after the other.
+ */
 const parallelJobs = 32;
 /** The errors with which the leader refuses a report for good. After any other error, the report is sent again. */
 const refusals: readonly ErrorCode[] = ['NOT_FOUND', 'BAD_REQUEST', 'PERMISSION_DENIED'];
@@ -63,7 +76,7 @@ export class CronReports {
   readonly #receivedMs = new WeakMap<KeptReport, number>();
   #isSending = false;
 
-  /** Starts to send the reports that an earlier run of the agent has kept. */
+  /** Starts to send the reports that the agent had stored, and not yet delivered, before its restart. */
   constructor(ports: CronReportsPorts) {
     const { clock, random, stored } = ports;
     const { reports = [], confirmed = [] } = stored.read() ?? {};
@@ -81,9 +94,9 @@ export class CronReports {
   }
 
   /**
-   * Resolves with 'recorded' if the leader has the report or does not need it, and with 'kept' if this agent has stored it
-   * to send it later. Rejects with the leader's refusal, such as NOT_FOUND or RATE_LIMITED, or with BUSY if no more
-   * reports can be kept.
+   * Resolves with 'recorded' if the leader has the report or does not need it, and with 'kept' if this agent
+   * has stored it to send it later. Rejects with the leader's refusal, such as NOT_FOUND or RATE_LIMITED, or
+   * with BUSY if no more reports can be kept.
    */
   async submit(given: CronReport): Promise<'recorded' | 'kept'> {
     const { clock, stored } = this.#ports;
@@ -96,13 +109,16 @@ export class CronReports {
       receivedWallMs: clock.wallMs(),
     };
     this.#receivedMs.set(report, clock.nowMs());
-    // A report must not overtake the kept reports of its job.
+    // If earlier reports of this job are still waiting, queue this report behind them, so that the leader
+    // gets the reports in order.
     const mustQueue = this.#kept.some(({ secret }) => secret === report.secret);
     if (!mustQueue && (await this.#sendInTime(report))) return 'recorded';
-    // A report to `/log` has no effect, so it must not take the place that the end of the run needs.
+    // Do not store a report to `/log`. It does not change the status of the job, and could use up the room
+    // that the report of the run's end needs.
     if (report.signal === 'log') return 'recorded';
     this.#requireRoom(report.secret);
-    // Reports that were sent at the same time may fail in another order.
+    // Insert the report in the order in which the agent received it. When several reports are sent to the
+    // leader at the same time, a later report can fail, and be stored, first.
     const isLater = ({ sender, sequence }: KeptReport) =>
       sender === report.sender && sequence > report.sequence;
     this.#kept = [...this.#kept.filter((other) => !isLater(other)), report, ...this.#kept.filter(isLater)];
@@ -112,7 +128,10 @@ export class CronReports {
     return 'kept';
   }
 
-  /** Returns false if no leader has answered within `answerMs`. The leader may have applied the report all the same. */
+  /**
+   * Sends a new report to the leader. Returns false if no leader has answered within `answerMs`; the leader
+   * may have applied the report all the same.
+   */
   async #sendInTime(report: KeptReport): Promise<boolean> {
     const answered = new AbortController();
     try {
@@ -153,7 +172,9 @@ export class CronReports {
       );
   }
 
-  /** Sends the kept reports until none is left. Does nothing if that is already in progress. */
+  /**
+   * Sends the stored reports to the leader until none is left. Does nothing if that is already in progress.
+   */
   async #sendKept(): Promise<void> {
     if (this.#isSending) return;
     this.#isSending = true;
@@ -162,7 +183,8 @@ export class CronReports {
     const sendJobs = async () => {
       for (const secret of waiting) {
         waiting.delete(secret);
-        // Without a leader, the other jobs would fail too, and each attempt can take seconds.
+        // Stop this round if the leader cannot be reached. The reports of the other jobs would fail too, and
+        // each attempt can take seconds.
         if (!(await this.#sendKeptOf(secret))) return;
       }
     };
@@ -174,7 +196,10 @@ export class CronReports {
     this.#isSending = false;
   }
 
-  /** Sends the kept reports of one job in their order. Returns false if the leader could not be reached. */
+  /**
+   * Sends the stored reports of one cron job in their order. Returns false if the leader could not be
+   * reached.
+   */
   async #sendKeptOf(secret: string): Promise<boolean> {
     while (!this.#stopping.signal.aborted) {
       const report = this.#kept.find((each) => each.secret === secret);
@@ -189,7 +214,9 @@ export class CronReports {
       }
       this.#kept = this.#kept.filter((each) => each !== report);
       this.#save();
-      // The leader recognizes only the last few reports of a job, so a crash must not bring back more than this one.
+      // Wait until the removal of this report is on disk before sending the next report. After a crash, the
+      // agent sends again all reports that are still on disk, and the leader recognizes only the last few
+      // reports of a job as duplicates.
       await this.#ports.stored.saved();
     }
     return false;

@@ -1,7 +1,8 @@
 /**
- * Keeps a data directory that hangs from stopping the rest of the agent. Node.js runs file operations, DNS lookups,
- * compression and `import()` in one pool of threads, and an operation that hangs keeps its thread. So the operations on
- * the data directory never get all threads, and callers can learn that the disk hangs instead of waiting for it.
+ * Keeps a data directory that hangs from stopping the rest of the agent. Node.js runs file operations, DNS
+ * lookups, compression and `import()` in one pool of threads, and an operation that hangs keeps its thread.
+ * So this module limits how many operations on the data directory run at once, which leaves a thread for
+ * other work. It also tells callers that the disk hangs, so that they need not wait for the disk.
  */
 import { isMainThread } from 'node:worker_threads';
 import type { Clock } from '../../proto/host.ts';
@@ -14,7 +15,10 @@ export const hangSeconds = 10;
 export class DiskOperations {
   readonly #slots: Semaphore;
   readonly #clock: Pick<Clock, 'after'>;
-  /** The running operations. Their age is counted by a timer, so that a pause of the process does not look like a hang. */
+  /**
+   * The file operations that are running, each with its age. A timer counts the age second by second instead
+   * of reading a clock, so that a pause of the whole process does not look like a hanging disk.
+   */
   readonly #running = new Set<{ seconds: number }>();
   readonly #listeners = new Set<(isHanging: boolean) => void>();
   #isCounting = false;
@@ -35,7 +39,7 @@ export class DiskOperations {
     return () => this.#listeners.delete(listener);
   }
 
-  /** Runs a file operation as soon as it may have a thread. */
+  /** Runs a file operation, after waiting until fewer than the allowed number of operations are running. */
   run<Result>(operation: () => Promise<Result>): Promise<Result> {
     return this.#slots.run(async () => {
       const age = { seconds: 0 };
@@ -49,7 +53,7 @@ export class DiskOperations {
     });
   }
 
-  /** See `Disk.unlessHanging`. */
+  /** Waits for `writing`, but resolves early if the disk hangs. See `Disk.unlessHanging`. */
   unlessHanging(writing: Promise<void>): Promise<void> {
     return new Promise((resolve, reject) => {
       if (this.#isHanging) resolve();
@@ -75,8 +79,9 @@ export class DiskOperations {
 const poolThreads = Number(process.env.UV_THREADPOOL_SIZE) || 4;
 
 /**
- * The operations of all `RealDisk`s of this thread. Of Node's default of four threads in the pool, the main thread may use
- * two and the gossip thread one, so one is always left for everything else.
+ * Limits the concurrent file operations of all `RealDisk` objects in this thread. Node.js has a pool of four
+ * threads for such operations by default. The main thread may occupy two of them and the gossip thread one,
+ * so that a hanging disk always leaves one for DNS lookups and other work.
  */
 export const diskOperations = new DiskOperations(
   isMainThread ? Math.max(1, poolThreads - 2) : 1,

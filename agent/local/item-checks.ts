@@ -1,7 +1,8 @@
 /**
- * Gives each failing item of a check with a pattern a check of its own, so that each failure is its own problem. For
- * example, when the check `units` (`os_service: "*"`) finds that nginx has failed, the check `units:nginx.service` is
- * added. It is removed again when nginx passes, so healthy items take no room in the catalog.
+ * Creates a separate check for each failing mount, unit or container (an "item") that a check with a pattern
+ * finds, so that each failure is its own problem. For example, when the check `units` (`os_service: "*"`)
+ * finds that nginx has failed, the check `units:nginx.service` is added. That check is removed again when
+ * nginx passes, so healthy items take no room in the catalog.
  */
 import { createHash } from 'node:crypto';
 import type { RunReport } from '../../checks/reports.ts';
@@ -21,14 +22,23 @@ export interface ItemChecksPorts {
   remove(id: string): void;
 }
 
-/** Room in a check id for the digest of a long name, and for the number that avoids an id that is taken. */
+/**
+ * Number of characters that are reserved at the end of a generated check id. The suffix holds a hash if a
+ * long name was shortened, and a number if the id is already taken.
+ */
 const idSuffixLengthMax = 32;
 
 export class ItemChecks {
   readonly #ports: ItemChecksPorts;
-  /** The ids of the item checks, keyed by the id of the check with the pattern. */
+  /**
+   * The ids of the checks that were created for failing mounts, units or containers, by the id of the check
+   * whose pattern found them.
+   */
   readonly #idsOf = new Map<string, Set<string>>();
-  /** The ids of the checks with a pattern that have listed their items since they were added or the agent started. */
+  /**
+   * The ids of the checks with a pattern that have completed a first search for their mounts, units or
+   * containers since the check was added or the agent started.
+   */
   readonly #listed = new Set<string>();
 
   constructor(ports: ItemChecksPorts) {
@@ -39,16 +49,20 @@ export class ItemChecks {
   }
 
   /**
-   * Call this before any check is added or replaced, also when the agent starts. The failing items of the check keep
-   * their status until its next run, unless the new definition looks for something else.
+   * Updates the checks of failing items (mounts, units or containers) for a new definition of the check that
+   * found them. The items keep their status until the next run, unless the new definition has another type or
+   * service, or no pattern; then they are removed. Call this method before any check is added or replaced,
+   * also when the agent starts.
    */
   define(parent: CheckDefinition): void {
     const { state, runner, putRow } = this.#ports;
-    // A check that somebody has defined wins over an item with the same id. The item gets another id in its next run.
+    // If a generated check for an item already has the id of this check, remove the generated check. The item
+    // gets another id in the next run.
     const owner = state.check(parent.id)?.definition.ItemOf ?? runner.view(parent.id)?.definition.itemOf;
     if (owner !== undefined) this.#remove(owner, parent.id);
     for (const id of this.#idsOf.get(parent.id) ?? []) {
-      // An item has no row until its failure is confirmed, and is not in the runner yet when the agent starts.
+      // Look for the item's check in both places. The agent's state has it only after its failure is
+      // confirmed, and the runner does not have it yet when the agent starts.
       const row = state.check(id);
       const running = runner.view(id)?.definition;
       const type = running?.spec.type ?? row?.type;
@@ -62,13 +76,19 @@ export class ItemChecks {
     }
   }
 
-  /** Removes the items of a check that is being removed. */
+  /**
+   * Removes the checks of all failing mounts, units or containers that the check `parentId` has found. Called
+   * when that check is removed.
+   */
   removeAllOf(parentId: string): void {
     for (const id of this.#idsOf.get(parentId) ?? []) this.#remove(parentId, id);
     this.#listed.delete(parentId);
   }
 
-  /** Applies the result of a run to the items. If the run could not list the items, they all keep their status. */
+  /**
+   * Adds, updates and removes the checks of failing items after a run of a check with a pattern. If the run
+   * could not list its items, they all keep their status.
+   */
   receive(report: RunReport): void {
     const { runner } = this.#ports;
     const { definition: parent, result } = report;
@@ -80,7 +100,8 @@ export class ItemChecks {
     const failing = [...found].filter(([, item]) => item.status !== 'passing').map(([id]) => id);
     const added = failing.filter((id) => !known.has(id));
     const room = Math.max(0, failingItemsMax - (failing.length - added.length));
-    // Only the first run can see items that are still starting, as after a reboot. A later failure is notified at once.
+    // Give failing items a start period only in the first run, when they may still be starting, as after a
+    // reboot. An item that fails later is notified at once.
     const startPeriodMs = this.#listed.has(parent.id) ? 0 : parent.startPeriodMs;
     this.#listed.add(parent.id);
     for (const id of added.slice(0, room)) {
@@ -102,7 +123,10 @@ export class ItemChecks {
     return items.find(({ name }) => this.#idOf(parentId, name) === id);
   }
 
-  /** Returns `PARENT:NAME`. If another check has this id, a number is appended, so that no check can hide an item. */
+  /**
+   * Returns the id for the check of an item, `PARENT:NAME`, such as `units:nginx.service`. If another check
+   * already has this id, a number is appended, so that the failure of the item is still reported.
+   */
   #idOf(parentId: string, name: string): string {
     const wanted = shortened(`${parentId}:${name}`);
     let id = wanted;
@@ -127,7 +151,10 @@ export class ItemChecks {
   }
 }
 
-/** An item has the thresholds, labels, dependencies and service of the check that found it. */
+/**
+ * Returns the definition for the check of a failing mount, unit or container. It inherits the thresholds,
+ * labels, dependencies and service of the check whose pattern found the item.
+ */
 function itemDefinition(
   { startPeriodMs: _ofParent, ...parent }: CheckDefinition,
   id: string,
@@ -143,7 +170,10 @@ function itemDefinition(
   };
 }
 
-/** Shortens an id that the servers would refuse, as a long mount path can cause. A digest keeps it unique. */
+/**
+ * Shortens a check id that is too long for the servers, for example because of a long mount path. An appended
+ * hash keeps the id unique.
+ */
 function shortened(id: string): string {
   const lengthMax = checkIdLengthMax - idSuffixLengthMax;
   if (id.length <= lengthMax) return id;

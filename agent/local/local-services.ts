@@ -44,7 +44,10 @@ export interface LocalServicesPorts {
   readonly maintenance: StoredValue<MaintenanceReasons>;
   /** Called when the agent itself removes a check that an API client had registered. */
   onDropped(id: string, reason: string): void;
-  /** Called when a local check begins to override the fleet check with its id, and again after each start. */
+  /**
+   * Called when a local check replaces a fleet check (a check from `rollcall apply`) with the same id. Called
+   * again after each start of the agent.
+   */
   onOverride(id: string): void;
   /**
    * Whether many hosts have failed or no server responds. During such an outage, no service is removed automatically.
@@ -171,8 +174,9 @@ export class LocalServices {
   }
 
   /**
-   * Reports the local checks that override a fleet check, and marks them in the catalog. `rollcall apply` cannot warn
-   * about a host that joins later, or about a local check that is added later.
+   * Finds the local checks that replace a fleet check with the same id, reports them and marks them in the
+   * catalog. The agent has to do this itself, because `rollcall apply` cannot warn about a host that joins
+   * later, or about a local check that is added later.
    */
   #markOverrides(): void {
     const { registrations, state, onOverride } = this.#ports;
@@ -300,7 +304,8 @@ export class LocalServices {
     const after = this.#runner.view(runId);
     if (ofRun === null || after === undefined) return 'not run';
     const result = this.#items.find(runId, id, ofRun.items) ?? ofRun;
-    // The check of an item is removed when the item passes.
+    // If the check no longer exists, it was the check of a mount, unit or container that has just passed.
+    // Such checks are removed when they pass.
     const to = this.#runner.view(id)?.status ?? 'passing';
     return { result, durationMs: after.durationMs ?? 0, from: before.status, to };
   }
@@ -462,7 +467,8 @@ export class LocalServices {
   }
 
   #receiveChange({ definition, to, output, cause, sinceRestartMs }: StatusChange): void {
-    // The servers hear of an item that a pattern found only when the item fails.
+    // Report the check of a mount, unit or container that a pattern found to the servers only once that check
+    // fails.
     if (definition.itemOf !== undefined && this.#ports.state.check(definition.id) === undefined) {
       if (to === 'passing') return;
       this.#putRow(definition);

@@ -10,7 +10,10 @@ import { verifiedContent, withChecksum } from '../../proto/store/json-checksum.t
 export interface RunFile<Run> {
   /** What the previous run saved last; null if there is no file, or the file is damaged. */
   readonly found: { readonly run: Run; readonly isOutdated: boolean } | null;
-  /** Resolves when the run is on disk, could not be written, or the disk hangs. Never rejects: other parts of the agent report a failing disk. */
+  /**
+   * Saves the record of this run of the agent. Resolves when the record is on disk, when the write has
+   * failed, or when the disk hangs. Never rejects, because other parts of the agent report a failing disk.
+   */
   save(run: Run): Promise<void>;
 }
 

@@ -58,11 +58,15 @@ const pauseMsMin = 2_000;
 const reportDelayMs = 10_000;
 const gapsMax = 32;
 /**
- * A host without a battery for its clock boots with the time at which it went off, until NTP steps the clock forward. For this long after
- * the start of the agent, such a step is added to the time that the host was off.
+ * For how long after the agent's start a forward step of the wall clock is counted as time in which the host
+ * was off. A host without a battery for its clock boots with the time at which it went off, and only NTP's
+ * correction shows how long it was really away.
  */
 const clockSetMs = 120_000;
-/** Smaller differences between the wall clock and the monotonic clock are drift, not a step. */
+/**
+ * The smallest jump of the wall clock, measured against the monotonic clock, that counts as setting the
+ * clock. Smaller differences are normal drift.
+ */
 const stepMsMin = 1_000;
 
 export class RunHistory {
@@ -73,7 +77,11 @@ export class RunHistory {
   /** `#gaps` has every gap since this time. */
   #recordedSinceMs: number;
   #ending: Promise<void> | null = null;
-  /** The gap before this run, if it could only be measured with the wall clock, and the last save of the previous run. */
+  /**
+   * The time between the previous run of the agent and this run, if it had to be measured with the wall
+   * clock; otherwise null. `fromWallMs` is the last save of the previous run. Kept so that the gap can be
+   * corrected if NTP sets the clock soon after the boot.
+   */
   #bootGap: { readonly gap: Gap; readonly fromWallMs: number; readonly isOutdated: boolean } | null = null;
 
   /** Begins a run. Create the history when gossip has started, because other members can reach the agent from then on. */
@@ -153,7 +161,11 @@ export class RunHistory {
     if (hasBooted === true) this.#bootGap = { gap, fromWallMs: run.savedWallMs, isOutdated };
   }
 
-  /** Moves the start of the gap before this run, and all earlier gaps, back by a forward step of the wall clock; see `clockSetMs`. */
+  /**
+   * Corrects how long the host was off when NTP sets the wall clock forward soon after the boot (see
+   * `clockSetMs`). The start of the gap before this run, and all earlier gaps, move back by the size of the
+   * step.
+   */
   #followClockStep(): void {
     if (this.#bootGap === null) return;
     const { clock } = this.#options;

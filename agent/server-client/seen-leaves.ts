@@ -66,7 +66,8 @@ export class SeenLeaves {
   }
 
   #pathOf({ node, nodeId, incarnation, leftWallMs }: SeenLeave): string {
-    // A file name has at most 255 bytes, and a node name up to 128 characters.
+    // The whole record is stored in the name of the file. Keep that name short: it may have only 255 bytes,
+    // of which the node name alone can take 128.
     const fields = [node, nodeId, incarnation, Math.round(leftWallMs)].map((field) =>
       querystring.escape(String(field)),
     );

@@ -4,7 +4,7 @@ import type { Clock } from '../../proto/host.ts';
 import { textOf } from '../output-buffer.ts';
 import type { RunContext } from '../types/check-type.ts';
 
-/** Enough for a list of about 5,000 containers. */
+/** Maximum size of a response from Docker or Podman. This is enough for a list of about 5,000 containers. */
 const responseBytesMax = 16_777_216;
 
 /** The fields of the API's `ContainerState` that the check uses. Times are RFC 3339 texts. */
@@ -45,12 +45,15 @@ export interface ContainerEvent {
   readonly exitCode: number;
 }
 
-/** The program behind the socket has responded, but with an error or not as Docker's API does. */
+/**
+ * The server at the Docker or Podman socket has responded with an error, or with something that is not
+ * Docker's API.
+ */
 export class EngineError extends Error {}
 
 /**
- * The requests of one run of a check, which share the timeout of the run. All methods reject with a `NetworkError` or
- * an `EngineError`.
+ * A client for Docker's or Podman's API, for one run of a check. All its requests share the timeout of that
+ * run. All methods reject with a `NetworkError` or an `EngineError`.
  */
 export class Engine {
   /** Whether the engine is Podman. This is known after the first response. */
@@ -88,7 +91,10 @@ export class Engine {
     });
   }
 
-  /** Returns null if the container has been removed. Podman's list has no health, so each container must be inspected. */
+  /**
+   * Returns the details of a container, or null if the container has been removed. Each container must be
+   * inspected, because Podman's list of containers does not include their health.
+   */
   async inspect(id: string): Promise<Container | null> {
     const response = await this.#get(`/containers/${encodeURIComponent(id)}/json`);
     if (response.status === 404) return null;
@@ -120,7 +126,8 @@ export class Engine {
     const query = new URLSearchParams({
       filters: JSON.stringify({ type: ['container'], container: [id], event }),
       since: seconds(Math.min(sinceWallMs, nowWallMs)),
-      // Docker ends its response only with `until`. Podman 4.3.1 returns nothing if `until` is in the past.
+      // Ask for past events only, and not for an endless stream. Docker needs `until` for that. Podman needs
+      // `stream=false` instead, because version 4.3.1 returns nothing if `until` is in the past.
       ...(this.isPodman ? { stream: 'false' } : { until: seconds(nowWallMs) }),
     });
     const response = await this.#get(`/events?${query}`);
@@ -170,7 +177,8 @@ function parse<Body>(text: string): Body {
     const value: unknown = JSON.parse(text);
     if (typeof value === 'object' && value !== null) return value as Body;
   } catch {
-    // The error of JSON.parse quotes the text, which may come from any program and must not reach the output.
+    // Do not pass on the error of JSON.parse. It quotes the response, which may come from any program behind
+    // the socket and must not appear in the check's output.
   }
   throw notTheApi();
 }

@@ -1,6 +1,7 @@
 /**
- * Tells a container that was stopped on purpose from one that crashed. The exit code cannot tell: `docker stop` gives
- * 143, 137 or whatever the program chooses, and a container that the kernel killed has 137 too. The engine's events can.
+ * Finds out whether a container was stopped on purpose or has crashed, from the events of Docker or Podman.
+ * The exit code is not enough: `docker stop` results in 143, 137 or whatever the program chooses, and a
+ * container that the kernel killed has 137 too.
  */
 import type { Container, ContainerEvent, Engine } from './engine.ts';
 
@@ -9,7 +10,10 @@ export type ExitCause = 'stopped' | 'crashed' | 'unknown';
 
 /** The exit codes after SIGINT, SIGKILL and SIGTERM, the signals with which people stop a program. */
 const stopExitCodes = [130, 137, 143];
-/** A `docker kill` longer before the exit is not its cause. It may have been a signal to reload the configuration. */
+/**
+ * A `docker kill` counts as the cause of a container's exit only if the exit follows within this time. An
+ * earlier signal may only have asked the program to reload its configuration.
+ */
 const killToExitMsMax = 10_000;
 const betweenCleanupsMsMax = 5_000;
 /** A run that is at least this long counts as a successful start. Docker's restart policies use the same time. */
@@ -26,7 +30,8 @@ export async function findExitCause(engine: Engine, container: Container): Promi
   if (timesOf('stop').length > 0) return 'stopped';
   const lastKillWallMs = timesOf('kill').at(-1);
   if (lastKillWallMs === undefined) {
-    // Podman sets this flag for any signal, so it proves a stop only if no signal was sent.
+    // Ask Podman whether a user has stopped the container. Podman also says yes after a harmless signal such
+    // as SIGHUP, so its answer is only used if there was no `kill` event.
     if (await engine.isStoppedByUser(container.Id)) return 'stopped';
   } else if (
     finishedWallMs - lastKillWallMs <= killToExitMsMax &&
@@ -35,15 +40,21 @@ export async function findExitCause(engine: Engine, container: Container): Promi
   ) {
     return 'stopped';
   }
-  // Podman 4.3.1 often logs no `stop` event. But each exit is followed by one `cleanup`, and `podman stop` adds another.
+  // Recognize `podman stop` by two `cleanup` events in quick succession, because Podman 4.3.1 often logs no
+  // `stop` event. Every exit causes one `cleanup` event, and `podman stop` causes a second.
   const [first, second] = timesOf('cleanup').filter((atWallMs) => atWallMs >= finishedWallMs);
   if (second !== undefined && second - first! <= betweenCleanupsMsMax) return 'stopped';
   return timesOf('die').length > 0 ? 'crashed' : 'unknown';
 }
 
-/** Judges an exit without its events. The cause stays unknown if a stop and a crash would look the same. */
+/**
+ * Guesses whether a container was stopped or has crashed, when the engine no longer has the events of the
+ * exit. Returns `unknown` if a stop and a crash would look the same.
+ */
 export function guessExitCause(engine: Engine, { State, HostConfig }: Container): ExitCause {
-  // Docker would have restarted such a container after a crash. Podman has no daemon that would do so after a reboot.
+  // With these restart policies, Docker would have restarted the container after a crash, so somebody must
+  // have stopped it. The same cannot be concluded for Podman, which has no daemon that restarts containers
+  // after a reboot.
   const policy = HostConfig?.RestartPolicy?.Name ?? '';
   if (!engine.isPodman && ['always', 'unless-stopped'].includes(policy)) return 'stopped';
   return stopExitCodes.includes(State.ExitCode) && !State.OOMKilled ? 'unknown' : 'crashed';

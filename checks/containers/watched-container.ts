@@ -1,4 +1,7 @@
-/** Judges one container. It remembers restarts and the cause of an exit between runs, because the engine forgets them. */
+/**
+ * Determines the check status of one container. Remembers the container's restarts and the cause of its last
+ * exit between runs of the check, because Docker and Podman forget them.
+ */
 import type { CheckMemory } from '../../proto/check-host.ts';
 import type { Clock } from '../../proto/host.ts';
 import { type CheckResult, critical, passing, warning } from '../types/check-type.ts';
@@ -6,9 +9,15 @@ import { loopWindowMs, RestartHistory, restartsInLoopMin } from '../types/restar
 import type { Container, ContainerState, Engine } from './engine.ts';
 import { type ExitCause, exitsOf, findExitCause, guessExitCause } from './exits.ts';
 
-/** The events that prove a stop come a moment after the exit. A run waits until an exit is this old to call it a crash. */
+/**
+ * How long to wait after a container's exit before treating the exit as a crash. If somebody stopped the
+ * container, the events that prove this arrive a moment after the exit.
+ */
 const stopEventsDelayMs = 2_000;
-/** On a busy host those events can come later still, so the runs in this time after an exit read the events again. */
+/**
+ * For how long after a container's exit each run of the check reads the engine's events again. On a busy
+ * host, the events that prove a deliberate stop can arrive late.
+ */
 const lateEventsMsMax = 60_000;
 
 /** The last exit of a container, identified by the time at which its run began. */
@@ -32,9 +41,10 @@ export class WatchedContainer {
   }
 
   /**
-   * Returns a result whose output continues the words "Container NAME". Rejects if a request to the engine fails. The
-   * cause of an exit is stored in `memory` under the id of the container, so that it is still known after a restart of
-   * the agent or a change of the check.
+   * Returns the check result for the container. The output is the rest of a sentence that begins with
+   * "Container NAME", such as "is paused". Rejects if a request to the engine fails. The cause of an exit is
+   * stored in `memory` under the id of the container, so that it is still known after a restart of the agent
+   * or a change of the check.
    */
   async judge(engine: Engine, container: Container, memory?: CheckMemory): Promise<CheckResult> {
     const { Status, Error: startError } = container.State;
@@ -47,7 +57,8 @@ export class WatchedContainer {
       // Podman says `stopped` until it has cleaned up after an exit.
       case 'exited':
       case 'stopped':
-        // Podman also stores the errors of other commands in this field.
+        // Only with Docker does `State.Error` mean that the start has failed. Podman also stores the errors
+        // of other commands in that field.
         if (startError && !engine.isPodman) return critical(`could not be started: ${startError}`);
         return this.#judgeExit(engine, container, memory);
       case 'created':
@@ -71,7 +82,9 @@ export class WatchedContainer {
       return critical(reason ? `is unhealthy: ${reason}` : 'is unhealthy');
     }
     if (health === 'starting') return passing('is running, but not healthy yet', { isInconclusive: true });
-    // After a restart of the agent, a loop that was a problem must not end only because its restarts were forgotten.
+    // If the container has restarted lately but has not been watched for long, mark the result as
+    // inconclusive, which keeps the current status. Otherwise a restart of the agent, which forgets the
+    // container's restarts, would end the problem of a crash loop.
     const mayBeLoop =
       this.#hasRestartedLately(container) && this.#clock.nowMs() - this.#firstSeenMs < loopWindowMs;
     const text = health === 'healthy' ? 'is running and healthy' : 'is running';
@@ -84,14 +97,16 @@ export class WatchedContainer {
     const loop = await this.#findLoop(engine, container);
     if (loop !== null) return critical(loop);
     const text = `${describeExit(container.State)}, and is being restarted`;
-    // One crash with a quick restart is no problem.
+    // Report a failure only after several restarts, because a single crash with a quick restart is no
+    // problem.
     const hasFailed = container.State.ExitCode !== 0 && container.RestartCount >= restartsInLoopMin;
     return hasFailed ? critical(text) : passing(text, { isInconclusive: true });
   }
 
   /**
-   * Returns a description if the container keeps restarting, or null. The events show a loop in the first run, and
-   * have the exit codes. The restart counter shows it also when the engine has lost the events.
+   * Returns a description of the crash loop if the container keeps restarting, or null. Uses two sources. The
+   * engine's events reveal a loop in the very first run of the check, and include the exit codes. The restart
+   * counter still reveals the loop when the engine has lost the events.
    */
   async #findLoop(engine: Engine, container: Container): Promise<string | null> {
     const { Id, RestartCount, State } = container;
@@ -103,7 +118,8 @@ export class WatchedContainer {
     this.#restarts = RestartCount;
     const last = exits.at(-1);
     const sinceWallMs = this.#clock.wallMs() - loopWindowMs;
-    // Older exits came before somebody started the container, for example with `docker restart`.
+    // Count only the last `RestartCount` exits. Older exits happened before somebody last started the
+    // container by hand, for example with `docker restart`.
     const failures = exits
       .slice(-RestartCount)
       .filter(({ isClean, atWallMs }) => !isClean && atWallMs >= sinceWallMs);
@@ -138,7 +154,9 @@ export class WatchedContainer {
     if (known === 'crashed') return critical(text);
     const doubt = `${text}. The engine no longer knows whether somebody stopped it`;
     if (cause === 'crashed') return critical(doubt);
-    // Many hosts have containers that were stopped long before the check began. They are no reason to notify anybody.
+    // It is unknown whether the container was stopped or has crashed. Warn only if the check has seen the
+    // container running. Many hosts have containers that were stopped long before the check began, and these
+    // are no reason to notify anybody.
     return this.#wasSeenRunning ? warning(doubt) : passing(doubt, { isInconclusive: true });
   }
 
@@ -170,6 +188,6 @@ export class WatchedContainer {
 
 function describeExit({ ExitCode, OOMKilled }: ContainerState): string {
   if (OOMKilled) return `ran out of memory, and exited with code ${ExitCode}`;
-  // Podman 4.3.1 does not always set `OOMKilled`.
+  // Mention lack of memory for the exit code 137, because Podman 4.3.1 does not always set `OOMKilled`.
   return `exited with code ${ExitCode}${ExitCode === 137 ? ' (SIGKILL, for example for lack of memory)' : ''}`;
 }

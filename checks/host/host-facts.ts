@@ -17,7 +17,8 @@ export function hostFacts(processes: Pick<HostProcesses, 'list'>): HostFacts {
     mounts,
     async disk(path, signal, checkMemory) {
       const { real, ...space } = await accessPath(path, diskSpace, signal);
-      // Read the mounts after the access, which makes an automounter mount the file system.
+      // Read the list of mounts only after accessing the path, because the access may have made an
+      // automounter mount the file system.
       const problem = mountProblem({ named: posix.resolve(path), real }, await mounts(), checkMemory);
       return { ...space, mountProblem: problem };
     },
@@ -53,7 +54,8 @@ const fileFacts: PathOperation<FileFacts> = {
     const { mode, uid, mtimeMs } = await stat(path);
     return factsOf(path, mode, uid, mtimeMs);
   },
-  // Prints for example `81a4 0 1700000000 2023-11-14 22:13:20.250000000 +0000`. Only the date has parts of a second.
+  // This command prints, for example, `81a4 0 1700000000 2023-11-14 22:13:20.250000000 +0000`. The date
+  // (`%y`) is needed because the Unix time (`%Y`) has no fractions of a second.
   command: ['stat', '-c', '%f %u %Y %y'],
   parse(output, path) {
     const [mode = '', uid, seconds, , time = ''] = output.toString().split(' ');
@@ -78,7 +80,8 @@ const sha256: PathOperation<string> = {
 };
 
 async function memory(): ReturnType<HostFacts['memory']> {
-  // LXC mounts a file with the container's own numbers over /proc/meminfo. The cache of ZFS is not part of those.
+  // Leave out the cache of ZFS in an LXC container. LXC replaces /proc/meminfo with the container's own
+  // numbers, and the cache belongs to the whole host.
   const isOfContainer = (await ownMounts()).some(({ path }) => path === '/proc/meminfo');
   const meminfo = await readFile('/proc/meminfo', 'utf8').catch(() => '');
   const arcstats = isOfContainer
@@ -88,9 +91,10 @@ async function memory(): ReturnType<HostFacts['memory']> {
 }
 
 /**
- * Computes the memory from /proc/meminfo, or returns null if that text lacks the numbers. ZFS keeps its cache (the ARC)
- * outside of `MemAvailable`, but shrinks it down to `c_min` when programs need memory. So that part counts as available.
- * `arcstats` is '' on a host without ZFS.
+ * Computes the total and the available memory from the text of /proc/meminfo, or returns null if that text
+ * lacks the numbers. The part of the ZFS cache (the ARC) above `c_min` counts as available. Linux leaves that
+ * part out of `MemAvailable`, but ZFS frees it when programs need memory. `arcstats` is '' on a host without
+ * ZFS.
  */
 export function parseMemory(
   meminfo: string,

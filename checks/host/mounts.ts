@@ -8,7 +8,7 @@ import type { CheckMemory, FstabEntry, HostMount, MountTable } from '../../proto
 import { sharePending } from '../../proto/share-pending.ts';
 import { unlessOutOfFiles } from '../open-file-limits.ts';
 
-/** A line of mountinfo. */
+/** One mounted file system, as a line of /proc/PID/mountinfo describes it. */
 export interface Mount {
   /** A number that no other current mount has. */
   readonly id: string;
@@ -56,7 +56,8 @@ let lastOwn = { text: '', mounts: [] as readonly Mount[] };
 /** Returns the mounts as the agent's process sees them, including covered mounts. Empty on systems without /proc. */
 export async function ownMounts(): Promise<readonly Mount[]> {
   const text = await readOptional('/proc/self/mountinfo').catch((error: unknown) => {
-    // The agent is out of file descriptors. Checks that need none can go on with the last list.
+    // The agent has run out of file descriptors. Use the previous list of mounts, so that checks which open
+    // no file keep working.
     if (lastOwn.text === '') throw error;
     return lastOwn.text;
   });
@@ -79,34 +80,47 @@ export function hostMounts(): () => Promise<MountTable> {
 }
 
 /**
- * Removes the effects of the agent's sandbox from its list of mounts. systemd gives a service its own copies of the
- * host's mounts, makes most of them read-only, and mounts some folders onto themselves. Process 1 has the originals.
+ * Works out the mounts of the host when the agent runs in the sandbox of a systemd service. The agent's own
+ * list is misleading there: systemd gives a service copies of the host's mounts, makes most of them
+ * read-only, and mounts some folders onto themselves. This class compares that list with the mounts of
+ * process 1, which are the originals.
  */
 export class HostView {
-  /** The agent's mounts that process 1 has had too, at any time since the agent started. */
+  /**
+   * The agent's mounts that are known to be copies of a mount of process 1. If the original disappears, the
+   * host has unmounted that file system, although the agent still sees its copy.
+   */
   #copies = new Set<string>();
 
-  /** `own` has the agent's mounts, and `init` those of process 1. `init` is empty if /proc hides that process. */
+  /**
+   * Returns the mounts of the host. `own` lists the agent's mounts, and `init` the mounts of process 1.
+   * `init` is empty if /proc hides that process.
+   */
   mountsOf(own: readonly Mount[], init: readonly Mount[]): HostMount[] {
     const before = this.#copies;
     this.#copies = new Set();
     const initByPath = new Map(init.map((mount) => [mount.path, mount]));
     const mounts = own.flatMap((mount) => {
-      // Without process 1, `ro` on a mount may come from the sandbox. Only the state of the file system itself counts.
+      // If the mounts of process 1 cannot be read, ignore the option `ro` on a mount, because the agent's
+      // sandbox may have added it. The mount then counts as read-only only if its file system is read-only.
       if (init.length === 0) return toHostMount(mount, false);
       const key = `${mount.id} ${mount.device} ${mount.path}`;
       const original = initByPath.get(mount.path) ?? innermost(init, mount.path);
       const isCopy = original !== undefined && isSameFolder(mount, original);
       if (isCopy || before.has(key)) this.#copies.add(key);
       if (isCopy) return toHostMount(original);
-      // Either the host has unmounted a file system of which the sandbox still has a copy, or only the agent has this mount.
+      // Process 1 does not have this mount. If it had the mount earlier, the host has unmounted the file
+      // system, so leave it out. Otherwise the mount exists only for the agent, and is listed.
       return before.has(key) ? [] : toHostMount(mount);
     });
     return [...new Map(mounts.map((mount) => [mount.path, mount])).values()];
   }
 }
 
-/** Whether the mount point of `mount` shows the same folder as it does through `outer`, a mount that contains it. */
+/**
+ * Whether `mount` only repeats what `outer` already shows at that path: the same folder of the same file
+ * system. `outer` is a mount that contains the mount point of `mount`.
+ */
 function isSameFolder(mount: Mount, outer: Mount): boolean {
   const folder = posix.join(outer.root, posix.relative(outer.path, mount.path));
   return mount.device === outer.device && mount.root === folder;
@@ -132,7 +146,10 @@ function toHostMount(mount: Mount, isMountReadOnly = mount.options.includes('ro'
   };
 }
 
-/** The mount on which a check has last found its path in good order. */
+/**
+ * The mount that held a checked path when the mount was last found healthy. A later run compares with it to
+ * notice that the file system was unmounted or has become read-only.
+ */
 interface SeenMount extends Pick<HostMount, 'path' | 'source'> {
   readonly isWritable: boolean;
 }
@@ -151,7 +168,8 @@ export function mountProblem(
 ): string | null {
   const mount = innermost(mounts, real);
   if (mount === undefined) return null;
-  // `mount` follows symbolic links, so /etc/fstab may name a link.
+  // Find the line of /etc/fstab for this path. The line may name a symbolic link instead of the real path,
+  // because `mount` follows links.
   const entry = innermost(
     fstab.map((each) => (each.path === named ? { ...each, path: real } : each)),
     real,
@@ -161,7 +179,8 @@ export function mountProblem(
     contains(path, real) && path.length > mount.path.length;
   if (entry && isMissing(entry))
     return `nothing is mounted at ${entry.path}, but /etc/fstab has an entry for it`;
-  // An automounter unmounts idle file systems, and mounts them again at the next access.
+  // Report a file system that was mounted here before and is gone now, unless an automounter manages it. An
+  // automounter unmounts idle file systems, and mounts them again at the next access.
   if (seen && isMissing(seen) && mount.type !== 'autofs')
     return `nothing is mounted at ${seen.path}, where ${seen.source} was mounted before`;
   const mode = entry?.path === mount.path ? modeOf(entry) : null;

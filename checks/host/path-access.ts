@@ -1,10 +1,11 @@
 /**
  * Accesses the paths that check definitions name, without letting a file system that hangs stop the agent.
  *
- * A system call on a dead NFS server cannot be cancelled. In the agent's process it would occupy one of Node's four
- * file threads for good, and keep the process from exiting. So the agent itself accesses only the file systems that it
- * cannot run without anyway: the root file system, the one with Node.js, and those in memory. Every other path is
- * accessed by a short-lived child process, such as `stat`, which the agent can abandon.
+ * A system call on a dead NFS server cannot be cancelled. In the agent's process it would occupy one of
+ * Node's four file threads for good, and keep the process from exiting. So the agent itself accesses only
+ * file systems in memory, and the two that it cannot run without anyway: the root file system and the file
+ * system that holds Node.js. Every other path is accessed by a short-lived child process, such as `stat`,
+ * which the agent can abandon.
  */
 import { spawn } from 'node:child_process';
 import { lstat, open, readFile, readlink } from 'node:fs/promises';
@@ -15,7 +16,11 @@ import type { LightAbortSignal } from '../../proto/light-abort.ts';
 import { defaultPath } from '../script/verify-program.ts';
 import { contains, innermost, type Mount, ownMounts } from './mounts.ts';
 
-/** Two ways to get the same result for a path. Both receive the path with all symbolic links resolved. */
+/**
+ * An operation on a file, such as reading it, in two versions: one for the agent's own process, and one for a
+ * child process in case the file system may hang. Both versions receive the path with all symbolic links
+ * resolved.
+ */
 export interface PathOperation<Result> {
   /** Gets the result in the agent's process. */
   direct(path: string): Promise<Result>;
@@ -31,7 +36,10 @@ const linksMax = 40;
 const childrenPerMountMax = 8;
 const outputBytesMax = 16 * 1024 * 1024;
 const defaultWaitMs = 60_000;
-/** The calls of one check run share a signal. The mounts are read only once for them, because a host can have thousands. */
+/**
+ * Caches the list of mounts for the duration of one check run, because a host can have thousands of mounts.
+ * The key is the abort signal, which all calls of one run share.
+ */
 const mountsBySignal = new WeakMap<LightAbortSignal, readonly Mount[]>();
 
 /**
@@ -62,9 +70,13 @@ export async function accessPath<Result>(
   throw tooManyLinks(path);
 }
 
-/** Whether the agent's own process may access `path`. False if the path or one of its links leads to another file system. `mounts` is the result of `ownMounts`. */
+/**
+ * Whether the agent's own process may access `path` without the risk of hanging. False if the path, or a
+ * symbolic link in it, leads to a file system that may hang, such as NFS. `mounts` is the result of
+ * `ownMounts`.
+ */
 export async function isDirectlyAccessible(path: string, mounts: readonly Mount[]): Promise<boolean> {
-  // An error, such as a missing file, came from a file system that responds.
+  // An error such as a missing file counts as accessible, because the file system has responded.
   const { unresolved } = await resolveDirectly(path, mounts).catch(() => ({ unresolved: null }));
   return unresolved === null;
 }
@@ -115,7 +127,8 @@ async function resolveDirectly(
   for (const [at, part] of parts.entries()) {
     const next = posix.join(resolved, part);
     const stats = mounts.some((mount) => mount.path === next && mayHang(mount)) ? null : await lstat(next);
-    // Opening a named pipe also hangs, until another process writes to it.
+    // Leave the rest of the path to a child process if the next part is on a file system that may hang, or is
+    // a named pipe. Opening a named pipe blocks until another process writes to it.
     if (stats === null || (stats.isFIFO() && mounts.length > 0))
       return { resolved, unresolved: parts.slice(at) };
     if (stats.isSymbolicLink()) {
@@ -132,9 +145,12 @@ function follow(link: string, target: string, rest: readonly string[]): string {
 }
 
 /**
- * The child process. Its arguments are each folder on the way to a path, the path, `--` and a command. It prints a dot
- * for each of these paths that is no symbolic link, so that the agent knows on which mount the child hangs. Then it
- * prints a colon, followed by the target of the first link or, if there is no link, by the output of the command.
+ * The shell script with which a child process accesses a path that may hang. Its arguments are each folder on
+ * the way to the path, the path itself, `--` and a command.
+ *
+ * The script prints a dot for each of these paths that is not a symbolic link, so that the agent can tell on
+ * which mount the child hangs. Then it prints a colon, followed by the target of the first link or, if there
+ * is no link, by the output of the command.
  */
 const childScript = `
 while [ "$1" != -- ]; do
@@ -186,7 +202,8 @@ function runChild(
     };
     const tryToStart = () => {
       const others = [...children].filter((other) => other.mountIds === mountIds);
-      // Some file systems do not let a process die while it waits. Another process for the same command would only hang too.
+      // Do not start another process while an earlier process with the same command still hangs. The new
+      // process would hang too, and on some file systems a waiting process cannot be killed.
       const isStuck = others.some((other) => other.isAbandoned && other.command === command);
       if (isStuck || others.length >= childrenPerMountMax) return;
       waiting.delete(tryToStart);

@@ -17,16 +17,18 @@ import {
 
 /** Default time between SIGTERM and SIGKILL. */
 const killAfterMs = 2_000;
-/** How long to wait for the files that explain why a script has failed. */
+/** Timeout for examining a failed script's files, which is done to add advice to the output of the check. */
 const adviceTimeoutMs = 2_000;
 /**
- * How long a script waits for its files before another script may start in its place. A busy host needs a while even for
- * healthy files, and must not respond by starting more scripts than the limit allows.
+ * If the files of a script do not respond for this long, the script stops counting against the limit of
+ * concurrent scripts, so that a hanging file system does not delay other checks. The time is long because a
+ * busy host is slow even with healthy files, and should not start more scripts than the limit allows.
  */
 const freeSlotAfterMs = 3_000;
 /**
- * A key in the memory of a check. It says that the script has timed out while a path in its arguments hung. The script is
- * then not started again until these paths respond, because each run could leave a process that cannot be killed.
+ * The key under which a check remembers that its script timed out while a path in the script's arguments was
+ * hanging. The script is then not started again until these paths respond, because each run could leave a
+ * process that cannot be killed.
  */
 const hasHung = 'has-hung';
 /** Maximum number of paths in the arguments of a script that are examined after a timeout. */
@@ -144,8 +146,9 @@ export class Sandbox {
   }
 
   /**
-   * Finds and verifies the program. It also touches everything else that the start needs, so that a file system that
-   * hangs is reported by its name, and no process is started that might never end.
+   * Finds and verifies the program of a script check. Also accesses every other path that is needed to start
+   * the program. If a file system hangs, the check then reports that mount, instead of starting a process
+   * that might never end.
    */
   async #verify(
     { args, cwd, sha256 = '' }: ProgramRequest,
@@ -172,7 +175,10 @@ export class Sandbox {
     }
   }
 
-  /** Calls `use` with facts about files that stop waiting at the timeout of `context`. */
+  /**
+   * Calls `use` with functions that examine files. These functions reject if a file system does not respond
+   * within the timeout of `context`.
+   */
   #withFacts<Result>(
     context: RunContext,
     use: (facts: Pick<HostFacts, 'disk' | 'file' | 'sha256' | 'firstLine'>) => Promise<Result>,
@@ -234,8 +240,9 @@ export class Sandbox {
 }
 
 /**
- * Accesses the absolute paths that appear in `texts`, as in the argument `ls /mnt/nas`, and rejects if one of them hangs.
- * It asks for the free space, because the kernel may answer other questions from its cache.
+ * Tests whether the absolute paths in a script's arguments (`texts`), as in `ls /mnt/nas`, respond. Rejects
+ * if one of the paths hangs. The test asks for the free space, because the kernel may answer other requests
+ * from its cache.
  */
 async function touchNamedPaths(texts: readonly string[], facts: Pick<HostFacts, 'disk'>): Promise<void> {
   const paths = texts.join(' ').match(/(?<![\w/.:])\/[^\s'";|&<>()]+/g) ?? [];

@@ -71,9 +71,12 @@ export function hasCheckedNothing(exitCode: number | null, output: string): bool
 const pluginUnknown = 3;
 
 /**
- * Whether a script says that it could not do its work: a shell did not find or could not run a command, or a Nagios
- * plugin reports UNKNOWN. The exit code 3 alone is not enough, because other programs use it for ordinary failures.
- * Nor is a usage text: check_ping prints one when the name of its target is gone from DNS.
+ * Whether a script's result means that the script itself could not work, and not that the checked service is
+ * down. That is the case if a shell did not find or could not run a command, or if a Nagios plugin reports
+ * UNKNOWN.
+ *
+ * The exit code 3 alone is not enough, because other programs use it for ordinary failures. A usage text is
+ * not enough either: check_ping prints its usage when the name of its target is gone from DNS.
  */
 export function reportsOwnFailure(exitCode: number | null, output: string): boolean {
   if (exitCode === pluginUnknown) return /\bUNKNOWN\b|Operation not permitted/.test(output);

@@ -111,8 +111,9 @@ async function fileOf(path: string, facts: Pick<HostFacts, 'file'>): Promise<Fil
 }
 
 /**
- * An error handler for a file that may be missing or unreadable. It throws the errors that say nothing about the file: its
- * file system hangs, or the agent could not start the process that looks at it.
+ * An error handler that returns null for a file that is missing or unreadable. Rethrows errors that say
+ * nothing about the file itself: its file system hangs, or the agent could not start the process that
+ * examines the file.
  */
 export function nullIfUnusable(error: NodeJS.ErrnoException): null {
   if (error instanceof FileSystemHangError || error.syscall?.startsWith('spawn')) throw error;

@@ -8,8 +8,8 @@ import { decodeValue, type SnmpValue } from './values.ts';
 const sysUpTime = '1.3.6.1.2.1.1.3.0';
 const rowsMax = 20_000;
 /**
- * Number of rows after the wanted one that are searched for the same name. Reading all of a large table only for this
- * could make the check time out.
+ * After `snmp_row` has found its row, this many further rows are read to warn about other rows with the same
+ * name. Reading all of a large table only for that warning could make the check time out.
  */
 const rowsAfterMatchMax = 200;
 /** Maximum number of row names that are listed in the error message when the wanted row is not found. */
@@ -104,7 +104,8 @@ async function matchingRows(
     } else if (text !== undefined) others.push(text.slice(0, nameCharsMax));
     return --rowsLeft <= 0;
   });
-  // A real name can contain `*`, as in "Local Area Connection* 1" of Windows. Such a name means only its own row.
+  // Prefer rows whose name equals the pattern exactly, because a real name can contain `*`, as in "Local Area
+  // Connection* 1" on Windows.
   const exact = matches.filter((row) => row.name === name);
   if (matches.length > 0) return exact.length > 0 ? exact : matches;
   if (others.length === 0)

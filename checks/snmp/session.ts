@@ -43,7 +43,8 @@ export function openSession(
     try {
       events.emit('message', datagram);
     } catch (error) {
-      // A datagram from another address counts only if it is a valid response with the id of a request.
+      // Fail only if the invalid datagram came from the device's address. An invalid datagram from any other
+      // address may be unrelated, and is ignored.
       if (isFromTarget) fail(new Error(`the response is not valid SNMP: ${messageOf(error)}`));
     }
   });

@@ -1,4 +1,7 @@
-/** How long a certificate is still valid, for the `tls` check and for `assert.certificate_days` of the `http` check. */
+/**
+ * Computes and describes how long a certificate is still valid, for the `tls` check and for
+ * `assert.certificate_days` of the `http` check.
+ */
 import type { CertificateFacts } from '../../proto/check-host.ts';
 
 export const dayMs = 86_400_000;

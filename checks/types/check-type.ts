@@ -24,9 +24,10 @@ export interface CheckResult {
    */
   readonly isInconclusive?: boolean;
   /**
-   * Whether this agent could not run the check, for example because a program is missing. For a local check the status
-   * counts as usual, because nobody else watches that service. For a target (a host or URL that several agents check),
-   * such a result is no vote, and the leader looks for another agent.
+   * Whether this agent could not run the check, for example because a program is missing. For a local check,
+   * the status counts as usual, because nobody else watches that service. For a target (a host or URL that
+   * several agents check), the result is left out of the majority decision, and the leader looks for another
+   * agent.
    */
   readonly cannotCheck?: boolean;
   readonly metrics?: readonly Metric[];
@@ -41,9 +42,9 @@ export interface CheckResult {
 }
 
 /**
- * The result of one mount, unit or container that a pattern found. Set `isInconclusive` on a passing result if the
- * item cannot be judged yet, for example because its restarts have not been counted for long enough since the agent
- * started. An item that is failing then keeps its status.
+ * The result of one mount, unit or container that a pattern found. If the item's health is not known yet,
+ * return a passing result with `isInconclusive`, so that a failing item keeps its status. An example is a
+ * unit just after the agent's start, when a crash loop could not have been noticed yet.
  */
 export interface ItemResult extends Omit<CheckResult, 'items'> {
   /** Identifies the item within its check, also after a restart. Examples: `/var`, `nginx.service`. */
@@ -65,8 +66,8 @@ export interface RunContext {
   /** What this check remembers from its earlier runs. Missing if the check runs only once, as in `rollcall check test`. */
   readonly memory?: CheckMemory | undefined;
   /**
-   * Lets another check start in place of this run, which then no longer counts against the limits for concurrent checks.
-   * It is for runs that wait for a file system that hangs, so that they do not delay healthy checks. Returns a function
+   * Stops counting this run against the limits for concurrent checks, so that another check can start. Call
+   * it while waiting for a file system that hangs, so that healthy checks are not delayed. Returns a function
    * that makes the run count again.
    */
   readonly freeSlot?: (() => () => void) | undefined;

@@ -23,18 +23,27 @@ import { foundItems, isSelected } from './items.ts';
 export const podmanSocket = '/run/podman/podman.sock';
 const concurrentRequestsMax = 8;
 
-/** What one check keeps until the agent restarts or the check is changed. The causes of exits are in `context.memory`. */
+/**
+ * The state that a container check keeps between its runs, until the agent restarts or the check is changed.
+ * The causes of exits must survive a restart, and so are in `context.memory` instead.
+ */
 interface Memory {
   /**
-   * The socket that has responded before. A check stays with it, so that the problems of Docker's containers do not end
-   * when Docker stops and Podman responds instead.
+   * The Docker or Podman socket that has responded to this check before. The check keeps using this socket.
+   * Otherwise, if Docker stopped and Podman responded instead, the problems of Docker's containers would end.
    */
   readonly socketPath: string;
-  /** Keyed by container id, so that a new container with an old name starts without a history. */
+  /**
+   * The history of each container, by container id. A new container with an old name therefore starts without
+   * a history.
+   */
   readonly containers: ReadonlyMap<string, WatchedContainer>;
 }
 
-/** `defaultSockets` are tried in order for a check without `container_socket`. The first that exists is used. */
+/**
+ * Creates the check type `container`. A check without `container_socket` uses the first of `defaultSockets`
+ * that exists.
+ */
 export function containerCheck(
   http: HttpClient,
   clock: Clock,
@@ -53,7 +62,8 @@ export function containerCheck(
       if (typeof found === 'string') return critical(shortened(found, context));
       const { engine, listed } = found;
 
-      // A single name is looked up in the list too, because the engine would take a name such as `db` for the start of an id.
+      // Search the list even for a single name, instead of asking the engine for that name. The engine would
+      // also accept a name such as `db` as the beginning of another container's id.
       const selected = listed.filter(({ name }) => (pattern ? isSelected(pattern, name) : name === wanted));
       const containers = new Map(
         selected.map(({ id }) => [id, before?.containers.get(id) ?? new WatchedContainer(clock)]),
@@ -97,8 +107,8 @@ async function listOfFirst(
 }
 
 /**
- * Returns the results of the containers, sorted by name, and an error text for each container that could not be read.
- * Such a container keeps its status, and does not keep the others from being judged.
+ * Returns the results of the containers, sorted by name, and an error text for each container that could not
+ * be read. Such a container keeps its previous status, and the other containers are checked as usual.
  */
 async function judgeAll(
   engine: Engine,
@@ -143,7 +153,10 @@ function explain(error: unknown, { socketPath }: Engine, { timeoutMs }: RunConte
   }
 }
 
-/** Secrets are removed first, because a secret that was cut in half would not be recognized later. */
+/**
+ * Shortens a text to the output limit of the check. Secrets are removed first, because a secret that was cut
+ * in half would not be recognized later.
+ */
 function shortened(text: string, { redact, outputBytesMax }: RunContext): string {
   return truncateOutput(redact?.(text) ?? text, outputBytesMax);
 }

@@ -1,6 +1,6 @@
 /**
- * Checks all file systems whose mount point matches a pattern, such as `disk: "*"`. A mount may come and go, unless
- * /etc/fstab says that it must be there.
+ * Checks all file systems whose mount point matches a pattern, such as `disk: "*"`. A mount that disappears
+ * is a failure only if /etc/fstab says that it must be mounted.
  */
 import type { HostFacts, HostMount, MountTable } from '../../proto/check-host.ts';
 import type { Clock } from '../../proto/host.ts';
@@ -12,8 +12,8 @@ import { diskCheck } from './disk.ts';
 import { foundItems, isSelected } from './items.ts';
 
 /**
- * Types of file systems that are no disks. The list names what to leave out, so that an unknown type, such as a new
- * network file system, is checked.
+ * The types of file systems that a pattern such as `disk: "*"` skips, because they are not real disks. All
+ * other types are checked, including unknown types such as a new network file system.
  */
 const ignoredTypes = new Set(
   [
@@ -30,7 +30,10 @@ const ignoredTypes = new Set(
     'fuse.lxcfs fuse.vmware-vmblock fuse.gvfsd-fuse fuse.portal',
   ].flatMap((line) => line.split(' ')),
 );
-/** Files and folders that a container gets from its host. They would show a disk of the host as one of the container. */
+/**
+ * Mount points that a container engine adds to a container, such as /etc/hosts. They are skipped, because
+ * they would report a disk of the host as a disk of the container.
+ */
 const ignoredPaths =
   /^\/(?:etc\/(?:hosts|hostname|resolv\.conf)$|run\/(?:host\/|\.containerenv$)|dev\/termination-log$)/;
 
@@ -46,7 +49,8 @@ export function diskOrPatternCheck(
       const result = await checkFileSystems(facts, spec.pattern, (path) =>
         single.run({ ...spec, path }, context),
       );
-      // Forget mounts that have disappeared. A disk that is later mounted read-only on purpose has not become read-only.
+      // Forget the earlier state of mounts that have disappeared. Otherwise a disk that is later mounted
+      // read-only on purpose would be reported as having become read-only.
       for (const path of context.memory?.keys() ?? []) {
         if (result.items?.every(({ name }) => name !== path)) context.memory?.delete(path);
       }
@@ -73,8 +77,9 @@ async function checkFileSystems(
   const items = judged.flatMap((item): ItemResult[] => {
     const isExpected = expectedMounts(table).some(({ path }) => path === item.name);
     if (!isExpected && !mounts.some(({ path }) => path === item.name)) return [];
-    // Docker, Kubernetes and desktops mount file systems below folders that only their owner may enter. A mount is also
-    // out of reach when another mount covers its parent folder. Neither says anything about the disk.
+    // Skip mounts that the agent cannot reach, unless /etc/fstab lists them. Docker, Kubernetes and desktops
+    // mount file systems below folders that only their owner may enter, and a mount is also out of reach when
+    // another mount covers its parent folder. Neither case means that the disk has a problem.
     const code = item.details?.errorCode;
     if (code !== 'EACCES' && (code !== 'ENOENT' || isExpected)) return [item];
     if (isExpected)
@@ -95,13 +100,16 @@ async function checkFileSystems(
   return { ...result, output: result.output + note, metrics };
 }
 
-/** Returns one mount point for each file system that matches, and those of /etc/fstab at which nothing is mounted. */
+/**
+ * Returns the paths to check: one mount point for each file system that matches the pattern, and the matching
+ * mount points in /etc/fstab at which nothing is mounted.
+ */
 function pathsToCheck(table: MountTable, pattern: ItemPattern): string[] {
   const isWanted = ({ path, type }: Pick<HostMount, 'path' | 'type'>) =>
     !ignoredTypes.has(type) && !ignoredPaths.test(path) && isSelected(pattern, path);
   const expected = expectedMounts(table).filter(isWanted);
-  // Bind mounts and Btrfs subvolumes share their device, and a full device should be one problem. Prefer a mount point
-  // that does not come and go, and then the shortest.
+  // Check each device only once, so that a full disk is one problem even if bind mounts or Btrfs subvolumes
+  // show it in several places. Prefer `/` or a mount point from /etc/fstab, and then the shortest path.
   const isLasting = ({ path }: HostMount) => path === '/' || expected.some((entry) => entry.path === path);
   const preferred = table.mounts
     .filter(isWanted)

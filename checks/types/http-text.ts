@@ -27,12 +27,14 @@ function charsetOf({ headers, body }: HttpResponse): string | undefined {
   if (body[0] === 0xfe && body[1] === 0xff) return 'utf-16be';
   const type = headers['content-type'] ?? '';
   const inHeader = /;\s*charset\s*=\s*["']?([\w.:-]+)/i.exec(type)?.[1];
-  // JSON is UTF-8 by its standard, and some servers add their default charset to every type.
+  // Ignore the declared charset of JSON that is valid UTF-8. The JSON standard requires UTF-8, and some
+  // servers add their default charset to every content type.
   if (/json/i.test(type) && isUtf8(body) && !body.includes(0)) return 'utf-8';
   if (inHeader !== undefined || !/^$|html|xml/i.test(type)) return inHeader;
   const start = textOf(body.subarray(0, declarationBytesMax)).replace(/<!--.*?-->/gs, '');
   const inPage = /<(?:meta\s[^>]*?charset|\?xml\s[^>]*?encoding)\s*=\s*["']?([\w.:-]+)/i.exec(start)?.[1];
-  // A declaration that could be read as ASCII is not in UTF-16, whatever it says.
+  // If the page declares UTF-16, use UTF-8, as browsers do. The declaration was just read as ASCII, which
+  // would be impossible in real UTF-16.
   return /^utf-16/i.test(inPage ?? '') ? 'utf-8' : inPage;
 }
 

@@ -49,8 +49,9 @@ const unknownName = /not known|name resolution|No address associated|bad address
 const notSent = /send(?:msg|to): (?:Operation not permitted|Network (?:is )?unreachable|No buffer space)/;
 
 /**
- * Whether a ping that got no response has failed because of the other host. Otherwise ping gave up before it sent
- * anything, for example with "connect: Network is unreachable" on a host without IPv6, and then prints no statistics.
+ * Whether ping really tried to reach the other host, so that a missing response is a failure of that host.
+ * False if ping gave up before it sent anything, for example with "connect: Network is unreachable" on a host
+ * without IPv6. In that case ping prints no statistics.
  */
 function hasTried({ timedOut }: SpawnResult, output: string): boolean {
   return !notSent.test(output) && (timedOut || output.includes(' transmitted') || unknownName.test(output));

@@ -16,9 +16,10 @@ export function isSelected({ include, exclude }: ItemPattern, ...names: readonly
 }
 
 /**
- * Returns the result of a run that could list its items. The result passes even if items fail, because each failing
- * item becomes a check of its own. It is critical only if more than 100 items fail, so that the rest is not lost.
- * `noun` is the singular that the output uses, such as `unit`.
+ * Returns the result of a check with a pattern, given the results of the mounts, units or containers that it
+ * found. The result passes even if items fail, because each failing item becomes a check of its own. At most
+ * 100 such checks are created, so the result is critical if more than 100 items fail. `noun` is the singular
+ * that the output uses, such as `unit`.
  */
 export function foundItems(noun: string, items: readonly ItemResult[]): CheckResult {
   const failing = items.filter(({ status }) => status !== 'passing').length;

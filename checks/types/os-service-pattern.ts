@@ -1,6 +1,6 @@
 /**
- * Checks all systemd units that match a pattern, such as `os_service: "*"`. Nobody has said that these units must run,
- * so a unit that is stopped passes. A unit is critical if it has failed or keeps restarting.
+ * Checks all systemd units that match a pattern, such as `os_service: "*"`. A stopped unit passes, because a
+ * pattern does not say which units must run. A unit is critical if it has failed or keeps restarting.
  */
 import type { HostFacts } from '../../proto/check-host.ts';
 import type { Clock } from '../../proto/host.ts';
@@ -35,7 +35,7 @@ const exitCodeAfterSigterm = '143';
 /** What earlier runs have seen of a service that is running or about to be restarted. */
 interface Observed {
   readonly history: RestartHistory;
-  /** When the service was first seen, and its number of restarts at that time. */
+  /** When the check first saw the service. `firstRestarts` is the service's restart counter at that time. */
   readonly firstSeenMs: number;
   readonly firstRestarts: number;
   /** When the service was first seen down after a crash. Null once it is active again. */
@@ -81,7 +81,8 @@ async function findUnits(
       (LoadState !== 'not-found' || ActiveState !== 'inactive') &&
       isSelected(pattern, Id, Id.replace(/\.service$/, '')),
   );
-  // Reading the properties of all units would cost systemd ten times as much as the list, so read only those needed.
+  // Read the detailed properties only of units that have failed or may be restarting. Reading them for all
+  // units would take systemd ten times as long as listing the units.
   const names = units.filter((unit) => unit.ActiveState === 'failed' || mayRestart(unit)).map(({ Id }) => Id);
   const shown = names.length === 0 ? [] : await show(names, sandbox, context);
   if (typeof shown === 'string') return shown;
@@ -89,7 +90,10 @@ async function findUnits(
   return units.map((unit) => byName.get(unit.Id) ?? unit);
 }
 
-/** The result when systemctl gave no list. That is no problem on a host without systemd, such as most containers. */
+/**
+ * Returns the check result if `systemctl` could not list the units. The result is passing on a host without
+ * systemd, such as most containers.
+ */
 async function listingFailure(
   reason: string,
   facts: Pick<HostFacts, 'file'>,
@@ -128,18 +132,20 @@ function firstSight(unit: Unit, nowMs: number): Observed {
 function judge(unit: Unit, observed: Observed | undefined, nowMs: number): CheckResult {
   const text = `Unit ${unit.Id}: ${describe(unit)}`;
   if (unit.ActiveState === 'failed') {
-    // systemd also keeps the state `failed` after the unit has been deleted or masked.
+    // A unit that was deleted or masked passes, although systemd keeps showing its old state `failed`.
     if (['not-found', 'masked'].includes(unit.LoadState)) return passing(text);
     return failedWhileStopped(unit) ? passing(`${text}, after it was told to stop`) : critical(text);
   }
-  // A unit that is starting again, such as a backup that failed yesterday, has not recovered before it succeeds.
+  // While a unit is starting or stopping, the result is inconclusive, which keeps the current status. For
+  // example, a backup that failed yesterday and is now running again has not recovered until it succeeds.
   const isChanging = ['activating', 'deactivating'].includes(unit.ActiveState);
   if (observed === undefined) return passing(text, { isInconclusive: isChanging });
 
   const restarts = restartsOf(unit);
   const hasCrashed = waitsForRestart(unit) && unit.Result !== 'success';
   const isLoop = observed.history.isLoopAfter(restarts, nowMs, lastExitOf(unit));
-  // A service that hangs in each start is rarely seen waiting for its restart, but its counter grows.
+  // Also detect a crash by a growing restart counter. A service that hangs in each start is nearly always
+  // `activating`, so the check rarely sees it waiting for a restart.
   const isStartingAgain = restarts > observed.restarts && !observed.history.exitsCleanly;
   observed.restarts = restarts;
   if (!isChanging) observed.downSinceMs = null;
@@ -148,7 +154,8 @@ function judge(unit: Unit, observed: Observed | undefined, nowMs: number): Check
   if (isLoop || (hasCrashed && crashesQuickly(unit))) return critical(`${text}; it keeps restarting`);
   if (nowMs - (observed.downSinceMs ?? nowMs) >= recoveryMsMax)
     return critical(`${text}; it has not come back after a crash`);
-  // After a restart of the agent, it is not known how recent the earlier restarts of the service are.
+  // Keep the current status for the first five minutes if the service had restarts before the check first saw
+  // it. Those restarts may be recent, and a restart of the agent must not end the problem of a crash loop.
   const mayStillLoop =
     observed.firstRestarts > 0 &&
     restarts >= observed.firstRestarts &&

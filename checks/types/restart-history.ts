@@ -7,27 +7,40 @@ export const restartsInLoopMin = 3;
 export const loopWindowMs = 300_000;
 const samplesMax = 300;
 
-/** An exit that a run of the check has seen. A program that exits cleanly is restarted by design, which is no crash loop. */
+/**
+ * An exit of the checked service or container. If a program exits cleanly and is then restarted, that is by
+ * design and is not a crash loop.
+ */
 export interface SeenExit {
   readonly isClean: boolean;
-  /** For how long the restarts after a clean exit are taken to be clean too. The default is five minutes. */
+  /**
+   * For how long after this clean exit further restarts are assumed to be harmless too. The default is five
+   * minutes.
+   */
   readonly validMs?: number;
 }
 
 export class RestartHistory {
   #samples: ReadonlyArray<{ readonly restarts: number; readonly atMs: number }> = [];
-  /** Until when restarts do not count, because of a clean exit. Null if they count. */
+  /**
+   * The time until which restarts are ignored because the program was seen to exit cleanly. Null while
+   * restarts count toward a crash loop.
+   */
   #cleanUntilMs: number | null = null;
 
-  /** Whether the last call of `isLoopAfter` took the restarts for clean ones. */
+  /**
+   * Whether restarts are currently ignored because the program was seen to exit cleanly, as of the last call
+   * of `isLoopAfter`.
+   */
   get exitsCleanly(): boolean {
     return this.#cleanUntilMs !== null;
   }
 
   /**
-   * Records the restart counter and returns whether the unit is in a crash loop: three restarts within five minutes, or
-   * the same rate if the check runs less often. `exit` is the last exit, if this run has seen it. Restarts do not count
-   * for a limited time after a clean exit. The time is limited because the check may never see the exits of a later loop.
+   * Records the restart counter and returns whether the unit is in a crash loop: three restarts within five
+   * minutes, or the same rate if the check runs less often. `exit` is the last exit, if this run has seen it.
+   * Restarts do not count for a limited time after a clean exit. The time is limited because a real crash
+   * loop may begin later, and its exits may all fall between two runs of the check.
    */
   isLoopAfter(restarts: number, nowMs: number, exit?: SeenExit): boolean {
     const previous = this.#samples.at(-1);

@@ -13,7 +13,10 @@ import { metric } from './thresholds.ts';
 
 type Spec = SpecOf<'snmp'>;
 
-/** The previous reading and its status. A rate is computed from it, and a run that cannot judge keeps its status. */
+/**
+ * The previous reading of an SNMP check and its status. The next run needs the reading to compute a rate, and
+ * repeats the status if the new value allows no decision.
+ */
 interface Sample {
   readonly reading: Reading;
   readonly atMs: number;
@@ -76,7 +79,10 @@ function otherRowsText({ row }: Reading): string {
  */
 const printerLevel = /^1\.3\.6\.1\.2\.1\.43\.(?:8\.2\.1\.10|9\.2\.1\.5|11\.1\.1\.9)\./;
 
-/** Judges a printer's level if the level or the capacity is a code. Returns null for ordinary amounts. */
+/**
+ * Returns the check result if a printer reports a special code, such as -2 for "unknown", as the level or the
+ * capacity of a supply. Returns null for ordinary amounts.
+ */
 function printerResult(
   spec: Spec,
   { value, total }: Reading,
@@ -89,7 +95,9 @@ function printerResult(
   if (value.number === 0 && hasNoCapacity) return compare(spec, 0, '%', `${is}: nothing remains`);
   if (value.number !== -2 && !hasNoCapacity) return null;
   const output = `${is}: the printer does not know the ${value.number === -2 ? 'level' : 'capacity'}`;
-  // Some printers never know. If every such run were inconclusive, the check could not recover after an outage.
+  // Without an earlier reading, the result is inconclusive. Otherwise repeat the status of the earlier
+  // reading. Some printers never know the level, so if the result were always inconclusive, the check would
+  // stay critical for ever after the printer was once unreachable.
   if (last === undefined) return passing(output, { isInconclusive: true });
   return {
     status: last.status,

@@ -27,7 +27,10 @@ const properties = [
 /** The properties of a systemd unit. A property is '' if this type of unit or this version of systemd lacks it. */
 export type Unit = Readonly<Record<(typeof properties)[number], string>>;
 
-/** Enough for the list of a host with 10,000 units. Memory is only allocated for what systemctl prints. */
+/**
+ * Maximum size of the output of `systemctl`, enough for a list of 10,000 units. Memory is only allocated for
+ * what systemctl really prints.
+ */
 const outputBytesMax = 8 * 1024 * 1024;
 
 /** Reads the properties of units with `systemctl show`. Returns at least one unit, or an error text. */
@@ -101,8 +104,9 @@ export function waitsForRestart(unit: Unit): boolean {
 export function lastExitOf(unit: Unit): SeenExit | undefined {
   if (!waitsForRestart(unit)) return unit.Restart === 'on-success' ? { isClean: true } : undefined;
   const isClean = unit.Result === 'success';
-  // A service that waits a second or more for each restart is seen waiting now and then, also when it begins to crash.
-  // So its clean exit is valid for an hour, which leaves the check enough runs to see the next exit.
+  // After a clean exit, ignore the restarts of a service for an hour if its `RestartSec` is a second or more.
+  // The long time is safe: if such a service begins to crash, the check soon sees it waiting for a restart,
+  // and reads the failed exit then.
   const waitsLong = /\d(?:s|min|h|d)\b/.test(unit.RestartUSec);
   return waitsLong ? { isClean, validMs: 3_600_000 } : { isClean };
 }

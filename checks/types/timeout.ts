@@ -17,9 +17,10 @@ export function orNullAfter<Result>(
 }
 
 /**
- * Runs `access`, which must pass its signal to the methods of `HostFacts`. Rejects with a `FileSystemHangError` when the
- * timeout of `context` has expired or the check is stopped. From `freeSlotAfterMs` until `access` ends, the run does not
- * count against the limits for concurrent checks.
+ * Runs `access`, a function that reads files, with the timeout of the check. `access` must pass its signal to
+ * the methods of `HostFacts`. Rejects with a `FileSystemHangError` when the timeout has expired or the check
+ * is stopped. If `access` takes longer than `freeSlotAfterMs`, the run stops counting against the limits for
+ * concurrent checks until `access` ends.
  */
 export async function accessFiles<Result>(
   clock: Pick<Clock, 'nowMs' | 'after'>,

@@ -9,7 +9,10 @@ export const callsWaitingMax = 16_384;
 
 /** The error of a call that got no answer in time. Its code is TIMEOUT. */
 export class CallTimeout extends ExpectedError {
-  /** Whether other data arrived on the connection while the call waited. The other side then runs, and the answer is only late. */
+  /**
+   * Whether other data arrived on the connection while the call was waiting. If so, the peer is alive, and
+   * its answer is only late.
+   */
   readonly hasReceivedData: boolean;
 
   constructor(text: string, hasReceivedData: boolean) {

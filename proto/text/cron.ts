@@ -15,7 +15,10 @@ export type ParsedCron =
       readonly ok: true;
       /** The times at which Debian's cron runs a job with this expression. */
       readonly next: NextTime;
-      /** Like `next`, but without the runs in the second pass of an hour that repeats when the clocks go back. */
+      /**
+       * Like `next`, but when the clocks go back and an hour occurs twice, skips the runs in the second
+       * occurrence of that hour.
+       */
       readonly nextInFirstPass: NextTime;
     }
   | { readonly ok: false; readonly message: string };
@@ -55,11 +58,18 @@ export function hasExtensions(expression: string): boolean {
   return !expression.trim().startsWith('@') && /[#?+lw]/i.test(expression.replace(/jul|wed/gi, ''));
 }
 
-/** An expression without a time zone. A local time is written as the Unix milliseconds of the same date and time in UTC. */
+/**
+ * A cron expression evaluated in local time, without knowing the time zone. Local times are passed as if they
+ * were UTC: 03:00 local time is the Unix milliseconds of 03:00 UTC on the same date.
+ */
 interface LocalSchedule {
   /** Returns the first matching local time that is not before `localMs`, or null. */
   firstFrom(localMs: number): number | null;
-  /** True unless the minute or the hour begins with `*`. When the clocks change, such a job runs exactly once. */
+  /**
+   * Whether the job runs at fixed times of day, which means that neither the minute nor the hour begins with
+   * `*`. Debian's cron runs such a job exactly once even if its time is skipped or repeated when the clocks
+   * change.
+   */
   readonly isFixedTime: boolean;
 }
 
@@ -77,8 +87,9 @@ function localScheduleOf(expression: string): LocalSchedule {
 }
 
 /**
- * Replaces each step that is longer than its range by the first value of the range, which is all that cron selects.
- * croner would refuse such a step. For example, a step of 90 over all minutes selects only minute 0.
+ * Rewrites steps that croner would refuse because they are longer than their range. Such a step is replaced
+ * by the first value of the range, which is the only value that Debian's cron selects. For example, a step of
+ * 90 over all minutes selects only minute 0.
  */
 function withoutLongSteps(field: string, range = '*'): string {
   return field.replace(/(?<=^|,)(\*|\d+-\d+)\/(\d+)(?=,|$)/g, (item, values: string, step: string) => {
@@ -106,15 +117,19 @@ function nextRun(
     if (earlierOffsetMs !== offsetMs) {
       const changeWallMs = zone.changeBetween(fromWallMs - clockChangeMsMax, fromWallMs);
       const reachedLocalMs = changeWallMs + earlierOffsetMs;
-      // The clocks went back: continue at the time that they had already reached.
+      // If the clocks have gone back, skip the repeated hour by continuing at the local time that had already
+      // been reached.
       if (!runsInSecondPass) fromLocalMs = Math.max(fromLocalMs, reachedLocalMs);
-      // The clocks go forward right now: cron makes up for a fixed time that they skip.
+      // If the clocks go forward at this moment, search the skipped hour too. Debian's cron runs a job whose
+      // fixed time was skipped right after the change.
       if (isFixedTime && changeWallMs === fromWallMs) fromLocalMs = reachedLocalMs;
     }
     const localMs = firstFrom(fromLocalMs);
     if (localMs === null) return null;
     const runWallMs = Math.max(fromWallMs, localMs - offsetMs);
-    // Only a change within a day of the start or of the run can matter, because no local time between them matches.
+    // Check whether the clocks change before the run that was found. It is enough to look at the first day
+    // after the start of the search and the last day before the run, because the expression matches no time
+    // in between.
     const untilWallMs = Math.min(runWallMs, fromWallMs + dayMs);
     if (zone.offsetMs(untilWallMs) !== offsetMs) fromWallMs = zone.changeBetween(fromWallMs, untilWallMs);
     else if (untilWallMs === runWallMs) return runWallMs;

@@ -7,9 +7,14 @@ const cachedMax = 1_000;
 const zones = new Map<string, TimeZone>();
 
 export class TimeZone {
-  /** Null for UTC, which needs no time zone data. */
+  /**
+   * The calendar that looks up the offsets of this time zone. Null for UTC, which needs no time zone data.
+   */
   readonly #calendar: Calendar | null;
-  /** The offset at the start of a day in UTC, by the number of the day. Asking `Intl` each time would be slow. */
+  /**
+   * Caches the offset from UTC at the start of each UTC day, by the number of days since 1970. Asking `Intl`
+   * each time would be slow.
+   */
   readonly #dayOffsets = new Map<number, number>();
 
   private constructor(name: string) {

@@ -27,13 +27,20 @@ import type { LeaderContext } from '../leader/context.ts';
  */
 const earlyMsMax = 10_000;
 /**
- * How long a new leader waits before it marks jobs as late, so that the agents can send the reports that they have kept.
- * An agent needs up to 10 s to reconnect, and up to 10 s more to give up a call that it made before.
+ * How long a new leader waits before it marks cron jobs as late. Agents store the reports that arrive while
+ * there is no leader, and need time to deliver them: up to 10 s to reconnect, and up to 10 s more until an
+ * earlier call times out.
  */
 const keptReportsWaitMs = 30_000;
-/** How long a job is not marked as late after one of its kept reports has arrived, because the next one may follow. */
+/**
+ * After an agent has delivered a stored report of a cron job, the job is not marked as late for this long,
+ * because the agent may have more reports of that job to deliver.
+ */
 const nextKeptReportMs = 10_000;
-/** A leader whose timer is late by this much was paused. The agents could not reach it, so it waits like a new leader. */
+/**
+ * If the leader's timer fires this much too late, the leader's process was paused. Agents could not deliver
+ * reports in that time, so the leader waits for their stored reports before it marks cron jobs as late.
+ */
 const pauseMs = 3_000;
 const intervalMs = 1_000;
 const jobsPerCommandMax = 500;
@@ -41,8 +48,9 @@ const jobsPerCommandMax = 500;
 const lastDateMs = 253_402_300_799_000;
 
 /**
- * Returns the scheduled time of the run that follows a report at `endedWallMs`, in Unix milliseconds. Pass null for a
- * job that has never reported. No run is expected in the second pass of a repeated hour, because systemd starts none.
+ * Returns the scheduled time of the run that follows a report at `endedWallMs`, in Unix milliseconds. Pass
+ * null for a job that has never reported. When the clocks go back and an hour occurs twice, no run is
+ * expected in its second occurrence, because systemd timers do not run then.
  */
 function expectedAfter({ schedule, graceMs }: CronJob, run: CronRun, endedWallMs: number | null): number {
   const sinceWallMs = Math.max(run.createdWallMs, endedWallMs ?? 0);
@@ -52,7 +60,10 @@ function expectedAfter({ schedule, graceMs }: CronJob, run: CronRun, endedWallMs
   return (cron.ok ? cron.nextInFirstPass(Math.max(run.changedWallMs, coveredWallMs)) : null) ?? lastDateMs;
 }
 
-/** Returns when the job is late unless it reports, in Unix milliseconds; null until the leader has computed its next run. */
+/**
+ * Returns the time by which a cron job must report to avoid being late, in Unix milliseconds. Returns null
+ * until the leader has computed the job's next run.
+ */
 export function deadlineOf(state: Readonly<State>, run: CronRun): number | null {
   if (run.expectedWallMs === null) return null;
   const graceMs = parsedOrNull('cron_jobs', state.fleet.cron_jobs.get(run.name)!)?.graceMs ?? 0;
@@ -75,7 +86,8 @@ export function pingCommand(
   const job = parsed('cron_jobs', row);
   if (job.isPostOnly && !isPost)
     throw new ExpectedError('PERMISSION_DENIED', 'this cron job has post_only: send the report with POST');
-  // The kept copy of a report that was already applied may correct the time of that report.
+  // Ignore reports to `/log`, and duplicates. A duplicate that the agent had stored is still passed on,
+  // because it may correct the time that was recorded for the first copy.
   if (signal === 'log' || (isRepeated(run, report) && !report.wasKept)) return null;
   const atWallMs = Math.max(0, nowWallMs - ageMs);
   if (signal === 'start') return { ...report, atWallMs, status: 'started' };
@@ -99,7 +111,8 @@ export function watchCronJobs(
   { clock, state, propose }: Pick<LeaderContext, 'clock' | 'state' | 'propose'>,
   signal: AbortSignal,
 ): Promise<void> {
-  // Only the jobs that exist when the wait begins can have kept reports.
+  // Starts the wait for reports that agents have stored. The wait applies only to the cron jobs that exist
+  // now, because no agent can have stored reports for a job that is created later.
   const beginWait = () => ({
     untilMs: clock.nowMs() + keptReportsWaitMs,
     jobs: new Set(state().cronRuns.keys()),
@@ -119,7 +132,10 @@ export function watchCronJobs(
   });
 }
 
-/** Finds the jobs that need their next run or are late. The jobs in `excused` are not marked as late yet. */
+/**
+ * Finds the cron jobs whose next run still has to be computed, and the jobs that are late. The jobs in
+ * `excused` are not marked as late yet, because agents may still deliver stored reports for them.
+ */
 function* deadlines(
   state: Readonly<State>,
   nowWallMs: number,

@@ -96,9 +96,10 @@ function localCheckOn({ catalog }: Readonly<State>, host: NodeRow, check: FleetC
 }
 
 /**
- * Whether a host's own check is known to override the fleet check with its id. A node check always does, because only a
- * file or a token with `node:write` can define it. For a service check that depends on who defined it, which only the
- * agent knows. The agent reports it once it has the fleet check.
+ * Whether a host's local check is known to override the fleet check with the same id. A local check of the
+ * node always does, because only a configuration file or a token with `node:write` can define it. Whether a
+ * local check of a service does depends on who defined it. Only the agent knows that, and sets
+ * `OverridesFleetCheck` after it has received the fleet check.
  */
 function isOverriding(local: CheckRow | undefined): boolean {
   return local?.serviceId === '' || local?.definition.OverridesFleetCheck === true;

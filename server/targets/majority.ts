@@ -79,7 +79,10 @@ export function outputOf(status: string, views: readonly AgentView[]): string {
   return `${output.trimEnd()}\n${agreeing.length} of ${views.length} ${agents}: ${summaryOf(views)}`.trim();
 }
 
-/** Returns the part of a failing check's output that `outputOf` has copied from an agent. */
+/**
+ * Returns the reason from the output of a target's failing check. The reason is the text that `outputOf` has
+ * copied from an agent's result, that is, everything before the last line.
+ */
 export function reasonIn(output: string): string {
   return output.slice(0, Math.max(0, output.lastIndexOf('\n')));
 }

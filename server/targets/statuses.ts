@@ -34,9 +34,10 @@ const cronIntervalMs = 60_000;
 const uncheckedMsMin = 15_000;
 const uncheckedMsMax = 60_000;
 /**
- * The shortest time between two writes of a new reason for one failing check. A reason can differ in every run, for
- * example by a request id. So with many such checks the time is `reasonMsEach` for each of them, which limits these
- * writes to 20 a second: with 2,000 checks, each gets a new reason every 100 s.
+ * Minimum time between two updates of the failure reason in the output of a target's check. Updates need a
+ * limit because the reason can differ in every run, for example by a request id. With many such checks, the
+ * time grows to `reasonMsEach` times their number, so that the leader writes at most 20 updates a second:
+ * with 2,000 checks, each is updated every 100 s.
  */
 const reasonMsMin = 10_000;
 const reasonMsEach = 50;
@@ -63,7 +64,10 @@ export class TargetStatuses {
    * wait, restarting two of three agents would let the third decide the status alone.
    */
   readonly #lost = new Map<string, { readonly agents: number; readonly untilMs: number }>();
-  /** When a new reason was last written for a check, by `targetCheckId`. Has only the checks that must still wait. */
+  /**
+   * When the failure reason in the output of each check was last updated, by `targetCheckId`. An entry is
+   * deleted as soon as the check may be updated again.
+   */
   readonly #reasonWrittenMs = new Map<string, number>();
 
   constructor(leader: Leader, reports: Reports) {
@@ -132,7 +136,8 @@ export class TargetStatuses {
     const target = parsedOrNull('targets', row);
     const { disagreement } = builtInChecks;
     const warning = catalog.check(name, disagreement.id);
-    // The output of the warning names the tied checks, so a new leader knows them too.
+    // Whether the target already has a warning that its agents disagree about this check. The answer is read
+    // from the output of that warning, so that it survives a change of leader.
     const isWarnedOf = (id: string) => warning?.output.includes(tieHeadline(id)) === true;
     const ties: string[] = [];
     let hasTieEnded = false;
@@ -209,9 +214,9 @@ export class TargetStatuses {
   }
 
   /**
-   * Returns the output of a failing check with the reason that its agents report now, for example a timeout where the
-   * connection was refused at first. Returns the stored output if an agent still reports its reason, or if the last new
-   * reason was written too recently.
+   * Returns the output for a failing check of a target, updated to the reason that its agents report now. For
+   * example, a refused connection may have turned into a timeout. Returns the stored output if an agent still
+   * reports the stored reason, or if the reason was updated too recently.
    */
   #withCurrentReason(row: FleetRow, { id, status, output }: CheckRow, nowMs: number): string {
     if (status === 'passing' || status === 'pending') return output;

@@ -78,7 +78,11 @@ async function show(name: string | undefined, options: Options, io: Io): Promise
   await warnAboutOverrides(checks, io);
 }
 
-/** Names the fleet checks that a local check overrides. In the table, that local check looks like the fleet check. */
+/**
+ * Warns about each host on which a local check overrides a fleet check (a check that `rollcall apply`
+ * distributes to many hosts). Without the warning nobody would notice, because both look the same in the
+ * table of checks.
+ */
 async function warnAboutOverrides(checks: readonly ApiCheck[], io: Io): Promise<void> {
   const overriding = checks.filter((check) => check.Definition?.OverridesFleetCheck === true);
   for (const id of new Set(overriding.map(({ CheckID }) => CheckID))) {

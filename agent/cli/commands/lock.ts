@@ -79,7 +79,8 @@ function problemOf(
 async function runWithLock(key: string, argv: string[], options: LockOptions, io: Io): Promise<number> {
   const { timeout = Infinity, ttl: ttlMs, lockDelay: lockDelayMs, stopTimeout: stopTimeoutMs } = options;
   const inheritance = readInheritance(io.env);
-  // A signal that the caller ignores, such as SIGHUP under `nohup`, stays ignored until this process ends.
+  // Keep ignoring the signals that the caller ignores, such as SIGHUP under `nohup`. Node.js has reset them
+  // at its start.
   const ignored = Object.entries(constants.signals).flatMap(([signal, number]) =>
     inheritance.ignoredSignals.includes(number) ? [signal] : [],
   );
@@ -107,12 +108,14 @@ async function runWithLock(key: string, argv: string[], options: LockOptions, io
   const onSignal = (signal: NodeJS.Signals) => {
     if (signal === 'SIGTSTP') return tell('cannot be suspended');
     running?.forward(signal);
-    // A running command may take SIGHUP and SIGQUIT as a request to reload or to print its state.
+    // While the command runs, only SIGINT and SIGTERM mean that the user wants to stop. The command may use
+    // SIGHUP and SIGQUIT as requests to reload or to print its state.
     const isEnding = running ? signal === 'SIGINT' || signal === 'SIGTERM' : endingSignals.includes(signal);
     if (isEnding) interrupted.abort(new Exit(statusOfSignal(signal)));
   };
-  // In a terminal, Ctrl-Z suspends this process together with the command. Without a terminal the command has its own
-  // process group and would keep running while nobody confirms the lock, so SIGTSTP is refused.
+  // Ignore SIGTSTP (Ctrl-Z) if there is no terminal. The command then has its own process group, so it would
+  // keep running while this process is suspended and cannot confirm the lock. In a terminal, Ctrl-Z safely
+  // suspends both.
   const refused = terminalState() === 'none' ? (['SIGTSTP'] as const) : [];
   const handled = [...passedSignals, ...refused].filter((signal) => !ignored.includes(signal));
   for (const signal of handled) process.on(signal, onSignal);

@@ -1,6 +1,7 @@
 /**
- * `rollcall retire SERVICE`: tells the cluster that the failed instances of a service that were deregistered will not
- * return. Until then they count as failed, so the service is a problem and its down time goes on.
+ * `rollcall retire SERVICE`. If failed instances of a service are deregistered, rollcall keeps counting them
+ * as failed, so the service stays a problem and its down time goes on. This command tells the cluster that
+ * those instances will not return.
  */
 import { Command } from 'commander';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';

@@ -1,9 +1,10 @@
 /**
- * Starts the command that `rollcall lock` runs, and sends Unix signals to its processes. Without a terminal, the
- * processes get their own process group. With a terminal they stay in the group of the caller, as under `flock`,
- * because Node.js can only create a group together with a session, in which `/dev/tty` and job control do not work.
- * Processes outside an own group are found on Linux through their parents, and through an environment variable that
- * they inherit.
+ * Starts the command that `rollcall lock` runs, and sends Unix signals to its processes.
+ *
+ * Without a terminal, the command gets its own process group. With a terminal it stays in the group of the
+ * caller, as under `flock`. The reason is that Node.js can create a group only together with a new session,
+ * in which `/dev/tty` and job control do not work. On Linux, processes outside the command's own group are
+ * found through their parents, and through an environment variable that they inherit.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
@@ -14,14 +15,20 @@ import { type FoundProcess, findProcesses, terminalState } from './process-table
 import type { RunningCommand } from './supervise.ts';
 
 /**
- * Watchdog script that kills the user's command if `rollcall lock` itself is killed or frozen. From standard input it
- * reads the pid of the command, which is also the id of its process group if it has one. Then it reads one line for
- * each call of `killAfter`, with the delay, the group or `none`, and the pids that are known to belong to the command.
- * The end of the input means that `rollcall lock` was killed. It is a shell script because a shell needs less memory
- * than Node.js and survives `killall node`. A timer ends its `sleep` with SIGKILL, because a process that the shell
- * has only just forked can lose a SIGTERM. `kill_all` runs twice, for processes that were started during the first run.
- * It kills the known processes before it searches for others, because reading the environment of any process on the
- * host blocks while that process waits for a file system that hangs.
+ * Watchdog script that kills the user's command if `rollcall lock` itself is killed or frozen. It is a shell
+ * script because a shell needs less memory than Node.js and survives `killall node`.
+ *
+ * The first line on its standard input is the pid of the command, which is also the id of the command's
+ * process group if it has one. Each call of `killAfter` sends another line with the delay, the group or
+ * `none`, and the pids that are known to belong to the command. The end of the input means that `rollcall
+ * lock` was killed.
+ *
+ * Details of the script:
+ * - A timer ends its `sleep` with SIGKILL, because a process that the shell has only just forked can lose a
+ *   SIGTERM.
+ * - `kill_all` runs twice, to catch processes that were started during the first run.
+ * - `kill_all` kills the known processes before it searches for others. The search reads the environment of
+ *   every process on the host, which blocks if that process waits for a file system that hangs.
  */
 const watchdogScript = `
 marker=$1 stop_timeout=$2
@@ -66,7 +73,10 @@ export class CommandProcesses implements RunningCommand {
   readonly #hasOwnGroup = terminalState() === 'none';
   readonly #watchdog: ChildProcess;
   readonly #child: ChildProcess;
-  /** The result of the last search. These processes still belong to the command after their parent has ended. */
+  /**
+   * The processes of the command that the last search in /proc has found. They are remembered so that they
+   * are still recognized after their parent has ended.
+   */
   #found: readonly FoundProcess[] = [];
   #lastSearch: Promise<unknown> = Promise.resolve();
   /**
@@ -105,18 +115,21 @@ export class CommandProcesses implements RunningCommand {
 
   async processes(): Promise<string[]> {
     let found = await this.#search();
-    // One search can miss a process, whose environment is empty for a moment while it starts another program.
+    // Search twice before concluding that no process is left. Processes are recognized by an environment
+    // variable, and the environment of a process looks empty for a moment while the process calls `exec`.
     if (found.length === 0) found = await this.#search();
     if (this.#isKilled) for (const { pid } of found) send(pid, 'SIGKILL');
-    // Other systems than Linux have no /proc, and can only say whether the process group still exists.
+    // Systems other than Linux have no /proc, so there we can only test whether the process group still
+    // exists.
     if (process.platform !== 'linux' && this.#signalGroup(0)) return [`process group ${this.#child.pid}`];
     return found.map(({ pid, name }) => `${name} (pid ${pid})`);
   }
 
   signal(name: NodeJS.Signals): void {
     this.#isKilled ||= name === 'SIGKILL';
-    // An own group gets the signal at once. Without one, the search must come first: after a process has ended, nothing
-    // shows which children it had.
+    // If the command has its own process group, signal that group at once. Signal all other processes only
+    // after searching for them, because once the signal has ended a parent, its children can no longer be
+    // traced.
     const hasGroup = this.#signalGroup(name);
     void this.#search().then((found) => {
       for (const { pid, groupId } of found) if (!hasGroup || groupId !== this.#child.pid) send(pid, name);
@@ -168,7 +181,10 @@ function seconds(ms: number): string {
   return (ms / 1_000).toFixed(3);
 }
 
-/** Sends a signal to a process, or to a process group if `pid` is negative. Returns false if nobody got it. */
+/**
+ * Sends a signal to a process, or to a process group if `pid` is negative. Returns false if no process
+ * received the signal.
+ */
 function send(pid: number, name: NodeJS.Signals | 0): boolean {
   try {
     return process.kill(pid, name);

@@ -1,8 +1,11 @@
 /**
- * Lets the command of `rollcall lock` inherit what it would inherit from its caller under `flock`. Node.js is in the
- * way: at its start it resets ignored signals, raises the limit of open files, and marks inherited file descriptors
- * so that child processes do not get them. The launcher script (`agent/package/rollcall`) therefore describes the
- * caller's state in the variable `ROLLCALL_CALLER` before it starts Node.js. All of this needs `/proc`.
+ * Lets the command of `rollcall lock` inherit ignored signals, limits, file descriptors and environment
+ * variables from the caller, as it would under `flock`.
+ *
+ * This needs extra work, because Node.js at its start resets ignored signals, raises the limit of open files,
+ * and marks inherited file descriptors so that child processes do not get them. The launcher script
+ * (`agent/package/rollcall`) therefore describes the caller's state in the variable `ROLLCALL_CALLER` before
+ * it starts Node.js. All of this needs `/proc`.
  */
 import { lstatSync, readdirSync, readlinkSync } from 'node:fs';
 
@@ -15,13 +18,17 @@ export interface Inheritance {
   readonly descriptors: readonly number[];
   readonly env: NodeJS.ProcessEnv;
   /**
-   * Entries `NAME=VALUE` of the caller's environment that `/bin/sh` has removed. Debian's dash removes those whose
-   * name is not valid in a shell, such as `log.level` and the exported functions of bash.
+   * The caller's environment variables, as `NAME=VALUE`, that were lost because the launcher script runs in
+   * `/bin/sh`. Debian's dash removes variables whose names are not valid in a shell, such as `log.level` and
+   * the exported functions of bash.
    */
   readonly removedVariables: readonly string[];
 }
 
-/** Finds what the caller has passed to this process. Call it before this process opens files or connections. */
+/**
+ * Reads the ignored signals, limits, file descriptors and environment that the caller has passed to this
+ * process. Call this function before the process opens files or connections, which would look inherited too.
+ */
 export function readInheritance({ ROLLCALL_CALLER = '', ...env }: NodeJS.ProcessEnv): Inheritance {
   const [, openFilesMax = null, mask = '0', variables = ''] =
     /^(\w+)\nSigIgn:\s*([\da-f]+)\n?(.*)$/s.exec(ROLLCALL_CALLER) ?? [];
@@ -37,8 +44,9 @@ export function readInheritance({ ROLLCALL_CALLER = '', ...env }: NodeJS.Process
 }
 
 /**
- * Returns the open file descriptors above 2, without those of the event loops of Node.js. An event loop has anonymous
- * inodes, such as that of epoll, and pipes of which this process holds both ends.
+ * Returns the file descriptors above 2 that this process has inherited. Leaves out the descriptors that
+ * Node.js has opened for its event loops: anonymous inodes such as epoll, and pipes of which this process
+ * holds both ends.
  */
 function inheritedDescriptors(): number[] {
   const open = orNone(() => readdirSync('/proc/self/fd')).flatMap((name) => {
@@ -80,15 +88,18 @@ export function invocationOf(argv: readonly string[], inheritance: Inheritance):
   const traps = ignoredSignals.map((signal) => `trap '' ${signal}; `).join('');
   const shell = ['/bin/sh', '-c', `${traps}ulimit -Sn ${openFilesMax}; exec "$@"`, 'rollcall'];
   if (removedVariables.length === 0) return { argv: [...shell, ...argv], env, stdio };
-  // The shell would remove these variables again, so `env` sets them after it. `env -S` reads each entry from a
-  // temporary variable, because the values may be secrets and every user can read the arguments of a process.
+  // Restore the variables that `/bin/sh` has removed. The shell that starts the command would remove them
+  // again, so `env` sets them after that shell. `env -S` reads each entry from a temporary variable instead
+  // of from its arguments, because the values may be secrets and every user can read the arguments of a
+  // process.
   const temporary = removedVariables.map((entry, index) => [`ROLLCALL_CALLER_${index}`, entry] as const);
   const words = [
     ...temporary.map(([name]) => `-u ${name}`),
     '--',
     ...temporary.map(([name]) => `\${${name}}`),
   ];
-  // `env` would take a program with `=` in its path for another variable. `nice -n 0` only starts the program.
+  // If the path of the program contains `=`, `env` would mistake it for a variable. Start such a program
+  // through `nice -n 0`, which changes nothing else.
   const command = argv[0]!.includes('=') ? ['nice', '-n', '0', ...argv] : argv;
   return {
     argv: [...shell, '/usr/bin/env', '-S', words.join(' '), ...command],

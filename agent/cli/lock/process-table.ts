@@ -1,4 +1,7 @@
-/** Finds the processes that belong to the command of `rollcall lock`, in `/proc`. Without `/proc` it finds none. */
+/**
+ * Searches `/proc` for the processes that belong to the command of `rollcall lock`. On systems without
+ * `/proc`, the search finds nothing.
+ */
 import { readFileSync } from 'node:fs';
 import { readdir, readFile } from 'node:fs/promises';
 
@@ -13,21 +16,22 @@ export interface FoundProcess {
 }
 
 /**
- * Returns the running processes that have the variable `marker` in their environment or for which `isKnown` is true,
- * and all their descendants. Processes that are older than this one are not examined.
+ * Returns the running processes that have the variable `marker` in their environment or for which `isKnown`
+ * is true, and all their descendants. Processes that started before `rollcall lock` itself are not examined.
  */
 export async function findProcesses(
   marker: string,
   isKnown: (process: FoundProcess) => boolean,
 ): Promise<FoundProcess[]> {
-  // This read is asynchronous, because it blocks while the process waits for a file system that hangs.
+  // Read the environment asynchronously, because the read blocks while the examined process waits for a file
+  // system that hangs.
   const environOf = (pid: string) => readFile(`/proc/${pid}/environ`, 'latin1').catch(() => '');
   const ownStartTicks = readStat('self').startTicks;
   const found = new Set<FoundProcess>();
   const others: FoundProcess[] = [];
   const seen = new Set<string>();
-  // A process may start another one and end while the list is read, as a daemon does. So the list is read again until
-  // it has no new process. The limit is for hosts that start processes all the time.
+  // Read the list of processes again until it shows no new process. A single read could miss a daemon, which
+  // starts a child and exits at once. Stop after 10 rounds, because some hosts start processes all the time.
   for (let round = 0; round < 10; round++) {
     const names = await readdir('/proc').catch(() => []);
     const pids = names.filter((name) => /^\d+$/.test(name) && !seen.has(name));
@@ -35,7 +39,8 @@ export async function findProcesses(
     for (const pid of pids) {
       seen.add(pid);
       const { name, state, parentPid, groupId, startTicks } = readStat(pid);
-      // A zombie has ended. It stays in the list for good in a container whose first process does not collect it.
+      // Skip processes that have ended, including zombies, and processes that are older than `rollcall lock`.
+      // In a container whose first process does not reap zombies, they stay in /proc for ever.
       if (['', 'Z', 'X'].includes(state) || startTicks < ownStartTicks) continue;
       const each = { pid: Number(pid), name, parentPid, groupId, startTicks };
       if (isKnown(each) || (await environOf(pid)).includes(`${marker}=`)) found.add(each);

@@ -45,7 +45,10 @@ export interface Supervision {
    * command's main process are then stopped instead of awaited.
    */
   readonly interrupted: AbortSignal;
-  /** Called at most once for each action, to tell the user about processes that remain after the main process. */
+  /**
+   * Tells the user that processes of the command are still running after its main process has ended, and
+   * whether `rollcall lock` waits for them or stops them. Called at most once for each action.
+   */
   onRemaining(action: 'waiting for' | 'stopping', processes: readonly string[]): void;
 }
 
@@ -55,10 +58,16 @@ const confirmEveryMs = 1_000;
  * time that processes need to die.
  */
 const marginMs = 1_000;
-/** Time between searches for the processes that remain after the main process. It doubles up to the maximum. */
+/**
+ * Time between searches for processes of the command that are still running after its main process has ended.
+ * The time doubles after each search, up to `pollMsMax`.
+ */
 const pollMsMin = 50;
 const pollMsMax = 1_000;
-/** How long such processes are awaited without a message. Cron mails any output, so a short wait stays quiet. */
+/**
+ * How long `rollcall lock` waits for the command's background processes before it prints a message about
+ * them. A short wait prints nothing, because cron sends a mail for any output.
+ */
 const quietWaitMs = 3_000;
 /**
  * Minimum amount by which the lock delay must exceed the stop timeout. With less, a single slow check of whether the
@@ -67,8 +76,9 @@ const quietWaitMs = 3_000;
 export const lockDelayExtraMsMin = marginMs + 2 * confirmEveryMs;
 
 /**
- * Starts the command once the lock is first confirmed. Processes that it leaves running keep the lock, as with `flock`.
- * After all of them have ended, resolves with the exit status of the main process, or with null if the lock was lost.
+ * Runs the command while the lock is held, starting when the lock is first confirmed. As with `flock`, the
+ * lock is kept until the command's background processes have ended too. Then resolves with the exit status of
+ * the main process, or with null if the lock was lost.
  */
 export async function supervise(options: Supervision): Promise<number | null> {
   const { clock, lock, lockDelayMs, stopTimeoutMs, onLost, interrupted, onRemaining } = options;
@@ -125,7 +135,8 @@ export async function supervise(options: Supervision): Promise<number | null> {
     for (let pollMs = pollMsMin; ; pollMs = Math.min(2 * pollMs, pollMsMax)) {
       const remaining = await running.processes();
       if (remaining.length === 0) {
-        // The signal was passed on to the processes, and may have ended them since the last look.
+        // Tell the user which processes were stopped, even if they are gone already. A signal such as Ctrl-C
+        // is passed on to the processes at once, and may have ended them since the previous search.
         if (interrupted.aborted && killTimer === undefined && before.length > 0)
           onRemaining('stopping', before);
         return;

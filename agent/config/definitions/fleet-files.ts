@@ -38,9 +38,10 @@ export interface FleetFiles {
 }
 
 /**
- * Reads and validates the definitions in `paths`, which may be files or folders. A skipped file, an empty file and an
- * empty folder are warnings. With `prune` they are errors, because their definitions would be removed, and a cron job
- * that is applied again has another URL.
+ * Reads and validates the definitions in `paths`, which may be files or folders. A skipped file, an empty
+ * file and an empty folder are warnings. With `prune` they are errors, because pruning would delete the
+ * definitions that are missing by mistake. That cannot be fully undone: a deleted cron job gets a new URL
+ * when it is applied again.
  */
 export async function readFleetFiles(paths: readonly string[], { prune = false } = {}): Promise<FleetFiles> {
   const problems = new Problems();

@@ -1,6 +1,7 @@
 /**
- * Finds the files that `rollcall apply` does not read although they are in the folders that it was given, and that
- * may hold definitions. `--prune` would take the absence of those definitions as a wish to remove them.
+ * Finds files that may hold definitions, but that `rollcall apply` skips although they are in the folders
+ * that it was given. The user must be told about these files, because `--prune` would delete their
+ * definitions from the cluster.
  */
 import { readdir, readFile, realpath, stat } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
@@ -16,17 +17,27 @@ export interface UnreadFile {
 
 /** Matches a key such as `cron_jobs` in YAML, JSON or HCL. */
 const definitionKey = new RegExp(`(?:^|[{,])[ \\t]*["']?(?:${fleetKinds.join('|')})["']?[ \\t]*[:={]`, 'm');
-/** Folders that are not searched. Other endings say nothing about a folder, which may be named `shop.pl` after a domain. */
+/**
+ * Matches the names of folders that are not searched for skipped definitions. Unlike files, folders are not
+ * ignored for other extensions: `shop.pl` may be named after a domain and hold definitions.
+ */
 const ignoredFolder = /\.(disabled|off)$|^(\.git|lost\+found)$/;
-/** Limits of the search, for somebody who names a folder such as their home by mistake. */
+/**
+ * Limits for the search for skipped definitions, in case somebody passes a huge folder, such as their home,
+ * by mistake.
+ */
 const entriesMax = 10_000;
 const searchedBytesMax = 16 * 1024 * 1024;
 
 /**
- * Searches the folders among `paths` at any depth. `files` are the files that were read. Any other file counts if it
- * has a key such as `targets`, if it cannot be read, or if it is a visible file with an extension such as `.yaml` that
- * no definition refers to. A Makefile and `.github/ci.yml` therefore do not count. Neither do backups, documents and
- * files that were switched off with a name such as `web.yaml.disabled`.
+ * Searches the folders among `paths`, at any depth, for files that look like definitions but are not among
+ * the `files` that were read. A file is reported if:
+ * - it contains a key such as `targets`;
+ * - it cannot be read; or
+ * - it is not hidden, has an extension such as `.yaml`, and no definition refers to it.
+ *
+ * So a Makefile and `.github/ci.yml` are not reported. Neither are backups, documents, and files that were
+ * switched off with a name such as `web.yaml.disabled`.
  */
 export async function findUnreadFiles(
   paths: readonly string[],
@@ -47,7 +58,8 @@ export async function findUnreadFiles(
       const realPath = await realPathOf(path);
       const isHidden = isInHiddenFolder || name.startsWith('.');
       const isAFolder = await isFolder(path);
-      // `.#web.yaml` is the lock of Emacs, a link that points nowhere.
+      // Skip files and folders that cannot hold definitions. A name such as `.#web.yaml` is a lock file of
+      // Emacs.
       const isIrrelevant = name.startsWith('.#') || (isAFolder ? ignoredFolder : notConfiguration).test(name);
       if (isIrrelevant || isBackup(name, names) || seen.has(realPath)) continue;
       seen.add(realPath);
@@ -66,7 +78,8 @@ export async function findUnreadFiles(
   }
 
   for (const path of paths) {
-    // `readConfigFiles` has already reported a path that cannot be read, and a file has nothing to search.
+    // Errors can be ignored here. Either the path is a file and not a folder, or `readConfigFiles` has
+    // already reported that the path cannot be read.
     await search(path, false, false).catch(() => {});
     if (entries <= entriesMax) continue;
     return [

@@ -22,7 +22,8 @@ export interface Alerting {
 export function alertingOf(given: readonly Alert[], defaultAlerts: DefaultAlerts, skip: Skip): Alerting {
   const alerts = given
     .map((alert): Alert => {
-      // For Gatus, a threshold of 0 is not set, so the default of the provider applies.
+      // Gatus treats a threshold of 0 as not set. Drop such values, so that the default of the provider
+      // applies.
       const own = Object.entries(alert).filter(([, value]) => value !== 0);
       return { ...defaultAlerts.get(alert.type ?? ''), ...Object.fromEntries(own) };
     })
@@ -51,7 +52,10 @@ export function alertingOf(given: readonly Alert[], defaultAlerts: DefaultAlerts
   };
 }
 
-/** Settings of an alert that no target or cron job can have, each with advice on what to use instead. */
+/**
+ * The settings of Gatus alerts that have no equivalent in a rollcall target or cron job, each with the
+ * message that tells the user what to do instead.
+ */
 const losses: ReadonlyArray<readonly [isLost: (alert: Alert) => boolean, reason: string]> = [
   [
     ({ enabled }) => typeof enabled === 'string',

@@ -30,7 +30,7 @@ export interface Translation {
   readonly notes: readonly Note[];
 }
 
-/** The interval of an endpoint in Gatus if it has none, or 0. */
+/** The interval that Gatus uses for an endpoint whose `interval` is missing or 0. */
 const intervalDefault = '60s';
 const metaValueCharsMax = 512;
 /**
@@ -83,8 +83,8 @@ export function translateExternalEndpoint(value: unknown, defaultAlerts: Default
         `failure-threshold ${failures} and success-threshold ${successes}: a cron job is critical after one failed or missing report, and passes after one success`,
       );
     }
-    // Once in each interval, Gatus looks for a report within the last interval. So it notices a missing report up to
-    // one interval late, which is what `grace` means.
+    // Set `grace` to one interval. Gatus checks only once per interval whether a report has arrived, so it
+    // also notices a missing report up to one interval late.
     const meta = metaOf(endpoint.group, providers, notes);
     return validated('cron_jobs', { every, grace: every, meta, notes: description }, notes);
   });

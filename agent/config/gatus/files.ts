@@ -39,7 +39,8 @@ export async function readGatusFiles(
       problems.warning({ file: path, line: 0, column: 0 }, [], 'is skipped: Gatus reads only YAML files');
       return [];
     }
-    // Gatus takes the text as written where it needs a string, so the header `X-Version: 2.0` is not sent as `2`.
+    // Keep the spelling of numbers, as Gatus does where it needs a string. Otherwise the header `X-Version:
+    // 2.0` would be sent with the value `2`.
     const tree = parseConfigText(path, text, problems, { keepSpelling: true });
     return tree === undefined ? [] : [{ path, tree }];
   });

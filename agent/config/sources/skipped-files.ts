@@ -92,8 +92,9 @@ export async function reportSkippedFiles(
 }
 
 /**
- * Returns the text in which to look for the path of a file that was not read. A file whose path appears there is in
- * use, for example as a `${file:…}`, a certificate or a check's script. A mention in a comment does not count.
+ * Returns the text of all configuration files without their comment lines. The caller searches this text for
+ * the path of a skipped file. If the path appears, the file is in use, for example as a `${file:…}`, a
+ * certificate or a check's script, and needs no warning.
  */
 export function textWithoutComments(files: readonly ConfigFile[]): string {
   return files.map(({ text }) => text.replaceAll(/^\s*(#|\/\/).*/gm, '')).join('\n');

@@ -88,8 +88,9 @@ async function ping(
 }
 
 /**
- * Returns the value of `rid`, or ''. Throws BAD_REQUEST for any other parameter, because it could say that the run has
- * failed, as `success=false` does in Gatus and `status=down` in Uptime Kuma. Such a report must not count as a success.
+ * Returns the run id (the query parameter `rid`) of a cron job's report, or ''. Throws BAD_REQUEST for any
+ * other parameter. Other tools report a failure with a parameter, such as `success=false` in Gatus and
+ * `status=down` in Uptime Kuma, and ignoring that parameter would record the failure as a success.
  */
 function runIdOf(query: URLSearchParams): string {
   const unknown = [...query.keys()].find((key) => key !== 'rid');

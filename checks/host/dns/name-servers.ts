@@ -96,7 +96,8 @@ export class NameServers {
       const reasons = this.#servers.map(
         (server) => `on ${formatAddress(server)}: ${failures.get(server) ?? noResponse}`,
       );
-      // A timeout or SERVFAIL can be the fault of the name's own servers. A refusal does not depend on the name.
+      // Treat the failure as a fault of this host only if all its name servers refused the query. A timeout
+      // or SERVFAIL can instead be caused by the servers of the domain that is being checked.
       const refusals = [failureTexts.ECONNREFUSED, failureTexts.EREFUSED];
       throw new LookupError(
         signal.aborted ? 'ETIMEDOUT' : 'EAI_AGAIN',

@@ -36,8 +36,9 @@ export function hostResolver(resolvConfPath = '/etc/resolv.conf', lookup: Lookup
           ((await resolver.resolve(name, type)) as readonly DnsRecord[]).map(toText);
         return nameServers.query(name, query, signal).catch(async (error) => {
           if (server === null || !(error instanceof LookupError) || !error.isLocal) throw error;
-          // The check is about this name server, so its refusal is a real failure. But c-ares also reports a refusal if
-          // this host has no route to the server. Connecting a socket, which sends nothing, throws in that case.
+          // The check names this DNS server, so a refused query is a real failure of that server, unless this
+          // host has no route to it. c-ares reports both cases as a refusal. To tell them apart, connect a
+          // UDP socket, which sends nothing but throws if there is no route.
           const attempts = servers.map(
             ({ host, port }) =>
               (stop: LightAbortSignal) =>

@@ -29,12 +29,14 @@ export async function certificateOf(
   const [own, ...chain] = linkedChainOf(socket);
   if (own === undefined) return null;
   const trusted = await trustedCertificates(tls, signal).catch(rethrowAsLocal);
-  // OpenSSL prefers a trusted issuer to a copy of the server's own certificate in the CA file.
+  // Do not end the chain at the server's own certificate, even if the CA file contains a copy of it. OpenSSL
+  // also prefers a chain to a trusted issuer.
   const isTrusted = (certificate: X509Certificate) =>
     certificate !== own &&
     trusted.some(({ fingerprint256 }) => fingerprint256 === certificate.fingerprint256);
   const onLinkedChain = firstToExpireOnBestPath(own, [...chain, ...trusted], isTrusted);
-  // No path lasts longer than the server's own certificate, so the usual chain needs no further search.
+  // Usually the server's own certificate is the first in its chain to expire. No other chain can then stay
+  // valid longer, so skip the search for other chains.
   const outlastsOwn = chain.every((authority) => endOf(authority) >= endOf(own));
   if (onLinkedChain === own || (!socket.authorized && outlastsOwn)) return factsOf(own, false);
   const sent = [...chain, ...sentAuthoritiesOf(socket, [own, ...chain])];
@@ -66,7 +68,8 @@ function firstToExpireOnBestPath(
 ): X509Certificate | undefined {
   const unvisited = new Set(authorities);
   const paths = [{ last: own, firstToExpire: own }];
-  // This is Dijkstra's algorithm: the best path is always extended first, so each authority is visited only once.
+  // This is Dijkstra's algorithm: the chain that stays valid longest is always extended first, so each
+  // authority is visited only once.
   for (let path = paths.pop(); path !== undefined; path = paths.pop()) {
     const { last, firstToExpire } = path;
     if (isEnd(last)) return firstToExpire;
@@ -112,8 +115,9 @@ function linkedChainOf(socket: TLSSocket): X509Certificate[] {
 }
 
 /**
- * The results of `sentAuthoritiesOf`, for Node.js before version 24. In Node.js 20, each call of
- * `getPeerX509Certificate` leaks about 5 kB for each authority, so it is called at most once an hour for a server.
+ * Caches the intermediate certificates that each server has sent, to limit a memory leak in Node.js before
+ * version 24. In Node.js 20, each call of `getPeerX509Certificate` leaks about 5 kB for each authority. With
+ * the cache, that method is called at most once an hour for a server.
  */
 const recentlySent =
   Number.parseInt(process.versions.node, 10) < 24

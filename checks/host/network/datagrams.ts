@@ -9,9 +9,10 @@ import { unlessAborted } from './deadline.ts';
 /**
  * Runs `exchange` with a server at this address and port.
  *
- * The first request is sent from a connected socket, because only such a socket reports a closed port, as ECONNREFUSED.
- * But it receives only from this address and port, and some devices with several addresses respond from another one.
- * So if a request is repeated before any response has arrived, the exchange continues on a socket that is not connected.
+ * The first request is sent from a connected socket, because only such a socket reports a closed port, as
+ * ECONNREFUSED. But a connected socket receives only from this address and port, and some devices respond
+ * from another of their addresses. So if a request is repeated before any response has arrived, the exchange
+ * continues on a socket that is not connected.
  */
 export async function exchangeWith<Result>(
   { address, family }: Address,

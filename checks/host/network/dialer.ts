@@ -58,9 +58,9 @@ async function dial<Result>(
 }
 
 /**
- * Completes a TLS handshake and closes the connection. With `needsCertificate`, it returns the certificate that expires
- * first. A server can have an RSA and an ECDSA certificate, and different clients get different ones, so a second
- * handshake then asks for the kind of key that the first one did not get.
+ * Completes a TLS handshake and closes the connection. With `needsCertificate`, it returns the certificate
+ * that expires first. A server can have both an RSA and an ECDSA certificate, and shows only one in each
+ * handshake. So this function then connects a second time, and asks for the other kind.
  */
 async function testTls(
   request: DialRequest & { readonly tls: TlsSettings; readonly needsCertificate?: boolean },
@@ -84,7 +84,8 @@ async function testTls(
     return earlierOf(certificate, (await handshake(otherKind)).certificate);
   } catch (error) {
     const { code, message } = networkError(error, 'tcp', request.target);
-    // The server has just answered, so it is no failure if it refuses a second connection, for example by a rate limit.
+    // Ignore a failure of the second handshake unless the certificate is at fault. The first handshake has
+    // shown that the server works, and a rate limit may refuse a second connection.
     if (!isCertificateError(code)) return certificate;
     throw new NetworkError(code, `for clients that prefer ${otherKind} keys: ${message}`);
   }

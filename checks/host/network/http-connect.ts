@@ -65,7 +65,8 @@ async function connectToProxy(proxy: URL, lookup: Lookup, signal: LightAbortSign
     return await startTls(socket, await tlsOptions(defaultTls, endpoint.host), signal);
   } catch (error) {
     const { code, message } = networkError(error, 'tcp', endpoint);
-    // Without its proxy, this host cannot find out whether the server behind the proxy is healthy.
+    // Mark the error as a fault of this host. If the proxy cannot be reached, nothing is known about the
+    // health of the server behind it.
     throw new NetworkError(code, `proxyconnect tcp: ${message}`, true);
   }
 }

@@ -108,7 +108,8 @@ export async function openTunnel(
   const [response] = (await unlessAborted(signal, once(request, 'connect'))) as [http.IncomingMessage];
   if (response.statusCode === 200) return;
   const { statusCode, statusMessage } = response;
-  // With 403 and 407 the proxy refuses to work for this host. With 5xx it could not reach the server.
+  // The statuses 403 and 407 mean that the proxy refuses this host, which says nothing about the checked
+  // server. A 5xx status means that the proxy could not reach the server.
   const isLocal = statusCode === 403 || statusCode === 407;
   throw new NetworkError(
     'PROXY',

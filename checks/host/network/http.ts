@@ -61,7 +61,8 @@ async function followRedirects(first: HttpRequest, context: Context): Promise<Ht
     const isRedirect = redirectStatuses.has(response.status) && first.redirectsMax > 0;
     const next = isRedirect ? redirected(request, response) : null;
     if (next === null && redirects === 0) return response;
-    // A visitor passes through every server, so the certificate that expires first on any of them counts.
+    // Of all servers in a chain of redirects, report the certificate that expires first, because a visitor
+    // needs every one of these servers.
     if (response.certificate !== null) {
       certificate = earlierOf(certificate, { ...response.certificate, host: new URL(request.url).host });
     }
@@ -95,7 +96,7 @@ function redirected(request: HttpRequest, response: HttpResponse): HttpRequest |
     throw new NetworkError('BAD_LOCATION', `unsupported protocol scheme "${to.protocol.slice(0, -1)}"`);
   }
   const isSameHost = to.host === from.host;
-  // Credentials are sent neither to another host, nor without encryption after they were meant for https.
+  // Drop the credentials if the redirect leads to another host, or from https to http.
   const keepsCredentials = isSameHost && (to.protocol === 'https:' || from.protocol === 'http:');
   const headers = request.headers.filter(([name]) => {
     if (/^(?:authorization|cookie|proxy-authorization)$/i.test(name)) return keepsCredentials;
@@ -134,7 +135,8 @@ async function send(request: HttpRequest, context: Context): Promise<HttpRespons
       proxy,
       context.signal,
     );
-    // Only a proxy sends 407, so the request has not reached the server. A 403 can come from either of them.
+    // Report the status 407 as a fault of the proxy, because only a proxy sends it. The status 403 is not
+    // treated in this way, because it can also come from the checked server.
     if (status === 407 && proxy !== null && url.protocol === 'http:')
       throw new NetworkError(
         'PROXY',

@@ -78,8 +78,9 @@ const routeCodes = new Set(['ENETUNREACH', 'EHOSTUNREACH', 'EACCES', 'EINVAL']);
 /** Whether the attempt failed before a packet left this host. See `NetworkError.isLocal`. */
 function isLocal({ code = '', message, syscall }: DialError, network: string): boolean {
   if (!routeCodes.has(code)) return localCodes.has(code);
-  // A UDP socket learns of an ICMP message when it receives. For TCP, Node.js adds the local address to the message only
-  // if the system call `connect` fails at once.
+  // Tell an error of the local routing table from an ICMP message that a router has sent. With UDP, an ICMP
+  // message shows up as an error of `recvmsg`. With TCP, Node.js adds " - Local (" to the message only if the
+  // system call `connect` failed at once, before any packet was sent.
   return network === 'udp' ? syscall !== 'recvmsg' : message.includes(' - Local (');
 }
 
@@ -101,7 +102,8 @@ function mostUseful(error: unknown, network: string): DialError {
   if (error instanceof AggregateError && error.errors.length > 0) {
     const errors = error.errors.map((each) => mostUseful(each, network));
     const remote = errors.filter((each) => !isLocal(each, network));
-    // A router without a route says less about the service than an answer from another of its addresses.
+    // Prefer an error such as "connection refused" to "network unreachable", because a response from one of
+    // the service's addresses says more about the service than a missing route to another address.
     return remote.find(({ code }) => code !== 'ENETUNREACH') ?? remote[0] ?? errors[0]!;
   }
   return error instanceof Error ? (error as DialError) : { message: String(error) };

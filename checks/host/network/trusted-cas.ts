@@ -45,7 +45,7 @@ async function trustedPems(
   return [builtIn, extra];
 }
 
-/** The kinds of key for which one server can have a certificate each. */
+/** The types of key in a server's certificate. One server can have a certificate of each type. */
 export type KeyKind = 'RSA' | 'ECDSA';
 
 /** The signature algorithms and the TLS 1.2 ciphers with which a client asks for each kind of key. */
@@ -76,7 +76,8 @@ function handshakeOptions(allowLegacy: boolean, preferred: KeyKind | undefined):
     ...(allowLegacy && { minVersion: 'TLSv1' }),
   };
   if (preferred === undefined && !allowLegacy) return options;
-  // The other kind is still offered. Otherwise a server with only one certificate would log a failed handshake.
+  // List the preferred type of key first, but offer the other type too. Otherwise a server that has only the
+  // other type of certificate would log a failed handshake.
   const { RSA, ECDSA } = algorithms;
   const [first, second] = preferred === 'RSA' ? [RSA, ECDSA] : [ECDSA, RSA];
   // Even at level 0, Node.js offers SHA-1 only if it is listed.

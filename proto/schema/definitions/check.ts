@@ -233,10 +233,13 @@ export function buildCheck(
   if ((raw.start_period ?? 0) < 0) refuse('start_period', 'must not be negative');
   const labels = labelsOf(raw.labels, refuse);
   const dependsOn = [...(service?.dependsOn ?? []), ...dependenciesOf(raw.depends_on, refuse)];
-  // A pattern finds items that no service may need, so a failing item must not take the host's services out of DNS.
+  // By default, a check with a pattern such as `disk: "*"` does not affect service discovery. The pattern
+  // also finds disks and units that no service needs, and their failure must not take the host's services out
+  // of DNS.
   const affectsDiscovery = raw.affects_discovery ?? ('pattern' in spec ? false : undefined);
   const id = raw.id || idOf(name, service);
-  // The ids of the items that a pattern finds begin with the id of the check and a colon.
+  // Refuse a reserved id. For a check with a pattern, also test the prefix `ID:`, because the checks of its
+  // failing items get ids such as `units:nginx.service`.
   if (isReservedCheckId(id) || ('pattern' in spec && isReservedCheckId(`${id}:`)))
     refuse(raw.id ? 'id' : 'name', reservedIdText('check', id));
   return {

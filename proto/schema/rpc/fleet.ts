@@ -171,7 +171,10 @@ export const fleetRpc = {
       secret: z.string().max(64),
       signal: z.union([z.enum(['start', 'success', 'fail', 'log']), z.number().int().min(0).max(255)]),
       body: z.string().max(reportedLengthMax),
-      /** The `rid` in the URL, which tells runs apart that overlap, or ''. */
+      /**
+       * The run id from the query parameter `rid`, or ''. A job sends it so that overlapping runs can be told
+       * apart.
+       */
       runId: z.string().max(64),
       isPost: z.boolean(),
       /**
@@ -180,9 +183,15 @@ export const fleetRpc = {
        */
       sender: z.string().max(16),
       sequence: count,
-      /** Time since the agent received the report. It is an age, so that the agent's clock need not be right. */
+      /**
+       * Time since the agent received the report. The agent sends an age instead of a timestamp, so that a
+       * wrong clock on the agent does no harm.
+       */
       ageMs: count,
-      /** True if the agent has kept the report, because no leader took it at once. */
+      /**
+       * True if the agent had to store the report and is sending it late, because no leader answered at
+       * first.
+       */
       wasKept: z.boolean(),
     }),
   ).returns<Nothing>(),

@@ -159,8 +159,8 @@ export const problemsRpc = {
     isRevoked?: boolean;
   }>(),
   /**
-   * Stops expecting the failed instances of a service back that were deregistered. `rollcall retire` uses this.
-   * `isRetired` is false if the service has no such instances.
+   * Stops counting the failed and deregistered instances of a service as failed. `rollcall retire` uses this
+   * method. `isRetired` is false if the service has no such instances.
    */
   'service.retire': call(z.object({ name: z.string().max(512) })).returns<{ isRetired: boolean }>(),
   /** Announces that the agent is about to leave the cluster permanently, for `rollcall leave`. */

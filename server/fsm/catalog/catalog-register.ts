@@ -105,8 +105,9 @@ function registrationError(change: Change, body: Register): { error: CommandErro
       `failed inserting node: node id ${id} is used by the running agent ${former.name} (${former.address})`,
     );
   }
-  // The leader's warnings about an agent, such as `_agent_reachability`, say that the agent runs. The node may have failed, left or been
-  // removed since the leader proposed the warning.
+  // Refuse a warning about an agent, such as `_agent_reachability`, if the node is not alive. Such a warning
+  // only makes sense for a running agent, and the node may have failed, left or been removed since the leader
+  // proposed the warning.
   if (row?.state !== 'alive' && body.checks.some((check) => check.id.startsWith(agentPrefix)))
     return reject('BAD_REQUEST', `cannot add a warning about the agent of ${name}, which is not alive`);
   for (const check of body.checks) {

@@ -10,7 +10,10 @@ type FleetChange = Change<FleetState>;
 const startedMax = 32;
 /** Number of a job's newest reports that are remembered, so that a report that an agent sends again is applied only once. */
 const recentMax = 8;
-/** By how much the leader can misjudge the time of a report, because it does not know how long the network took. */
+/**
+ * The largest expected error in the time that the leader assigns to a cron job's report. The error arises
+ * because the leader does not know how long the report took to reach it.
+ */
 const jitterMs = 10_000;
 
 /** Returns the state of a job that is defined at `wallMs` and has never reported. */
@@ -29,8 +32,9 @@ export function newCronRun(name: string, secret: string, wallMs: number): CronRu
 }
 
 /**
- * Returns the state of a job whose schedule or grace time changes at `wallMs`. If the old schedule has already asked for
- * a run, the job still has to report that run. Otherwise the leader computes the next run from the new schedule.
+ * Returns the state of a cron job after its schedule or grace time has changed at `wallMs`. If a run was
+ * already due under the old schedule, the job still has to report that run. Otherwise the expected time is
+ * cleared, and the leader computes it from the new schedule.
  */
 export function rescheduled(run: CronRun, wallMs: number): CronRun {
   const isAwaited = run.expectedWallMs !== null && run.expectedWallMs <= wallMs;
@@ -45,7 +49,10 @@ export type CronPing = {
   readonly runId: string;
   /** When the job sent the report to an agent, by the leader's clock. */
   readonly atWallMs: number;
-  /** True if the report has waited in an agent, which may have more reports of this job. */
+  /**
+   * True if an agent had stored the report because no leader was reachable. That agent may have more reports
+   * of this job.
+   */
   readonly wasKept: boolean;
 } & (
   | { readonly status: 'started' }
@@ -70,8 +77,10 @@ export function isRepeated(run: CronRun, report: ReportId): boolean {
 }
 
 /**
- * Returns the starts that are ended by a report with this run id, oldest first. A report without an id ends the starts
- * without an id or, if there are none, the oldest run. As in Healthchecks, a script may send the id only with its start.
+ * Returns the start reports that belong to the run whose end is being reported, oldest first. Starts and ends
+ * are matched by their run id. An end without an id matches the starts without an id or, if there are none,
+ * the oldest running start. The reason is that a script may send the id only with its start, as Healthchecks
+ * allows.
  */
 export function startsEndedBy(
   { started }: CronRun,
@@ -79,7 +88,8 @@ export function startsEndedBy(
 ): StartedRun[] {
   const hasOwn = runId !== '' || started.some((start) => start.runId === '');
   const endedId = hasOwn ? runId : started.find(({ isLate }) => !isLate)?.runId;
-  // A report that an agent has kept does not end a run that started after it.
+  // A report that an agent had stored arrives late, and must not end a run that started after the job sent
+  // that report.
   const untilWallMs = wasKept ? atWallMs + jitterMs : Number.POSITIVE_INFINITY;
   return started.filter((start) => start.runId === endedId && start.atWallMs <= untilWallMs);
 }
@@ -113,7 +123,9 @@ export function applyCronPing(change: FleetChange, ping: CronPing): ApplyResult 
   const ended = startsEndedBy(run, ping);
   const started = run.started.filter((start) => !start.isLate && !ended.includes(start));
   if (isOvertaken) {
-    // The later report decides the status. An earlier failure still belongs in the event log.
+    // This report arrived after a newer report of the same job, so the status stays as the newer report has
+    // set it. If this report is a failure, set the status to critical and back again, so that the failure
+    // appears in the event log.
     const current = catalog.check(name, cronCheckId)!;
     setCronRun(state, name, { ...run, started });
     if (ping.status === 'critical' && current.status !== 'critical') {
@@ -138,8 +150,9 @@ function nextRunOf(
 }
 
 /**
- * Handles a report that has already been applied. A server that was paused for 100 s reads the first copy from its
- * socket only afterwards, and so dates it 100 s too late. The copy that the agent has kept has the right time.
+ * Corrects the recorded time of a cron job's report when a second copy of the report arrives. For example, a
+ * leader that was paused for 100 s reads the first copy only afterwards, and so dates it 100 s too late. The
+ * agent has meanwhile stored the report, and sends it again with the right time.
  */
 function correctTime({ state, wallMs }: FleetChange, before: CronRun, ping: CronPing): ApplyResult {
   const { sender, sequence, atWallMs } = ping;
@@ -162,13 +175,15 @@ function correctTime({ state, wallMs }: FleetChange, before: CronRun, ping: Cron
 function hasLaterEnd({ lastEnd }: CronRun, ping: CronPing, wallMs: number): boolean {
   if (lastEnd === null) return false;
   if (lastEnd.sender === ping.sender) return lastEnd.sequence > ping.sequence;
-  // An end that lies in the future shows that the leader's clock was set back. The times cannot be compared then.
+  // If the last end lies in the future, the leader's clock was set back, and the two times cannot be
+  // compared.
   return ping.wasKept && ping.atWallMs < lastEnd.atWallMs && lastEnd.atWallMs <= wallMs;
 }
 
 /**
- * Adds a start. Of several starts with the same run id, only two are kept: the first has the deadline, and the last
- * gives the length of the run.
+ * Adds a start report to the list of a job's unfinished runs. Of several starts with the same run id, only
+ * the first and the last are kept. The deadline counts from the first start, and the reported length of the
+ * run from the last.
  */
 function withStart(started: readonly StartedRun[], start: StartedRun): StartedRun[] {
   const open = started.filter(({ isLate }) => !isLate);
@@ -177,14 +192,15 @@ function withStart(started: readonly StartedRun[], start: StartedRun): StartedRu
 }
 
 /**
- * What the leader has found out about one cron job: either the time of its next run, or that it is late. `seen` is the
- * result of `versionOf` for the state that the leader has judged. The update is ignored if the state has changed since.
+ * What the leader has found out about one cron job: either the time of its next run, or that it is late.
+ * `seen` is the version of the job's state (see `versionOf`) on which the leader based this. The update is
+ * ignored if the job has reported or was changed since.
  */
 export type CronDeadline = { readonly name: string; readonly seen: string } & (
   | { readonly expectedWallMs: number }
   | {
       readonly output: string;
-      /** The runs that started until this time have used up their grace time. */
+      /** Unfinished runs that started at or before this time have exceeded their grace time. */
       readonly lateUntilWallMs: number;
     }
 );
@@ -215,7 +231,8 @@ export function applyCronDeadlines(
       isLate: start.isLate || start.atWallMs <= job.lateUntilWallMs,
     }));
     setCronRun(state, name, { ...run, started });
-    // A job that has reported a failure keeps that output, because it says more.
+    // Mark the job as late only if it is not critical already. The output of a reported failure is more
+    // useful than a message that the job is late.
     if (catalog.check(name, cronCheckId)!.status !== 'critical')
       setCronStatus(change, name, { status: 'critical', output: job.output }, 'ttl');
   }

@@ -36,8 +36,8 @@ export function restoreFleet(change: Change<FleetState>, saved: CoreState & Flee
   }
   for (const name of runsBefore.keys()) setCronRun(state, name, null);
   for (const { name, source } of state.fleet.cron_jobs.values()) {
-    // A job that this cluster does not have starts anew. The snapshot does not know the runs since it was taken, so the
-    // job would look late.
+    // Treat a cron job that exists only in the snapshot as newly created. The snapshot lacks the runs since
+    // it was taken, so with its saved deadline the job would be late at once.
     const { secret, lastEnd } = saved.cronRuns.get(name)!;
     const run = runsBefore.get(name) ?? { ...newCronRun(name, secret, wallMs), lastEnd };
     setCronRun(state, name, jobsBefore.get(name)?.source === source ? run : rescheduled(run, wallMs));

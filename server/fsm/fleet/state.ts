@@ -14,7 +14,10 @@ import { count } from '../table.ts';
 export const fleetRow = fleetSource.extend({ name: z.string(), revision: count });
 export type FleetRow = Readonly<z.infer<typeof fleetRow>>;
 
-/** Identifies a report: the agent process that received it, and the number that this process gave it. */
+/**
+ * Identifies a report of a cron job. `sender` is the agent process that received the report, and `sequence`
+ * is the number of the report in that process.
+ */
 const reportId = { sender: z.string(), sequence: count };
 
 /** A run that has reported its start but not yet its end. */
@@ -34,7 +37,10 @@ export const cronRun = z.object({
   /** The secret part of the URL to which the job reports. It must be shown only to tokens with `operator:write`. */
   secret: z.string(),
   createdWallMs: z.number(),
-  /** When the schedule or the grace time was last changed. The schedule asks for no run before this time. */
+  /**
+   * When the schedule or the grace time of the job was last changed. Runs that the new schedule has before
+   * this time are not expected.
+   */
   changedWallMs: z.number(),
   /**
    * The scheduled time of the first run that the job has not reported. The job is late when the grace time after it has
@@ -45,9 +51,16 @@ export const cronRun = z.object({
   started: z.array(startedRun).readonly(),
   /** The newest report of the end of a run, or null if there was none. */
   lastEnd: z.object({ ...reportId, atWallMs: z.number() }).nullable(),
-  /** The reports that were applied last. `endedRunId` is null for the report of a start. */
+  /**
+   * The job's most recent reports, by which a report that is sent twice is recognized. `endedRunId` is null
+   * for the report of a start.
+   */
   recent: z.array(z.object({ ...reportId, endedRunId: z.string().nullable() })).readonly(),
-  /** When the last report arrived, if an agent had kept it and may have more; otherwise null. */
+  /**
+   * Set while an agent is delivering reports of this job that it had stored: the time at which the last such
+   * report arrived. The job is not marked as late shortly after this time. Null if the last report arrived
+   * without delay.
+   */
   catchingUpWallMs: z.number().nullable(),
 });
 export type CronRun = Readonly<z.infer<typeof cronRun>>;

@@ -79,9 +79,13 @@ function withReturn(exit: NodeExit, returnedWallMs: number): NodeExit {
 }
 
 /**
- * Whether the event log has the node as absent at the moment at which its agent began to run again. The start of an absence is not
- * compared, because the agent and the leader can date the start very differently. An absence that was logged up to
- * `slackMs` after that moment counts too. So does a moment that is older than all absences of a full list, which may have had it.
+ * Whether the event log already has the absence from which a node's agent reports that it returned at
+ * `wallMs`. Only the time of the return is compared, because the agent and the leader can date the start of
+ * an absence very differently.
+ *
+ * An absence also matches if it was logged as starting up to `slackMs` after `wallMs`. If `wallMs` is older
+ * than all remembered absences and their list is full, the absence may have been dropped from the list, so
+ * the result is true.
  */
 export function isReturnRecorded(
   { nodeExits }: NodeExitsState,

@@ -127,7 +127,8 @@ export const fleetMethods = defineMethods(fleetRpc, {
       const { state } = consensus.fsm;
       const access = caller.access();
       const names = [...state.cronRuns.keys()].sort().filter((name) => access.allows('node:read', name));
-      // A deadline needs the parsed definition, so the list is made in slices. A job may be removed between two slices.
+      // Build the list in small steps that let other work run, because computing a deadline means parsing the
+      // job's definition. A job may be removed between two steps.
       const statusOf = (name: string) => {
         const run = state.cronRuns.get(name);
         if (run === undefined) return [];
