@@ -236,7 +236,8 @@ export class ScheduledCheck {
     if (this.definition.spec.type === 'ttl') {
       this.#apply(immediate, 'critical', expiredOutput(this.#state.output), 'ttl');
     } else if (!this.#loop?.isRunning) {
-      // A running check is not marked as stale. Its result will set a new timer.
+      // Mark the check as stale only if no run is in progress. The result of a run in progress sets a new
+      // timer.
       this.#setState(markStale(this.#state, this.#now()), 'stale');
     }
   }

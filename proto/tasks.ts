@@ -47,7 +47,7 @@ export function every(options: LoopOptions, run: () => void | Promise<void>): Pr
 export interface BackoffOptions {
   /** The wait after the first failure. */
   readonly firstMs: number;
-  /** The longest wait. Leave it out only if every call passes its own limit. */
+  /** Maximum wait between attempts. May be left out only if every call passes its own maximum. */
   readonly maxMs?: number;
   /** Shortens each wait by a random amount of up to half, so that many agents do not retry at the same moment. Default: exact waits. */
   readonly random?: Pick<Random, 'unit'>;

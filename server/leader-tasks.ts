@@ -113,7 +113,10 @@ export class LeaderTasks {
   #leading: { readonly term: number; readonly controller: AbortController } | null = null;
   /** Term of the current leader, or null while this server knows no leader. */
   #leaderTerm: number | null = null;
-  /** When this server lost the last leader, in Unix milliseconds; null when it has seen none since its start. */
+  /**
+   * When this server last lost contact with a leader, in Unix milliseconds; null if the server has seen no
+   * leader since its start.
+   */
   #leaderLostWallMs: number | null = null;
   /**
    * The last time at which this server had a leader before the current process started, in Unix milliseconds, as saved
@@ -204,7 +207,8 @@ export class LeaderTasks {
     this.stop();
     if (role !== 'leader') return;
     const controller = new AbortController();
-    // Each task adds a listener, and Node.js warns about more than ten.
+    // Turn off the warning that Node.js prints for more than ten listeners, because each leader task adds a
+    // listener to this signal.
     setMaxListeners(0, controller.signal);
     this.#leading = { term, controller };
     void this.#lead(term, controller.signal);

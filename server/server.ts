@@ -139,7 +139,8 @@ export class Server {
   constructor(ports: ServerPorts) {
     this.#ports = ports;
     const { clock, config } = ports;
-    // Each open stream adds a listener, and Node.js warns about more than ten.
+    // Turn off the warning that Node.js prints for more than ten listeners, because each open stream adds a
+    // listener to this signal.
     setMaxListeners(0, this.#stopping.signal);
     const rpc = (id: ServerId): Rpc => this.#transport.peerConnections.rpc(id);
     const consensus = () => (this.#hasFailedEntry ? null : this.#consensus);

@@ -204,8 +204,8 @@ async function routesToServers(
 function mostCommonRoute(routes: readonly Route[], families: readonly Family[]): Route | undefined {
   const preference = ({ source }: Route) => families.indexOf(familyOf(source));
   const count = ({ source }: Route) => routes.filter((each) => each.source === source).length;
-  // The last comparison makes the result independent of the order of the servers, which differs between a join token
-  // and `retry_join`.
+  // Break ties by the address itself, so that the same address is chosen whatever the order of the servers
+  // is. A join token and `retry_join` can list the servers in different orders.
   return routes.toSorted(
     (a, b) => preference(a) - preference(b) || count(b) - count(a) || a.source.localeCompare(b.source),
   )[0];
@@ -227,7 +227,10 @@ async function bridgeWarnings(
   return [];
 }
 
-/** The saved address if the host still has it, or else the address that its interface has now. */
+/**
+ * Returns the address that the agent saved in its last run, if the host still has that address. Otherwise
+ * returns the current address of the same network interface.
+ */
 function savedOrSuccessor(
   saved: SavedAddress,
   usable: readonly Candidate[],

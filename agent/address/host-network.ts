@@ -80,7 +80,8 @@ export function hostNetwork(root = ''): HostNetwork {
    */
   async function hasDefaultRoute(name: string): Promise<boolean> {
     if ((await ipv4Routes(root)).some((route) => route.name === name && route.mask === 0)) return true;
-    // The columns: destination, its prefix length, …, interface.
+    // Look for a default route (prefix length 0) on this interface. The second column is the prefix length,
+    // and the last column is the interface.
     const routes = await tableOf(`${root}/proc/net/ipv6_route`);
     return routes.some((columns) => columns[1] === '00' && columns.at(-1) === name);
   }
@@ -106,7 +107,8 @@ export function hostNetwork(root = ''): HostNetwork {
 }
 
 async function readAddresses(root: string): Promise<LocalAddress[]> {
-  // The columns: address in 32 hex digits, index, prefix length, scope, flags, interface.
+  // Find the short-lived IPv6 addresses by their flags. The columns of this file are the address in 32 hex
+  // digits, index, prefix length, scope, flags and interface.
   const shortLived = (await tableOf(`${root}/proc/net/if_inet6`))
     .filter((columns) => Number.parseInt(columns[4] ?? '', 16) & shortLivedFlags)
     .map(([digits]) => canonicalIPv6(digits!.replace(/.{4}(?!$)/g, '$&:')));
@@ -126,7 +128,8 @@ function listInterfaces(): ReturnType<typeof networkInterfaces> {
   try {
     return networkInterfaces();
   } catch {
-    // The process has no free file descriptor, or may not open a netlink socket.
+    // Report no interfaces if they cannot be listed. That happens when the process has no free file
+    // descriptor, or may not open a netlink socket.
     return {};
   }
 }

@@ -118,8 +118,8 @@ async function readFolder(folder: string) {
   const trees = files.map((file) => ({ path: file.path, tree: readTree(file, problems) }));
   if (problems.failed) throw errorOf(problems.sorted([]));
   const ownPath = join(folder, enrollmentFileName);
-  // Leave out files of other programs. The loader skips such files when it reads a folder, but here it is given each
-  // file by name and would reject them.
+  // Leave out the files of other programs. The configuration loader skips such files when it reads a folder.
+  // Here the loader gets each file by name, and would report such a file as an error.
   const others = trees.filter(({ path, tree }) => path !== ownPath && tree!.entries.size > 0);
   return {
     own: trees.find(({ path }) => path === ownPath)?.tree,

@@ -70,7 +70,8 @@ export async function loadConfig(
   const readable = !problems.failed;
   await reportSkippedFiles(request.paths, files, problems);
   const parsed = files.flatMap((file) => readTree(file, problems) ?? []).map(withoutEmptySettings);
-  // If a file cannot be read, settings that seem to be missing may be in it, so they are not reported.
+  // Report missing settings only if all files could be read, because a setting that seems to be missing may
+  // be in an unreadable file.
   const complete = request.partial !== true && readable && parsed.length === files.length;
   const references = { env: host.env, read: host.read, complete };
   const filled = await Promise.all(parsed.map((file) => resolveRefs(file, isSetting, references, problems)));

@@ -39,7 +39,8 @@ export async function takePreviousKill(folder: string, dataDir: string): Promise
     const [, result, name] = /^(\S+) (?:killed|dumped) ([A-Z][A-Z0-9+]{1,15})$/m.exec(record) ?? [];
     if (name === undefined) return null;
     const survived = Number.parseInt(await readFile(join(folder, 'survived'), 'utf8').catch(() => ''), 10);
-    // A missing number is NaN, and then the comparison is false.
+    // If a counter is missing, its value is NaN and the comparison is false, so the kill is not attributed to
+    // a lack of memory.
     const hasKernelKilled = result === 'oom-kill' || memoryKillsIn(record) > survived;
     return { signal: `SIG${name}`, outOfMemory: name === 'KILL' && hasKernelKilled };
   } catch {
@@ -67,7 +68,8 @@ export async function countSurvivedKills(folder: string): Promise<void> {
     await save();
     setInterval(() => save().catch(() => {}), countIntervalMs).unref();
   } catch {
-    // The next process then reports only the signal.
+    // Ignore the error. Without this information, the next start of the agent reports only which signal
+    // killed it.
   }
 }
 

@@ -41,7 +41,8 @@ export function receiverHttp(lookup: Lookup, proxyFor: ProxyFor): ReceiverHost['
           lookup,
           signal,
         });
-        // With https, the proxy is a tunnel and does not see the request.
+        // Pass the proxy only for plain HTTP. With https, the proxy is just a tunnel and does not see the
+        // request.
         return await exchange(socket, request, url.protocol === 'http:' ? proxy : null, signal);
       } catch (error) {
         throw networkError(error, 'tcp', endpointOf(url));

@@ -61,7 +61,8 @@ export async function runAgent(config: AgentConfig, reload: () => Promise<Loaded
       if (isExpected(end, 'NODE_ID_IN_USE')) await takeNewNodeId(folder, config, end, logger);
       else if (end instanceof Error) throw new Exit(exitFailed, oneLine(end));
       else run = { ...run, config: end };
-      // The previous run is now the one in this process, and no signal has killed that run.
+      // The agent starts again inside the same process. Clear `previousKill`, because the run that has just
+      // ended was not killed by a signal.
       const host = { ...run.host, checkHost: openCheckHost(folder, logger), previousKill: null };
       end = await runOnce({ ...run, host });
     }

@@ -19,7 +19,10 @@ import { DeferredGossipView } from './gossip-adapter.ts';
 const tickMs = 100;
 const loadPortTest = lazyImport(() => import('../doctor/test-ports.ts'));
 
-/** Imports the receivers' code, including undici, on demand, so that only servers that use it load it. */
+/**
+ * Imports the code of the notification receivers, including undici, on demand. A server that sends no
+ * notifications then never loads that code.
+ */
 async function loadHost(context: ServerContext) {
   return (await import('./receiver-host.ts')).realReceiverHost(() => context.secrets());
 }

@@ -236,8 +236,8 @@ export class ResultCache {
     const versions = await currentVersions(rpc, 'catalog', queries, this.#readOptions());
     for (const [at, lease] of leases.entries()) {
       const version = versions[at];
-      // A catalog read during the call may have found a newer result and set `untilMs` to 0. The old result must not be
-      // made valid again.
+      // Extend the validity of the cached result only if nothing has invalidated it during the call. Another
+      // catalog read may have found a newer result meanwhile, and set `untilMs` to 0.
       const isValid = lease.untilMs !== 0 && version !== undefined && isSameVersion(lease, version);
       if (isValid) this.#confirm(lease, sentMs, version);
       else lease.untilMs = 0;

@@ -1,4 +1,4 @@
-/** Over TCP, each DNS message has its length in two bytes before it. */
+/** Writes and reads DNS messages over TCP, where each message is preceded by its length in two bytes. */
 
 const lengthBytes = 2;
 

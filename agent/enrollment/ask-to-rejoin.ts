@@ -187,7 +187,8 @@ function otherCluster(address: string, host: EnrolledHost): Lockout {
 
 function noServerAnswers(lockouts: readonly Lockout[], host: EnrolledHost): Lockout {
   const tried = lockouts.map(({ message }) => message).join(', ') || 'this host knows no address of one';
-  // A server is not advised to enroll again. That needs a join token, which nobody can create without a quorum.
+  // Advise only clients to enroll again. Enrolling needs a join token, and nobody can create a token while
+  // the servers have no quorum.
   const newAddresses = `If they have new addresses, put \`retry_join: [ADDRESS]\` into ${host.configDir}/servers.yaml and run \`rollcall reload\`.`;
   const replaced = ` If they were replaced, ${enrollAgain(host)}.`;
   return lockout(

@@ -37,8 +37,8 @@ export interface RejoinPorts {
 }
 
 /**
- * How often the agent checks whether it is cut off from the servers. It only asks to rejoin when it is cut off at two
- * checks in a row, because most reconnections are faster than that.
+ * How often the agent checks whether it is cut off from the servers. The agent asks to rejoin only after two
+ * such checks in a row have failed, because most reconnections are faster than that.
  */
 const lookMs = 1_000;
 /**

@@ -1,6 +1,7 @@
 /**
- * Passes the reports of cron jobs to the leader. If no leader takes a report, the agent keeps it on disk and sends it
- * later together with its age, so that a job that ran during an outage of the servers does not count as missed.
+ * Passes the reports of cron jobs to the leader. If no leader accepts a report, the agent stores the report
+ * on disk (the code calls it "kept") and sends it later together with its age. A job that ran during an
+ * outage of the servers then does not count as missed.
  */
 import { createHash } from 'node:crypto';
 import { type ErrorCode, ExpectedError, isExpected } from '../../proto/errors.ts';
@@ -94,9 +95,9 @@ export class CronReports {
   }
 
   /**
-   * Resolves with 'recorded' if the leader has the report or does not need it, and with 'kept' if this agent
-   * has stored it to send it later. Rejects with the leader's refusal, such as NOT_FOUND or RATE_LIMITED, or
-   * with BUSY if no more reports can be kept.
+   * Passes a cron job's report to the leader. Resolves with 'recorded' if the leader has the report or does
+   * not need it, and with 'kept' if this agent has stored the report to send it later. Rejects with the
+   * leader's refusal, such as NOT_FOUND or RATE_LIMITED, or with BUSY if no more reports can be stored.
    */
   async submit(given: CronReport): Promise<'recorded' | 'kept'> {
     const { clock, stored } = this.#ports;

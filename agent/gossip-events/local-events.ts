@@ -43,7 +43,7 @@ export class LocalEvents {
     if (draft !== undefined) this.#add(draft, 0);
   }
 
-  /** Returns the kept events, oldest first. */
+  /** Returns the events that this agent has in memory, oldest first. */
   list(): readonly LocalEvent[] {
     return this.#events;
   }

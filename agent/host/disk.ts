@@ -64,7 +64,7 @@ export class RealDisk implements Disk {
       await diskOperations.run(() => fs.promises.mkdir(path, 0o700));
       await this.#setMode(() => fs.promises.chmod(path, 0o700));
     } catch (error) {
-      // Another process may have created it.
+      // Ignore the error if the folder exists now, because another process may have created it.
       if (!(await this.#isFolder(path))) throw error;
     }
     // Sync the parent, or a power loss could remove the new folder along with all synced files in it.

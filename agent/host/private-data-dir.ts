@@ -41,7 +41,7 @@ export async function makeDataDirPrivate(dataDir: string): Promise<string | null
     }
   };
   await attempt(dataDir, async () => {
-    // The configured path itself may be a link.
+    // Resolve the path first, because the configured data directory may itself be a symbolic link.
     const top = await realpath(dataDir);
     await attempt(dataDir, async () => setMode(top, await lstat(top), 0o700));
     await visitFolder(top, true);

@@ -61,8 +61,8 @@ export function readBody(
       for (const chunk of chunks) freeBuffer(chunk);
     };
     const onData = (chunk: Buffer) => {
-      // The HTTP parser still delivers buffered chunks after the agent has closed the connection for exceeding the
-      // memory budget.
+      // Ignore data that arrives after the agent has closed the connection for exceeding the memory budget.
+      // The HTTP parser still delivers the chunks that it had buffered.
       if (budgeted?.isEvicted) return onError();
       length += chunk.length;
       chunks.push(chunk);

@@ -467,8 +467,8 @@ export class LocalServices {
   }
 
   #receiveChange({ definition, to, output, cause, sinceRestartMs }: StatusChange): void {
-    // Report the check of a mount, unit or container that a pattern found to the servers only once that check
-    // fails.
+    // A pattern such as `disk: "*"` creates checks for the mounts, units or containers that it finds. Report
+    // such a check to the servers only once the check fails.
     if (definition.itemOf !== undefined && this.#ports.state.check(definition.id) === undefined) {
       if (to === 'passing') return;
       this.#putRow(definition);

@@ -24,7 +24,8 @@ export function redactCheckOutput(checkTypes: CheckTypes, secrets: () => readonl
       const known = redactors.of(spec);
       const redact: Redact = (text, cuts) => {
         if (secrets() === atStart) return known(text, cuts);
-        // After a reload during the run, the output may have old and new secrets.
+        // Hide both the secrets from the start of the run and the current secrets, because a configuration
+        // reload during the run may have changed them.
         return redactor([...atStart, ...secrets(), ...credentialsOf(spec)])(text, cuts);
       };
       const result = await checkType.run(spec, withKeys(context, { redact }));

@@ -55,7 +55,8 @@ export class ServiceRemovals {
     // The timer does not count time in which this agent was suspended.
     const timer = afterRunning(this.#ports.clock, delayMs, async () => {
       const isOutage = await this.#ports.isOutage();
-      // The check may have recovered in the meantime.
+      // Do nothing if the timer was cancelled or replaced during the call above, for example because the
+      // check has recovered.
       if (this.#timers.get(checkId) !== timer) return;
       if (isOutage) this.#removeIn(outageRetryMs, checkId, remove);
       else remove();

@@ -65,9 +65,9 @@ export class NodeIdCheck {
   readonly #startedMs: number;
   readonly #stop = new AbortController();
   /**
-   * The running times that this process put in its latest claims to its node id. They let it recognise its own claim
-   * when a server forwards the claim back, sometimes late. The instance id is not enough for that, because a copied
-   * virtual machine has the same instance id.
+   * The process uptimes that this agent has put in its latest claims to its node id. By these values the
+   * agent recognizes its own claim when a server forwards the claim back, sometimes late. The instance id is
+   * not enough for that, because a copied virtual machine has the same instance id.
    */
   readonly #ownClaims: number[] = [];
   #confirmed = false;
@@ -129,8 +129,8 @@ export class NodeIdCheck {
     // token.
     if (!isVerified && !isServer) return { holder };
     if (this.#confirmed || isOlder(own, claim, sameStartMs[isServer ? 'server' : 'client'])) {
-      // A claim made before this process started may be a delayed message from the previous process on this host. Do
-      // not report it as a copy.
+      // A claim to this node id that was made before this process started may be a delayed message from the
+      // previous agent process on this host. Do not report that claim as a second host with the same id.
       const isFromBeforeStart = claim.atWallMs < own.atWallMs - own.runningMs;
       if (isFromBeforeStart) return { holder };
       // Report each copy only once. The copy asks several servers, and each of them forwards the claim here.

@@ -50,7 +50,8 @@ export class ObservationReporter {
   receive({ kind, member, evidence }: MembershipChange): void {
     const { clock, isServer, leaves } = this.#options;
     const { name: node, incarnation } = member;
-    // An operator may declare a failed node as left. The leader must still get the failure.
+    // Ignore a `left` event while the failure of that node has not been sent yet. An operator can mark a
+    // failed node as left, and the leader must still learn of the failure.
     if (kind === 'updated' || (kind === 'left' && this.#unsent.has(node))) return;
     this.#unsent.delete(node);
     leaves?.remove(node);

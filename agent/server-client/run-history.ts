@@ -138,7 +138,8 @@ export class RunHistory {
     const elapsedMs = hasBooted === false ? nowMs - run.savedMs : clock.wallMs() - run.savedWallMs;
     const fromMs = nowMs - Math.max(0, elapsedMs);
     this.#recordedSinceMs = fromMs - run.recordedForMs;
-    // Without the time of the save, the earlier gaps have no times either.
+    // If the clock was set back, the time since the last save is unknown. The saved gaps are dated relative
+    // to that save, so drop them and start the history now.
     if (elapsedMs < 0) this.#recordedSinceMs = nowMs;
     else
       this.#gaps = run.gaps.map(({ fromAgoMs, untilAgoMs, ranForMs: _, ...gap }) => ({

@@ -1,4 +1,7 @@
-/** Connects a client agent to its servers. The first server that accepts it decides which cluster it belongs to. */
+/**
+ * Connects a client agent to its servers. The agent joins the cluster of the first server that accepts the
+ * connection.
+ */
 
 import type { Clock, Random } from '../../proto/host.ts';
 import type { Logger } from '../../proto/logger.ts';

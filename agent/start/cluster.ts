@@ -170,7 +170,8 @@ function beginRun(
   gossip.onMessage((message) => {
     if (message.kind === 'stall') history.notePause(message.stallMs);
   });
-  // The announcement of the error must not wait for the disk, which may be the cause of the error.
+  // When the agent stops with an error, save that fact without waiting for the write. The disk may be the
+  // cause of the error, and must not delay announcing the error to the cluster.
   running.onFailure(async () => void history.end('error'));
   // Parts stop in reverse order, so the run ends just before gossip does.
   running.onStop(() => history.end('stopped'));

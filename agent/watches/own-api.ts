@@ -1,4 +1,4 @@
-/** The HTTP API of this agent, as its watches use it. */
+/** Describes how the agent's watches connect to the HTTP API of the same agent. */
 import { isUnspecified, urlHost } from '../../proto/text/address.ts';
 import type { AgentConfig } from '../config/agent-config.ts';
 import type { HttpsCertificates } from '../config/https-certificates.ts';

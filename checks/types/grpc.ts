@@ -58,7 +58,8 @@ export function grpcCheck(http2: Http2Client): CheckType<SpecOf<'grpc'>> {
 }
 
 function resultOf({ status, headers, trailers, body }: Http2Response, name: string): CheckResult {
-  // A response without a body has its status in the headers.
+  // Read the gRPC status from the trailers, or from the headers if the response has no body and therefore no
+  // trailers.
   const code = trailers['grpc-status'] ?? headers['grpc-status'];
   if (status !== 200)
     return rpcError('Unavailable', `unexpected HTTP status code received from server: ${status}`);

@@ -44,7 +44,7 @@ export class RestartHistory {
    */
   isLoopAfter(restarts: number, nowMs: number, exit?: SeenExit): boolean {
     const previous = this.#samples.at(-1);
-    // `systemctl restart` resets the counter.
+    // Detect that the restart counter was reset, as `systemctl restart` does.
     const wasReset = previous !== undefined && restarts < previous.restarts;
     if (exit?.isClean) this.#cleanUntilMs = nowMs + (exit.validMs ?? loopWindowMs);
     else if (exit !== undefined || wasReset || nowMs > (this.#cleanUntilMs ?? nowMs))

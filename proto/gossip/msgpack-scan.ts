@@ -55,7 +55,7 @@ export class ValueScanner {
     let size = 1;
     let children = 0;
     if (head < 0x80 || head >= 0xe0 || head === 0xc0 || head === 0xc2 || head === 0xc3) {
-      // The header is the whole value.
+      // For these types, the first byte is the whole value, so there is nothing more to skip.
     } else if (head <= 0x8f) children = (head & 0x0f) * 2;
     else if (head <= 0x9f) children = head & 0x0f;
     else if (head <= 0xbf) size += head & 0x1f;

@@ -139,7 +139,7 @@ export class RpcConnection implements Rpc {
       onDrain: () => this.#writeBuffer.onDrain(),
       onClose: (error) => this.#onClose(error),
     });
-    // The reader may already have frames that followed the handshake.
+    // Process the frames that arrived together with the handshake and are already in the reader's buffer.
     queueMicrotask(() => this.#drain());
   }
 

@@ -196,7 +196,8 @@ export function checkRowError(
   if (!mayWriteCheckId(writer, id)) return reservedIdText('check', id);
   const owner = id.startsWith(serviceMaintenancePrefix) ? id.slice(serviceMaintenancePrefix.length) : '';
   if (serviceId !== owner) return `the reserved check "${id}" needs the ServiceID "${owner}"`;
-  // A passing maintenance check would suppress notifications while the node or service looks healthy.
+  // Refuse a maintenance check that is not critical. Such a check would suppress notifications while the node
+  // or service looks healthy.
   if (isMaintenanceId(id) && status !== 'critical')
     return `the reserved check "${id}" needs the Status "critical"`;
   return null;

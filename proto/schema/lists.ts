@@ -1,4 +1,7 @@
-/** The rows of `/v1/lists/…`, as the servers make them and the web page shows them. */
+/**
+ * The types of the rows that `/v1/lists/…` returns. The servers build these rows, and the web page shows
+ * them.
+ */
 import { z } from 'zod';
 
 const text = z.string();

@@ -178,7 +178,8 @@ export function scanSegment(
   const restIsEmpty = group.length === 0 && isZero(bytes, at);
   if (restIsEmpty && !following && acknowledged < position) return scanned('clean');
 
-  // The records of an incomplete `append` call are not part of the log, but they show what was lost.
+  // Collect the records of the last, incomplete `append` call too. They do not belong to the log, but they
+  // help to report what was lost.
   const salvaged: StoredRecord[] = [...group];
   const proven = findDurableBehind(bytes, at, position, (record) => salvaged.push(record));
   const lostTo = Math.max(proven, acknowledged, following ? following.first - 1 : 0);

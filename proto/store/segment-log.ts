@@ -190,7 +190,7 @@ export class SegmentLog {
   async verify(): Promise<void> {
     for (const segment of [...this.#segments]) {
       const following = this.#segments[this.#segments.indexOf(segment) + 1];
-      // A segment may have been trimmed in the meantime.
+      // Skip a segment that was deleted from the log while the earlier segments were being verified.
       if (following && this.#segments.includes(segment))
         await verifySegment(this.#place.disk, segment, following);
     }

@@ -78,7 +78,7 @@ async function readRecords(
       bytes += record.body.length;
       if (bytes >= bytesMax) return found;
     }
-    // A record that is larger than the chunk needs a larger chunk.
+    // If not even one record fitted into the chunk that was read, read a chunk that is four times as large.
     wanted = at === 0 ? wanted * 4 : chunkBytes;
     offset += at;
   }

@@ -77,7 +77,7 @@ export function secretsOf(destination: Destination): string[] {
   return [
     ...[destination, urls, headers, env].flatMap((values) => credentialsIn(Object.entries(values))),
     ...credentialsInArgs(args),
-    // The form in which SMTP's AUTH PLAIN sends the credentials.
+    // Also hide the credentials in the base64 form in which SMTP's AUTH PLAIN sends them.
     ...(password === undefined ? [] : [Buffer.from(`\0${username}\0${password}`).toString('base64')]),
     ...possibleSecretsOf(destination).filter(({ length }) => length >= tokenCharsMin),
   ];

@@ -39,7 +39,8 @@ export function candidatesOf(lookups: Lookups, query: CatalogQuery, access: Acce
     return lookUp(lookups, expression.condition, hasInstances, access);
   };
   const filter = filterOf(query);
-  // A query for one node returns that node even if none of its services match the filter.
+  // Do not narrow down a query for one node, because such a query returns the node even if none of its
+  // services match the filter.
   if (query.of === 'node') return null;
   return intersection([
     ...nodeMeta.slice(0, conditionsMax).map(([key, value]) => lookups.nodeMeta.nodes(metaPair(key, value))),

@@ -55,8 +55,8 @@ export class Indexes {
     this.#recent.add(topic, this.of(topic), exists ? key : undefined);
     this.#changed.add(topic);
     this.#removed.delete(topic);
-    // If the topic has no rows left, delete its entry before setting it, which moves it to the end of the map. A
-    // snapshot then lists the empty topics in the order in which they became empty.
+    // If the topic has no rows left, move its entry to the end of the map, by deleting the entry before
+    // setting it. A snapshot then lists the empty topics in the order in which they became empty.
     if (!exists) this.#indexes.delete(topic);
     this.#indexes.set(topic, index);
     if (exists) return;

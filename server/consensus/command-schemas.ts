@@ -41,7 +41,10 @@ import { notifyRecord, recordKey } from '../notify/record-schemas.ts';
 
 const flag = z.boolean();
 const number = z.number();
-/** Schema of a list. Its length limit is only formal, because a command reaches its size limit long before. */
+/**
+ * Schema of a list in a Raft command. The length limit is never reached in practice, because a command
+ * exceeds its size limit long before.
+ */
 const list = <Item extends z.ZodType>(item: Item) => z.array(item).max(1_000_000);
 /**
  * Schema of an event's `Evidence` field, which holds details such as the probes that showed a node's failure. The

@@ -52,8 +52,8 @@ export class SkippedEntries {
   }
 
   /**
-   * Why this server ignores the leader's Raft messages, which it does while the two have skipped different entries; ''
-   * if it accepts them.
+   * The reason why this server ignores the leader's Raft messages, or '' if the server accepts them. Messages
+   * are ignored while this server and the leader have skipped different log entries.
    */
   get problem(): string {
     return this.#problem;

@@ -247,7 +247,7 @@ export class LogRanges {
     const damage = isExpected(error, 'DISK_DAMAGED') ? (error.data as LogCorruption | null) : null;
     if (damage === null) throw error;
     await this.#change(async () => {
-      // Another reader may have found the same damage first.
+      // Do nothing if another reader has found the same damage first and has already replaced this range.
       if (!this.#ranges.includes(range)) return;
       try {
         await this.#splitRange(range, damage);

@@ -61,8 +61,8 @@ function isStatusChange({ Kind, Check, From, To }: IndexedEvent): boolean {
 function addChange(timelines: Map<string, Timeline>, event: IndexedEvent): void {
   const timeline = timelines.get(event.Check) ?? new Timeline(event.From);
   timelines.set(event.Check, timeline);
-  // The check is registered again although it had no removal event, so it was removed with its node or service. Add
-  // that removal first.
+  // Add a missing removal to the timeline. If a check is registered again without an earlier `check.removed`
+  // event, the check was removed together with its node or service.
   if (event.From === '' && timeline.last !== '' && timeline.removedWallMs !== null)
     timeline.add(event.Offset, timeline.removedWallMs, '');
   timeline.add(event.Offset, event.atWallMs, event.To);

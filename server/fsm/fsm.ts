@@ -179,7 +179,8 @@ function informTables(change: Change<State>): void {
 }
 
 function passEventsToTables(change: Change<State>, first: number): void {
-  // Check the length in every iteration, because a table can emit further events while it handles one.
+  // Pass each event to all tables. Read `events.length` anew in every iteration, because a table can emit
+  // further events while it handles an event.
   for (let at = first; at < change.events.length; at++) {
     const event = change.events[at]!;
     for (const table of tables) if (table.onEvent?.(change, event)) change.markChanged(table.name);

@@ -17,7 +17,10 @@ export interface SharedLimit {
   readonly max?: number;
   /** Set if the limit is in bytes. By default it is a number of items. */
   readonly isBytes?: true;
-  /** What an operator can do, in lower case and without a period. */
+  /**
+   * Advice for an operator who has reached this limit. It is inserted into a sentence, so it is in lower case
+   * and has no period.
+   */
   readonly advice: string;
 }
 

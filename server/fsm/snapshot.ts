@@ -16,7 +16,7 @@ import { emptyState, type State, tables } from './state.ts';
 /** Version of the snapshot format. Servers reject snapshots of any other version. */
 const stateFormat = 3;
 
-/** The state at one index; later commands do not change it. */
+/** An unchanging view of the replicated state at one Raft index. Later commands do not affect the view. */
 export interface StateView {
   readonly index: number;
   readonly term: number;

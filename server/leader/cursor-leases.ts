@@ -203,7 +203,8 @@ export class CursorLeases {
       throw new ExpectedError('OFFSET_FUTURE', `offset ${offset} is after the last event, ${last}`);
     }
     this.#leases.get(cursor)?.acknowledge(offset);
-    // A repeated acknowledgement only shows that the subscriber is alive and needs no log entry.
+    // Write nothing to Raft if the cursor is already at this offset or beyond. A repeated acknowledgement
+    // only shows that the subscriber is alive.
     if ((state().cursors.get(cursor) ?? -1) >= offset) return;
     const waiting = this.#pendingWrites.get(cursor);
     if (waiting !== undefined) {

@@ -37,7 +37,7 @@ export function* listLocks(state: KvState, access: Access, query: LockQuery): Wo
     add({ key, status: 'delayed', delayMs: durationMs }),
   );
   yield* forEachSliced([...state.keys.holders()], (id) => {
-    // The session may have ended while this generator was paused.
+    // Skip a session that has ended while this generator was paused.
     const session = state.sessions.get(id);
     if (session === undefined || !access.allows('session:read', session.node)) return;
     const status = state.restarts.has(session.node) ? 'restarting' : 'held';

@@ -80,7 +80,10 @@ export function leaveJoint(joint: Membership): Membership {
   return canonical({ ...joint, outgoing: null });
 }
 
-/** The current membership, and the previous one in case its entry is truncated. */
+/**
+ * Holds the current Raft membership. Also keeps the previous membership, which applies again if the log entry
+ * of the current membership is truncated.
+ */
 export class MembershipHistory {
   latest: IndexedMembership;
   #previous: IndexedMembership | null = null;

@@ -152,7 +152,10 @@ export class Raft {
     this.#stepRole(message);
   }
 
-  /** Appends commands, all or none. They may still be lost until they appear in `Ready.committed`. */
+  /**
+   * Appends commands to the log, either all of them or none. A command can still be lost until it appears in
+   * `Ready.committed`.
+   */
   propose(data: readonly Uint8Array[]): ProposeResult {
     return proposeCommands(this.#state, data);
   }
@@ -288,7 +291,8 @@ export class Raft {
     const state = this.#state;
     if (state.isInLease && !endsLease(message, state.role)) return false;
     if (message.type === 'vote' && message.pre) return true;
-    // A granted pre-vote carries the term of the planned election, which has not started yet.
+    // Do not adopt the higher term of a granted pre-vote. That is the term of the planned election, which has
+    // not started yet.
     if (message.type === 'voteResponse' && message.pre && message.granted) return true;
     state.becomeFollower(message.term, isFromLeader(message) ? message.from : null);
     return true;

@@ -93,7 +93,8 @@ async function* runStream(
   const request = new MethodRequest(context, caller);
   authorize(method, params, request);
   for await (const item of await openStream(method, params, request, signal)) {
-    // The token may have been deleted or changed since the stream began.
+    // Check the permission again for each item, because the token may have been deleted or changed since the
+    // stream began.
     if (caller.credentials.token !== undefined) authorize(method, params, request);
     yield item;
   }

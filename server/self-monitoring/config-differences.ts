@@ -1,6 +1,6 @@
 /**
- * Compares the `notify` configuration between the servers. They exchange only digests of it, because it contains
- * credentials.
+ * Finds differences between the `notify` configurations of the servers. The servers exchange only hashes,
+ * because the configuration contains credentials.
  */
 import { createHash } from 'node:crypto';
 import type { ServerId } from '../../proto/raft.ts';

@@ -44,7 +44,7 @@ export class DiskProbe {
   }
 
   async #examine(): Promise<Result> {
-    // Not every file system reports its size.
+    // Read the free space if possible. Some file systems do not report their size.
     const space = (await this.#disk.space?.(this.#folder).catch(() => null)) ?? null;
     try {
       const file = await this.#disk.open(`${this.#folder}/write-test`, { create: true, durable: true });

@@ -9,8 +9,8 @@ import type { LeaderContext } from '../leader/context.ts';
 /** Interval at which the configuration is read again while no heartbeat is configured. */
 const idleMs = 60_000;
 /**
- * The leader sends no heartbeats while the cluster is not working. This is the interval at which it checks whether it
- * may resume them.
+ * While the cluster is not working, the leader sends no heartbeats. This is the interval at which the leader
+ * checks whether it may send heartbeats again.
  */
 const heldMs = 1_000;
 

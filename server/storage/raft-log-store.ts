@@ -170,7 +170,8 @@ export class RaftLogStore implements LogView {
     const before = this.#pendingHead;
     const records: RaftRecord[] = [];
     for (const write of writes) this.#addRecords(write, records);
-    // An empty write is durable when all earlier writes are.
+    // With nothing to write, return the promise of the previous write, so that the caller still waits until
+    // all earlier entries are durable.
     if (records.length === 0) return this.#lastWrite;
     return this.#append(records, before);
   }

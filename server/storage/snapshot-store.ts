@@ -243,8 +243,8 @@ export class SnapshotReceiver {
   }
 
   /**
-   * Verifies and stores the snapshot; durable when it resolves. If it is corrupt or not the expected one, it is deleted and the
-   * call rejects with PROTOCOL.
+   * Verifies the received snapshot and stores it durably. If the snapshot is corrupt or is not the expected
+   * snapshot, deletes it and rejects with PROTOCOL.
    */
   async finish(): Promise<void> {
     const { index, term } = this.#meta;

@@ -251,7 +251,8 @@ async function storeServers(
   // file and orders it differently.
   if (!addresses.every((address) => stored.includes(address)))
     await files.write(files.paths.servers, formatServerList(addresses));
-  // The only server of a cluster has nobody to join, and keeps `bootstrap_expect`.
+  // Write no addresses to join if this host is the only server of its cluster. Its configuration then keeps
+  // `bootstrap_expect`.
   const join = servers.length === 0 && plan.exists ? undefined : servers.map(({ gossip }) => gossip);
   await files.writeConfiguration(plan.textWith({ join, certificateTtl }));
 }

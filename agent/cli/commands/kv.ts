@@ -168,7 +168,7 @@ async function put(key: string, data: string, options: WriteOptions, io: Io): Pr
 async function remove(written: string, options: WriteOptions, io: Io): Promise<void> {
   const { recurse } = options;
   const [key, cas] = [withoutLeadingSlash(written), casOf(options)];
-  // An empty variable in a script must not delete all keys.
+  // Refuse an empty key, so that an unset variable in a shell script cannot delete all keys.
   if ((recurse ? written : key) === '')
     throw new Exit(exitUsage, 'the key must not be empty; `--recurse /` deletes all keys');
   const api = apiOf(options, io);

@@ -14,7 +14,10 @@ import type { Io } from '../terminal.ts';
 const what = ['config', 'apply', 'check', 'service', 'event', 'record', 'local-event'] as const;
 type What = (typeof what)[number];
 
-/** Keys that a definition can have in a file only: the agent resolves them when it loads the configuration. */
+/**
+ * The keys of a definition that are allowed only in configuration files, because the agent resolves templates
+ * when it loads the configuration.
+ */
 const inFiles = {
   use: z.string().optional().describe('Name of the template to use.'),
   with: z.record(z.string(), z.unknown()).optional().describe('Parameters of the template.'),

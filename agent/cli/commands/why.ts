@@ -96,7 +96,8 @@ async function printFromLog(
   if (warning !== undefined && options.format !== 'json')
     await io.print(`Warning since ${warning.LastChange}: ${stripControlChars(warning.Output)}\n`);
   if (failed === undefined) {
-    // A reboot or a restart is no failure, but whoever asks probably wants to know about it.
+    // Also show the node's last return from a reboot or restart. That is not a failure, but a user who asks
+    // why a node was gone probably wants to know about it.
     const returned = events.findLast(({ To, Output }) => To === 'alive' && Output !== '');
     const found = [returned, warning].filter((each) => each !== undefined);
     if (found.length > 0 && options.format === 'json') return printJson(io, found);

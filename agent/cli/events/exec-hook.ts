@@ -71,6 +71,6 @@ function killGroup(pid: number): void {
   try {
     process.kill(-pid, 'SIGKILL');
   } catch {
-    // The group has already exited.
+    // Ignore the error, which means that the process group has already exited.
   }
 }

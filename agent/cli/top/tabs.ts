@@ -92,7 +92,8 @@ export const tabs: readonly Tab[] = [
         key: String(Offset),
         cells: [ago(Time, nowWallMs), Kind, Node, Service, Check, To, firstLine(Output)],
         details: () => {
-          // The output of a node's return already says in words what its evidence contains.
+          // Show the output instead of the evidence if the event has no evidence, or if it reports the return
+          // of a node. In the second case, the output already says in words what the evidence contains.
           const showsOutput = Evidence === null || (To === 'alive' && Output !== '');
           return `Event ${Offset} at ${Time}\n${showsOutput ? Output : formatEvidence(Evidence)}`;
         },

@@ -68,7 +68,7 @@ export function becomeServiceUser({ user, group, supplementaryGroups }: ServiceU
     execFileSync('id', [flag, user], { encoding: 'utf8', stdio: 'pipe' }).trim().split(' ');
   try {
     const gid = group || ids('-g')[0]!;
-    // `id -G` lists the primary group first, which `Group=` replaces.
+    // Leave out the user's primary group, which `id -G` lists first, because the unit's `Group=` replaces it.
     process.setgroups!([gid, ...ids('-G').slice(1), ...supplementaryGroups].map(idOrName));
     process.setgid!(idOrName(gid));
     process.setuid!(idOrName(user));
@@ -83,7 +83,7 @@ export function becomeServiceUser({ user, group, supplementaryGroups }: ServiceU
 
 /** Permanently switches this process, which must be root, to the user and groups of a file's owner. */
 export function becomeOwner({ uid, gid }: { readonly uid: number; readonly gid: number }): void {
-  // The owner may have no entry in /etc/passwd, as in a container.
+  // Fall back to the group `gid` if the user has no entry in /etc/passwd, as is common in a container.
   const groups = spawnSync('id', ['-G', `${uid}`], { encoding: 'utf8' }).stdout?.match(/\d+/g) ?? [];
   const all = groups.length > 0 ? groups.map(Number) : [gid];
   process.setgroups!(all);

@@ -111,7 +111,7 @@ async function readSettings(folders: readonly string[]): Promise<Settings> {
       const [, key, value] = /^\s*(\w+)\s*=\s*(.*?)\s*$/.exec(line) ?? [];
       if (key === undefined || section !== 'Service') continue;
       const expanded = value!.replaceAll(/%(.)/g, (whole, letter: string) => specifiers[letter] ?? whole);
-      // An empty value clears the list.
+      // In a systemd unit, a setting with an empty value clears all earlier values of that setting.
       values.set(key, value === '' ? [] : [...(values.get(key) ?? []), expanded]);
     }
   }

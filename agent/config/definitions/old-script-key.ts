@@ -13,7 +13,10 @@ import {
   scalar,
 } from '../sources/source-tree.ts';
 
-/** Converts the checks of a file, also those of its services, with a warning for each. */
+/**
+ * Converts the old key `script` to `args` in all checks of a file, including the checks of its services. Adds
+ * a warning for each converted check.
+ */
 export function withoutScriptKeys(file: SourceObject, problems: Problems): SourceObject {
   return map(
     [...file.entries].map(([key, entry]) => {

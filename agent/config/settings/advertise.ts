@@ -58,14 +58,15 @@ export async function deriveAdvertise(
 
   const given = read('advertise_addr');
   if (given !== undefined) return { tree: listeningFor(String(given)), choice: null };
-  // An invalid `bind_addr` has already been reported.
+  // Do nothing for an invalid `bind_addr`, because that error has already been reported.
   if (isIP(bind) === 0) return { tree, choice: null };
   if (!isUnspecified(bind))
     return { tree: derived(tree, 'advertise_addr', bind, 'follows from bind_addr'), choice: null };
 
   const joins = [read('retry_join') ?? [], read('start_join') ?? []].flat().map(String);
   const dataDir = read('data_dir');
-  // A socket on `::` also accepts IPv4.
+  // Choose the address families to consider. With `bind_addr: "::"` both are possible, because such a socket
+  // also accepts IPv4.
   const families: Family[] = isBindDefault ? [4, 6] : isIPv6(bind) ? [6, 4] : [4];
   const saved = typeof dataDir === 'string' ? await readSavedAddress(resolve(folder, dataDir)) : null;
   const choice = await chooseAddress({ servers: serverHostsOf(servers ?? joins), families, saved }, network);

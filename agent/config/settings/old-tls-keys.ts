@@ -49,7 +49,10 @@ export function withoutOldTlsKeys(file: SourceObject): SourceObject {
   }, file);
 }
 
-/** Sets a value unless it is set already. If a parent is not a map, it is left for the schema to report. */
+/**
+ * Returns the tree with `entry` at `path`, unless a value is already set there. If a parent key is not a map,
+ * the tree stays as it is, and the schema reports the error later.
+ */
 function withDefault(tree: SourceObject, path: Path, entry: SourceEntry): SourceObject {
   const [key, ...rest] = path as readonly string[];
   const found = tree.entries.get(key!);

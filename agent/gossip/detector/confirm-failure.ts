@@ -128,8 +128,8 @@ export class FailureConfirmation {
   #isDeaf({ maxMs, number, startedMs }: Suspicion): boolean {
     const { awareness, config, localNode, members, timers } = this.#options;
     const nowMs = timers.nowMs();
-    // If UDP is blocked, this node only hears answers to its own probes, and those become rarer as its health score
-    // rises. Allow a longer silence.
+    // Tolerate a longer silence if UDP is blocked. This node then hears only the answers to its own probes,
+    // and it probes less often as its health score rises.
     const intervalMs = awareness.isUdpBlocked
       ? awareness.scaleTimeout(config.probeIntervalMs)
       : config.probeIntervalMs;

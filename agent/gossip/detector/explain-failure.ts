@@ -11,7 +11,8 @@ export function explainFailure(
   { suspicion, reason, evidence: lastProbe }: LocalFailure,
 ): FailureEvidence {
   const nowMs = timers.nowMs();
-  // A helper that did not reply knows nothing about the node.
+  // Leave out the members that were asked to ping the node but did not reply, because they are no witnesses
+  // of its failure.
   const helpers = lastProbe?.helpers.filter(({ result }) => result !== 'timeout') ?? [];
   const witnesses = new Set([
     ...suspicion.confirmations.map(({ from }) => from),

@@ -127,7 +127,7 @@ export class Members {
   pickRandom(count: number, filter: (number: number) => boolean): number[] {
     const picked: number[] = [];
     const left = this.order.slice();
-    // A shuffle that stops when enough members are found.
+    // Pick random members with a Fisher-Yates shuffle that stops as soon as enough members are found.
     for (let last = left.length - 1; last >= 0 && picked.length < count; last--) {
       const drawn = Math.floor(this.#random.unit() * (last + 1));
       const number = left[drawn]!;

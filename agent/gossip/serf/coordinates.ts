@@ -132,7 +132,8 @@ export class Coordinates {
     const difference = point.vec.map((value, index) => value - other.vec[index]!);
     const length = Math.hypot(...difference);
     if (length <= tiny) {
-      // Both are at the same place: any direction will do.
+      // If the two coordinates are identical, there is no direction between them, so move in a random
+      // direction.
       const random = point.vec.map(() => this.#random.unit() - 0.5);
       const scale = force / Math.max(Math.hypot(...random), tiny);
       return { ...point, vec: point.vec.map((value, index) => value + random[index]! * scale) };

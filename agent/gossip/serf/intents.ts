@@ -78,7 +78,8 @@ export class Intents {
       return;
     }
     if (number !== localNode.number) {
-      // The member has rejoined, and the other side of the push/pull does not know that yet.
+      // Skip a member that has rejoined. The other side of the push/pull still lists it as left only because
+      // it does not know that yet.
       if (members.state(number) === 'alive') return;
       if (serfMembers.hasLeft(number)) {
         // Both sides of the push/pull list the member as left. Adopt the other side's Lamport time without incrementing

@@ -97,7 +97,8 @@ export class InternalQueries {
     const { config, keyring, localNode } = this.#core;
     const all = keyring.keys.map(keyToBase64);
     const primaryKey = all[0] ?? '';
-    // The enclosing query response adds the node name and less than 100 bytes.
+    // Leave room for the query response that wraps this payload, which adds the node name and less than 100
+    // bytes.
     const bytesMax = config.queryResponseBytesMax - 100 - Buffer.byteLength(localNode.name);
     for (let count = all.length; ; count--) {
       const message = count === all.length ? '' : `truncated: ${count} of ${all.length} keys`;

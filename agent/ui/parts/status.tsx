@@ -1,4 +1,4 @@
-/** A status with a symbol of its own, so that it does not depend on seeing colours. */
+/** The symbol for each status, so that statuses can be told apart without seeing colours. */
 const symbols: Readonly<Record<string, string>> = {
   failed: '✕',
   missing: '✕',

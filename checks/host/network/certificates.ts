@@ -108,7 +108,7 @@ function linkedChainOf(socket: TLSSocket): X509Certificate[] {
   let next: DetailedPeerCertificate | undefined = socket.getPeerCertificate(true);
   while (next?.raw !== undefined && chain.length < certificatesMax) {
     chain.push(new X509Certificate(next.raw));
-    // A root certificate is its own issuer.
+    // Stop at a root certificate, which is its own issuer.
     next = next.issuerCertificate === next ? undefined : next.issuerCertificate;
   }
   return chain;

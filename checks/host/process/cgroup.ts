@@ -65,7 +65,7 @@ export function hostControlGroup(owner: string, options: ControlGroupOptions = {
 
 async function enter(group: string, pid: number): Promise<boolean> {
   try {
-    // The group may exist from before a restart.
+    // Accept a cgroup that exists already, because it may be left from before a restart.
     await mkdir(group).catch((error: NodeJS.ErrnoException) => {
       if (error.code !== 'EEXIST') throw error;
     });

@@ -42,7 +42,10 @@ const runGap = z
     untilAgoMs: count,
     /** How long the agent ran after this gap: until the next gap, or until now. */
     ranForMs: count,
-    /** `left` if the agent left the cluster before the gap. */
+    /**
+     * How the node should be logged for the time in which its agent was not running: `left` if the agent had
+     * left the cluster before, and otherwise `failed`.
+     */
     state: z.enum(['failed', 'left']),
     /** Why the agent did not run; null if the agent cannot be sure. */
     reason: z.enum(absenceReasons).exclude(['unreachable']).nullable(),

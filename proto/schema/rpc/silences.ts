@@ -55,7 +55,7 @@ export type SilenceDraft = z.infer<typeof silenceDraft>;
 export interface SilenceStatus extends Silence {
   /** End of the current occurrence, or null while the silence is not active. */
   readonly activeUntilWallMs: number | null;
-  /** Start of the next occurrence, or null if there is none. */
+  /** When the silence next becomes active, or null if it never will again. */
   readonly nextWallMs: number | null;
 }
 

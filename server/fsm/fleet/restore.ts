@@ -14,7 +14,8 @@ import { cronCheckId, type FleetRow, type FleetState, setAgents, setCronRun } fr
 export function restoreFleet(change: Change<FleetState>, saved: CoreState & FleetState): void {
   const { state, catalog, index, wallMs } = change;
   const [jobsBefore, runsBefore] = [state.fleet.cron_jobs, new Map(state.cronRuns)];
-  // An agent of this cluster may have the name of a saved target. In a snapshot that was edited, a definition may lack its rows.
+  // Restore a target or cron job only if its node is in both the restored catalog and the snapshot. The name
+  // may now belong to an agent of this cluster, and in an edited snapshot a definition may lack its rows.
   const canRestore = ({ kind, name }: FleetRow) =>
     kind === 'fleet_checks' ||
     (catalog.node(name)?.appliedAs === kind &&

@@ -57,7 +57,8 @@ export const nodeExitsTable = defineTable({
   },
   onEvent({ state, wallMs }: TableChange, { Kind, Node, Cause, ObservedAt }) {
     const { nodeExits, absentNodes, catalog } = state;
-    // A reaped node that is expected back keeps its entry, so that its return can say how long the node was gone.
+    // Delete the entry of a reaped node, unless the node is expected back. The entry is then needed to report
+    // how long the node was gone when it returns.
     if (Kind === 'node.reaped') return !(Cause === 'reap' && absentNodes.has(Node)) && nodeExits.delete(Node);
     if (Kind === 'node.retired') return catalog.node(Node) === undefined && nodeExits.delete(Node);
     const exit = Kind === 'node.recovered' || Kind === 'node.joined' ? nodeExits.get(Node) : undefined;

@@ -53,7 +53,7 @@ export function retrySnapshots(state: RaftState, leaderState: LeaderState): void
 
 function probe(state: RaftState, peer: Progress): void {
   if (peer.isPaused) return;
-  // The append may be empty: the response shows where the follower's log ends.
+  // Send an append even if it has no entries, because the response shows where the follower's log ends.
   if (sendAppend(state, peer, Math.min(state.config.appendBytesMax, probeBytesMax))) peer.pause();
 }
 

@@ -59,7 +59,8 @@ export const livenessMethods = defineMethods(livenessRpc, {
       const { clock, gossip, name } = context;
       const callAgent = () => pingConnections(context, { node, nodeId });
       const row = context.consensus()?.fsm.state.catalog.node(node);
-      // With access control, an agent reports its new address itself, and answers on its RPC connection until then.
+      // Decide whether the node may have a new address that the catalog does not know. With access control,
+      // an agent reports its new address itself, and keeps answering on its RPC connection until then.
       const mayHaveMoved =
         row === undefined || !needsOwnAgent({ row, hasAccessControl: context.tokens !== null });
       const result = await pingNode(
@@ -104,7 +105,8 @@ function requireOwnObservations(caller: Caller, observations: readonly Observati
     caller.access().require('node:write', observer);
     if (evidence === null) continue;
     const { DeclaredBy, Reason } = evidence as { DeclaredBy?: unknown; Reason?: unknown };
-    // An agent knows only the results of its probes. Any other reason needs the right to write all nodes.
+    // An agent may report a timeout or a refused connection under its own name, because these are the results
+    // of its own probes. Any other reason for a failure needs write permission for all nodes.
     const isOfProbe = typeof DeclaredBy === 'string' && (Reason === 'timeout' || Reason === 'refused');
     caller.access().require('node:write', isOfProbe ? DeclaredBy : '');
   }
