@@ -132,8 +132,9 @@ function failService(
 }
 
 /**
- * Stops counting the failed instances of a service that were deregistered. If the service has no other
- * instances, this ends its problem and its down time. Returns false if the service has no such instances.
+ * Retires a service, as `rollcall retire` does: its failed instances that were deregistered no longer count
+ * as failed. If the service has no other instances, this ends its problem and its down time. Returns false if
+ * the service has no such deregistered instances.
  */
 export function retireService(change: ProblemChange, name: string, cause: 'operator' | 'overflow'): boolean {
   if (!change.state.removedInstances.delete(name)) return false;
