@@ -47,8 +47,9 @@ export interface ScheduledCheckHost {
   readonly limiter: ConcurrencyLimiter;
   readonly timers: SharedTimers;
   /**
-   * If true, a run that this agent could not do (`CheckResult.cannotCheck`) makes the check stale instead of counting as
-   * a failure. Such runs then do not count toward `failures_before_critical`, and no recovery has to follow them.
+   * If true, a run that this agent could not perform (`CheckResult.cannotCheck`), for example because a
+   * program is missing, makes the check stale instead of failing. Such runs do not count toward
+   * `failures_before_critical`.
    */
   readonly skipsOwnFailures?: boolean;
   outputLimits(): OutputLimits;
@@ -235,7 +236,8 @@ export class ScheduledCheck {
     if (this.definition.spec.type === 'ttl') {
       this.#apply(immediate, 'critical', expiredOutput(this.#state.output), 'ttl');
     } else if (!this.#loop?.isRunning) {
-      // A running check is not marked as stale. Its result will set a new timer.
+      // Mark the check as stale only if no run is in progress. The result of a run in progress sets a new
+      // timer.
       this.#setState(markStale(this.#state, this.#now()), 'stale');
     }
   }
