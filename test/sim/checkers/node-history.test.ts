@@ -94,3 +94,19 @@ test.each([
     expect(history.compare([joined, queueAdded, failed, recovered], 100_000) === '').toBe(isAllowed);
   },
 );
+
+test('a reboot that is logged after a later pause counts as the reboot, also if the agent took 2 s to start', () => {
+  const history = startedHost();
+  history.left('kill', 8_000);
+  history.booted();
+  history.returned(8_000);
+  history.left('pause', 17_000);
+  history.returned(18_000);
+  const late = (atMs: number) => ({
+    Cause: 'late' as const,
+    ObservedAt: new Date(wallStartMs + atMs).toISOString(),
+  });
+  const failed = { ...event(24_000, 'node.failed', ['alive', 'failed']), ...late(5_000) };
+  const recovered = { ...event(24_001, 'node.recovered', ['failed', 'alive']), ...late(10_000) };
+  expect(history.compare([joined, queueAdded, failed, recovered], 40_000)).toBe('');
+});

@@ -133,9 +133,7 @@ export class NodeHistory {
       const { Kind, To, Offset } = event;
       if (Kind !== 'node.failed' && Kind !== 'node.left') continue;
       const begun = [...missing].filter(({ kind, fromMs }) => kind === To && fromMs <= timeOf(event) + 1);
-      // An absence that is logged afterwards need not be the last one.
-      const absence =
-        (event.Cause === 'late' && begun.find((each) => endsWith(each, event, events))) || begun.at(-1);
+      const absence = absenceOf(event, begun, events);
       const isOfCut = To === 'failed' && this.cutOff.list.some((cut) => explains(cut, event));
       if (isOfCut && (absence === undefined || !explains(absence, event))) continue;
       if (absence === undefined) return `event ${Offset} says that ${this.name} ${To}, but it did not`;
@@ -210,10 +208,19 @@ export class NodeHistory {
   }
 }
 
-/** Whether the return that follows this exit in the log was observed when the absence ended. */
-function endsWith({ untilMs }: Absence, exit: HealthEvent, events: readonly HealthEvent[]): boolean {
+/**
+ * Finds the absence that an exit in the log stands for. That is the last one that had begun. But an absence that the agent reported
+ * afterwards is logged together with its return, and is the one that ended closest to that return.
+ */
+function absenceOf(
+  exit: HealthEvent,
+  begun: readonly Absence[],
+  events: readonly HealthEvent[],
+): Absence | undefined {
   const next = events.find(({ Offset }) => Offset === exit.Offset + 1);
-  return next?.Cause === 'late' && Math.abs(timesOf(next)[1]! - untilMs) < 1_000;
+  if (exit.Cause !== 'late' || next?.Cause !== 'late' || next.To !== 'alive') return begun.at(-1);
+  const distanceMs = ({ untilMs }: Absence) => Math.abs(timesOf(next)[1]! - untilMs);
+  return begun.toSorted((a, b) => distanceMs(a) - distanceMs(b))[0];
 }
 
 /** Whether the log has the node as absent at some time of this period, or because of it. */
