@@ -110,6 +110,11 @@ export function applyCronPing(change: FleetChange, ping: CronPing): ApplyResult 
     setCronRun(state, name, { ...run, started });
     return {};
   }
+  // The event of a report that waited in an agent shows when the job sent the report.
+  const sentAt = (sentWallMs: number): EventMeta => ({
+    Cause: 'check',
+    ...(ping.wasKept && { ObservedAt: new Date(Math.max(0, Math.min(sentWallMs, wallMs))).toISOString() }),
+  });
   const ended = startsEndedBy(run, ping);
   const started = run.started.filter((start) => !start.isLate && !ended.includes(start));
   if (isOvertaken) {
@@ -117,14 +122,14 @@ export function applyCronPing(change: FleetChange, ping: CronPing): ApplyResult 
     const current = catalog.check(name, cronCheckId)!;
     setCronRun(state, name, { ...run, started });
     if (ping.status === 'critical' && current.status !== 'critical') {
-      setCronStatus(change, name, ping, 'check');
-      setCronStatus(change, name, current, 'check');
+      setCronStatus(change, name, ping, sentAt(atWallMs));
+      setCronStatus(change, name, current, sentAt(Math.max(atWallMs, run.lastEnd!.atWallMs)));
     }
     return {};
   }
   const expectedWallMs = nextRunOf(state, name, ping);
   setCronRun(state, name, { ...run, started, expectedWallMs, lastEnd: { sender, sequence, atWallMs } });
-  setCronStatus(change, name, ping, 'check');
+  setCronStatus(change, name, ping, sentAt(atWallMs));
   return {};
 }
 
@@ -217,7 +222,7 @@ export function applyCronDeadlines(
     setCronRun(state, name, { ...run, started });
     // A job that has reported a failure keeps that output, because it says more.
     if (catalog.check(name, cronCheckId)!.status !== 'critical')
-      setCronStatus(change, name, { status: 'critical', output: job.output }, 'ttl');
+      setCronStatus(change, name, { status: 'critical', output: job.output }, { Cause: 'ttl' });
   }
   return hasChanged ? {} : unchanged;
 }
@@ -226,12 +231,7 @@ function setCronStatus(
   change: FleetChange,
   name: string,
   { status, output }: { readonly status: string; readonly output: string },
-  cause: EventMeta['Cause'],
+  meta: EventMeta,
 ): void {
-  putCheck(
-    change,
-    { ...change.catalog.check(name, cronCheckId)!, status, output },
-    { Cause: cause },
-    'newest',
-  );
+  putCheck(change, { ...change.catalog.check(name, cronCheckId)!, status, output }, meta, 'newest');
 }

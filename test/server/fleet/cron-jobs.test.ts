@@ -49,7 +49,7 @@ async function started(job: object = {}) {
   const pause = (ms: number) => {
     pausedMs += ms;
   };
-  return { at, define, secret, changes, pause, virtual };
+  return { at, define, secret, changes, pause, virtual, harness };
 }
 
 test('a job that has never run is critical when its first grace time ends, in its time zone', async () => {
@@ -183,6 +183,24 @@ test('a kept report counts for the run at its own time, not for a later run that
     'passing The job succeeded. It reported this at 2026-11-23T03:00:00Z.',
   );
   expect(await at('24 05:00:10')).toMatch(/^critical The job was due at 2026-11-24T03:00:00Z/);
+});
+
+test('the event of a kept report and the last run have the time at which the job sent the report', async () => {
+  const { at, harness } = await started();
+  const kept = { sender: 'agent-2', ageMs: 600_000, wasKept: true };
+  await at('23 03:10:00', 'fail', kept);
+  expect(harness.fsm.state.cronRuns.get('backup')?.lastEnd?.atWallMs).toBe(
+    Date.parse('2026-11-23T03:00:00Z'),
+  );
+  await at('23 03:15:00', 'success');
+  await at('23 03:22:00', 'fail', kept);
+  const changes = harness.events.filter(({ Kind }) => Kind === 'check.changed');
+  expect(changes.map(({ To, ObservedAt }) => [To, ObservedAt])).toEqual([
+    ['critical', '2026-11-23T03:00:00.000Z'],
+    ['passing', ''],
+    ['critical', '2026-11-23T03:12:00.000Z'],
+    ['passing', '2026-11-23T03:15:00.000Z'],
+  ]);
 });
 
 test('a start that a paused server reads late is still ended by the kept end of its run', async () => {
