@@ -60,7 +60,7 @@ export interface AntiEntropyPorts {
   readonly rpc: Rpc;
   readonly journal: Pick<
     Journal,
-    'id' | 'lastRevision' | 'length' | 'pending' | 'ageMs' | 'acknowledge' | 'onAppend'
+    'id' | 'lastRevision' | 'length' | 'pending' | 'ageMs' | 'isOwn' | 'acknowledge' | 'onAppend'
   >;
   readonly state: { ownServices(): readonly OwnService[]; ownChecks(): readonly OwnCheck[] };
   readonly logger: Logger;
@@ -184,8 +184,8 @@ export class AntiEntropy {
 
   /**
    * Whether there are changes to send, or a comparison with the catalog to run. A comparison must wait until the
-   * journal (the queue of changes) is empty, because it tells the servers the revision of the newest change. If that
-   * change were not on disk yet, the journal could reuse its revision after a crash.
+   * journal (the queue of changes) is empty, because the services and checks that it sends include the newest change.
+   * The servers would otherwise log that change as a correction, without the time at which it was observed.
    */
   #hasWork(): boolean {
     const { journal } = this.#ports;
@@ -271,7 +271,13 @@ export class AntiEntropy {
       // then compare again.
       else if (journal.lastRevision !== revision) this.#compareDue = true;
       else {
-        await this.#compare(revision);
+        const held = await this.#compare(revision);
+        // The servers ignore a comparison that is older than their last record. If the disk has lost records that an
+        // earlier run sent, continue after those records and compare again.
+        if (held > revision) {
+          if (journal.lastRevision === revision) journal.acknowledge(held);
+          this.#compareDue = true;
+        }
         this.#verifyLater();
       }
     } catch (error) {

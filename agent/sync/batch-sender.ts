@@ -27,7 +27,7 @@ export interface BatchSenderOptions {
   readonly clock: Clock;
   readonly rpc: Rpc;
   readonly identity: AgentIdentity;
-  readonly journal: Pick<Journal, 'id' | 'ageMs'>;
+  readonly journal: Pick<Journal, 'id' | 'ageMs' | 'isOwn'>;
 }
 
 /**
@@ -58,7 +58,11 @@ export class BatchSender {
     const journalId = this.#options.journal.id;
     for (;;) {
       try {
-        const revision = await this.#deliver(journalId, records);
+        const applied = await this.#deliver(journalId, records);
+        // An earlier run may have sent more records than the disk has kept. Later runs have used their revisions again,
+        // so the response says nothing about the records after this batch.
+        const last = records.at(-1)!;
+        const revision = this.#options.journal.isOwn(last) ? applied : Math.min(applied, last.revision);
         return { revision, refused: refused.filter(({ record }) => record.revision <= revision) };
       } catch (error) {
         if (!isExpected(error) || !isInvalid(error)) throw error;
@@ -71,8 +75,15 @@ export class BatchSender {
         const record = records[at];
         if (record === undefined || record.kind === 'lost') throw error;
         refused.push({ record, reason: error.message });
-        const { revision, observedAtWallMs } = record;
-        records[at] = { kind: 'lost', revision, observedAtWallMs, count: 1, sinceWallMs: observedAtWallMs };
+        const { revision, run, observedAtWallMs } = record;
+        records[at] = {
+          kind: 'lost',
+          revision,
+          ...(run && { run }),
+          observedAtWallMs,
+          count: 1,
+          sinceWallMs: observedAtWallMs,
+        };
       }
     }
   }

@@ -124,7 +124,8 @@ export class JournalState {
   #acknowledge(revision: number): void {
     const { lost } = this.#head;
     const acknowledged = Math.max(this.#head.acknowledged, revision);
-    this.#head = { ...this.#head, acknowledged, lost: lost && lost.revision > revision ? lost : null };
+    const last = Math.max(this.#head.last, revision);
+    this.#head = { ...this.#head, last, acknowledged, lost: lost && lost.revision > revision ? lost : null };
     this.#dropThrough(revision);
   }
 

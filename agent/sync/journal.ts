@@ -1,11 +1,12 @@
 /**
  * The journal stores, on disk and in order, the changes on this host that the servers have not yet acknowledged. Its
- * records are numbered 1, 2, 3 … under the journal's id, and the servers apply each number only once.
- * A record is numbered at once, but only sent after it is on disk. Otherwise, after a crash, the journal could reuse a
- * number that the servers have already applied. If the disk fails, the journal continues in memory and still sends
- * everything, because an agent that reports nothing is worse than one that may lose records. On the next start, the
- * servers are then ahead of the file, and the agent begins a journal with a new id (see `acknowledge`).
+ * records are numbered 1, 2, 3 … under the journal's id.
+ * A record is numbered at once, but only sent after it is on disk. Otherwise, after a crash, the agent would not know a
+ * change that the servers have already applied. If the disk fails, the journal continues in memory and still sends
+ * everything, because an agent that reports nothing is worse than one that may lose records.
  * While the disk hangs, records are also sent without waiting for it. They are written when the disk responds again.
+ * After such a fault, or after the restore of an older disk image, the next run uses numbers that the servers have
+ * already seen. So each record also names the run that wrote it, and the servers apply each number once for each run.
  * The journal's size is limited. When it is full, the oldest records are dropped, and one `lost` record tells the
  * servers how many.
  */
@@ -59,6 +60,8 @@ export class Journal {
    * Revision of the newest record at the time the journal was opened. All later records were written by this process.
    */
   #openedAt: number;
+  /** ID of this run: the journal's id if this process began the journal, otherwise chosen with the first record. */
+  #run: string | null = null;
   /** Revision of the newest record that is on disk, and may therefore be sent. */
   #durable: number;
   #fault: ExpectedError | null = null;
@@ -129,11 +132,18 @@ export class Journal {
 
   /** Assigns the next revision to a record and writes it. `pending` only returns the record once it is on disk. */
   append(draft: JournalDraft): JournalRecord {
-    const record = withKeys(draft, { revision: this.lastRevision + 1 }) as JournalRecord;
+    this.#run ??= makeUuid(this.#ports.random).slice(-12);
+    const run = this.#run === this.id ? {} : { run: this.#run };
+    const record = withKeys(draft, { revision: this.lastRevision + 1, ...run }) as JournalRecord;
     void this.#write([encodeEntry(record)]);
     this.#madeMs.set(record.revision, this.#ports.clock.nowMs());
     this.#keepBounds();
     return record;
+  }
+
+  /** Whether this process wrote the record, as opposed to an earlier run of the agent. */
+  isOwn({ revision }: JournalRecord): boolean {
+    return revision > this.#openedAt;
   }
 
   /**
@@ -149,7 +159,7 @@ export class Journal {
   /**
    * Returns up to `limit` of the oldest records that are on disk and not yet acknowledged. If records were dropped
    * because the journal was full, a placeholder of kind `lost` comes first. The placeholder stands for `count` dropped
-   * records and has the revision of the last of them.
+   * records and has the revision and run of the last of them.
    */
   pending(limit: number): readonly JournalRecord[] {
     const { head, waiting } = this.#state;
@@ -164,11 +174,12 @@ export class Journal {
 
   /**
    * Records that the servers have applied everything up to `revision`. A revision higher than this journal ever wrote
-   * means that the file is an old copy, or that the disk failed before the restart. The servers would then ignore this
-   * process's records as duplicates, so the records are renumbered in a new journal.
+   * means that the journal has lost records. An empty journal then continues after `revision`. Otherwise the servers
+   * have taken the waiting records for duplicates, which happens if a virtual machine was restored together with its
+   * memory, so the records are renumbered in a new journal.
    */
   acknowledge(revision: number): void {
-    if (revision > this.lastRevision) {
+    if (revision > this.lastRevision && this.length > 0) {
       this.restart();
       return;
     }
@@ -183,7 +194,7 @@ export class Journal {
    * sending them.
    */
   restart(): void {
-    const own = this.#state.waiting.filter(({ record }) => record.revision > this.#openedAt);
+    const own = this.#state.waiting.filter(({ record }) => this.isOwn(record));
     void this.#begin(own.map(({ record }) => record));
   }
 
@@ -242,11 +253,12 @@ export class Journal {
 
   /** Begins a journal with a new id and these records, renumbered from 1. */
   async #begin(records: readonly JournalRecord[]): Promise<void> {
-    const renumbered = records.map((record, at) => ({ ...record, revision: at + 1 }));
+    const renumbered = records.map(({ run: _, ...record }, at) => ({ ...record, revision: at + 1 }));
     this.#durable = 0;
     this.#openedAt = 0;
     this.#madeMs.clear();
-    await this.#write([encodeHeader(makeUuid(this.#ports.random)), ...renumbered.map(encodeEntry)]);
+    this.#run = makeUuid(this.#ports.random);
+    await this.#write([encodeHeader(this.#run), ...renumbered.map(encodeEntry)]);
     this.#trim();
   }
 
@@ -280,10 +292,12 @@ export class Journal {
       left -= waiting[count]!.bytes;
     }
     const dropped = waiting.slice(0, count);
+    const { revision, run } = dropped.at(-1)!.record;
     void this.#write([
       encodeDropped({
         kind: 'lost',
-        revision: dropped.at(-1)!.record.revision,
+        revision,
+        ...(run && { run }),
         observedAtWallMs: this.#ports.clock.wallMs(),
         count: count + (head.lost?.count ?? 0),
         sinceWallMs: head.lost?.sinceWallMs ?? dropped[0]!.record.observedAtWallMs,

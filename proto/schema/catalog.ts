@@ -51,11 +51,19 @@ export const nodeRow = z.object({
   incarnation: index,
   /**
    * ID of the agent's journal, the file in which the agent records changes to its services and checks until the servers
-   * acknowledge them. `revision` is the number of the last journal record that the servers applied, so that no record
-   * is applied twice. A journal with a new ID starts again at 1.
+   * acknowledge them. `revision` is the number of the last journal record that the servers applied, so that they notice
+   * a missing record. A journal with a new ID starts again at 1.
    */
   journalId: boundedName,
   revision: index,
+  /**
+   * For each recent run of the agent, oldest first: the run's ID and the revision of its last journal record that the
+   * servers applied. This list ensures that no record is applied twice. It is missing before the first record.
+   */
+  journalRuns: z
+    .array(z.tuple([boundedName, index]).readonly())
+    .readonly()
+    .optional(),
   createIndex: index,
   modifyIndex: index,
 });

@@ -1,6 +1,6 @@
 /**
  * The records of an agent's journal. The journal is the ordered list of changes that the agent has made and the servers
- * have not acknowledged yet. The servers identify each record by journal ID and revision, so that they apply it exactly
+ * have not acknowledged yet. The servers identify each record by its run and revision, so that they apply it exactly
  * once.
  */
 
@@ -13,6 +13,12 @@ import { checkStatus } from './status.ts';
 const observed = {
   /** Sequence number of the record in its journal: 1, 2, 3 … */
   revision: z.number().int().positive(),
+  /**
+   * Random ID of the agent's run (from one start to the next) that wrote the record. Default: the ID of the journal,
+   * which stands for the run that began the journal. The revision alone does not identify a record: if the disk has kept
+   * only 2 of 5 records that were sent, the next run numbers its first record 3 again.
+   */
+  run: z.string().min(1).max(128).optional(),
   /** When the change was observed, in Unix milliseconds on the agent's clock. */
   observedAtWallMs: z.number(),
   /** Age of the record when it was sent, in milliseconds, measured with the monotonic clock. */

@@ -148,12 +148,17 @@ export class Catalog {
 
   /**
    * Stores the number (`revision`) of the last change that was applied from the agent's journal of changes. API clients
-   * do not see this number, so no index is raised.
+   * do not see this number, so no index is raised. Without `journalRuns`, the row keeps that field as it is.
    */
-  advanceJournal(name: string, journalId: string, revision: number): void {
+  advanceJournal(
+    name: string,
+    journalId: string,
+    revision: number,
+    journalRuns?: NodeRow['journalRuns'],
+  ): void {
     const row = this.#nodes.get(name);
     assert(row !== undefined, () => `the journal of an unknown node ${name}`);
-    this.#nodes.set(name, { ...row, journalId, revision });
+    this.#nodes.set(name, { ...row, journalId, revision, ...(journalRuns && { journalRuns }) });
   }
 
   /** Stores the incarnation that the leader last saw in gossip. This raises no index, so it wakes no blocking query. */

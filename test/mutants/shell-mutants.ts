@@ -83,8 +83,8 @@ export const shellMutants: readonly Mutant[] = [
     name: 'apply-journal-records-twice',
     bug: 'repeated journal records are applied again',
     file: 'server/fsm/catalog/journal.ts',
-    from: 'if (record.revision <= revision || revisionBefore(record) > revision) continue;',
-    to: 'if (revisionBefore(record) > revision) continue;',
+    from: 'const runs = new Map(row.journalRuns);',
+    to: 'const runs = new Map<string, number>();',
   },
   {
     name: 'send-unflushed-journal-records',

@@ -36,8 +36,9 @@ const compareParams = z.object({
 export const journalRpc = {
   /**
    * Delivers an agent's recorded changes (journal records) to the leader. Returns the revision, that is, the sequence
-   * number, of the last record that the catalog has applied. If the leader returns `lateMs` (see `sentAtWallMs`), it has
-   * applied nothing and `revision` is 0.
+   * number, of the last record that the catalog has applied. If the catalog already had all the records, that is the last
+   * record of the run that wrote them. If the leader returns `lateMs` (see `sentAtWallMs`), it has applied nothing and
+   * `revision` is 0.
    */
   'journal.deliver': call(deliverParams).returns<{ revision: number; lateMs?: number }>(),
   /**

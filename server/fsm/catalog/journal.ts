@@ -1,8 +1,10 @@
 /**
  * Applies an agent's journal to the catalog. The journal is the agent's log of changes to its services and checks, and
- * each record in it has a consecutive number, the revision. To apply each record exactly once, the node's row stores
- * the journal's id and the last applied revision. Records that were already applied are skipped. A record that comes
- * after a missing revision is not applied, and the agent then sends the missing records first.
+ * each record in it has a consecutive number, the revision, and names the run of the agent that wrote it. To apply each
+ * record exactly once, the node's row stores the last applied revision of each recent run. Records that were already
+ * applied are skipped. A record of a new run is applied even if an earlier run has used its revision, which happens
+ * when the agent's disk has lost records. A record that comes after a missing revision is not applied, and the agent
+ * then sends the missing records first.
  */
 
 import {
@@ -36,8 +38,16 @@ export interface JournalBody {
 }
 
 /**
+ * Number of an agent's runs whose last applied record the catalog remembers. Only runs that wrote a record count. If a
+ * data directory is restored from an image that is older than these runs, the records that were unacknowledged in the
+ * image are applied again.
+ */
+const runsMax = 8;
+
+/**
  * Applies a batch of changes from an agent's journal. Returns the revision number of the last change of this journal
- * that the catalog has applied.
+ * that the catalog has applied. If the whole batch was applied before, that is the last change of the run in which the
+ * batch ends.
  */
 export function applyJournal(
   change: Change<ProblemsState & EnrollmentState> & RecordChange,
@@ -51,10 +61,18 @@ export function applyJournal(
   const beforeRecord = availabilityRecorder(change, row.name);
   const rows = new LimitedRows(change, row.name, body.limit);
   let firstRefused: JournalRecord | undefined;
-  let revision = startOf(row, body);
-  for (const record of body.records) {
-    if (record.revision <= revision || revisionBefore(record) > revision) continue;
+  const runs = new Map(row.journalRuns);
+  const runOf = ({ run }: JournalRecord) => run ?? body.journalId;
+  const appliedInRun = (record: JournalRecord) => runs.get(runOf(record)) ?? 0;
+  // Records are applied in order. So all records before a known one were applied too, even if their run is forgotten.
+  const lastKnown = body.records.findLastIndex((record) => record.revision <= appliedInRun(record));
+  let revision = lastKnown === -1 ? startOf(row, body) : appliedInRun(body.records[lastKnown]!);
+  let hasApplied = false;
+  for (const record of body.records.slice(lastKnown + 1)) {
+    if (record.revision <= appliedInRun(record) || revisionBefore(record) > revision) continue;
     revision = record.revision;
+    runs.set(runOf(record), revision);
+    hasApplied = true;
     beforeRecord(record);
     applyRecord(change, row.name, record, rows);
     if (rows.refused > 0) firstRefused ??= record;
@@ -74,10 +92,8 @@ export function applyJournal(
     });
     warnOfSize(change, row.name, body.limit);
   }
-  if (row.journalId !== body.journalId || row.revision !== revision) {
-    if (revision === 0) return { revision };
-    change.catalog.advanceJournal(row.name, body.journalId, revision);
-  }
+  if (hasApplied)
+    change.catalog.advanceJournal(row.name, body.journalId, revision, [...runs].slice(-runsMax));
   return { revision };
 }
 
@@ -109,7 +125,7 @@ function availabilityRecorder(change: RecordChange, node: string): (record: Jour
 }
 
 /**
- * Returns the revision number after which this batch of the agent's changes must continue. If the catalog knows no
+ * Returns the revision number after which this batch of the agent's changes must begin at the latest. If the catalog knows no
  * journal of the node (in a new cluster, or after the node was reaped), the batch may start at any revision. If the
  * catalog knows a different journal of the node, the new journal must start at revision 1.
  */

@@ -72,6 +72,7 @@ export function upsertAgentNode(
       incarnation: 0,
       journalId: journal.journalId,
       revision: journal.revision,
+      ...(former?.journalRuns && { journalRuns: former.journalRuns }),
       createIndex: row?.createIndex ?? change.index,
       modifyIndex: change.index,
     },

@@ -54,6 +54,7 @@ class Harness {
           return harness.records.length;
         },
         ageMs: () => 0,
+        isOwn: () => true,
         pending: (limit) => this.records.filter(({ revision }) => revision <= this.durable).slice(0, limit),
         acknowledge: (revision) => {
           this.records = this.records.filter((record) => record.revision > revision);

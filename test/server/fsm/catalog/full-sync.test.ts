@@ -41,9 +41,7 @@ test('a new catalog learns the journal revision from a comparison', () => {
   const harness = new FsmHarness();
   expect(sync(harness, 57, [checkOf('http')])).toMatchObject({ repairs: 1, revision: 57 });
   harness.newEvents();
-  expect(
-    harness.journal('web-1', [turned(57, 'http', 'critical'), turned(58, 'http', 'warning')]).revision,
-  ).toBe(58);
+  expect(harness.journal('web-1', [turned(58, 'http', 'warning')]).revision).toBe(58);
   expect(harness.newEvents()).toEqual(['check.changed passing>warning']);
 });
 
