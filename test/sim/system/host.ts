@@ -131,7 +131,10 @@ export class SystemHost {
     this.#stopping = true;
     this.history.unsentRecords = this.api?.journalLength() ?? 0;
     this.history.left('stop', clock.nowMs());
-    const ended = this.#agent?.stop() ?? Promise.resolve();
+    // If the agent fails while it leaves, `#runAgent` stops it too, which cancels the leave. `rollcall agent` stops it only once.
+    const ended = Promise.resolve(this.#agent?.stop()).catch((error: unknown) => {
+      if (!isExpected(error, 'STOPPING')) throw error;
+    });
     void ended.then(() => {
       if (host.up && host.starts === starts) host.kill();
     });
