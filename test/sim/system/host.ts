@@ -131,13 +131,14 @@ export class SystemHost {
     const { host, clock } = this.#ports;
     const { starts } = host;
     this.#stopping = true;
+    this.history.unsentRecords = this.api?.journalLength() ?? 0;
     this.history.left('stop', clock.nowMs());
     // If the agent fails while it leaves, `#runAgent` stops it too, which cancels the leave. `rollcall agent` stops it only once.
     const ended = Promise.resolve(this.#agent?.stop()).catch((error: unknown) => {
       if (!isExpected(error, 'STOPPING')) throw error;
     });
     void ended.then(() => {
-      if (host.up && host.starts === starts) this.end('kill');
+      if (host.up && host.starts === starts) host.kill();
     });
   }
 
