@@ -31,7 +31,7 @@ const mayImport: ReadonlyArray<readonly [from: RegExp, to: RegExp]> = [
   [/^server\//, /^(server|proto)\//],
   [/^agent\/(config|sync)\//, /^(agent\/(?!cli\/|local\/)|checks\/|proto\/)/],
   [/^agent\/cli\//, /./],
-  [/^agent\/daemon\//, /^(?!agent\/cli\/)|^agent\/cli\/terminal\.ts$/],
+  [/^agent\/daemon\//, /^(?!agent\/cli\/)/],
   [/^agent\/(ui|text)\//, /^(agent\/(ui|text|client)|proto)\/|^agent\/http\/.*-schemas\.ts$/],
   [/^agent\/(dns|reads|watches)\//, /^(agent\/(?!cli\/|http\/)|checks\/|proto\/)/],
   [/^agent\//, /^(agent\/(?!cli\/|daemon\/)|checks\/|proto\/)/],

@@ -1,5 +1,8 @@
 /** Ends the agent's process, even while a file system hangs. */
 
+/** The exit code of an agent that did not stop normally. */
+export const exitFailed = 1;
+
 /** How long to wait for file operations to end before the process is ended by a signal. */
 const fileOperationsMsMax = 1_000;
 const pollMs = 20;

@@ -8,7 +8,6 @@ import type { DataFolder } from '../../proto/store/data-dir.ts';
 import { startTask } from '../../proto/tasks.ts';
 import type { AddressChoice } from '../address/choose-address.ts';
 import { type Agent, startAgent } from '../agent.ts';
-import { Exit, exitFailed } from '../cli/terminal.ts';
 import type { AgentConfig } from '../config/agent-config.ts';
 import type { LoadedConfig } from '../config/load-in-child.ts';
 import { formatProblem } from '../config/problems.ts';
@@ -19,7 +18,7 @@ import type { OwnCertificate } from '../enrollment/renewal.ts';
 import { type AgentLogger, makeLogger } from '../logger.ts';
 import type { AgentHost } from '../start/context.ts';
 import { isUserError, oneLine } from '../startup-errors.ts';
-import { exitProcess } from './exit.ts';
+import { exitFailed, exitProcess } from './exit.ts';
 import { followAddress, withAddress } from './own-address.ts';
 import { openOwnCertificate } from './own-certificate.ts';
 import { openCheckHost, openHost } from './real-host.ts';
@@ -41,8 +40,14 @@ const restartTimeoutMs = 30_000;
 /** How long the process may stay alive after the agent has stopped. */
 const lingerMsMax = 3_000;
 
-/** Resolves after a normal stop. Throws an `Exit` with a one-line message if the agent cannot start or has to stop. */
-export async function runAgent(config: AgentConfig, reload: () => Promise<LoadedConfig>): Promise<void> {
+/**
+ * Resolves with null after a normal stop, and with a one-line reason if the agent cannot start or has to stop. Rejects
+ * only because of a bug.
+ */
+export async function runAgent(
+  config: AgentConfig,
+  reload: () => Promise<LoadedConfig>,
+): Promise<string | null> {
   const logger = makeLogger(config);
   const manager = serviceManager(logger);
   const uncaught = handleUncaughtErrors(logger);
@@ -59,15 +64,17 @@ export async function runAgent(config: AgentConfig, reload: () => Promise<Loaded
     let end = await runOnce(run);
     while (end !== null) {
       if (isExpected(end, 'NODE_ID_IN_USE')) await takeNewNodeId(folder, config, end, logger);
-      else if (end instanceof Error) throw new Exit(exitFailed, oneLine(end));
+      else if (end instanceof Error) return oneLine(end);
       else run = { ...run, config: end };
       // The previous run is now the one in this process, and no signal has killed that run.
       const host = { ...run.host, checkHost: openCheckHost(folder, logger), previousKill: null };
       end = await runOnce({ ...run, host });
     }
     exitCode = 0;
+    return null;
   } catch (error) {
-    throw isUserError(error) ? new Exit(exitFailed, oneLine(error)) : error;
+    if (isUserError(error)) return oneLine(error);
+    throw error;
   } finally {
     // The process normally ends by itself now. A file operation or a script that hangs would keep it alive.
     setTimeout(exitProcess, lingerMsMax, exitCode).unref();
@@ -194,8 +201,8 @@ async function runOnce({
 }
 
 /**
- * Gives this agent a new node id, because its data directory is a copy of another running agent's. Throws `Exit` if the
- * other agent also has the same node name, or if the configuration sets `node_id`.
+ * Gives this agent a new node id, because its data directory is a copy of another running agent's. Throws NAME_TAKEN if
+ * the other agent also has the same node name, and NODE_ID_IN_USE if the configuration sets `node_id`.
  */
 async function takeNewNodeId(
   folder: DataFolder,
@@ -208,7 +215,7 @@ async function takeNewNodeId(
   const other = `the agent ${node} (${address})`;
   if (nodeId !== null) {
     const text = `node_id ${nodeId} is in use by ${other}: remove node_id from the configuration, or set another one`;
-    throw new Exit(exitFailed, text);
+    throw new ExpectedError('NODE_ID_IN_USE', text);
   }
   await folder.takeNewId();
   const { nodeId: id, copyOf } = folder.meta;
@@ -217,7 +224,7 @@ async function takeNewNodeId(
   });
   if (node !== nodeName) return;
   const text = `the node name ${nodeName} is in use by ${other}, from which this data directory was copied: ${nameConflictAdvice(config)}`;
-  throw new Exit(exitFailed, text);
+  throw new ExpectedError('NAME_TAKEN', text);
 }
 
 /** Stops or reloads the agent when the process receives a Unix signal. Returns a function that removes the handlers. */

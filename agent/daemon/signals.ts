@@ -5,8 +5,7 @@
  * kept for the new agent. Without a handler, that signal would kill the process, and the other members would report a
  * failure.
  */
-import { exitFailed } from '../cli/terminal.ts';
-import { exitProcess } from './exit.ts';
+import { exitFailed, exitProcess } from './exit.ts';
 
 export interface SignalHandlers {
   onStop(signal: NodeJS.Signals): void;

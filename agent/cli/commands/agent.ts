@@ -19,7 +19,8 @@ export function command(io: Io): Command {
       loadOrExit(request, io),
       import('../../daemon/run-agent.ts'),
     ]);
-    await runAgent(config, () => loadConfigInChild(request));
+    const failure = await runAgent(config, () => loadConfigInChild(request));
+    if (failure !== null) throw new Exit(exitFailed, failure);
   });
 }
 
