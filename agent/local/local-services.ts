@@ -102,7 +102,7 @@ export class LocalServices {
       isOutage: () => ports.isOutage(),
       remove: (serviceId, checkId, criticalMs) => {
         ports.onServiceRemoved(serviceId, checkId, criticalMs);
-        this.deregisterService(serviceId);
+        this.deregisterService(serviceId, 'check');
       },
     });
     ports.state.watchChecks((id, check) => this.#aliases.receive(id, check));
@@ -332,11 +332,11 @@ export class LocalServices {
     });
   }
 
-  deregisterService(id: string): boolean {
+  deregisterService(id: string, cause?: 'check'): boolean {
     const { registrations, state } = this.#ports;
     this.#aliases.batch(() => {
       for (const check of registrations.checksOf(id)) this.#stopCheck(check.id);
-      state.removeService(id);
+      state.removeService(id, cause);
     });
     this.#maintenance.save();
     const existed = registrations.removeService(id);

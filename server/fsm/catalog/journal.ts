@@ -171,7 +171,7 @@ function applyRecord(
       return;
     case 'service.remove':
       if (!isReservedServiceId(record.service))
-        removeService(change, node, record.service, { Cause: '', ...marks });
+        removeService(change, node, record.service, { Cause: record.cause ?? '', ...marks });
       return;
     case 'lost':
       change.emit({

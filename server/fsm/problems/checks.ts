@@ -9,8 +9,9 @@ import { startPeriodOf } from '../../../proto/schema/check-labels.ts';
 import { serfHealth } from '../../../proto/schema/constants.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import type { ProblemSubject } from '../../../proto/schema/rpc/problems.ts';
+import { countFailedStart, forgetFailedStarts } from './failed-starts.ts';
 import { end, fail, type Moment, momentOf, pause, put, storedOutput } from './lifecycle.ts';
-import { afterRemoval, afterShutdown, isStarting, startOf } from './start-period.ts';
+import { afterShutdown, isStarting, startOf } from './start-period.ts';
 import { counted, deleteIn, isFailing, type ProblemChange, type ProblemRow, rowsOf, setIn } from './state.ts';
 import { subjectOf } from './subject.ts';
 
@@ -60,6 +61,7 @@ function observe(
   } else if (badStatuses.has(status)) {
     fail(change, { subject, status, output, start: startOf(change, node, check), causes: [] }, at);
   } else {
+    if (checkStarts.get(node)?.has(check)) forgetFailedStarts(change, subject);
     deleteIn(checkStarts, node, check);
     end(change, row, at, 'passing', output);
   }
@@ -120,7 +122,7 @@ export function onChecksRemoved(change: ProblemChange, event: HealthEvent): void
     if (event.Check === '' ? service !== event.Service : check !== event.Check) continue;
     // rollcall removes a built-in check such as `_agent_disk` when the trouble is over, so that removal is normally a recovery.
     if (isReservedCheckId(check)) end(change, row, at, endsInFailure(change, row) ? '' : 'passing');
-    else pause(change, afterRemoval(change, row, at.clusterMs), 'deregistered', at);
+    else pause(change, countFailedStart(change, row, at.clusterMs), 'deregistered', at);
   }
 }
 

@@ -10,20 +10,13 @@
  * | up to 30 s after its deregistration              | keeps running, because the problem is still open            |
  * | up to 5 minutes after its deregistration         | continues where it stopped (`afterSlowRestart`)             |
  * | after a shutdown of its agent                    | begins again (`afterShutdown`)                              |
- * | on another node                                  | is a new period, until the fourth node (`afterRemoval`)     |
+ * | later, or on another node                        | is a new period, until the fourth run (`failed-starts.ts`)  |
  *
  * The third slow restart or shutdown without a passing result ends the period. A period that has ended is not carried over to a later
  * problem, so the deployment that repairs a crash loop has a whole period again if it comes more than 30 s after the last run.
  */
 import { startPeriodOf } from '../../../proto/schema/check-labels.ts';
-import {
-  counted,
-  isFailing,
-  newestRows,
-  type ProblemChange,
-  type ProblemRow,
-  type StartPeriod,
-} from './state.ts';
+import type { ProblemChange, ProblemRow, StartPeriod } from './state.ts';
 
 /**
  * If a check is deregistered during its start period and comes back within this time, the check gets only the
@@ -34,7 +27,7 @@ const slowRestartMs = 5 * 60_000;
  * How often a check may restart without passing and still be in its start period. The third restart ends the
  * period, so that a crash loop is notified however short each run is.
  */
-const restartsMax = 2;
+export const restartsMax = 2;
 
 /**
  * Returns the start period of a check, which began when the check was last registered or its agent last
@@ -82,44 +75,12 @@ function restarted(row: ProblemRow, fromClusterMs: number): ProblemRow {
   return { ...row, start: { clusterMs, periodMs }, restarts: row.restarts + 1 };
 }
 
-/**
- * Detects a crash loop that a scheduler moves from node to node, where every run is a new problem with a new start period. If a check is
- * removed without having passed, and the same happened on three other nodes before, this ends its start period so that it is notified.
- *
- * The decision waits for the removal, so that the first instance that works again has its whole start period.
- */
-export function afterRemoval(
-  { state }: ProblemChange,
-  row: ProblemRow,
-  removalClusterMs: number,
-): ProblemRow {
-  if (row.subject.service === '' || !isFailing(row) || !isStarting(counted(row, removalClusterMs)))
-    return row;
-  const { node, serviceName, checkName } = row.subject;
-  // If the whole service already has an open problem, that problem reports the crash loop, and the check need
-  // not.
-  if (state.problems.get('')?.get(serviceName)?.ended === null) return row;
-  const failedStarts = newestRows(state).filter(
-    ({ subject, start, paused, ended }) =>
-      start !== null &&
-      (paused === 'deregistered' || ended?.status === '') &&
-      subject.node !== node &&
-      subject.serviceName === serviceName &&
-      subject.checkName === checkName,
-  );
-  // Stop if an earlier run of this crash loop has already outlasted its start period, because one
-  // notification is enough. Another run can be notified after 10 minutes, when the problem of that earlier
-  // run is deleted.
-  if (!failedStarts.every(isStarting)) return row;
-  // Look for three earlier runs, each of which ended before the next began. Runs that overlap are not
-  // restarts: a deployment that is cancelled on five nodes at once is not a crash loop.
-  let runClusterMs = row.start!.clusterMs;
-  for (let restarts = 0; restarts <= restartsMax; restarts++) {
-    const before = failedStarts.filter(
-      (other) => other.countedClusterMs <= runClusterMs && other.start!.clusterMs < runClusterMs,
-    );
-    if (before.length === 0) return row;
-    runClusterMs = before.reduce((newest, { start }) => Math.max(newest, start!.clusterMs), -Infinity);
-  }
-  return { ...row, start: { clusterMs: row.start!.clusterMs, periodMs: 0 } };
+/** Ends the start period of a problem that is known to be a crash loop, so that the problem is notified. */
+export function asCrashLoop(row: ProblemRow): ProblemRow {
+  return { ...row, start: { clusterMs: row.start!.clusterMs, periodMs: 0 }, restarts: restartsMax + 1 };
+}
+
+/** Whether the start period of this problem was ended early, because the check or service restarted too often without passing. */
+export function isCrashLoop({ start, restarts }: ProblemRow): boolean {
+  return start !== null && restarts > restartsMax;
 }

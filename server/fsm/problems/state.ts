@@ -127,6 +127,14 @@ export const removedInstances = z.object({
 });
 export type RemovedInstances = Readonly<z.infer<typeof removedInstances>>;
 
+/** How often in a row a check of a service was deregistered in its start period without having passed. See `failed-starts.ts`. */
+export const failedStarts = z.object({
+  count,
+  /** Only a run that begins at or after this time is counted. */
+  nextClusterMs: z.number(),
+});
+export type FailedStarts = Readonly<z.infer<typeof failedStarts>>;
+
 /** A map with two levels: first the node name, then another key such as a check id. */
 export type ByNode<Value> = Map<string, Map<string, Value>>;
 
@@ -144,6 +152,8 @@ export interface ProblemsState {
   earlierProblems: Map<string, ProblemRow>;
   /** The cluster time at which each check was registered or its agent started. The entry is deleted when the check passes. */
   checkStarts: ByNode<number>;
+  /** The failed starts of service checks, by service name and check name. The check that failed to start last comes last. */
+  failedStarts: Map<string, FailedStarts>;
   /** The nodes that are expected back, by name, in the order in which they stopped. */
   absentNodes: Map<string, AbsentNode>;
   /**

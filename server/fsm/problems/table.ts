@@ -18,6 +18,7 @@ import { restoreProblems } from './restore.ts';
 import { retireService, updateService } from './services.ts';
 import {
   absentNode,
+  failedStarts,
   newestRows,
   type ProblemsState,
   placeOf,
@@ -32,6 +33,7 @@ export const problemsTable = defineTable({
     problems: new Map(),
     earlierProblems: new Map(),
     checkStarts: new Map(),
+    failedStarts: new Map(),
     absentNodes: new Map(),
     removedInstances: new Map(),
     retiringNodes: new Map(),
@@ -55,6 +57,12 @@ export const problemsTable = defineTable({
           [...starts].map(([check, clusterMs]) => ({ node, check, clusterMs })),
         ),
       load: ({ checkStarts }, { node, check, clusterMs }) => setIn(checkStarts, node, check, clusterMs),
+    },
+    failedStarts: {
+      schema: z.tuple([z.string(), failedStarts]),
+      save: (state) => state.failedStarts,
+      load: (state, row) => state.failedStarts.set(...row),
+      isRestored: false,
     },
     absentNode: {
       schema: absentNode,
@@ -81,10 +89,11 @@ export const problemsTable = defineTable({
   },
   onEvent(change, event) {
     const { Kind } = event;
-    if (Kind === 'service.deregistered') onInstanceRemoved(change, event);
     if (Kind === 'check.added' || Kind === 'check.changed') onCheckStatus(change, event);
     else if (Kind === 'check.removed' || Kind === 'service.deregistered') onChecksRemoved(change, event);
     else if (Kind.startsWith('node.')) onNodeEvent(change, event);
+    // This comes after `onChecksRemoved`, which decides whether the removed instance was in a crash loop.
+    if (Kind === 'service.deregistered') onInstanceRemoved(change, event);
     // Returning true would mark this table as changed and wake blocking queries. The handlers above do that
     // themselves, and only when they change a problem.
     return false;

@@ -16,7 +16,7 @@ const matches: ReadonlyArray<Route['match']> = [
   { kind: 'service' },
 ];
 
-/** Nothing new begins after `durationS`. */
+/** Nothing new begins after `durationS`, except a slow crash loop. */
 export function randomHistory(seed: number | string, durationS: number): History {
   const random = new SeededRandom(seed);
   const receivers = ['ops', 'pager', 'boss'].map((name) => ({ address: name, name }));

@@ -40,6 +40,8 @@ export class RandomHost {
       this.#write('register', { id, service: `cache-${this.#node}`, status: 'passing' });
     }
     for (this.#pause(); this.#nowS < durationS; this.#pause()) random.pick(episodes)();
+    // This episode can take half an hour, so it comes last. A host that is gone for good has no more steps.
+    if (episodes !== healthy && Number.isFinite(this.#nowS) && random.chance(0.2)) this.#slowCrashLoop();
     return this.#steps;
   }
 
@@ -91,6 +93,20 @@ export class RandomHost {
       this.#stopInstance(this.#instance());
       this.#startInstance(15, hasNewIds);
     }
+  }
+
+  /** A scheduler tries a service of this host again after long pauses. Sometimes the last try works, and is stopped later. */
+  #slowCrashLoop(): void {
+    const random = this.#random;
+    const check: Check = { id: 'worker', service: `worker-${this.#node}`, status: 'critical' };
+    for (let left = random.int(1, 6); left > 0; left--) {
+      this.#write('register', check, random.pick([1, 15, 50]));
+      this.#write('deregister', check, 320);
+    }
+    if (random.chance(0.5)) return;
+    this.#write('register', check, 50);
+    this.#write('status', { ...check, status: 'passing' }, 10);
+    this.#write('deregister', check, 120);
   }
 
   #instance(): Check | undefined {

@@ -55,14 +55,18 @@ export class Subject {
   startPeriodLatestEndS = 0;
   /** When the check was last deregistered during a failure or soon after one. */
   removedAfterFailureS = never;
+  /** How many runs of the check in a row were deregistered without having passed, each more than 5 minutes after the one before. */
+  slowFailedStarts = 0;
 
   // Only for whole services.
 
+  /** How many instances, on any host, were deregistered without having passed since an instance last started in time. */
+  failedStarts = 0;
   /** The failing nodes and checks that keep all instances out of service discovery. Empty while the service is up. */
   causes: readonly Subject[] = [];
   /**
    * Set if a failing instance was deregistered while the service was down, until an instance is healthy again. The service then
-   * stays down for certain if both had been critical for more than a start period. After a shorter failure, both are allowed.
+   * stays down for certain if both had been critical for more than a start period, or after a slow crash loop. Otherwise both are allowed.
    */
   removal: { readonly check: Subject; readonly atS: number; isCertain: boolean } | null = null;
 

@@ -22,6 +22,8 @@ const removedCheckS = 30;
 
 /** A check that has never passed may continue its old start period if it is registered again within this time. */
 const slowRestartS = 300 + toleranceS;
+/** When this many runs in a row are deregistered without having passed, they are a crash loop, however long the pauses are. */
+const crashLoopRuns = 4;
 
 export class Truth {
   /** Every node, check and service that the history has mentioned so far. */
@@ -83,7 +85,13 @@ export class Truth {
       // A host that returns is in service discovery with its old results until it reports new results.
       if (kind === 'boot') wholeService.lastHealthyS = nowS;
       if (kind === 'boot' && wholeService.removal !== null) wholeService.removal.isCertain = false;
-      if (kind === 'deregister' && id === check.checkId) this.#noteRemoval(wholeService, check, nowS);
+      if (kind === 'deregister' && id === check.checkId) {
+        countFailedStart(wholeService, check, nowS);
+        this.#noteRemoval(wholeService, check, nowS);
+      }
+      const hasStartedInTime =
+        kind === 'status' && status === 'passing' && nowS < check.startPeriodEarliestEndS;
+      if (hasStartedInTime && id === check.checkId) wholeService.failedStarts = 0;
     }
     if (kind === 'register' || kind === 'boot' || kind === 'start') {
       beginStartPeriod(check, kind, nowS);
@@ -101,7 +109,8 @@ export class Truth {
     if (!isCritical(service) || this.#failuresOf(check).length === 0) return;
     const hasLasted = (subject: Subject) =>
       isCritical(subject) && nowS - Math.max(subject.changedS, subject.lastHealthyS) > startPeriodS;
-    const isCertain = hasLasted(service) && hasLasted(check) && this.#counts(check);
+    const isBroken = (hasLasted(service) && hasLasted(check)) || isSlowCrashLoop(service, check);
+    const isCertain = isBroken && this.#counts(check);
     service.removal = { check, atS: nowS, isCertain: isCertain || service.removal?.isCertain === true };
   }
 
@@ -146,6 +155,8 @@ export class Truth {
     service.mayNotify = true;
     // What held back the message about the removed instance also holds back that about its service.
     const { check, atS, isCertain } = removal;
+    // A failing check of its host remains a cause, which the receiver may have been told about instead.
+    if (causes.length === 0) service.causes = this.#failuresOf(check);
     const isHeldBack =
       !check.mayNotify ||
       this.subjects.some((other) => other.node === check.node && other.acknowledgedS !== never);
@@ -203,7 +214,22 @@ function beginStartPeriod(check: Subject, kind: 'register' | 'boot' | 'start', n
   // A whole start period is guaranteed only if the check cannot be continuing an earlier problem.
   const isFreshStart = kind !== 'start' && breakS > longestBreakS(check);
   if (isFreshStart) check.startPeriodEarliestEndS = nowS + startPeriodS;
+  if (!isFreshStart) check.slowFailedStarts = 0;
   check.hasPassed = false;
+}
+
+/** Counts a run that is deregistered without having passed. From the fourth in a row on, its start period may end with its removal. */
+function countFailedStart(service: Subject, check: Subject, nowS: number): void {
+  if (check.hasPassed) return;
+  service.failedStarts += 1;
+  check.slowFailedStarts += 1;
+  if (service.failedStarts >= crashLoopRuns)
+    check.startPeriodEarliestEndS = Math.min(check.startPeriodEarliestEndS, nowS);
+}
+
+/** Whether the run that is being removed is the fourth of a crash loop with long pauses, and the service has had no other runs. */
+function isSlowCrashLoop(service: Subject, check: Subject): boolean {
+  return check.slowFailedStarts === crashLoopRuns && service.failedStarts === crashLoopRuns;
 }
 
 /** A passing result ends the start period. */
@@ -214,6 +240,7 @@ function endStartPeriod(check: Subject, nowS: number): void {
     check.failingForS = 0;
   }
   check.hasPassed = true;
+  check.slowFailedStarts = 0;
   check.startPeriodEarliestEndS = 0;
   check.startPeriodLatestEndS = 0;
 }

@@ -39,6 +39,19 @@ test.each([
   expect(cluster.list('check')).toMatchObject([{ isStarting: false, criticalMs: 60_000, ended: null }]);
 });
 
+test('failed starts are kept in a snapshot, and those on several nodes at once count as one', () => {
+  const cluster = new ProblemsHarness();
+  const nodes = ['web-1', 'web-2', 'web-3', 'web-4', 'web-5'];
+  for (let round = 1; round <= 4; round++) {
+    for (const node of nodes) cluster.register(node, 'a', 'critical');
+    cluster.wait(15);
+    for (const node of nodes) cluster.deregister(node, 'a');
+    cluster.loadOwnSnapshot();
+    cluster.wait(700);
+    expect(cluster.open()).toMatchObject(round < 4 ? [] : [{ kind: 'service', isStarting: false }]);
+  }
+});
+
 test('short failures add up to one problem, and a later failure is a new one', () => {
   const cluster = new ProblemsHarness();
   cluster.addCheck('web', 'disk');

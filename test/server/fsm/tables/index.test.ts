@@ -42,6 +42,11 @@ function filled(): FsmHarness {
   harness.journal('web-9', [
     { kind: 'service.remove', revision: 4, observedAtWallMs: harness.wallMs, service: 'cart' },
   ]);
+  harness.journal('web-9', [
+    { ...service, revision: 5, service: serviceOf('till') },
+    put(6, checkOf('till', { serviceId: 'till', status: 'critical' })),
+    { kind: 'service.remove', revision: 7, observedAtWallMs: harness.wallMs, service: 'till' },
+  ]);
   harness.journal('db-1', [
     put(1, checkOf('a', { status: 'critical' })),
     turned(2, 'a', 'passing'),
@@ -208,6 +213,7 @@ test('a restore brings back the rows of every table that is restored, and raises
     'restart',
     'tombstone',
     'earlierProblem',
+    'failedStarts',
     'retiringNode',
     'targetAgents',
     'forgottenTracks',

@@ -48,6 +48,54 @@ test.each([false, true])('short runs with growing pauses are notified (on other 
   expect(run.titles().at(-1)).toBe('ops [Critical] service shop');
 });
 
+/** An instance of `shop` on `web` that never passes, and is removed after `runS`. */
+function failToStart(run: Scenario, id: string, runS: number, pauseS: number): void {
+  run.instance(id, 'critical');
+  run.seconds(runS);
+  run.record({ kind: 'service.remove', service: id });
+  run.seconds(pauseS);
+}
+
+test.each([
+  [1, 310],
+  [20, 310],
+  [50, 3_600],
+])('runs of %i s with pauses of %i s are notified at the fourth run, until a run passes', (runS, pauseS) => {
+  const run = new Scenario({ receiver: 'ops', match: { kind: 'service' } });
+  for (let round = 0; round < 9; round++) {
+    failToStart(run, `task-${round}`, runS, pauseS);
+    expect(run.sent.filter(({ kind }) => kind !== 'repeat')).toHaveLength(round < 3 ? 0 : 1);
+  }
+  expect(run.titles()[0]).toEqual(serviceDown);
+  run.instance('repaired', 'passing');
+  run.seconds(10);
+  expect(run.titles()).toEqual([expect.stringContaining('Recovered')]);
+});
+
+test('a crash loop with long pauses is notified although another instance passes', () => {
+  const run = new Scenario();
+  run.instance('healthy', 'passing', 'web-2');
+  for (let round = 0; round < 4; round++) failToStart(run, `task-${round}`, 20, 400);
+  expect(run.titles()).toEqual([
+    expect.stringMatching(/Critical.* on web/),
+    expect.stringMatching(/Removed/),
+  ]);
+});
+
+test('cancelled deployments are not notified if a deployment works now and then', () => {
+  const run = new Scenario();
+  for (let round = 0; round < 3; round++) {
+    for (const id of ['a', 'b', 'c']) failToStart(run, id, 40, 400);
+    run.instance('good', 'critical');
+    run.seconds(55);
+    run.instance('good', 'passing');
+    run.seconds(10);
+    run.record({ kind: 'service.remove', service: 'good' });
+    run.seconds(100);
+  }
+  expect(run.titles()).toEqual([]);
+});
+
 test.each([
   [4, []],
   [3, [serviceDown]],
