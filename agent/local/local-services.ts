@@ -332,6 +332,7 @@ export class LocalServices {
     });
   }
 
+  /** Returns whether the service existed. `cause` is `check` if the reason is `deregister_critical_service_after`. */
   deregisterService(id: string, cause?: 'check'): boolean {
     const { registrations, state } = this.#ports;
     this.#aliases.batch(() => {
