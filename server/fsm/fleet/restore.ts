@@ -14,7 +14,8 @@ import { cronCheckId, type FleetRow, type FleetState, setAgents, setCronRun } fr
 export function restoreFleet(change: Change<FleetState>, saved: CoreState & FleetState): void {
   const { state, catalog, index, wallMs } = change;
   const [jobsBefore, runsBefore] = [state.fleet.cron_jobs, new Map(state.cronRuns)];
-  // An agent of this cluster may have the name of a saved target. In a snapshot that was edited, a definition may lack its rows.
+  // Restore a target or cron job only if its node is in both the restored catalog and the snapshot. The name
+  // may now belong to an agent of this cluster, and in an edited snapshot a definition may lack its rows.
   const canRestore = ({ kind, name }: FleetRow) =>
     kind === 'fleet_checks' ||
     (catalog.node(name)?.appliedAs === kind &&
@@ -36,8 +37,8 @@ export function restoreFleet(change: Change<FleetState>, saved: CoreState & Flee
   }
   for (const name of runsBefore.keys()) setCronRun(state, name, null);
   for (const { name, source } of state.fleet.cron_jobs.values()) {
-    // A job that this cluster does not have starts anew. The snapshot does not know the runs since it was taken, so the
-    // job would look late.
+    // Treat a cron job that exists only in the snapshot as newly created. The snapshot lacks the runs since
+    // it was taken, so with its saved deadline the job would be late at once.
     const { secret, lastEnd } = saved.cronRuns.get(name)!;
     const run = runsBefore.get(name) ?? { ...newCronRun(name, secret, wallMs), lastEnd };
     setCronRun(state, name, jobsBefore.get(name)?.source === source ? run : rescheduled(run, wallMs));
