@@ -77,6 +77,8 @@ export class Subject {
   changedS = 0;
   /** The last second in which the subject was failing. */
   lastFailingS = never;
+  /** The last second in which the subject was critical. */
+  lastCriticalS = never;
   /** The last second in which rollcall could consider the subject healthy. */
   lastHealthyS = 0;
   /** The sum of the durations of all failures that may belong to the current problem. */

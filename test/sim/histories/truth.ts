@@ -106,7 +106,11 @@ export class Truth {
 
   /** Removing a failed instance does not repair its service. Call this before the check is marked as gone. */
   #noteRemoval(service: Subject, check: Subject, nowS: number): void {
-    if (!isCritical(service) || this.#failuresOf(check).length === 0) return;
+    // The critical times of a problem add up. So a warning that becomes critical again in the second of its removal may count too.
+    const isCriticalAgain =
+      check.status === 'critical' && check.severity === 'warning' && nowS - check.lastCriticalS <= longBreakS;
+    const isFailing = isCritical(service) && this.#failuresOf(check).length > 0;
+    if (!isFailing && !isCriticalAgain) return;
     const hasLasted = (subject: Subject) =>
       isCritical(subject) && nowS - Math.max(subject.changedS, subject.lastHealthyS) > startPeriodS;
     const isBroken = (hasLasted(service) && hasLasted(check)) || isSlowCrashLoop(service, check);
@@ -264,6 +268,7 @@ function severityOfCheck({ status }: Subject, host: Subject): Severity {
 function setSeverity(subject: Subject, severity: Severity, nowS: number): void {
   if (severity !== subject.severity) subject.changedS = nowS;
   subject.severity = severity;
+  if (severity === 'critical') subject.lastCriticalS = nowS;
   if (nowS - subject.lastFailingS > longestBreakS(subject)) subject.failingForS = 0;
   // An acknowledgement ends with its problem, and when an acknowledged warning becomes critical.
   const isWorse = severity === 'critical' && subject.acknowledgedSeverity === 'warning';
