@@ -91,9 +91,7 @@ export class Model {
     const activeRoutes = routes.filter((route) => isWithinHours(route, nowS));
     const directRoute = activeRoutes.find((route) => route.to === to);
     const delayS = delayOf(directRoute, subject);
-    for (const { group } of activeRoutes) {
-      if (group !== undefined) view.groupDelayS = Math.max(view.groupDelayS, group.waitS + group.intervalS);
-    }
+    noteGroupDelay(view, activeRoutes);
 
     const hasOutlastedDelay = directRoute !== undefined && subject.failingForS >= delayS;
     const mayEscalate = activeRoutes.some((route) => route.to !== to);
@@ -184,6 +182,12 @@ export class Model {
     // The problem of a check stays open for a while after its deregistration, and may be notified during that time.
     const mayBeRestarting = subject.mayNotify && subject.removedAfterFailureS >= oldestNewsS;
     const isAllowed = view.lastAllowedS >= oldestNewsS || mayBeRestarting;
+    // A reload may have added the route after the deregistration, when `#followFailure` no longer looked at the check.
+    if (subject.severity === '' && alerts.length > 1)
+      noteGroupDelay(
+        view,
+        this.#configuration.routes.filter((route) => route.to === to),
+      );
     if (previous === undefined && !isAllowed) this.#violate('no needless message', subject, to);
 
     if (kind === 'flapping' && view.failureMessages === 0)
@@ -230,6 +234,13 @@ export class Model {
     if (this.violations.has(rule)) return;
     const text = `for ${to} at ${this.nowS} s; ${key} is ${severity || 'healthy'} since ${changedS} s`;
     this.violations.set(rule, text);
+  }
+}
+
+/** Records how long the groups of these routes may hold back a message. */
+function noteGroupDelay(view: ReceiverView, routes: readonly Route[]): void {
+  for (const { group } of routes) {
+    if (group !== undefined) view.groupDelayS = Math.max(view.groupDelayS, group.waitS + group.intervalS);
   }
 }
 

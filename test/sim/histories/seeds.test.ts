@@ -6,7 +6,7 @@ import { randomHistory } from './random-history.ts';
 import { runHistory } from './run-history.ts';
 
 /** Each has found a bug. They are other histories after a change of `random-history.ts` or `random-host.ts`. */
-const pastFailures = [213, 2425, 2709, 5011, 5197, 5370, 7653];
+const pastFailures = [213, 457, 2425, 2709, 5011, 5197, 5370, 7653];
 
 test('receivers are told what is wrong in random histories, and nothing else', async () => {
   const kinds = new Set<string>();
