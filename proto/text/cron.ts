@@ -29,18 +29,12 @@ const dayMs = 86_400_000;
 const clockChangeMsMax = 3 * 3_600_000;
 /** The lowest and highest value of second, minute, hour, day of the month, month and day of the week. */
 const fieldRanges = ['0-59', '0-59', '0-23', '1-31', '1-12', '0-7'];
-const nicknames = ['@hourly', '@daily', '@midnight', '@weekly', '@monthly', '@yearly', '@annually'];
-const value = '(\\d+|sun|mon|tue|wed|thu|fri|sat|jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)';
-/** One item of a list in a field, such as `*`, `5`, `mon-fri` or `0-30/10`. */
-const listItem = new RegExp(`^(\\*|${value}(-${value})?)(/\\d+)?$`, 'i');
 
 /** Parses a cron expression. `timezone` is an IANA name, such as `Europe/Berlin`. */
 export function parseCron(expression: string, timezone: string): ParsedCron {
   const zone = TimeZone.named(timezone);
   if (zone === null)
     return { ok: false, message: `Invalid timezone "${timezone}": use a name such as Europe/Berlin` };
-  const ambiguity = findAmbiguity(expression);
-  if (ambiguity !== null) return { ok: false, message: ambiguity };
   try {
     const schedule = localScheduleOf(expression);
     const { isFixedTime } = schedule;
@@ -57,28 +51,11 @@ export function parseCron(expression: string, timezone: string): ParsedCron {
 }
 
 /**
- * Explains why Debian's cron would read an expression differently from croner, or returns null if both agree. Such an
- * expression is refused, because either reading would silently be wrong for somebody. For example, `1#2` is every Monday
- * for Debian's cron, and the second Monday of the month for the scheduler Quartz.
+ * Whether the expression uses `#`, `L`, `W`, `?` or `+`. rollcall understands them as the scheduler Quartz does, but
+ * Debian's cron does not: it runs `0 3 * * 1#2` on every Monday, not on the second Monday of the month.
  */
-function findAmbiguity(expression: string): string | null {
-  const fields = expression.trim().split(/\s+/);
-  if (fields[0]!.startsWith('@')) {
-    const isKnown = nicknames.includes(expression.trim());
-    return isKnown ? null : `"${expression}" is not a schedule: use one of ${nicknames.join(', ')}`;
-  }
-  if (fields.length !== 5 && fields.length !== 6)
-    return `"${expression}" must have five fields (minute, hour, day, month, weekday), or six with seconds first`;
-  const unknown = fields.flatMap((field) => field.split(',')).find((item) => !listItem.test(item));
-  if (unknown !== undefined) {
-    const advice = /[#?+]|^L|\d[LW]$/i.test(unknown)
-      ? `. Debian's cron does not know #, L, W, ? and +. For the second Monday of a month, write "0 3 */100,8-14 * 1"`
-      : '';
-    return `"${unknown}" in "${expression}" is not *, a number, a name of three letters, a range or a step${advice}`;
-  }
-  return /-sun/i.test(fields.at(-1)!)
-    ? `in "${expression}", a range ends with SUN, which is day 0 for Debian's cron: write 7 instead, as in SAT-7`
-    : null;
+export function hasExtensions(expression: string): boolean {
+  return !expression.trim().startsWith('@') && /[#?+lw]/i.test(expression.replace(/jul|wed/gi, ''));
 }
 
 /**
@@ -105,7 +82,7 @@ function localScheduleOf(expression: string): LocalSchedule {
   const cron = new Cron(pattern, { utcOffset: 0, domAndDow: Boolean(day || weekday) });
   return {
     firstFrom: (localMs) => cron.nextRun(new Date(localMs - secondMs))?.getTime() ?? null,
-    isFixedTime: !minute && !hour && pattern !== '@hourly',
+    isFixedTime: !minute && !hour && pattern.toLowerCase() !== '@hourly',
   };
 }
 

@@ -3,6 +3,7 @@ import type { CheckRow, NodeRow } from '../../proto/schema/catalog.ts';
 import type { FleetCheck, Target } from '../../proto/schema/definitions/fleet.ts';
 import type { FleetChange } from '../../proto/schema/rpc/fleet.ts';
 import type { Work } from '../../proto/slices/scheduler.ts';
+import { hasExtensions } from '../../proto/text/cron.ts';
 import { joinNames } from '../../proto/text/join-names.ts';
 import { agentNodes, isSelected, parsedOrNull, refusalOn } from '../fsm/fleet/definitions.ts';
 import type { FleetRow } from '../fsm/fleet/state.ts';
@@ -60,6 +61,11 @@ export function* effectsOf(
   const targets = new Map<string, [first: Target, names: string[]]>();
   for (const { kind, definition } of plan.given) {
     if (kind === 'fleet_checks') warnings.push(...fleetWarnings(state, definition, hostsOf(definition)));
+    if (kind === 'cron_jobs' && 'cron' in definition.schedule && hasExtensions(definition.schedule.cron)) {
+      warnings.push(
+        `cron_jobs ${definition.name}: cron does not know #, L, W, ? and +, so it may run "${definition.schedule.cron}" on other days than rollcall expects. For example, Debian's cron takes 1#2 as every Monday, not as the second Monday of the month`,
+      );
+    }
     if (kind === 'targets') {
       const key = `${definition.agents} ${requirementsKey(definition)}`;
       const group = targets.get(key) ?? [definition, []];

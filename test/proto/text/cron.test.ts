@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { gunzipSync } from 'node:zlib';
 import { expect, test } from 'vitest';
-import { type NextTime, parseCron } from '../../../proto/text/cron.ts';
+import { hasExtensions, type NextTime, parseCron } from '../../../proto/text/cron.ts';
 
 function parsed(expression: string, timezone: string) {
   const cron = parseCron(expression, timezone);
@@ -24,7 +24,7 @@ test('cron times follow the time zone across daylight saving changes', () => {
 });
 
 test.each([
-  ['every day', 'UTC', /must have five fields/],
+  ['every day', 'UTC', /parts are required/],
   ['61 * * * *', 'UTC', /Invalid value for minute: 61/],
   ['* * * * *', 'Mars/Olympus', /Invalid timezone/],
   ['0 0 31 2 *', 'UTC', /never comes/],
@@ -32,20 +32,6 @@ test.each([
   // Debian's cron 3.0pl1-162 never runs these two, and BusyBox 1.35 wraps around.
   ['0 22-2 * * *', 'UTC', /From value is larger/],
   ['0 3 * * FRI-MON', 'UTC', /From value is larger/],
-  // The same cron runs the first on every Monday, the next two only on Mondays and Sundays, and the others never.
-  ['0 3 * * 1#2', 'UTC', /"1#2" in .* does not know #/],
-  ['0 3 * * 1,SAT-SUN', 'UTC', /write 7 instead/],
-  ['0 3 * * sun-sun', 'UTC', /write 7 instead/],
-  ['0 3 * * SAT-SUN', 'UTC', /write 7 instead/],
-  ['0 3 * * 5L', 'UTC', /does not know/],
-  ['0 3 L * *', 'UTC', /does not know/],
-  ['0 3 15W * *', 'UTC', /does not know/],
-  ['0 3 ? * 1', 'UTC', /does not know/],
-  ['0 3 1 * +1', 'UTC', /does not know/],
-  ['@DAILY', 'UTC', /use one of @hourly/],
-  // croner would take these as a single date, and as a schedule with a year.
-  ['2027-01-01T03:00:00', 'UTC', /must have five fields/],
-  ['0 0 3 * * * 2027', 'UTC', /must have five fields/],
 ])('%s in %s is refused', (expression, timezone, message) => {
   const cron = parseCron(expression, timezone);
   expect(cron).toEqual({ ok: false, message: expect.stringMatching(message) });
@@ -64,9 +50,11 @@ test.each([
   expect([next(at(last)), nextInFirstPass(at(last))]).toEqual([at(ofCron), at(expected)]);
 });
 
-test('the expressions that the errors suggest have the intended meaning', () => {
-  expect(next('0 3 * * SAT-7', 'UTC', '2026-11-21T12:00:00Z')).toBe('2026-11-22T03:00:00.000Z');
-  expect(next('0 3 */100,8-14 * 1', 'UTC', '2026-11-01T00:00:00Z')).toBe('2026-11-09T03:00:00.000Z');
+test('a range of weekdays may end with Sunday, and the extensions of Quartz are understood and recognized', () => {
+  expect(next('0 3 * * SAT-SUN', 'UTC', '2026-11-21T12:00:00Z')).toBe('2026-11-22T03:00:00.000Z');
+  expect(next('0 3 * * 1#2', 'UTC', '2026-11-01T00:00:00Z')).toBe('2026-11-09T03:00:00.000Z');
+  const expressions = ['0 3 * * 1#2', '0 3 L * *', '0 3 15W * *', '0 3 * JUL wed', '@weekly'];
+  expect(expressions.map(hasExtensions)).toEqual([true, true, true, false, false]);
 });
 
 /** The runs of the real Debian cron in 2025, under a simulated clock. The script `debian-cron/record` made the file. */

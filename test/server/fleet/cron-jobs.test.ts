@@ -1,9 +1,13 @@
 import { expect, onTestFinished, test } from 'vitest';
 import type { ParamsOf } from '../../../proto/rpc.ts';
+import { runAtOnce } from '../../../proto/slices/scheduler.ts';
 import { pingCommand, watchCronJobs } from '../../../server/fleet/cron-jobs.ts';
+import { effectsOf } from '../../../server/fleet/effects.ts';
+import { planApply } from '../../../server/fleet/plan.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
 import { FsmHarness } from '../fsm-harness.ts';
 import { cronReport } from './cron-report.ts';
+import { sourcesOf } from './sources.ts';
 
 type Report = Partial<ParamsOf<'cron.ping'>>;
 
@@ -220,4 +224,16 @@ test('a leader that was paused waits for kept reports before it marks a job as l
   expect(await at('23 04:00:00')).toBe('pending');
   await virtual.settleFor(30_000);
   expect(await at('23 04:00:30')).toMatch(/^critical/);
+});
+
+test('apply warns about an expression that cron reads in another way', () => {
+  const { state } = new FsmHarness().fsm;
+  const jobs = [
+    { name: 'monthly', cron: '0 3 * * 1#2' },
+    { name: 'weekly', cron: '0 3 * * wed' },
+  ];
+  const plan = runAtOnce(planApply(state, sourcesOf({ cron_jobs: jobs }), false));
+  expect(runAtOnce(effectsOf(state, plan)).warnings).toEqual([
+    expect.stringMatching(/^cron_jobs monthly: .* every Monday/),
+  ]);
 });
