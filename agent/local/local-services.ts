@@ -105,7 +105,7 @@ export class LocalServices {
       isOutage: () => ports.isOutage(),
       remove: (serviceId, checkId, criticalMs) => {
         ports.onServiceRemoved(serviceId, checkId, criticalMs);
-        this.deregisterService(serviceId, 'check');
+        this.deregisterService(serviceId);
       },
     });
     ports.state.watchChecks((id, check) => this.#aliases.receive(id, check));
@@ -337,12 +337,11 @@ export class LocalServices {
     });
   }
 
-  /** Returns whether the service existed. `cause` is `check` if the reason is `deregister_critical_service_after`. */
-  deregisterService(id: string, cause?: 'check'): boolean {
+  deregisterService(id: string): boolean {
     const { registrations, state } = this.#ports;
     this.#aliases.batch(() => {
       for (const check of registrations.checksOf(id)) this.#stopCheck(check.id);
-      state.removeService(id, cause);
+      state.removeService(id);
     });
     this.#maintenance.save();
     const existed = registrations.removeService(id);

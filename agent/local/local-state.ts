@@ -94,13 +94,13 @@ export class LocalState {
 
   /**
    * Removes a service and its checks. Only the removal of the service is reported to the servers, because they remove
-   * the checks along with the service. `cause` is `check` if the reason is `deregister_critical_service_after`.
+   * the checks along with the service.
    */
-  removeService(id: string, cause?: 'check'): void {
+  removeService(id: string): void {
     if (!this.#services.delete(id)) return;
     const checks = this.checksOf(id);
     for (const check of checks) this.#deleteCheck(check.id);
-    this.#record({ kind: 'service.remove', service: id, ...(cause && { cause }) });
+    this.#record({ kind: 'service.remove', service: id });
     for (const check of checks) this.#notifyCheckListeners(check.id);
   }
 

@@ -56,13 +56,7 @@ export const journalRecord = z.discriminatedUnion('kind', [
   z.object({ kind: z.literal('check.put'), ...observed, check: ownCheck }),
   z.object({ kind: z.literal('check.remove'), ...observed, check: boundedCheckId }),
   z.object({ kind: z.literal('service.put'), ...observed, service: ownService }),
-  z.object({
-    kind: z.literal('service.remove'),
-    ...observed,
-    service: boundedName,
-    /** Set if the agent has removed the service by itself, because of `deregister_critical_service_after`. */
-    cause: z.literal('check').optional(),
-  }),
+  z.object({ kind: z.literal('service.remove'), ...observed, service: boundedName }),
   z.object({
     /**
      * Stands in for `count` older records that were dropped because the journal was full. It has the revision of the

@@ -187,7 +187,7 @@ function applyRecord(
       return;
     case 'service.remove':
       if (!isReservedServiceId(record.service))
-        removeService(change, node, record.service, { Cause: record.cause ?? '', ...marks });
+        removeService(change, node, record.service, { Cause: '', ...marks });
       return;
     case 'lost':
       change.emit({

@@ -16,15 +16,14 @@ import { counted, type ProblemChange, type ProblemRow, rowsOf } from './state.ts
  * instance removed by that setting always counts as broken.
  */
 const brokenMs = startPeriodDefaultMs - stoppingMs;
-/** The longest time for which an instance is assumed to fail its check on purpose, so that its connections end before a planned stop. */
-const drainMsMax = 15 * 60_000;
 
 /**
  * Handles the event `service.deregistered`. If the instance was failing and its service is down, remembers
  * the instance, so that removing it does not look like a recovery.
  *
- * An instance that had failed for `brokenMs` (57 s) counts as failed until it is replaced, unless it may have been drained
- * on purpose. After a shorter failure, the instance counts only while the service has no passing instance.
+ * An instance that had failed for `brokenMs` (57 s) counts as failed until it is replaced. After a shorter
+ * failure, such as a drain of 5 s in a rolling deployment, the instance counts only while the service has no
+ * passing instance.
  */
 export function onInstanceRemoved(change: ProblemChange, event: HealthEvent): void {
   const { state, catalog } = change;
@@ -48,11 +47,7 @@ export function onInstanceRemoved(change: ProblemChange, event: HealthEvent): vo
   const { up, down, maintenance } = registered;
   const instance = [...down].find(({ row }) => row.node === node && row.id === id);
   if (instance === undefined) return;
-  // A deployment or scaling down leaves at least half of the instances passing. `Cause` is `check` if nobody asked for the
-  // removal, and the agent has made it because of `deregister_critical_service_after`.
-  const mayBePlanned =
-    event.Cause !== 'check' && 2 * up.size >= up.size + down.size + removedCount(state, name);
-  const isBroken = causes.some((row) => criticalMsOf(row) >= brokenMs && !(mayBePlanned && mayBeDrain(row)));
+  const isBroken = causes.some((row) => criticalMsOf(row) >= brokenMs);
   const isOutage = up.size === 0 && [counted(problem, clusterMs), ...causes].some(isRealFailure);
   if (!isBroken && !isOutage) return;
   // Work out how many instances the service should have: as many as when its problem began, or fewer if
@@ -72,14 +67,6 @@ export function onInstanceRemoved(change: ProblemChange, event: HealthEvent): vo
     causes: causes.filter((row) => !isStarting(row)).map(({ key }) => key),
   });
   change.markChanged('problems');
-}
-
-/**
- * Whether this problem can be a drain, in which an instance fails its check on purpose before it is stopped. A failed node is
- * no drain, and neither is a check that has never passed or that has been critical for 15 minutes.
- */
-function mayBeDrain(row: ProblemRow): boolean {
-  return row.subject.check !== '' && row.start === null && criticalMsOf(row) < drainMsMax;
 }
 
 /**

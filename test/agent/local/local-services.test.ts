@@ -130,7 +130,7 @@ test('an alias does not change while its service is registered again', () => {
 });
 
 test('deregister_critical_service_after removes a service, but not when its check recovers', async () => {
-  const { clock, local, records } = localHost();
+  const { clock, local } = localHost();
   const check = { ttl: '10m', deregister_critical_service_after: '1m' };
   local.start(files({ services: [service({ check }), service({ name: 'till', check })], checks: [] }));
   local.updateTtl('service:shop', 'critical', '');
@@ -139,7 +139,6 @@ test('deregister_critical_service_after removes a service, but not when its chec
   local.updateTtl('service:till', 'passing', '');
   await clock.settleFor(40_000);
   expect(local.services().map(({ id }) => id)).toEqual(['till']);
-  expect(records.at(-1)).toMatchObject({ kind: 'service.remove', service: 'shop', cause: 'check' });
 });
 
 test('no service is removed automatically while an outage lasts', async () => {

@@ -23,8 +23,7 @@ const kinds: Readonly<Record<EventKind, string>> = {
   'check.removed': 'A check was removed.',
   'check.changed': 'The status of a check has changed. A new output alone is not an event.',
   'service.registered': 'A service was registered.',
-  'service.deregistered':
-    'A service was removed. `Cause` is `check` if `deregister_critical_service_after` has removed it.',
+  'service.deregistered': 'A service was removed.',
   'service.retired':
     'The failed instances of a service that were deregistered are no longer expected back, as after `rollcall retire`.',
   'service.changed':

@@ -86,7 +86,6 @@ function journal(w: World): Request {
     },
     { kind: 'check.remove', check: checkId(w) },
     { kind: 'service.remove', service: id },
-    { kind: 'service.remove', service: id, cause: 'check' },
     { kind: 'lost', count: 1, sinceWallMs: w.wallMs },
     { kind: 'event', event: 'agent.stalled', output: '', evidence: { StallMs: 1 } },
   ].filter((_, at) => w.random.chance(at < 3 ? 0.6 : 0.15));

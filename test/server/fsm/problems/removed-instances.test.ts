@@ -88,8 +88,7 @@ test('removed instances count for a share in min_passing until others have repla
   for (const id of ['a', 'b']) cluster.set('web-1', id, 'critical');
   cluster.wait(60);
   cluster.register('web-2', 'd', 'passing', minimum);
-  for (const service of ['a', 'b'])
-    cluster.send('web-1', { kind: 'service.remove', service, cause: 'check' });
+  for (const id of ['a', 'b']) cluster.deregister('web-1', id);
   cluster.wait(60);
   expect(cluster.open()).toMatchObject([{ kind: 'service', output: expect.stringContaining('2 of 3') }]);
   cluster.register('web-2', 'e', 'passing', minimum);
@@ -132,45 +131,13 @@ function expectHealthy(cluster: AvailabilityHarness): void {
   expect([cluster.open(), cluster.read().status]).toEqual([[], 'passing']);
 }
 
-test.each([5, 50, 60, 600])(
-  'a rolling deployment that drains each instance for %i s leaves no problem',
-  (drainS) => {
-    const cluster = passing(['a', 'b', 'c']);
-    for (const id of ['a', 'b', 'c']) {
-      cluster.register('web-2', `new-${id}`, 'passing', { minPassing: '100%' });
-      failAndRemove(cluster, id, drainS);
-    }
-    expectHealthy(cluster);
-  },
-);
-
-test('scaling down to half with a drain of 5 minutes leaves no problem', () => {
-  const cluster = passing(['a', 'b', 'c', 'd']);
-  cluster.set('web-1', 'c', 'critical');
-  failAndRemove(cluster, 'd', 300);
-  cluster.deregister('web-1', 'c');
-  expectHealthy(cluster);
-});
-
-test.each([
-  ['has failed for 15 minutes', ['c'], 900, undefined],
-  ['has failed together with most others', ['b', 'c'], 60, undefined],
-  ['is removed by deregister_critical_service_after', ['c'], 60, 'check'],
-] as const)('an instance that %s was not drained, and has to be replaced', (_, ids, failingS, cause) => {
+test.each([5, 50])('a rolling deployment that drains each instance for %i s leaves no problem', (drainS) => {
   const cluster = passing(['a', 'b', 'c']);
-  for (const id of ids) cluster.set('web-1', id, 'critical');
-  cluster.wait(failingS);
-  for (const service of ids)
-    cluster.send('web-1', { kind: 'service.remove', service, ...(cause && { cause }) });
-  cluster.wait(120);
-  expect(cluster.open()).toMatchObject([{ output: expect.stringContaining(`${3 - ids.length} of 3`) }]);
-});
-
-test('an instance that has never passed was not drained', () => {
-  const cluster = passing(['a', 'b']);
-  cluster.register('web-1', 'c', 'critical', { minPassing: '100%' });
-  failAndRemove(cluster, 'c', 120);
-  expect(cluster.open('service')).toMatchObject([{ output: expect.stringContaining('2 of 3') }]);
+  for (const id of ['a', 'b', 'c']) {
+    cluster.register('web-2', `new-${id}`, 'passing', { minPassing: '100%' });
+    failAndRemove(cluster, id, drainS);
+  }
+  expectHealthy(cluster);
 });
 
 test.each(['passing', 'warning'] as const)('scaling down by a %s instance leaves no problem', (status) => {
@@ -197,7 +164,7 @@ test('after scaling down during a failure, only the broken instance has to be re
   const cluster = passing(['a', 'b', 'c']);
   cluster.set('web-1', 'a', 'critical');
   failAndRemove(cluster, 'c', 5);
-  failAndRemove(cluster, 'a', 900);
+  failAndRemove(cluster, 'a', 60);
   expect(cluster.open('service')).toMatchObject([{ output: expect.stringContaining('1 of 2') }]);
   cluster.register('web-2', 'd', 'passing', { minPassing: '100%' });
   expectHealthy(cluster);
