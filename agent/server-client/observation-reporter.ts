@@ -30,6 +30,8 @@ const retryMsMin = 2_000;
 const retryMsMax = 15_000;
 /** How long a leave stays on disk after a leader has accepted the report. That leader may crash before it has logged the leave. */
 const loggedMs = 30_000;
+/** A failed ping that is older than this is no longer reported. */
+const failedPingAgeMsMax = 2_000;
 
 export class ObservationReporter {
   readonly #options: ObservationReporterOptions;
@@ -68,7 +70,7 @@ export class ObservationReporter {
 
   /** Reports that a direct ping has failed. Gossip repeats the ping, so a report that gets lost is not sent again. */
   receiveUnreachable(member: Member): void {
-    this.#call([this.#seen(member, 'unreachable')]).catch((error: unknown) => {
+    this.#reportIfCurrent(this.#seen(member, 'unreachable')).catch((error: unknown) => {
       if (!isExpected(error)) throw error;
     });
   }
@@ -104,6 +106,16 @@ export class ObservationReporter {
     const [oldest] = this.#unsent.keys();
     if (this.#unsent.size > keptMax) this.#unsent.delete(oldest!);
     this.#sendIn(0);
+  }
+
+  /**
+   * Sends a failed ping only if the leader can be reached right now. A report that waited in a stalled connection would
+   * arrive after the network is repaired, and the leader would warn about a fault that is over.
+   */
+  async #reportIfCurrent(seen: Seen): Promise<void> {
+    const { clock, rpc } = this.#options;
+    await rpc.call('leader.time', {});
+    if (clock.nowMs() - seen.fromMs <= failedPingAgeMsMax) await this.#call([seen]);
   }
 
   #noteAccepted(seen: Seen): void {

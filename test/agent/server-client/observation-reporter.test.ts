@@ -94,3 +94,13 @@ test('a server with a full disk reports a leave after its restart, unless the no
   expect(reported).toMatchObject([{ node: 'web/1', nodeId: 'id-web/1', state: 'left', fromAgoMs: 40_000 }]);
   expect(await disk.list('local')).toEqual([]);
 });
+
+test('a failed ping is reported at once, but not after it has waited 5 s for the leader', async () => {
+  const reporter = make();
+  reporter.receiveUnreachable(changeOf('updated', 'web-1').member);
+  await clock.settleFor(1);
+  election = new Promise((resolve) => clock.after(5_000, resolve));
+  reporter.receiveUnreachable(changeOf('updated', 'web-2').member);
+  await clock.settleFor(10_000);
+  expect(reported).toMatchObject([{ node: 'web-1', state: 'unreachable' }]);
+});
