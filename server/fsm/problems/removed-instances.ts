@@ -6,7 +6,7 @@
 import { startPeriodDefaultMs, stoppingMs } from '../../../proto/schema/constants.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import { momentOf } from './lifecycle.ts';
-import { isStarting } from './start-period.ts';
+import { isCrashLoop, isStarting } from './start-period.ts';
 import { counted, type ProblemChange, type ProblemRow, rowsOf } from './state.ts';
 
 /**
@@ -71,10 +71,10 @@ export function onInstanceRemoved(change: ProblemChange, event: HealthEvent): vo
 
 /**
  * Whether a check, node or service has been critical for too long to be explained by a normal stop (3 s) or,
- * during a start period, by a slow start (57 s).
+ * during a start period, by a slow start (57 s). A crash loop is a real failure however short its runs are.
  */
 function isRealFailure(row: ProblemRow): boolean {
-  return criticalMsOf(row) >= (isStarting(row) ? brokenMs : stoppingMs);
+  return isCrashLoop(row) || criticalMsOf(row) >= (isStarting(row) ? brokenMs : stoppingMs);
 }
 
 /** How long the current failure has lasted. A warning keeps an instance in service discovery, so only critical time counts. */
