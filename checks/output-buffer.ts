@@ -61,6 +61,13 @@ export class OutputBuffer {
     this.#total += chunk.length;
   }
 
+  /** Frees the memory, and makes the buffer empty. */
+  clear(): void {
+    this.#head = noBytes;
+    this.#tail = noBytes;
+    this.#total = 0;
+  }
+
   /**
    * Returns the kept bytes, with a line such as `... cut 900 of 5000 bytes ...` in place of the dropped bytes. UTF-8
    * characters are not split. Pass `totalBytes` if the output had already been truncated before it was pushed, so that

@@ -34,7 +34,7 @@ export interface CheckView extends CheckRecord {
   readonly definition: CheckDefinition;
   /** Whether the newest result was restored from before the agent's restart. */
   readonly restored: boolean;
-  /** Newest result of a run, with its metrics; null before the first run. */
+  /** Newest result of a run, with its metrics but without `items`; null before the first run. */
   readonly lastResult: CheckResult | null;
   /** Duration of the newest run; null before the first run. */
   readonly durationMs: number | null;

@@ -161,7 +161,9 @@ export class ScheduledCheck {
   /** Applies the result of a run to the status, according to the thresholds of the definition. */
   recordRun(report: RunReport): void {
     const { status, output, isInconclusive } = report.result;
-    this.#lastRun = report;
+    // Do not keep the results of all items, such as 300 units. They would reach the old generation of the heap after
+    // each run, and V8 rarely collects that generation in an idle process.
+    this.#lastRun = report.result.items === undefined ? report : withoutItems(report);
     if (report.result.cannotCheck && this.#host.skipsOwnFailures) {
       this.#setState(markStale(this.#state, this.#now()), 'stale');
       this.#host.onRun(report);
@@ -248,6 +250,10 @@ export class ScheduledCheck {
   #now(): Now {
     return { nowMs: this.#host.clock.nowMs(), wallMs: this.#host.clock.wallMs() };
   }
+}
+
+function withoutItems({ result: { items: _items, ...result }, ...report }: RunReport): RunReport {
+  return { ...report, result };
 }
 
 const expired = 'TTL expired';

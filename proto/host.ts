@@ -155,6 +155,11 @@ export interface SpawnRequest {
   readonly gid?: number;
   readonly nice?: number;
   readonly limits?: SpawnLimits;
+  /**
+   * Whether rollcall itself has chosen the program, as with `systemctl` and `ping`, and not a user. Such a program reads
+   * no `input` and starts no daemons, so it is run in a way that needs less memory. Default: false.
+   */
+  readonly isSystemTool?: boolean;
   /** AbortSignal that stops the process, in the same way as a timeout does. */
   readonly signal?: LightAbortSignal;
 }

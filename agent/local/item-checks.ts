@@ -73,8 +73,10 @@ export class ItemChecks {
     const { runner } = this.#ports;
     const { definition: parent, result } = report;
     if (result.items === undefined) return;
-    const found = new Map(result.items.map((item) => [this.#idOf(parent.id, item.name), item]));
     const known = new Set(this.#idsOf.get(parent.id));
+    // A passing item matters only if it may be one that has failed before.
+    const items = known.size > 0 ? result.items : result.items.filter(({ status }) => status !== 'passing');
+    const found = new Map(items.map((item) => [this.#idOf(parent.id, item.name), item]));
     for (const id of known) if (!found.has(id)) this.#remove(parent.id, id);
 
     const failing = [...found].filter(([, item]) => item.status !== 'passing').map(([id]) => id);

@@ -22,24 +22,28 @@ export function redactCheckOutput(checkTypes: CheckTypes, secrets: () => readonl
       const atStart = secrets();
       if (redactors.secrets !== atStart) redactors = new Redactors(atStart);
       const known = redactors.of(spec);
-      const redact: Redact = (text, cuts) => {
-        if (secrets() === atStart) return known(text, cuts);
-        // After a reload during the run, the output may have old and new secrets.
-        return redactor([...atStart, ...secrets(), ...credentialsOf(spec)])(text, cuts);
-      };
-      const result = await checkType.run(spec, withKeys(context, { redact }));
-      const output = redact(result.output, cutLine);
+      // After a reload during the run, the output may have old and new secrets.
+      const current = () =>
+        secrets() === atStart ? known : redactor([...atStart, ...secrets(), ...credentialsOf(spec)]);
+      const redactDuringRun: Redact = (text, cuts) => current()(text, cuts);
+      const result = await checkType.run(spec, withKeys(context, { redact: redactDuringRun }));
+      const redact = current();
       if (result.items !== undefined) {
-        const items = result.items.map((item) => ({ ...item, output: redact(item.output, cutLine) }));
-        return { ...result, output, items };
+        const items = result.items.map((item) => redactResult(item, redact));
+        return { ...redactResult(result, redact), items };
       }
-      return output === result.output ? result : { ...result, output };
+      return redactResult(result, redact);
     },
   });
   return {
     classOf: (type) => checkTypes.classOf(type),
     load: (type) => checkTypes.load(type).then(redacted),
   };
+}
+
+function redactResult<Result extends { readonly output: string }>(result: Result, redact: Redact): Result {
+  const output = redact(result.output, cutLine);
+  return output === result.output ? result : { ...result, output };
 }
 
 /**

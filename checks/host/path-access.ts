@@ -108,13 +108,12 @@ async function resolveDirectly(
   links = 0,
 ): Promise<{ resolved: string; unresolved: string[] | null }> {
   if (links > linksMax) throw tooManyLinks(path);
-  const ownDevices = ['/', process.execPath].map((own) => innermost(mounts, own)?.device);
-  const mayHang = ({ type, device }: Mount) => !memoryTypes.test(type) && !ownDevices.includes(device);
+  const mayHang = mountPointsThatMayHang(mounts);
   const parts = (posix.isAbsolute(path) ? path : `${process.cwd()}/${path}`).split('/').filter(Boolean);
   let resolved = '/';
   for (const [at, part] of parts.entries()) {
     const next = posix.join(resolved, part);
-    const stats = mounts.some((mount) => mount.path === next && mayHang(mount)) ? null : await lstat(next);
+    const stats = mayHang.has(next) ? null : await lstat(next);
     // Opening a named pipe also hangs, until another process writes to it.
     if (stats === null || (stats.isFIFO() && mounts.length > 0))
       return { resolved, unresolved: parts.slice(at) };
@@ -124,6 +123,20 @@ async function resolveDirectly(
     resolved = next;
   }
   return { resolved, unresolved: null };
+}
+
+/** The results of `mountPointsThatMayHang`. `ownMounts` returns the same list until a mount changes. */
+const mountPointsByList = new WeakMap<readonly Mount[], ReadonlySet<string>>();
+
+/** Returns the mount points of the file systems that the agent must not access itself. */
+function mountPointsThatMayHang(mounts: readonly Mount[]): ReadonlySet<string> {
+  const known = mountPointsByList.get(mounts);
+  if (known !== undefined) return known;
+  const ownDevices = ['/', process.execPath].map((own) => innermost(mounts, own)?.device);
+  const others = mounts.filter(({ type, device }) => !memoryTypes.test(type) && !ownDevices.includes(device));
+  const paths = new Set(others.map(({ path }) => path));
+  mountPointsByList.set(mounts, paths);
+  return paths;
 }
 
 /** Replaces a link with its target. The result is not normalized, because `..` after another link would change its meaning. */

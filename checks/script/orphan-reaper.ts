@@ -79,12 +79,13 @@ export class OrphanReaper {
 
   /**
    * Marks a run as ended. Pass `scanNow` if the run has probably left processes behind. Otherwise the scan for orphans
-   * is delayed, so that one scan covers many runs.
+   * is delayed, so that one scan covers many runs. If `mayStartDaemons` is false, as for `systemctl`, the run needs no
+   * scan of its own, which saves reading the environment of every process of the host.
    */
-  async endRun(run: string, scanNow: boolean): Promise<void> {
+  async endRun(run: string, scanNow: boolean, mayStartDaemons = true): Promise<void> {
     this.#activeRuns.delete(run);
     if (scanNow) await this.killOrphans();
-    else if (!this.#stopped) {
+    else if (!this.#stopped && (mayStartDaemons || this.#unmarked.size > 0)) {
       this.#timer ??= this.#options.clock.after(scanDelayMs, () => void this.killOrphans());
     }
   }

@@ -46,7 +46,7 @@ const neutralLocale = 'C.UTF-8';
  */
 export type ProgramRequest = Pick<SpecOf<'script'>, 'args' | 'cwd'> &
   Partial<Omit<SpecOf<'script'>, 'type'>> &
-  Pick<SpawnRequest, 'input'>;
+  Pick<SpawnRequest, 'input' | 'isSystemTool'>;
 
 export interface SandboxOptions extends OrphanReaperOptions {
   readonly spawner: Spawner;
@@ -121,6 +121,7 @@ export class Sandbox {
       ...(request.input === undefined ? {} : { input: request.input }),
       ...(request.nice === undefined ? {} : { nice: request.nice }),
       ...(request.limits === undefined ? {} : { limits: request.limits }),
+      ...(request.isSystemTool ? { isSystemTool: true } : {}),
     });
     const advice = await this.#withFacts({ ...context, timeoutMs: adviceTimeoutMs }, async (facts) => {
       if (result.timedOut) await touchNamedPaths([request.cwd, ...request.args], facts);
@@ -197,7 +198,7 @@ export class Sandbox {
       hasOrphans = result.timedOut || result.leftProcesses === true;
       return result;
     } finally {
-      await this.#reaper.endRun(run, hasOrphans);
+      await this.#reaper.endRun(run, hasOrphans, !request.isSystemTool);
     }
   }
 

@@ -17,7 +17,7 @@ import {
   passing,
   type RunContext,
 } from './check-type.ts';
-import { foundItems, isSelected } from './items.ts';
+import { foundItems, selectorOf } from './items.ts';
 
 /** The socket of the Podman service that runs as root. */
 export const podmanSocket = '/run/podman/podman.sock';
@@ -54,7 +54,8 @@ export function containerCheck(
       const { engine, listed } = found;
 
       // A single name is looked up in the list too, because the engine would take a name such as `db` for the start of an id.
-      const selected = listed.filter(({ name }) => (pattern ? isSelected(pattern, name) : name === wanted));
+      const isSelected = pattern ? selectorOf(pattern) : (name: string) => name === wanted;
+      const selected = listed.filter(({ name }) => isSelected(name));
       const containers = new Map(
         selected.map(({ id }) => [id, before?.containers.get(id) ?? new WatchedContainer(clock)]),
       );

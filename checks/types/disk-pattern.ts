@@ -9,7 +9,7 @@ import type { SpecOf } from '../../proto/schema/definitions.ts';
 import { joinNames } from '../../proto/text/join-names.ts';
 import { type CheckResult, type CheckType, type ItemResult, warning } from './check-type.ts';
 import { diskCheck } from './disk.ts';
-import { foundItems, isSelected } from './items.ts';
+import { foundItems, selectorOf } from './items.ts';
 
 /**
  * Types of file systems that are no disks. The list names what to leave out, so that an unknown type, such as a new
@@ -97,8 +97,9 @@ async function checkFileSystems(
 
 /** Returns one mount point for each file system that matches, and those of /etc/fstab at which nothing is mounted. */
 function pathsToCheck(table: MountTable, pattern: ItemPattern): string[] {
+  const isSelected = selectorOf(pattern);
   const isWanted = ({ path, type }: Pick<HostMount, 'path' | 'type'>) =>
-    !ignoredTypes.has(type) && !ignoredPaths.test(path) && isSelected(pattern, path);
+    !ignoredTypes.has(type) && !ignoredPaths.test(path) && isSelected(path);
   const expected = expectedMounts(table).filter(isWanted);
   // Bind mounts and Btrfs subvolumes share their device, and a full device should be one problem. Prefer a mount point
   // that does not come and go, and then the shortest.

@@ -22,7 +22,7 @@ export function icmpCheck(sandbox: Sandbox): CheckType<SpecOf<'icmp'>> {
       const seconds = Math.max(1, Math.floor((context.timeoutMs - marginMs) / 1_000));
       // Unlike `-W`, `-w` sends another packet when one is lost.
       const args = ['ping', '-n', '-c', '1', '-w', String(seconds), host];
-      const run = await sandbox.run({ args, cwd: '/', env: { LC_ALL: 'C' } }, context);
+      const run = await sandbox.run({ args, cwd: '/', env: { LC_ALL: 'C' }, isSystemTool: true }, context);
       if (!run.ok) return cannotCheck(`icmp checks need the host's ping program: ${run.reason}`);
       const pingOutput = textOf(run.result.output);
       const roundTrip = /time[=<]([\d.]+) ?ms/.exec(pingOutput)?.[1];

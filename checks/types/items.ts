@@ -1,18 +1,19 @@
 /** Helpers for check types that take a pattern, such as `disk: "*"`, and return one result for each item. */
 import type { ItemPattern } from '../../proto/schema/definitions/pattern.ts';
-import { matchesStars } from '../../proto/text/glob.ts';
+import { starsMatcher } from '../../proto/text/glob.ts';
 import { type CheckResult, critical, type ItemResult, passing } from './check-type.ts';
 
 /** Maximum number of failing items of one check that become checks of their own. */
 export const failingItemsMax = 100;
 
 /**
- * Whether a pattern selects an item. `names` are all names by which a user may refer to the item, such as
- * `nginx.service` and `nginx`. One of them must match `include`, and none may match `exclude`.
+ * Returns a function that tells whether a pattern selects an item. Its `names` are all names by which a user may refer
+ * to the item, such as `nginx.service` and `nginx`. One of them must match `include`, and none may match `exclude`.
  */
-export function isSelected({ include, exclude }: ItemPattern, ...names: readonly string[]): boolean {
-  const matches = (pattern: string) => names.some((name) => matchesStars(pattern, name));
-  return matches(include) && !exclude.some(matches);
+export function selectorOf({ include, exclude }: ItemPattern): (...names: readonly string[]) => boolean {
+  const isIncluded = starsMatcher(include);
+  const exclusions = exclude.map(starsMatcher);
+  return (...names) => names.some(isIncluded) && !exclusions.some((isExcluded) => names.some(isExcluded));
 }
 
 /**

@@ -11,16 +11,18 @@ import {
   type CheckResult,
   type CheckType,
   critical,
+  type ItemResult,
   passing,
   type RunContext,
   warning,
 } from './check-type.ts';
-import { foundItems, isSelected } from './items.ts';
+import { foundItems, selectorOf } from './items.ts';
 import { loopWindowMs, RestartHistory, restartsInLoopMin } from './restart-history.ts';
 import {
   describe,
   lastExitOf,
   listUnits,
+  parseUnitTable,
   restartsOf,
   show,
   type Unit,
@@ -43,46 +45,80 @@ interface Observed {
   restarts: number;
 }
 
+/**
+ * What a check derives from a list of units. It is reused until the list changes. Otherwise each run would leave the
+ * objects of hundreds of units in the old generation of the heap, which an idle agent collects only every few hours.
+ */
+interface Selection {
+  /** The list as systemctl has printed it. */
+  readonly table: string;
+  /** The result of each unit that matches the pattern, judged by the list alone. */
+  readonly items: readonly ItemResult[];
+  /** The matching units that the list alone cannot judge, because they have failed or may restart. */
+  readonly unitsToShow: readonly Unit[];
+  /** What the check has seen of each of these services, keyed by the name of the unit. */
+  readonly observed: Map<string, Observed>;
+}
+
 export function osServicePatternCheck(
   sandbox: Sandbox,
   clock: Pick<Clock, 'nowMs'>,
   facts: Pick<HostFacts, 'file'>,
 ): CheckType<ItemPattern> {
-  /** For each check, what it has seen of each service, keyed by the name of the unit. */
-  const observations = new WeakMap<ItemPattern, ReadonlyMap<string, Observed>>();
+  const selections = new WeakMap<ItemPattern, Selection>();
   return {
     async run(pattern, context) {
-      const units = await findUnits(pattern, sandbox, context);
+      const list = await listUnits(sandbox, context);
+      if (typeof list === 'string') return listingFailure(list, facts, context);
+      const previous = selections.get(pattern);
+      const selection = list.table === previous?.table ? previous : select(pattern, list.table, previous);
+      selections.set(pattern, selection);
+
+      const units = await withProperties(selection.unitsToShow, sandbox, context);
       if (typeof units === 'string') return listingFailure(units, facts, context);
       const nowMs = clock.nowMs();
-      const before = observations.get(pattern);
-      const observed = new Map(
-        units.filter(mayRestart).map((unit) => [unit.Id, before?.get(unit.Id) ?? firstSight(unit, nowMs)]),
-      );
-      observations.set(pattern, observed);
-      const items = units.map((unit) => ({ name: unit.Id, ...judge(unit, observed.get(unit.Id), nowMs) }));
+      const { observed } = selection;
+      for (const unit of units) {
+        if (!mayRestart(unit)) observed.delete(unit.Id);
+        else if (!observed.has(unit.Id)) observed.set(unit.Id, firstSight(unit, nowMs));
+      }
+      const judged = new Map(units.map((unit) => [unit.Id, judge(unit, observed.get(unit.Id), nowMs)]));
+      const items = selection.items.map((item) => {
+        const result = judged.get(item.name);
+        return result === undefined ? item : { name: item.name, ...result };
+      });
       return foundItems('unit', items);
     },
   };
 }
 
-/** Returns the units that match the pattern, or an error text. */
-async function findUnits(
-  pattern: ItemPattern,
-  sandbox: Sandbox,
-  context: RunContext,
-): Promise<Unit[] | string> {
-  const listed = await listUnits(sandbox, context);
-  if (typeof listed === 'string') return listed;
+function select(pattern: ItemPattern, table: string, previous: Selection | undefined): Selection {
+  const isSelected = selectorOf(pattern);
   // Devices and slices cannot fail. A unit that is not found and inactive is only a name that another unit mentions.
-  const units = listed.filter(
+  const units = parseUnitTable(table).filter(
     ({ Id, LoadState, ActiveState }) =>
       !/\.(?:device|slice)$/.test(Id) &&
       (LoadState !== 'not-found' || ActiveState !== 'inactive') &&
-      isSelected(pattern, Id, Id.replace(/\.service$/, '')),
+      isSelected(Id, Id.replace(/\.service$/, '')),
   );
+  const items = units.map((unit) => ({ name: unit.Id, ...judgeState(unit) }));
   // Reading the properties of all units would cost systemd ten times as much as the list, so read only those needed.
-  const names = units.filter((unit) => unit.ActiveState === 'failed' || mayRestart(unit)).map(({ Id }) => Id);
+  const unitsToShow = units.filter((unit) => unit.ActiveState === 'failed' || mayRestart(unit));
+  const observed = new Map<string, Observed>();
+  for (const { Id } of unitsToShow) {
+    const before = previous?.observed.get(Id);
+    if (before !== undefined) observed.set(Id, before);
+  }
+  return { table, items, unitsToShow, observed };
+}
+
+/** Returns the same units with all their properties, or an error text. */
+async function withProperties(
+  units: readonly Unit[],
+  sandbox: Sandbox,
+  context: RunContext,
+): Promise<Unit[] | string> {
+  const names = units.map(({ Id }) => Id);
   const shown = names.length === 0 ? [] : await show(names, sandbox, context);
   if (typeof shown === 'string') return shown;
   const byName = new Map(shown.map((unit) => [unit.Id, unit]));
@@ -125,17 +161,31 @@ function firstSight(unit: Unit, nowMs: number): Observed {
   };
 }
 
-function judge(unit: Unit, observed: Observed | undefined, nowMs: number): CheckResult {
-  const text = `Unit ${unit.Id}: ${describe(unit)}`;
+function outputOf(unit: Unit): string {
+  return `Unit ${unit.Id}: ${describe(unit)}`;
+}
+
+function isStartingOrStopping({ ActiveState }: Unit): boolean {
+  return ActiveState === 'activating' || ActiveState === 'deactivating';
+}
+
+/** Judges a unit that is not being restarted, so that only its current state matters. */
+function judgeState(unit: Unit): CheckResult {
+  const text = outputOf(unit);
   if (unit.ActiveState === 'failed') {
     // systemd also keeps the state `failed` after the unit has been deleted or masked.
     if (['not-found', 'masked'].includes(unit.LoadState)) return passing(text);
     return failedWhileStopped(unit) ? passing(`${text}, after it was told to stop`) : critical(text);
   }
   // A unit that is starting again, such as a backup that failed yesterday, has not recovered before it succeeds.
-  const isChanging = ['activating', 'deactivating'].includes(unit.ActiveState);
-  if (observed === undefined) return passing(text, { isInconclusive: isChanging });
+  return passing(text, { isInconclusive: isStartingOrStopping(unit) });
+}
 
+/** Judges any unit, and updates `observed`, which only a service that may restart has. */
+function judge(unit: Unit, observed: Observed | undefined, nowMs: number): CheckResult {
+  if (observed === undefined) return judgeState(unit);
+  const text = outputOf(unit);
+  const isChanging = isStartingOrStopping(unit);
   const restarts = restartsOf(unit);
   const hasCrashed = waitsForRestart(unit) && unit.Result !== 'success';
   const isLoop = observed.history.isLoopAfter(restarts, nowMs, lastExitOf(unit));
@@ -177,7 +227,7 @@ function failedWhileStopped(unit: Unit): boolean {
     leftActiveUs < Number(unit.ExecMainExitTimestampMonotonic);
   // systemd also stops a service for its own reasons: the watchdog, a lack of memory, or `RuntimeMaxSec`.
   const isStoppedBySystemd =
-    !['exit-code', 'signal', 'timeout'].includes(unit.Result) || unit.RuntimeMaxUSec !== 'infinity';
+    !['exit-code', 'signal', 'timeout'].includes(unit.Result ?? '') || unit.RuntimeMaxUSec !== 'infinity';
   // A service that talks to systemd can begin to stop by itself, for example after a fatal error.
   const canStopItself = unit.NotifyAccess !== 'none' || unit.Type === 'dbus';
   return (

@@ -11,7 +11,7 @@ import type { ResultStatus } from '../status-machine.ts';
 import { type CheckType, critical, type RunContext, warning } from './check-type.ts';
 import { osServicePatternCheck } from './os-service-pattern.ts';
 import { RestartHistory, restartsInLoopMin } from './restart-history.ts';
-import { describe, lastExitOf, restartsOf, show, type Unit, waitsForRestart } from './systemctl.ts';
+import { describe, lastExitOf, restartsOf, type ShownUnit, show, waitsForRestart } from './systemctl.ts';
 
 /** States of units that do not run or do not exist. */
 const criticalStates = new Set(['inactive', 'failed', 'deactivating', 'maintenance']);
@@ -61,7 +61,11 @@ export function osServiceCheck(
  * of the unit, and the units that it starts and that declare `PartOf=` it. They must be checked too, because the outer
  * unit stays active when they fail. For example, Debian 12 runs `postfix` as `postfix@-`.
  */
-async function partsOf(unit: Unit, sandbox: Sandbox, context: RunContext): Promise<Unit[] | string> {
+async function partsOf(
+  unit: ShownUnit,
+  sandbox: Sandbox,
+  context: RunContext,
+): Promise<ShownUnit[] | string> {
   const hasNoProcess = unit.SubState === 'exited' || unit.Id.endsWith('.target');
   if (unit.ActiveState !== 'active' || !hasNoProcess) return [];
   const instancePrefix = unit.Id.replace(/\.\w+$/, '@');
@@ -80,12 +84,12 @@ function namesIn(list: string): string[] {
   return (list.match(/[^\s"]+/g) ?? []).map((name) => name.replaceAll('\\\\', '\\'));
 }
 
-function isMissingPart(part: Unit, whole: Unit): boolean {
+function isMissingPart(part: ShownUnit, whole: ShownUnit): boolean {
   if (part.ActiveState !== 'inactive') return statusOf(part) === 'critical';
   return namesIn(whole.Wants).includes(part.Id) && part.Type !== 'oneshot' && part.ConditionResult === 'yes';
 }
 
-function statusOf(unit: Unit): ResultStatus {
+function statusOf(unit: ShownUnit): ResultStatus {
   if (passingStates.has(unit.ActiveState)) return 'passing';
   if (criticalStates.has(unit.ActiveState)) return 'critical';
   if (waitsForRestart(unit)) return unit.Result === 'success' ? 'warning' : 'critical';

@@ -15,7 +15,7 @@ export interface SeenExit {
 }
 
 export class RestartHistory {
-  #samples: ReadonlyArray<{ readonly restarts: number; readonly atMs: number }> = [];
+  readonly #samples: Array<{ readonly restarts: number; readonly atMs: number }> = [];
   /** Until when restarts do not count, because of a clean exit. Null if they count. */
   #cleanUntilMs: number | null = null;
 
@@ -36,12 +36,13 @@ export class RestartHistory {
     if (exit?.isClean) this.#cleanUntilMs = nowMs + (exit.validMs ?? loopWindowMs);
     else if (exit !== undefined || wasReset || nowMs > (this.#cleanUntilMs ?? nowMs))
       this.#cleanUntilMs = null;
-    const recent =
-      wasReset || this.exitsCleanly
-        ? []
-        : this.#samples.filter((sample) => sample === previous || nowMs - sample.atMs <= loopWindowMs);
-    this.#samples = [...recent, { restarts, atMs: nowMs }].slice(-samplesMax);
-    const oldest = this.#samples[0]!;
+    const samples = this.#samples;
+    if (wasReset || this.exitsCleanly) samples.length = 0;
+    // The previous sample stays however old it is, for a check that runs less often than every five minutes.
+    while (samples.length > 1 && (samples.length >= samplesMax || nowMs - samples[0]!.atMs > loopWindowMs))
+      samples.shift();
+    samples.push({ restarts, atMs: nowMs });
+    const oldest = samples[0]!;
     const windows = Math.max(1, (nowMs - oldest.atMs) / loopWindowMs);
     return restarts - oldest.restarts >= restartsInLoopMin * windows;
   }

@@ -24,8 +24,10 @@ const properties = [
   'ExecMainExitTimestampMonotonic',
   'ActiveExitTimestampMonotonic',
 ] as const;
-/** The properties of a systemd unit. A property is '' if this type of unit or this version of systemd lacks it. */
-export type Unit = Readonly<Record<(typeof properties)[number], string>>;
+/** All properties of a systemd unit. A property is '' if this type of unit or this version of systemd lacks it. */
+export type ShownUnit = Readonly<Record<(typeof properties)[number], string>>;
+/** A systemd unit. The list of all units has only the id and the three states of each. */
+export type Unit = Pick<ShownUnit, 'Id' | 'LoadState' | 'ActiveState' | 'SubState'> & Partial<ShownUnit>;
 
 /** Enough for the list of a host with 10,000 units. Memory is only allocated for what systemctl prints. */
 const outputBytesMax = 8 * 1024 * 1024;
@@ -35,7 +37,7 @@ export async function show(
   names: readonly string[],
   sandbox: Sandbox,
   context: RunContext,
-): Promise<Unit[] | string> {
+): Promise<ShownUnit[] | string> {
   const args = ['show', `--property=${properties.join(',')}`, '--', ...names];
   const { text, isComplete } = await systemctl(args, sandbox, context);
   const units = text
@@ -45,24 +47,29 @@ export async function show(
   return isComplete && units.length > 0 ? units : text || 'no output from systemctl';
 }
 
+/** A line of `systemctl list-units`: the id of a unit and its three states, followed by a description. */
+const unitLines = /^(\S+\.[a-z]+) +(\S+) +(\S+) +(\S+)/gm;
+
 /**
- * Lists the units that systemd has in memory, which includes all that run or have failed. Only the id and the three
- * states of each unit are set. Returns at least one unit, or an error text.
+ * Lists the units that systemd has in memory, which includes all that run or have failed. Returns a table with at least
+ * one unit for `parseUnitTable`, or an error text.
  */
-export async function listUnits(sandbox: Sandbox, context: RunContext): Promise<Unit[] | string> {
+export async function listUnits(
+  sandbox: Sandbox,
+  context: RunContext,
+): Promise<{ readonly table: string } | string> {
   const args = ['list-units', '--all', '--full', '--plain', '--no-legend'];
   const { text, isComplete } = await systemctl(args, sandbox, context);
-  const noProperties = parseUnit('');
-  const units = [...text.matchAll(/^(\S+\.[a-z]+) +(\S+) +(\S+) +(\S+)/gm)].map(
-    ([, Id = '', LoadState = '', ActiveState = '', SubState = '']) => ({
-      ...noProperties,
-      Id,
-      LoadState,
-      ActiveState,
-      SubState,
-    }),
-  );
-  return isComplete && units.length > 0 ? units : text || 'no output from systemctl';
+  return isComplete && text.search(unitLines) !== -1 ? { table: text } : text || 'no output from systemctl';
+}
+
+export function parseUnitTable(table: string): Unit[] {
+  return Array.from(table.matchAll(unitLines), (columns) => ({
+    Id: columns[1]!,
+    LoadState: columns[2]!,
+    ActiveState: columns[3]!,
+    SubState: columns[4]!,
+  }));
 }
 
 /** Runs systemctl. If it did not print a complete answer, `text` says why. */
@@ -73,7 +80,7 @@ async function systemctl(
 ): Promise<{ readonly text: string; readonly isComplete: boolean }> {
   const failure = (text: string) => ({ text, isComplete: false });
   const run = await sandbox.run(
-    { args: ['systemctl', ...args], cwd: '/', env: { LC_ALL: 'C' } },
+    { args: ['systemctl', ...args], cwd: '/', env: { LC_ALL: 'C' }, isSystemTool: true },
     { ...context, outputBytesMax },
   );
   if (!run.ok) return failure(`os_service checks need systemctl: ${run.reason}`);
@@ -83,11 +90,17 @@ async function systemctl(
   return { text: textOf(output).trim(), isComplete: exitCode === 0 };
 }
 
-function parseUnit(text: string): Unit {
-  const lines = text.split('\n');
-  const read = (name: string) =>
-    lines.find((line) => line.startsWith(`${name}=`))?.slice(name.length + 1) ?? '';
-  return Object.fromEntries(properties.map((name) => [name, read(name)])) as Unit;
+const emptyUnit = Object.fromEntries(properties.map((name) => [name, ''])) as ShownUnit;
+
+/** Parses lines such as `ActiveState=failed`. Other lines, such as warnings of systemctl, are ignored. */
+function parseUnit(text: string): ShownUnit {
+  const unit: Record<string, string> = { ...emptyUnit };
+  for (const line of text.split('\n')) {
+    const nameEnd = line.indexOf('=');
+    const name = line.slice(0, Math.max(0, nameEnd));
+    if (unit[name] === '') unit[name] = line.slice(nameEnd + 1);
+  }
+  return unit as ShownUnit;
 }
 
 export function waitsForRestart(unit: Unit): boolean {
@@ -103,20 +116,20 @@ export function lastExitOf(unit: Unit): SeenExit | undefined {
   const isClean = unit.Result === 'success';
   // A service that waits a second or more for each restart is seen waiting now and then, also when it begins to crash.
   // So its clean exit is valid for an hour, which leaves the check enough runs to see the next exit.
-  const waitsLong = /\d(?:s|min|h|d)\b/.test(unit.RestartUSec);
+  const waitsLong = /\d(?:s|min|h|d)\b/.test(unit.RestartUSec ?? '');
   return waitsLong ? { isClean, validMs: 3_600_000 } : { isClean };
 }
 
 /** The number of automatic restarts since the unit was last started by a command or by another unit. */
 export function restartsOf(unit: Unit): number {
-  return Number(unit.NRestarts);
+  return Number(unit.NRestarts ?? 0);
 }
 
 /** Returns a text such as `failed (failed), result: exit-code, restarts: 5`. */
 export function describe(unit: Unit): string {
-  const facts = [`${unit.ActiveState} (${unit.SubState})`];
-  if (unit.LoadState !== 'loaded') facts.push(`unit file: ${unit.LoadState}`);
-  if (unit.Result !== '' && unit.Result !== 'success') facts.push(`result: ${unit.Result}`);
-  if (restartsOf(unit) > 0) facts.push(`restarts: ${unit.NRestarts}`);
-  return facts.join(', ');
+  let text = `${unit.ActiveState} (${unit.SubState})`;
+  if (unit.LoadState !== 'loaded') text += `, unit file: ${unit.LoadState}`;
+  if (unit.Result && unit.Result !== 'success') text += `, result: ${unit.Result}`;
+  if (restartsOf(unit) > 0) text += `, restarts: ${unit.NRestarts}`;
+  return text;
 }

@@ -34,18 +34,24 @@ export function matchesGlob(pattern: string, text: string): boolean {
  * Matches a value that is not a name against a pattern. Unlike in `matchesGlob`, only `*` is special, and case matters.
  */
 export function matchesStars(pattern: string, text: string): boolean {
-  const literals = pattern.split('*');
-  if (literals.length === 1) return text === literals[0];
-  const first = literals[0]!;
-  const last = literals.at(-1)!;
-  if (!text.startsWith(first) || !text.endsWith(last)) return false;
-  let end = first.length;
-  for (const literal of literals.slice(1, -1)) {
-    const start = text.indexOf(literal, end);
-    if (start === -1) return false;
-    end = start + literal.length;
-  }
-  return end <= text.length - last.length;
+  return starsMatcher(pattern)(text);
+}
+
+/** Returns a function that works like `matchesStars`. It parses the pattern only once, for use with many texts. */
+export function starsMatcher(pattern: string): (text: string) => boolean {
+  const [first = '', ...middle] = pattern.split('*');
+  const last = middle.pop();
+  if (last === undefined) return (text) => text === first;
+  return (text) => {
+    if (!text.startsWith(first) || !text.endsWith(last)) return false;
+    let end = first.length;
+    for (let at = 0; at < middle.length; at++) {
+      const start = text.indexOf(middle[at]!, end);
+      if (start === -1) return false;
+      end = start + middle[at]!.length;
+    }
+    return end <= text.length - last.length;
+  };
 }
 
 /** Separates the patterns that begin with `!`, and removes that sign. */

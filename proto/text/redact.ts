@@ -69,7 +69,7 @@ function foldCase(text: string): string {
 
 function find(text: string, wanted: readonly string[], encodings: number): Range[] {
   const folded = wanted.length === 0 ? '' : foldCase(text);
-  const ranges = [...text.matchAll(ownSecrets)].map(
+  const ranges = matchesOf(text, ownSecrets).map(
     ({ index, 0: found }): Range => [index, index + found.length],
   );
   for (const form of wanted) {
@@ -132,10 +132,12 @@ function characterOf(sequence: string): string {
  * that can read the output of its own check could guess a secret one character at a time.
  */
 function nextToCuts(text: string, cuts: RegExp, secrets: readonly string[]): Range[] {
+  const found = matchesOf(text, cuts);
+  if (found.length === 0) return [];
   // Allow three times the length of the secret, because URL encoding can turn one character into three.
   const chars = Math.min(fragmentCharsMax, 3 * Math.max(...secrets.map(({ length }) => length)));
   const words = Math.max(...secrets.map((secret) => secret.split(/\s/).length));
-  return [...text.matchAll(cuts)].flatMap(({ index: start, 0: mark }): Range[] => {
+  return found.flatMap(({ index: start, 0: mark }): Range[] => {
     const end = start + mark.length;
     const before = text.slice(Math.max(0, start - chars), start).split(/\s/);
     const after = text.slice(end, end + chars).split(/\s/, words);
@@ -146,8 +148,14 @@ function nextToCuts(text: string, cuts: RegExp, secrets: readonly string[]): Ran
   });
 }
 
+/** Most texts have no match. Searching first avoids the copy of the regular expression that `matchAll` makes. */
+function matchesOf(text: string, pattern: RegExp): RegExpExecArray[] {
+  return text.search(pattern) === -1 ? [] : [...text.matchAll(pattern)];
+}
+
 /** Replaces each range with `(hidden)`. Overlapping ranges are merged into one replacement. */
 function hide(text: string, ranges: readonly Range[]): string {
+  if (ranges.length === 0) return text;
   let result = '';
   let next = 0;
   for (const [start, end] of ranges.toSorted(([a], [b]) => a - b)) {

@@ -41,7 +41,13 @@ test('a client agent does not load the large libraries that only other commands 
     { name: 'web', http: `http://127.0.0.1:${port}/`, interval: '1s' },
     { name: 'port', tcp: `127.0.0.1:${port}`, interval: '1s' },
     { name: 'job', ttl: '1h' },
+    // The packages have these two checks. The second runs a program, which must not load execa.
+    { name: 'disks', disk: '*', interval: '1s' },
+    { name: 'units', os_service: '*', interval: '1s' },
   ];
+  await writeFile(join(folder, 'systemctl'), '#!/bin/sh\necho a.mount loaded active mounted\n', {
+    mode: 0o755,
+  });
   await writeFile(join(folder, 'recorder.cjs'), recorder);
   await writeFile(join(folder, 'checks.json'), JSON.stringify({ checks }));
   const [http, serf] = [`${ports.http}`, `${ports.serf}`];
@@ -62,12 +68,13 @@ test('a client agent does not load the large libraries that only other commands 
         `${ports.dns}`,
       ],
     ],
-    { NODE_OPTIONS: `--require ${join(folder, 'recorder.cjs')}` },
+    { NODE_OPTIONS: `--require ${join(folder, 'recorder.cjs')}`, PATH: `${folder}:${process.env.PATH}` },
   );
   await until('the checks pass', async () => {
     const answer = await fetch(`http://127.0.0.1:${http}/v1/agent/checks`).catch(() => undefined);
     if (answer?.ok !== true) return false;
-    const rows = (await answer.json()) as Record<string, { Status: string }>;
+    const rows = (await answer.json()) as Record<string, { Status: string; Output: string }>;
+    if (rows.units?.Output !== 'Watching 1 unit' || !rows.disks?.Output) return false;
     return rows.web?.Status === 'passing' && rows.port?.Status === 'passing';
   });
   await agent.stop(30_000);

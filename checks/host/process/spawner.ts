@@ -3,6 +3,8 @@
  * receives SIGTERM and later SIGKILL. Processes that are still in the group when the program ends are killed.
  * `checks/script/orphan-reaper.ts` finds processes that have left the group.
  */
+import { type ChildProcessByStdio, spawn } from 'node:child_process';
+import { type EventEmitter, once } from 'node:events';
 import os from 'node:os';
 import { posix } from 'node:path';
 import type { Readable } from 'node:stream';
@@ -14,9 +16,9 @@ import { OutputBuffer } from '../../output-buffer.ts';
 import { defaultPath, interpreterOf } from '../../script/verify-program.ts';
 import { ownMounts } from '../mounts.ts';
 import { firstLine, isDirectlyAccessible } from '../path-access.ts';
-import { startProcess } from './start-process.ts';
+import { type Started, startProcess } from './start-process.ts';
 
-/** Loads execa when the first program runs, to save memory in agents without script checks. */
+/** Loads execa when the first script runs, to save memory in agents without script checks. */
 const loadExeca = lazyImport(() => import('execa'));
 /** Time to read the rest of the output after the program has ended. */
 const drainMs = 200;
@@ -44,29 +46,20 @@ export function hostSpawner(): Spawner {
 
 async function run(request: SpawnRequest): Promise<SpawnResult> {
   // Loading execa can fail when the agent is out of file descriptors.
-  const execa = await Promise.resolve(loadExeca()).then(
-    (module) => module.execa,
-    (error: Error) => error,
-  );
-  if (execa instanceof Error) return notStarted(execa, 0);
+  const start = request.isSystemTool ? startWithNode : await loadExecaStart().catch((error: Error) => error);
+  if (start instanceof Error) return notStarted(start, 0);
   const mayHang = await startMayHang(request).catch(() => true);
   const startedAtMs = performance.now();
   const output = new OutputBuffer(request.outputBytesMax);
   const [program, ...args] = commandOf(request, mayHang);
-  const { child, error } = await startProcess(() =>
-    execa(program!, args, {
-      ...(request.cwd === undefined || mayHang ? {} : { cwd: request.cwd }),
-      ...(request.uid === undefined ? {} : { uid: request.uid }),
-      ...(request.gid === undefined ? {} : { gid: request.gid }),
-      env: request.env,
-      extendEnv: false,
-      ...(request.input === undefined ? { stdin: 'ignore' as const } : { input: request.input }),
-      detached: true,
-      cleanup: false,
-      buffer: false,
-      reject: false,
-    }),
-  );
+  const options = {
+    ...(request.cwd === undefined || mayHang ? {} : { cwd: request.cwd }),
+    ...(request.uid === undefined ? {} : { uid: request.uid }),
+    ...(request.gid === undefined ? {} : { gid: request.gid }),
+    env: request.env,
+    detached: true,
+  };
+  const { child, error } = await start(program!, args, options, request.input);
   if (child === null) return notStarted(error, performance.now() - startedAtMs);
 
   const group = new ProcessGroup(child.pid);
@@ -82,7 +75,7 @@ async function run(request: SpawnRequest): Promise<SpawnResult> {
   const leftInGroup = group.signal('SIGKILL');
   const closed = await Promise.all(pipes.map((pipe) => pipe.close()));
   if (leftInGroup) await group.disappear();
-  return {
+  const result = {
     ...exit,
     timedOut: limit.timedOut(),
     durationMs,
@@ -90,7 +83,54 @@ async function run(request: SpawnRequest): Promise<SpawnResult> {
     outputBytes: output.totalBytes,
     leftProcesses: leftInGroup || closed.includes(false),
   };
+  // The child process and its pipes refer to the buffer, and often stay in the heap until a full garbage collection,
+  // which an idle agent runs only every few hours.
+  output.clear();
+  return result;
 }
+
+type Child = Pick<ChildProcessByStdio<null, Readable, Readable>, 'stdout' | 'stderr'> &
+  Pick<EventEmitter, 'once'>;
+
+/** Starts a process with pipes for its output. Resolves with the reason if the process could not be started. */
+type Start = (
+  program: string,
+  args: readonly string[],
+  options: Pick<SpawnRequest, 'cwd' | 'uid' | 'gid' | 'env'> & { readonly detached: boolean },
+  input: string | undefined,
+) => Promise<Started<Child>>;
+
+/** Returns the function that starts the scripts of users. */
+async function loadExecaStart(): Promise<Start> {
+  const { execa } = await loadExeca();
+  return (program, args, options, input) =>
+    startProcess(() =>
+      execa(program, args, {
+        ...options,
+        ...(input === undefined ? { stdin: 'ignore' as const } : { input }),
+        extendEnv: false,
+        cleanup: false,
+        buffer: false,
+        reject: false,
+      }),
+    );
+}
+
+/**
+ * Starts a system tool without execa. The packages run `systemctl` on every host, and execa would add about 3 MiB to
+ * each of these agents.
+ */
+const startWithNode: Start = async (program, args, options) => {
+  try {
+    const child = spawn(program, args, { ...options, stdio: ['ignore', 'pipe', 'pipe'] });
+    if (child.pid !== undefined) return { child: child as typeof child & { pid: number }, error: null };
+    // Node.js reports common errors, such as a missing program, as an event, and throws the others.
+    const [error] = await once(child, 'error');
+    return { child: null, error };
+  } catch (error) {
+    return { child: null, error: error as Error };
+  }
+};
 
 type Exit = Pick<SpawnResult, 'exitCode' | 'signal'>;
 

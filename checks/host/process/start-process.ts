@@ -8,7 +8,7 @@ type Subprocess = Promise<{ readonly cause?: unknown }> & { readonly pid?: numbe
  * The started child process, or the reason why it did not start. The child is wrapped in an object because an execa
  * process is also a promise: returned directly, it would be awaited until it exits.
  */
-type Started<Child> =
+export type Started<Child> =
   | { readonly child: Child & { readonly pid: number }; readonly error: null }
   | { readonly child: null; readonly error: Error };
 

@@ -17,14 +17,14 @@ export class FleetAgent {
   readonly #args: readonly string[];
   #program: Program;
 
-  constructor(name: string, address: string, folder: string, flags: readonly string[]) {
+  constructor(name: string, address: string, folder: string, flags: readonly string[], main = rollcall) {
     this.name = name;
     this.address = address;
     this.dataDir = join(folder, name);
     const where = ['--bind', address, '--client', address, '--data-dir', this.dataDir];
     this.#args = [
       ...nodeFlagsOfService(),
-      rollcall,
+      main,
       'agent',
       '--node',
       name,
@@ -77,15 +77,25 @@ export class ServerFleet {
   readonly #agents: FleetAgent[] = [];
   readonly #net: number;
   readonly #folder: string;
+  readonly #main: string;
 
-  private constructor(net: number, folder: string) {
+  private constructor(net: number, folder: string, main: string) {
     this.#net = net;
     this.#folder = folder;
+    this.#main = main;
   }
 
-  /** `net` is the third byte of the addresses. Resolves when all servers have the same leader. */
-  static async start(net: number, count: number, moreFlags: readonly string[] = []): Promise<ServerFleet> {
-    const fleet = new ServerFleet(net, await mkdtemp(join(tmpdir(), 'rollcall-bench-')));
+  /**
+   * `net` is the third byte of the addresses, and `main` the program of all agents. Resolves when all servers have the
+   * same leader.
+   */
+  static async start(
+    net: number,
+    count: number,
+    moreFlags: readonly string[] = [],
+    main = rollcall,
+  ): Promise<ServerFleet> {
+    const fleet = new ServerFleet(net, await mkdtemp(join(tmpdir(), 'rollcall-bench-')), main);
     const flags = ['--server', '--bootstrap-expect', `${count}`, ...moreFlags];
     for (let number = 1; number <= count; number++) {
       fleet.servers.push(fleet.#start(`server-${number}`, flags));
@@ -129,7 +139,7 @@ export class ServerFleet {
   #start(name: string, flags: readonly string[]): FleetAgent {
     const address = `127.0.${this.#net}.${this.#agents.length + 1}`;
     const join = [1, 2].flatMap((other) => ['--join', `127.0.${this.#net}.${other}`]);
-    const agent = new FleetAgent(name, address, this.#folder, [...join, ...flags]);
+    const agent = new FleetAgent(name, address, this.#folder, [...join, ...flags], this.#main);
     this.#agents.push(agent);
     return agent;
   }

@@ -62,6 +62,22 @@ test('a process that a run left behind is killed when that run is over, not earl
   expect(host.reported).toEqual([]);
 });
 
+test('a run that starts no daemons causes a scan only if a process waits for the end of that run', async () => {
+  const host = new FakeHost();
+  const { reaper, clock } = host;
+  host.add(11, null);
+  await reaper.endRun(await reaper.startRun(), false, false);
+  await clock.settleFor(10_000);
+  expect(host.pids()).toEqual([11]);
+
+  const run = await reaper.startRun();
+  await reaper.killOrphans();
+  expect(host.pids()).toEqual([11]);
+  await reaper.endRun(run, false, false);
+  await clock.settleFor(10_000);
+  expect(host.pids()).toEqual([]);
+});
+
 test('a process without the variable is killed and reported when all runs that may have started it are over', async () => {
   const host = new FakeHost();
   const { reaper } = host;

@@ -101,6 +101,20 @@ test.each([
   expect(await statuses([state])).toEqual([status]);
 });
 
+test('restarts are counted while other units come and go, and an error does not repeat the last list', async () => {
+  const { host, run } = check();
+  const itemsAfter = async (...units: Properties[]) => {
+    host.units = units;
+    return (await run()).items?.map(({ name, status }) => `${name} ${status}`);
+  };
+  const job = unit('active/running', { Id: 'job.scope' });
+  expect(await itemsAfter(running(0))).toEqual(['a.service passing']);
+  expect(await itemsAfter(job, running(2))).toEqual(['job.scope passing', 'a.service passing']);
+  expect(await itemsAfter(running(3))).toEqual(['a.service critical']);
+  host.timedOut = true;
+  expect(await itemsAfter(running(3))).toBeUndefined();
+});
+
 test('one crash is no problem, but three restarts in five minutes are, until the unit is stopped', async () => {
   const states = [running(0), waiting(0), running(1), running(3), unit('inactive/dead'), running(3)];
   expect(await statuses(states)).toEqual(['passing', 'unknown', 'passing', 'critical', 'passing', 'unknown']);
