@@ -22,7 +22,8 @@ export function redactCheckOutput(checkTypes: CheckTypes, secrets: () => readonl
       const atStart = secrets();
       if (redactors.secrets !== atStart) redactors = new Redactors(atStart);
       const known = redactors.of(spec);
-      // After a reload during the run, the output may have old and new secrets.
+      // Hide both the secrets from the start of the run and the current secrets, because a configuration
+      // reload during the run may have changed them.
       const current = () =>
         secrets() === atStart ? known : redactor([...atStart, ...secrets(), ...credentialsOf(spec)]);
       const redactDuringRun: Redact = (text, cuts) => current()(text, cuts);
