@@ -9,7 +9,7 @@ import type { SpecOf } from '../../proto/schema/definitions.ts';
 import { joinNames } from '../../proto/text/join-names.ts';
 import { type CheckResult, type CheckType, type ItemResult, warning } from './check-type.ts';
 import { diskCheck } from './disk.ts';
-import { foundItems, isSelected } from './items.ts';
+import { foundItems, selectorOf } from './items.ts';
 
 /**
  * The types of file systems that a pattern such as `disk: "*"` skips, because they are not real disks. All
@@ -105,8 +105,9 @@ async function checkFileSystems(
  * mount points in /etc/fstab at which nothing is mounted.
  */
 function pathsToCheck(table: MountTable, pattern: ItemPattern): string[] {
+  const isSelected = selectorOf(pattern);
   const isWanted = ({ path, type }: Pick<HostMount, 'path' | 'type'>) =>
-    !ignoredTypes.has(type) && !ignoredPaths.test(path) && isSelected(pattern, path);
+    !ignoredTypes.has(type) && !ignoredPaths.test(path) && isSelected(path);
   const expected = expectedMounts(table).filter(isWanted);
   // Check each device only once, so that a full disk is one problem even if bind mounts or Btrfs subvolumes
   // show it in several places. Prefer `/` or a mount point from /etc/fstab, and then the shortest path.
