@@ -3,22 +3,22 @@
  * them.
  */
 import { z } from 'zod';
+import { nodeKinds } from './node-kind.ts';
 
 const text = z.string();
 const count = z.int().nonnegative();
 const names = z.array(text).readonly();
 const texts = z.record(text, text);
 const maintenance = text.nullable().describe('The reason; null if it is not in maintenance.');
-const appliedAs = z
-  .enum(['targets', 'cron_jobs'])
-  .optional()
-  .describe('Only for a node that `rollcall apply` has created.');
+export const nodeKind = z
+  .enum(nodeKinds)
+  .describe('A `target` is checked by agents from outside, and a `job` is a cron job.');
 
 export const listedCheck = z
   .object({
     Node: text,
     NodeState: text,
-    FleetNodeKind: appliedAs,
+    NodeKind: nodeKind,
     NodeSince: text.describe("When the node got that state; '' if that is unknown."),
     ID: text,
     Name: text,
@@ -40,12 +40,17 @@ export const listedNode = z.object({
   Name: text,
   Address: text,
   Meta: texts,
-  FleetNodeKind: appliedAs,
+  Kind: nodeKind,
   State: text,
   Since: text.describe("When it got that state; '' if that is unknown."),
-  Status: text.describe('That of its worst check, or failed, missing, left or maintenance.'),
+  Status: text.describe(
+    'That of its worst check, or failed, missing, left or maintenance. `shutdown` is a host that was shut down and is expected back.',
+  ),
+  ExpectedBy: text.describe(
+    "With the status `shutdown`: when the host will be reported as missing. Otherwise ''.",
+  ),
   Maintenance: maintenance,
-  Services: names.describe('The first 100 names.'),
+  Services: names.describe('The first 100 names. Of a host that is away: those that it had.'),
   ServiceCount: count,
 });
 export type ListedNode = Readonly<z.infer<typeof listedNode>>;

@@ -5,9 +5,11 @@ import { labelsOf } from '../../proto/schema/check-labels.ts';
 import { serviceMaintenancePrefix } from '../../proto/schema/constants.ts';
 import { rollcallStatus } from '../../proto/schema/consul-shapes.ts';
 import type { ListedCheck, ListedInstance, ListedNode, ListPage } from '../../proto/schema/lists.ts';
+import { nodeKindOf } from '../../proto/schema/node-kind.ts';
 import { filterSliced, forEachSliced, sortSliced } from '../../proto/slices/lists.ts';
 import type { Work } from '../../proto/slices/scheduler.ts';
 import { formatAddress } from '../../proto/text/address.ts';
+import { isoTime } from '../../proto/text/iso-time.ts';
 import { suggest } from '../../proto/text/suggest.ts';
 import {
   type Host,
@@ -53,7 +55,7 @@ function checkJson(host: Host, check: CheckRow, outputMax: number): ListedCheck 
   return {
     Node: check.node,
     NodeState: host.node.state,
-    FleetNodeKind: host.node.appliedAs,
+    NodeKind: nodeKindOf(host.node),
     NodeSince: nodeSinceOf(host),
     ID: check.id,
     Name: check.name || check.id,
@@ -77,21 +79,26 @@ export function labelsIn({ node }: Host, checks: readonly CheckRow[]): string[] 
   return labels;
 }
 
+function serviceNamesOf({ services, absence }: Host): readonly string[] {
+  return absence?.services ?? services.map(({ name }) => name);
+}
+
 const nodeList: List<Host, ListedNode> = {
   statusOf: nodeStatus,
-  textsOf: ({ node, services }) => [node.name, node.address, ...services.map(({ name }) => name)],
+  textsOf: (host) => [host.node.name, host.node.address, ...serviceNamesOf(host)],
   tagsOf: ({ services }) => services.flatMap(({ tags }) => tags),
   labelsOf: (host) => labelsIn(host, host.checks),
   rowOf: (host) => {
-    const services = [...new Set(host.services.map(({ name }) => name))].sort(byName);
+    const services = [...new Set(serviceNamesOf(host))].sort(byName);
     return {
       Name: host.node.name,
       Address: host.node.address,
       Meta: host.node.meta ?? {},
-      FleetNodeKind: host.node.appliedAs,
+      Kind: nodeKindOf(host.node),
       State: host.node.state,
       Since: nodeSinceOf(host),
       Status: nodeStatus(host),
+      ExpectedBy: isoTime(host.absence?.dueWallMs ?? null),
       Maintenance: maintenanceOf(host, ''),
       Services: services.slice(0, nodeServicesMax),
       ServiceCount: services.length,

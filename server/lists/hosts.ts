@@ -4,47 +4,88 @@
  */
 import type { Access } from '../../proto/acl/access.ts';
 import { canReadService } from '../../proto/acl/event-access.ts';
-import type { PageQuery } from '../../proto/rpc.ts';
+import type { ListQuery } from '../../proto/rpc.ts';
 import { isMaintenanceId } from '../../proto/schema/built-in-checks.ts';
 import type { CheckRow, NodeRow, ServiceRow } from '../../proto/schema/catalog.ts';
 import { affectsDiscovery } from '../../proto/schema/check-labels.ts';
 import { nodeMaintenance, serfHealth, serviceMaintenancePrefix } from '../../proto/schema/constants.ts';
+import { nodeKindOf } from '../../proto/schema/node-kind.ts';
+import { isoTime } from '../../proto/text/iso-time.ts';
+import type { AbsentNode } from '../fsm/problems/state.ts';
 import type { State } from '../fsm/state.ts';
 import { worstStatus } from './page.ts';
 
 export interface Host {
-  readonly node: NodeRow;
+  readonly node: Pick<NodeRow, 'name' | 'address' | 'meta' | 'state' | 'appliedAs'>;
   readonly services: readonly ServiceRow[];
   readonly checks: readonly CheckRow[];
-  readonly isMissing: boolean;
+  /** Set for a host that is expected back, but whose services and checks are no longer in the catalog. */
+  readonly absence: Absence | null;
+}
+
+interface Absence {
+  /** `shutdown` becomes `missing` when the host has not returned within its `missing_after`. */
+  readonly status: 'shutdown' | 'missing' | 'failed';
+  /** When the host was shut down or failed, in Unix milliseconds; null if that is unknown. */
+  readonly sinceWallMs: number | null;
+  /** When the host will be reported as missing, in Unix milliseconds; null unless the status is `shutdown`. */
+  readonly dueWallMs: number | null;
+  /** The names of the services that the host had. */
+  readonly services: readonly string[];
 }
 
 /**
- * Returns the readable hosts, sorted by name. They reflect the catalog at the time of this call, however slowly the
- * caller iterates.
+ * Returns the readable hosts, targets and cron jobs, sorted by name, including the hosts that are expected back. They
+ * reflect the catalog at the time of this call, however slowly the caller iterates.
  */
 export function hostsOf(
-  { catalog, problems }: Readonly<State>,
-  { node, service }: Pick<PageQuery, 'node' | 'service'>,
+  state: Readonly<State>,
+  { node, service, kind }: Pick<ListQuery, 'node' | 'service' | 'kind'>,
   access: Access,
 ): Iterable<Host> {
+  const { catalog } = state;
   // Return nothing if the token may not read the service, because even the list of nodes would reveal where it runs.
   if (service !== '' && !access.allows('service:read', service)) return [];
-  const names = node !== '' ? [node] : service !== '' ? catalog.nodesWithService(service) : catalog.names();
+  const names = node !== '' ? [node] : service !== '' ? catalog.nodesWithService(service) : allNames(state);
   const hosts: Host[] = [];
   for (const name of names) {
     const row = catalog.node(name);
-    if (row === undefined) continue;
-    const problem = row.state === 'left' ? problems.get(name)?.get('') : undefined;
-    const isMissing = problem?.status === 'missing' && problem.ended === null;
+    if (kind && nodeKindOf(row) !== kind) continue;
     const [services, checks] = [catalog.servicesOf(name), catalog.checksOf(name)];
-    // Skip a node that has left, unless it is reported as missing (it was expected back and has not returned) or still
-    // has services or checks. The catalog keeps the row of such a node only to remember which of its agent's changes
-    // were applied.
-    if (row.state !== 'left' || isMissing || services.length + checks.length > 0)
-      hosts.push({ node: row, services, checks, isMissing });
+    const absent = row === undefined || row.state === 'left' ? state.absentNodes.get(name) : undefined;
+    if (absent !== undefined) {
+      const absence = absenceOf(state, absent);
+      const nodeState = absence.status === 'failed' ? 'failed' : 'left';
+      const known = {
+        name,
+        address: row?.address ?? '',
+        meta: absent.subject.meta,
+        state: nodeState,
+      } as const;
+      hosts.push({ node: known, services, checks, absence });
+    } else if (row !== undefined && (row.state !== 'left' || services.length + checks.length > 0)) {
+      // A node that has left for good is skipped. The catalog keeps its row only to remember which of its agent's
+      // changes were applied.
+      hosts.push({ node: row, services, checks, absence: null });
+    }
   }
   return access.readsAll ? hosts : readable(hosts, access);
+}
+
+/** Returns the sorted names of the nodes in the catalog, and of the hosts that are expected back after their row was reaped. */
+function allNames({ catalog, absentNodes }: Readonly<State>): readonly string[] {
+  const reaped = [...absentNodes.keys()].filter((name) => catalog.node(name) === undefined);
+  return reaped.length === 0 ? catalog.names() : [...catalog.names(), ...reaped].sort();
+}
+
+function absenceOf(state: Readonly<State>, { subject, missingClusterMs, services }: AbsentNode): Absence {
+  const problem = state.problems.get(subject.node)?.get('');
+  const open = problem?.ended === null ? problem : undefined;
+  const sinceWallMs = state.nodeExits.get(subject.node)?.current?.goneWallMs ?? open?.sinceWallMs ?? null;
+  if (open?.status === 'failed') return { status: 'failed', sinceWallMs, dueWallMs: null, services };
+  if (missingClusterMs === null) return { status: 'missing', sinceWallMs, dueWallMs: null, services };
+  const dueWallMs = missingClusterMs + state.events.wallMs - state.clusterMs;
+  return { status: 'shutdown', sinceWallMs, dueWallMs, services };
 }
 
 function* readable(hosts: readonly Host[], access: Access): Generator<Host> {
@@ -52,6 +93,10 @@ function* readable(hosts: readonly Host[], access: Access): Generator<Host> {
     if (!access.allows('node:read', host.node.name)) continue;
     yield {
       ...host,
+      absence: host.absence && {
+        ...host.absence,
+        services: host.absence.services.filter((name) => access.allows('service:read', name)),
+      },
       services: host.services.filter(({ name }) => access.allows('service:read', name)),
       checks: host.checks.filter((check) => canReadService(access, check.serviceId, check.serviceName)),
     };
@@ -74,13 +119,14 @@ export function maintenanceOf({ checks }: Host, serviceId: string): string | nul
   return check?.notes ?? null;
 }
 
-export function nodeSinceOf({ checks }: Host): string {
+export function nodeSinceOf({ checks, absence }: Host): string {
+  if (absence !== null) return isoTime(absence.sinceWallMs);
   return checks.find(({ id }) => id === serfHealth)?.lastChange ?? '';
 }
 
 /** Status of a node with all its checks. */
 export function nodeStatus(host: Host): string {
-  if (host.isMissing) return 'missing';
+  if (host.absence !== null) return host.absence.status;
   if (host.node.state !== 'alive') return host.node.state;
   return maintenanceOf(host, '') === null ? worstOf(host.checks, () => true) : 'maintenance';
 }

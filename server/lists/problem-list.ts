@@ -11,6 +11,7 @@ import {
 } from '../../proto/problem-summary.ts';
 import type { ProblemPage, ProblemQuery } from '../../proto/rpc.ts';
 import type { ProblemGroup } from '../../proto/schema/lists.ts';
+import type { NodeKind } from '../../proto/schema/node-kind.ts';
 import type { ListedProblem, ProblemList } from '../../proto/schema/rpc/problems.ts';
 import { filterSliced, forEachSliced, mapSliced, sortSliced } from '../../proto/slices/lists.ts';
 import type { Work } from '../../proto/slices/scheduler.ts';
@@ -20,6 +21,7 @@ import { byName, cutText } from './page.ts';
 
 /** The metadata of a node and the names of its services, as far as the token may read them. */
 export type NodeLookup = (node: string) => {
+  readonly kind: NodeKind;
   readonly meta: Readonly<Record<string, string>> | null;
   readonly services: readonly string[];
 };
@@ -63,6 +65,7 @@ export function* problemPage(list: ProblemList, nodeOf: NodeLookup, query: Probl
     const newest = entry.problems[0]!;
     entries.push({
       problem: { ...newest, output: cutText(newest.output, query.outputMax), causes: causesOf(newest) },
+      nodeKind: nodeOf(newest.node).kind,
       group: entry.key === '' ? null : yield* describeGroup(entry, nodeOf),
     });
   }

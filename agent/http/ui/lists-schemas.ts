@@ -7,6 +7,7 @@ import {
   listedService,
   listSummary,
   lockPage,
+  nodeKind,
   problemCounts,
   problemGroup,
 } from '../../../proto/schema/lists.ts';
@@ -23,6 +24,7 @@ const page = {
 };
 const selection = {
   ...page,
+  kind: '`host`, `target` or `job`: only the rows of such nodes are listed and counted.',
   status: 'Only rows with this status; repeatable.',
   tag: 'Only rows with this tag of a service.',
   label: 'Only rows with this `KEY=VALUE` in the labels of a check or the metadata of a node.',
@@ -39,7 +41,11 @@ const problemPage = z.object({
   Counts: problemCounts.describe('Of all problems of `node`, `service` and `check`.'),
   Matching: count.describe('Rows that match, on all pages.'),
   Rows: z.array(
-    z.object({ Problem: problem.describe('Of a group: the newest.'), Group: problemGroup.nullable() }),
+    z.object({
+      Problem: problem.describe('Of a group: the newest.'),
+      NodeKind: nodeKind.describe('Of the node of the problem; `host` if it has none.'),
+      Group: problemGroup.nullable(),
+    }),
   ),
 });
 export type ApiProblemPage = JsonOf<typeof problemPage>;
@@ -62,7 +68,8 @@ export const operations = {
     answer: pageOf(listedInstance),
   },
   'GET /v1/lists/nodes': {
-    summary: 'One page of the nodes, the worst first.',
+    summary:
+      'One page of the hosts, targets and cron jobs, the worst first. Includes hosts that are expected back.',
     query: selection,
     answer: pageOf(listedNode),
   },

@@ -41,8 +41,9 @@ export const listRoutes = defineRoutes(schemas, {
         grouped: request.has('grouped'),
         inGroup: request.get('in-group'),
       });
-      const Rows = entries.map(({ problem, group }) => ({
+      const Rows = entries.map(({ problem, nodeKind, group }) => ({
         Problem: problemJson(problem, problem.causes),
+        NodeKind: nodeKind,
         Group: group,
       }));
       return json({ Counts: counts, Matching: matching, Rows });
@@ -84,6 +85,8 @@ function pageQuery(request: ApiRequest): PageQuery {
 function listQuery(request: ApiRequest): ListQuery {
   return {
     ...pageQuery(request),
+    // The cast is safe because the servers reject unknown kinds.
+    kind: request.get('kind') as ListQuery['kind'],
     named: request.get('named'),
     recorded: request.has('recorded'),
     statuses: request.all('status'),

@@ -67,11 +67,11 @@ export function CheckPage({ node, id }: { node: string; id: string }) {
           <Actions
             node={node}
             check={id}
-            canRun={hasRuns(check) && check.NodeState === 'alive' && !check.FleetNodeKind}
+            canRun={hasRuns(check) && check.NodeState === 'alive' && check.NodeKind === 'host'}
           />
           <NewestOutput check={check} />
           {check.Notes !== '' && <p>{check.Notes}</p>}
-          {check.FleetNodeKind === 'targets' && <TargetAgents target={node} check={id} />}
+          {check.NodeKind === 'target' && <TargetAgents target={node} check={id} />}
           <Values checks={[check]} />
         </>
       )}

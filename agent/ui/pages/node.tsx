@@ -47,7 +47,7 @@ export function NodePage({ name }: { name: string }) {
           {pager.buttons(checks.Matching)}
         </section>
       )}
-      {node?.FleetNodeKind === 'targets' && <TargetAgents target={name} />}
+      {node?.Kind === 'target' && <TargetAgents target={name} />}
       {node?.State === 'alive' && <Values checks={checks?.Rows ?? []} />}
       <AvailabilityHistory kind="node" name={name} version={`${node?.Status} ${node?.Since}`} />
       <RecordedEvents params={{ node: name }} />

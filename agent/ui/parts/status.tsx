@@ -12,6 +12,7 @@ const symbols: Readonly<Record<string, string>> = {
   passing: '✓',
   alive: '✓',
   left: '–',
+  shutdown: '↓',
 };
 
 const tones: Readonly<Record<string, string>> = {
@@ -34,7 +35,7 @@ export function toneOf(status: string): string {
 
 export function Status({
   status,
-  label = status,
+  label = status === 'shutdown' ? 'shut down' : status,
   short = false,
 }: {
   status: string;

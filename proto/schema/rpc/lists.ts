@@ -13,6 +13,7 @@ import type {
   ProblemCounts,
   ProblemGroup,
 } from '../lists.ts';
+import { type NodeKind, nodeKinds } from '../node-kind.ts';
 import type { ListedProblem } from './problems.ts';
 import { call } from './wire.ts';
 
@@ -35,6 +36,8 @@ const pageQuery = z.object({
 export type PageQuery = Readonly<z.infer<typeof pageQuery>>;
 
 const listQuery = pageQuery.extend({
+  /** Selects only the rows of hosts, of targets or of cron jobs. Other rows are not counted either. */
+  kind: z.enum(['', ...nodeKinds]).optional(),
   /** Selects only checks that have this ID, or that belong to a service with this ID or name. */
   named: name,
   /**
@@ -79,7 +82,11 @@ export interface ProblemPage {
    * The entries of this page. If an entry combines the same failure on many nodes (`group`), `problem` is the newest of
    * those problems. In this list, `problem.causes` contains problem IDs instead of problem keys.
    */
-  readonly entries: ReadonlyArray<{ readonly problem: ListedProblem; readonly group: ProblemGroup | null }>;
+  readonly entries: ReadonlyArray<{
+    readonly problem: ListedProblem;
+    readonly nodeKind: NodeKind;
+    readonly group: ProblemGroup | null;
+  }>;
 }
 
 const nameQuery = z.object({

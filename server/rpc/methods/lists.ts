@@ -4,6 +4,7 @@
  */
 import { isExpectedProblem } from '../../../proto/problem-summary.ts';
 import type { PageQuery } from '../../../proto/rpc.ts';
+import { nodeKindOf } from '../../../proto/schema/node-kind.ts';
 import { listRpc } from '../../../proto/schema/rpc/lists.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import { runSliced, type Work } from '../../../proto/slices/scheduler.ts';
@@ -46,9 +47,10 @@ export const listMethods = defineMethods(listRpc, {
     handle: async (query, request) => {
       const access = request.caller.access();
       requireProblemRead(access);
-      const { catalog } = request.consensus.fsm.state;
+      const { catalog, absentNodes } = request.consensus.fsm.state;
       const nodeOf: NodeLookup = (node) => ({
-        meta: catalog.node(node)?.meta ?? null,
+        kind: nodeKindOf(catalog.node(node)),
+        meta: catalog.node(node)?.meta ?? absentNodes.get(node)?.subject.meta ?? null,
         services: catalog
           .servicesOf(node)
           .map(({ name }) => name)

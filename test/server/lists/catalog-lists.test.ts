@@ -6,7 +6,7 @@ import { runAtOnce, type Work } from '../../../proto/slices/scheduler.ts';
 import { listChecks, listInstances, listNames, listNodes } from '../../../server/lists/catalog-lists.ts';
 import { type Host, hostsOf } from '../../../server/lists/hosts.ts';
 import { listServices } from '../../../server/lists/service-list.ts';
-import { checkOf, FsmHarness, put, serviceOf } from '../fsm-harness.ts';
+import { checkOf, FsmHarness, identityOf, put, serviceOf } from '../fsm-harness.ts';
 import { listQuery } from './queries.ts';
 
 /** The nodes `web-0` to `web-9` in the racks `r0` and `r1`, each with `shop`, its check `http`, and the check `disk`. */
@@ -148,4 +148,36 @@ test.each<[Partial<NameQuery>, string[]]>([
 ])('the names for %j are %j', (fields, names) => {
   const query = { fields: ['CheckID', 'ServiceName'] as const, prefix: '', near: '', ...fields };
   expect(cluster().read((hosts) => listNames(hosts, query))).toMatchObject({ names, total: 3 });
+});
+
+test('hosts, targets and cron jobs are told apart, and `kind` lists and counts only one of them', () => {
+  const { harness, read } = cluster();
+  harness.define({
+    targets: [{ name: 'printer', checks: [{ id: 'ipp', tcp: '192.0.2.9:631', interval: '10s' }] }],
+    cron_jobs: [{ name: 'backup', every: '1h' }],
+  });
+  expect(read(listNodes, { kind: 'target' })).toMatchObject({
+    Total: 1,
+    Rows: [{ Name: 'printer', Kind: 'target' }],
+  });
+  expect(read(listChecks, { kind: 'job' }).Rows).toMatchObject([{ Node: 'backup', NodeKind: 'job' }]);
+  expect(read(listNodes, { kind: 'host' }).Total).toBe(10);
+});
+
+test('a host that was shut down is listed with its metadata until it is retired, also after its row is reaped', () => {
+  const { harness, read } = cluster();
+  const identity = { ...identityOf('db-1'), meta: { rack: 'r9' } };
+  harness.commit({ kind: 'node.alive', v: 1, identity, incarnation: 1 });
+  harness.commit({ kind: 'node.left', v: 1, node: 'db-1', life: 1, cause: 'leave' });
+  const Since = new Date(harness.wallMs).toISOString();
+  const ExpectedBy = new Date(harness.wallMs + 600_000).toISOString();
+  const rows = () => read(listNodes, { label: 'rack=r9' }).Rows;
+  expect(rows()).toMatchObject([{ Name: 'db-1', Kind: 'host', Status: 'shutdown', Since, ExpectedBy }]);
+  harness.clusterMs += 600_000;
+  harness.commit({ kind: 'problems.expire', v: 1 });
+  harness.commit({ kind: 'node.reap', v: 1, node: 'db-1', life: 1 });
+  expect(harness.fsm.state.catalog.node('db-1')).toBeUndefined();
+  expect(rows()).toMatchObject([{ Name: 'db-1', Status: 'missing', Since, ExpectedBy: '' }]);
+  harness.commit({ kind: 'node.retire', v: 1, node: 'db-1', isLeaving: false });
+  expect(rows()).toEqual([]);
 });

@@ -13,7 +13,11 @@ function problem(node: string, fields: Partial<ListedProblem> = {}): ListedProbl
 }
 
 function pageOf(problems: readonly ListedProblem[], query: Partial<ProblemQuery>) {
-  const nodeOf = (node: string) => ({ meta: { zone: 'b', host: node }, services: [`on-${node}`] });
+  const nodeOf = (node: string) => ({
+    kind: 'host' as const,
+    meta: { zone: 'b', host: node },
+    services: [`on-${node}`],
+  });
   const list = { problems, nodes: { alive: 1, expected: 1 }, services: [] };
   return runAtOnce(problemPage(list, nodeOf, problemQuery(query)));
 }

@@ -18,7 +18,7 @@ function checkPage(Rows: readonly ListedCheck[], Matching = Rows.length): ListPa
 }
 
 function problemPage(...Problems: ApiProblem[]) {
-  const Rows = Problems.map((Problem) => ({ Problem, Group: null }));
+  const Rows = Problems.map((Problem) => ({ Problem, NodeKind: 'host' as const, Group: null }));
   return { Counts: countProblems({ ...noProblems, Problems }), Matching: Rows.length, Rows };
 }
 
