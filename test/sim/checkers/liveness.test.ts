@@ -54,3 +54,14 @@ test.each([
   const events = [joined, ...loggedSeconds.flatMap((second) => outage(second * 1_000))];
   expect(history.compare(events, 300_000)).toContain(difference);
 });
+
+test('a clean stop may be logged as a failure only if no other agent ran', () => {
+  const compare = (isAlone: boolean) => {
+    const history = new NodeHistory('web');
+    history.alone.set(isAlone, 10_000);
+    history.left('stop', 30_000);
+    return history.compare([joined, failed(90_000)], 100_000);
+  };
+  expect(compare(true)).toBe('');
+  expect(compare(false)).toContain('but it did not');
+});

@@ -40,6 +40,8 @@ export class NodeHistory {
   readonly gone = new Periods();
   /** The network had a fault somewhere, or a disk was full. The reason of an absence may then be unknown. */
   readonly disturbed = new Periods();
+  /** No agent ran on any other host, so nobody could hear that this agent left. */
+  readonly alone = new Periods();
   /** Rises with each change of `statuses`. */
   changes = 0;
   /** Results of each check in order, without repetitions. */
@@ -132,7 +134,11 @@ export class NodeHistory {
     for (const event of events) {
       const { Kind, To, Offset } = event;
       if (Kind !== 'node.failed' && Kind !== 'node.left') continue;
-      const begun = [...missing].filter(({ kind, fromMs }) => kind === To && fromMs <= timeOf(event) + 1);
+      const begun = [...missing].filter(
+        ({ kind, fromMs }) =>
+          (kind === To || (To === 'failed' && this.alone.covers(fromMs, fromMs))) &&
+          fromMs <= timeOf(event) + 1,
+      );
       const absence = absenceOf(event, begun, events);
       const isOfCut = To === 'failed' && this.cutOff.list.some((cut) => explains(cut, event));
       if (isOfCut && (absence === undefined || !explains(absence, event))) continue;

@@ -56,9 +56,11 @@ export class Truth {
     for (const host of hosts) {
       const linked = servers.filter((server) => allTraffic.some((kind) => this.#isOpen(host, server, kind)));
       const isCutOff = linked.length < servers.length && !this.#isMajority(linked.filter(runs));
+      const isAlone = !hosts.some((other) => other !== host && runs(other));
       for (const history of host.histories) {
         const isCurrent = history === host.history;
         history.cutOff.set(isCurrent && isCutOff, clock.nowMs());
+        history.alone.set(isAlone, clock.nowMs());
         history.disturbed.set(isDisturbed, clock.nowMs());
         history.gone.set(quorum.length > 0 && !(isCurrent && connected.has(host)), clock.nowMs());
       }
