@@ -40,10 +40,12 @@ test('a check that was removed later must be in the event log', () => {
   expect(history.compare([joined, queueAdded], 20_000)).toContain('shop was passing');
 });
 
-test('a result from the time when the agent leaves may be missing until the host returns', () => {
+test('a result that was still in the journal when the agent ended may be missing until the host returns', () => {
   const history = startedHost();
   history.left('stop', 30_000);
   history.ran('queue', 'critical', 31_500);
+  expect(history.compare([joined, queueAdded, left], 40_000)).toContain('queue was passing, critical');
+  history.unsentRecords = 1;
   expect(history.compare([joined, queueAdded, left], 40_000)).toBe('');
   history.returned(50_000);
   expect(history.compare([joined, queueAdded, left], 60_000)).toContain('queue was passing, critical');
@@ -92,3 +94,19 @@ test.each([
     expect(history.compare([joined, queueAdded, failed, recovered], 100_000) === '').toBe(isAllowed);
   },
 );
+
+test('a reboot that is logged after a later pause counts as the reboot, also if the agent took 2 s to start', () => {
+  const history = startedHost();
+  history.left('kill', 8_000);
+  history.booted();
+  history.returned(8_000);
+  history.left('pause', 17_000);
+  history.returned(18_000);
+  const late = (atMs: number) => ({
+    Cause: 'late' as const,
+    ObservedAt: new Date(wallStartMs + atMs).toISOString(),
+  });
+  const failed = { ...event(24_000, 'node.failed', ['alive', 'failed']), ...late(5_000) };
+  const recovered = { ...event(24_001, 'node.recovered', ['failed', 'alive']), ...late(10_000) };
+  expect(history.compare([joined, queueAdded, failed, recovered], 40_000)).toBe('');
+});

@@ -2,7 +2,7 @@
  * Records what happened to one node and compares it with the event log: each absence must be there once, with its kind, and
  * each change of a check once and in order. Absences that were too short to be detected may be missing.
  *
- * Everything that may be missing is a sentence in docs/events.md, "What the log may leave out".
+ * Everything that may be missing is listed in README.md of this folder, and in docs/events.md, "What the log may leave out".
  */
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import { wallStartMs } from '../machine/clock.ts';
@@ -133,9 +133,7 @@ export class NodeHistory {
       const { Kind, To, Offset } = event;
       if (Kind !== 'node.failed' && Kind !== 'node.left') continue;
       const begun = [...missing].filter(({ kind, fromMs }) => kind === To && fromMs <= timeOf(event) + 1);
-      // An absence that is logged afterwards need not be the last one.
-      const absence =
-        (event.Cause === 'late' && begun.find((each) => endsWith(each, event, events))) || begun.at(-1);
+      const absence = absenceOf(event, begun, events);
       const isOfCut = To === 'failed' && this.cutOff.list.some((cut) => explains(cut, event));
       if (isOfCut && (absence === undefined || !explains(absence, event))) continue;
       if (absence === undefined) return `event ${Offset} says that ${this.name} ${To}, but it did not`;
@@ -182,9 +180,6 @@ export class NodeHistory {
     const ofChecks = events.filter(({ Kind }) => Kind.startsWith('check.'));
     const [first] = ofChecks;
     const syncedMs = first === undefined ? Number.POSITIVE_INFINITY : timeOf(first);
-    // Checks still run while the agent leaves. The servers get these results when the host returns.
-    const leaving = this.absences.at(-1);
-    const leftMs = leaving?.untilMs === Number.POSITIVE_INFINITY ? leaving.fromMs : Number.POSITIVE_INFINITY;
     for (const [check, results] of this.#results) {
       const logged: string[] = [];
       for (const { Check, To } of ofChecks) {
@@ -195,7 +190,7 @@ export class NodeHistory {
       if (logged.length === 0 && (this.#removedMs.get(check) ?? Number.POSITIVE_INFINITY) < syncedMs)
         continue;
       const statuses = results.map(({ status }) => status);
-      const needed = results.filter(({ atMs }) => atMs < leftMs).length - this.unsentRecords;
+      const needed = results.length - this.unsentRecords;
       // Of the results before that, the servers get only the last one.
       const latest = results.findLastIndex(({ atMs }) => atMs < syncedMs);
       const skippedMax = Math.max(0, Math.min(latest, needed + this.unsentRecords - 1));
@@ -213,10 +208,19 @@ export class NodeHistory {
   }
 }
 
-/** Whether the return that follows this exit in the log was observed when the absence ended. */
-function endsWith({ untilMs }: Absence, exit: HealthEvent, events: readonly HealthEvent[]): boolean {
+/**
+ * Finds the absence that an exit in the log stands for. That is the last one that had begun. But an absence that the agent reported
+ * afterwards is logged together with its return, and is the one that ended closest to that return.
+ */
+function absenceOf(
+  exit: HealthEvent,
+  begun: readonly Absence[],
+  events: readonly HealthEvent[],
+): Absence | undefined {
   const next = events.find(({ Offset }) => Offset === exit.Offset + 1);
-  return next?.Cause === 'late' && Math.abs(timesOf(next)[1]! - untilMs) < 1_000;
+  if (exit.Cause !== 'late' || next?.Cause !== 'late' || next.To !== 'alive') return begun.at(-1);
+  const distanceMs = ({ untilMs }: Absence) => Math.abs(timesOf(next)[1]! - untilMs);
+  return begun.toSorted((a, b) => distanceMs(a) - distanceMs(b))[0];
 }
 
 /** Whether the log has the node as absent at some time of this period, or because of it. */
