@@ -31,6 +31,8 @@ export async function requireNode(api: Api, name: string): Promise<boolean> {
   });
   if (nodes?.some(({ Node }) => Node === name)) return true;
   const similar = nodes && (await similarNames(api, ['Node'], name));
+  // A host that is expected back is known to the servers, even if neither gossip nor Consul's catalog lists it.
+  if (similar?.includes(name)) return true;
   const known = similar ?? (await memberNames(api)) ?? [];
   if (similar === undefined && known.length === 0) return false;
   throw unknownName('node', name, known);

@@ -1,6 +1,15 @@
 /** The uptime report as text, for the page and for `rollcall report`. */
+import type { ReportKind } from '../../proto/schema/node-kind.ts';
 import type { Figures, Report } from '../../proto/schema/report.ts';
 import { Calendar } from '../../proto/text/period.ts';
+
+/** The name of each kind of row, for the heading of a column or page. */
+export const kindTitles: Readonly<Record<ReportKind, string>> = {
+  service: 'Service',
+  host: 'Host',
+  target: 'Target',
+  job: 'Cron job',
+};
 
 /**
  * The report's columns on the web page and in `rollcall report`. Each heading maps to the function that formats its

@@ -11,6 +11,10 @@ import type { NodeRow } from './catalog.ts';
 export const nodeKinds = ['host', 'target', 'job'] as const;
 export type NodeKind = (typeof nodeKinds)[number];
 
+/** The kinds of rows in an uptime report, in the order in which they are listed. */
+export const reportKinds = ['service', ...nodeKinds] as const;
+export type ReportKind = (typeof reportKinds)[number];
+
 /** The word for each kind in a sentence. */
 export const nodeKindNames: Readonly<Record<NodeKind, string>> = {
   host: 'host',

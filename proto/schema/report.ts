@@ -1,5 +1,6 @@
 /** The uptime report in the HTTP API. */
 import { z } from 'zod';
+import { reportKinds } from './node-kind.ts';
 
 const time = z.string().describe('RFC 3339.');
 const seconds = z.number().nonnegative();
@@ -27,7 +28,7 @@ export const figures = z.object({
 export type Figures = z.infer<typeof figures>;
 
 const row = z.object({
-  Kind: z.enum(['service', 'node']),
+  Kind: z.enum(reportKinds).describe('A `job` is a cron job.'),
   Name: z.string(),
   Removed: z.boolean().describe('It is not registered now.'),
   ...figures.shape,
@@ -59,6 +60,8 @@ export const report = z.object({
       "RFC 3339, or ''. Some rows are missing, because more than 10,000 services or nodes were removed since.",
     ),
   Matching: z.int().describe('Number of rows without `offset` and `limit`.'),
-  Rows: z.array(row).describe('Services, then nodes, each with the lowest uptime first.'),
+  Rows: z
+    .array(row)
+    .describe('Services, hosts, targets and then cron jobs, each with the lowest uptime first.'),
 });
 export type Report = z.infer<typeof report>;

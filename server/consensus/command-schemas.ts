@@ -194,6 +194,7 @@ const cronPing = z.union([
   ping.extend({
     status: z.enum(['passing', 'critical']),
     output: text,
+    exitCode: count.optional(),
     expectedWallMs: number,
     revision: count,
   }),

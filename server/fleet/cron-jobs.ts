@@ -5,6 +5,7 @@
 import { ExpectedError } from '../../proto/errors.ts';
 import type { ParamsOf } from '../../proto/rpc.ts';
 import type { CronJob } from '../../proto/schema/definitions/fleet.ts';
+import type { CronJobStatus } from '../../proto/schema/rpc/fleet.ts';
 import { runSliced, type Work } from '../../proto/slices/scheduler.ts';
 import { every } from '../../proto/tasks.ts';
 import { parseCron } from '../../proto/text/cron.ts';
@@ -64,11 +65,36 @@ function expectedAfter({ schedule, graceMs }: CronJob, run: CronRun, endedWallMs
  * Returns the time by which a cron job must report to avoid being late, in Unix milliseconds. Returns null
  * until the leader has computed the job's next run.
  */
-export function deadlineOf(state: Readonly<State>, run: CronRun): number | null {
+function deadlineOf(state: Readonly<State>, run: CronRun): number | null {
   if (run.expectedWallMs === null) return null;
   const graceMs = parsedOrNull('cron_jobs', state.fleet.cron_jobs.get(run.name)!)?.graceMs ?? 0;
   const awaitedWallMs = Math.min(run.expectedWallMs, ...run.started.map(({ atWallMs }) => atWallMs));
   return Math.min(lastDateMs, awaitedWallMs + graceMs);
+}
+
+/** Returns what the API shows about a cron job. */
+export function cronJobStatus(state: Readonly<State>, run: CronRun): CronJobStatus {
+  const { name } = run;
+  const { status, output } = state.catalog.check(name, cronCheckId)!;
+  const job = parsedOrNull('cron_jobs', state.fleet.cron_jobs.get(name)!);
+  return {
+    name,
+    status,
+    output,
+    schedule: job === null ? '' : scheduleText(job),
+    graceMs: job?.graceMs ?? 0,
+    expectedWallMs: run.expectedWallMs,
+    dueWallMs: deadlineOf(state, run),
+    startedWallMs: run.started.findLast(({ isLate }) => !isLate)?.atWallMs ?? null,
+    reportedWallMs: run.lastEnd?.atWallMs ?? null,
+    runs: run.past.toReversed(),
+  };
+}
+
+function scheduleText({ schedule }: CronJob): string {
+  return 'everyMs' in schedule
+    ? `every ${formatDuration(schedule.everyMs)}`
+    : `${schedule.cron} (${schedule.timezone})`;
 }
 
 /**
@@ -101,6 +127,7 @@ export function pingCommand(
     atWallMs,
     status: isSuccess ? 'passing' : 'critical',
     output: `The job ${isSuccess ? 'succeeded' : failure}${length}.${delay}\n${body}`.trim(),
+    ...(typeof signal === 'number' && !isSuccess && { exitCode: signal }),
     expectedWallMs: expectedAfter(job, run, atWallMs),
     revision: row.revision,
   };

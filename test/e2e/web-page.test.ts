@@ -9,6 +9,7 @@ import { fileURLToPath } from 'node:url';
 import axe, { type AxeResults } from 'axe-core';
 import { type Browser, chromium, type Page } from 'playwright-core';
 import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test } from 'vitest';
+import { rollcall } from '../agent/cli/harness.ts';
 import { describeWithPeers, findProgram } from '../peers.ts';
 import { type TestAgent, TestFleet } from './agents.ts';
 
@@ -314,6 +315,36 @@ notify: {page_url: "${pageUrl}", receivers: [{name: ops, type: exec, args: [tee,
     await page.getByText('1 of 2 nodes alive').waitFor();
     await page.getByRole('link', { name: /shop 0 of 1/ }).waitFor();
     await photograph('shut-down');
+    await page.goto(`${server.url}/ui/nodes`);
+    await page
+      .getByRole('row', { name: /shut down web .*expected back Host/ })
+      .getByRole('link')
+      .click();
+    await page.getByText(/web was shut down at .* and is expected back/).waitFor();
+    await photograph('expected-back');
+    web.restart();
+    await page.getByText(/The agent on web restarted/).waitFor();
+    await photograph('restarted');
+  });
+
+  test('a cron job has its schedule and its last runs', async () => {
+    const agent = await fleet.start('jobs', ['--dev']);
+    const file = join(fleet.folder, 'jobs.yaml');
+    await writeFile(file, 'cron_jobs: [{name: backup, every: 2h, grace: 10m}]');
+    await fleet.until(
+      'the job is applied',
+      async () => (await rollcall(['apply', file, '--http-addr', agent.url])).code === 0,
+    );
+    await page.goto(`${agent.url}/ui/nodes/backup`);
+    await page.getByRole('button', { name: 'Show the secret URL' }).click();
+    const url = await page.getByText('/v1/ping/').textContent();
+    for (const end of ['/start', '/3', '']) await fetch(url + end, { method: 'POST' });
+    await page.getByRole('row', { name: /failed .* 3$/ }).waitFor();
+    await page.getByRole('row', { name: /succeeded/ }).waitFor();
+    expect(await page.locator('.facts').textContent()).toMatch(/every 2h.*Next deadline.*in 2 h/);
+    await photograph('job');
+    expect(await findBarriers('light')).toEqual([]);
+    await agent.process.kill();
   });
 
   test('asks for a token if access control hides the catalog', async () => {

@@ -1,13 +1,15 @@
 /** `rollcall checks`: the checks of the catalog, or with `--local` those of one agent. */
 
 import { Command, Option } from 'commander';
+import { serfHealth } from '../../../proto/schema/constants.ts';
 import { formatDuration } from '../../../proto/text/duration.ts';
 import { joinNames } from '../../../proto/text/join-names.ts';
 import type { ApiLocalCheck, ApiCheck as CatalogCheck } from '../../http/consul/row-schemas.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import type { Api } from '../http-api.ts';
+import { awaySentence, kindColumn, readAwayHosts } from '../listed-nodes.ts';
 import { anyEquals, requireNode, similarNames, unknownName, warnIfHidden } from '../names.ts';
-import { timeOrAge } from '../output/age.ts';
+import { shortDuration, timeOrAge } from '../output/age.ts';
 import { firstLine, printTable } from '../output/table.ts';
 import { wrap } from '../output/width.ts';
 import { type Io, stripControlChars } from '../terminal.ts';
@@ -18,7 +20,8 @@ type AddedKeys = 'RollcallStatus' | 'LastChange' | Exclude<keyof ApiLocalCheck, 
  * A check as this command receives it from the API. Some keys are optional: Consul agents do not send the keys that
  * rollcall adds, and keys such as `Interval` are sent only with `--local`.
  */
-type ApiCheck = Omit<ApiLocalCheck, AddedKeys> & Partial<Pick<ApiLocalCheck, AddedKeys>>;
+type ApiCheck = Omit<ApiLocalCheck, AddedKeys> &
+  Partial<Pick<ApiLocalCheck, AddedKeys> & Pick<CatalogCheck, 'OutputLive' | 'OutputTime'>>;
 
 interface Options extends SharedOptions, WatchOptions {
   readonly local?: boolean;
@@ -27,6 +30,10 @@ interface Options extends SharedOptions, WatchOptions {
   readonly status?: string;
 }
 
+/** Maximum number of hosts that are named below the table because they were shut down. */
+const awayHostsMax = 10;
+/** An output that is older than this is shown with its age. */
+const freshMs = 60_000;
 const nameFields = ['Node', 'ServiceID', 'ServiceName', 'CheckID', 'Name'] as const;
 /** The check statuses, from worst to best. */
 const order = ['critical', 'stale', 'warning', 'maintenance', 'pending', 'passing'];
@@ -37,7 +44,7 @@ export function command(io: Io): Command {
       '[name]',
       'only checks of this node or service, or with this id or name; shows the whole output',
     )
-    .option('--local', 'only checks of this agent, with their latest output')
+    .option('--local', 'only checks of this agent; needs no server')
     .option('--stale', 'read from any server, also without a leader')
     .option('--node <name>', 'only checks of this node')
     .addOption(new Option('--status <status>', 'only checks with this status').choices(order))
@@ -50,11 +57,14 @@ async function show(name: string | undefined, options: Options, io: Io): Promise
   const api = apiOf(options, io);
   const found = await read(name, options, api);
   const named = name === undefined ? found : found.filter((check) => namesOf(check).includes(name));
+  const isAboutHosts =
+    !options.local && (options.status === undefined || (options.node ?? name) !== undefined);
+  const away = isAboutHosts ? await readAwayHosts(api, options.node ?? name) : [];
   if (found.length === 0) await warnIfHidden(api, io);
   if (options.node !== undefined && found.every(({ Node }) => Node !== options.node)) {
     await requireNode(api, options.node);
   }
-  if (name !== undefined && named.length === 0) {
+  if (name !== undefined && named.length === 0 && away.length === 0) {
     const known = options.local ? found.flatMap(namesOf) : await similarNames(api, nameFields, name);
     if (!known?.includes(name)) throw unknownName('node, service or check', name, known ?? []);
   }
@@ -62,19 +72,28 @@ async function show(name: string | undefined, options: Options, io: Io): Promise
     .filter((check) => options.node === undefined || check.Node === options.node)
     .filter((check) => options.status === undefined || statusOf(check) === options.status)
     .toSorted(byWorst);
-  if (options.format === 'json') return printJson(io, checks);
+  const notes = away.slice(0, awayHostsMax).map((host) => `${awaySentence(host)}\n`);
+  if (away.length > awayHostsMax) notes.push(`${away.length - awayHostsMax} more hosts were shut down.\n`);
+  if (options.format === 'json') {
+    await printJson(io, checks);
+    return io.printError(notes.join(''));
+  }
+  if (checks.length === 0 && notes.length > 0) return io.print(notes.join(''));
+  const kind = await kindColumn(api, options.local ? [] : checks.map(({ Node }) => Node));
   const rows = checks.map((check) => [
     `${statusOf(check)}${ageOf(check)}`,
     check.Node,
+    ...kind.cells(check.Node),
     check.ServiceID,
     check.CheckID,
     timeOrAge(check.LastChange, io.display),
-    firstLine(textOf(check)),
+    outputAgeOf(check) + firstLine(textOf(check)),
   ]);
-  await printTable(io, ['Status', 'Node', 'Service', 'Check', 'Since', 'Output'], rows, {
+  await printTable(io, ['Status', 'Node', ...kind.header, 'Service', 'Check', 'Since', 'Output'], rows, {
     optional: ['Service'],
   });
   if (name !== undefined) for (const check of checks) await printOutput(check, io);
+  if (notes.length > 0) await io.print(`\n${notes.join('')}`);
   await warnAboutOverrides(checks, io);
 }
 
@@ -118,7 +137,11 @@ function namesOf(check: ApiCheck): string[] {
 async function read(name: string | undefined, options: Options, api: Api): Promise<readonly ApiCheck[]> {
   const { local, node, status = 'any' } = options;
   if (local) return Object.values(await api.json('/v1/agent/checks'));
-  const query = { stale: options.stale ? '' : undefined, filter: name && anyEquals(nameFields, name) };
+  const query = {
+    output: 'live',
+    stale: options.stale ? '' : undefined,
+    filter: name && anyEquals(nameFields, name),
+  };
   if (node) return api.json(`/v1/health/node/${encodeURIComponent(node)}`, query);
   return api.json(`/v1/health/state/${status === 'maintenance' ? 'critical' : status}`, query);
 }
@@ -141,6 +164,18 @@ function ageOf({ Restored = false, LastResult = '' }: ApiCheck): string {
   if (!Restored) return '';
   const seconds = Math.max(0, Math.round((Date.now() - Date.parse(LastResult)) / 1_000));
   return ` (${formatDuration(seconds * 1_000)} old)`;
+}
+
+/**
+ * Returns a prefix such as "(11m old) " for an output that is not fresh, otherwise ''. If the agent of the check could
+ * not be asked, the output is from the last change of status or later, so the prefix is "(up to 11m old) ".
+ */
+function outputAgeOf(check: ApiCheck): string {
+  const ageMs = Date.now() - Date.parse(check.OutputTime ?? '');
+  // The servers write these outputs themselves, so they are always current.
+  const isCurrent = check.CheckID === serfHealth || ['maintenance', 'cron_job'].includes(check.Type);
+  if (isCurrent || !(ageMs >= freshMs) || check.Output.trim() === '') return '';
+  return `(${check.OutputLive ? '' : 'up to '}${shortDuration(ageMs)} old) `;
 }
 
 function rank(check: ApiCheck): number {

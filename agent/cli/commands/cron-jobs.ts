@@ -3,8 +3,9 @@ import { Command } from 'commander';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { type Api, HttpError } from '../http-api.ts';
 import { unknownName } from '../names.ts';
+import { relativeTime } from '../output/age.ts';
 import { printTable } from '../output/table.ts';
-import type { Io } from '../terminal.ts';
+import { type Io, isTerminal } from '../terminal.ts';
 
 export function command(io: Io): Command {
   return withAgent(new Command())
@@ -30,12 +31,13 @@ async function list(options: SharedOptions, io: Io): Promise<void> {
   const rows = jobs.map((job) => [
     job.Name,
     job.Status,
-    minuteOf(job.LastRun),
-    minuteOf(job.LateAfter),
+    job.Schedule,
+    timeText(job.LastRun, io),
+    timeText(job.LateAfter, io),
     job.URL,
   ]);
-  await printTable(io, ['Job', 'Status', 'Last run', 'Late after', 'URL'], rows, {
-    optional: ['Late after', 'Last run'],
+  await printTable(io, ['Job', 'Status', 'Schedule', 'Last run', 'Late after', 'URL'], rows, {
+    optional: ['Schedule', 'Late after', 'Last run'],
   });
 }
 
@@ -52,7 +54,8 @@ async function readUrls(api: Api): Promise<Map<string, string>> {
   return new Map(Object.entries(paths).map(([name, path]) => [name, api.base + path]));
 }
 
-/** Formats a time like `2026-12-24 22:00Z`, or as `-` if there is none. */
-function minuteOf(iso: string): string {
-  return iso === '' ? '-' : `${iso.slice(0, 16).replace('T', ' ')}Z`;
+/** Formats a time like `in 3h` on a terminal, otherwise like `2026-12-24 22:00Z`, and as `-` if there is none. */
+function timeText(iso: string, { display }: Io): string {
+  if (iso === '') return '-';
+  return isTerminal(display) ? relativeTime(iso) : `${iso.slice(0, 16).replace('T', ' ')}Z`;
 }

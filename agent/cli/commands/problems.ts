@@ -2,9 +2,11 @@
 import { Command } from 'commander';
 import { countProblems, notifiedText } from '../../../proto/problem-summary.ts';
 import type { ProblemCounts } from '../../../proto/schema/lists.ts';
+import { type NodeKind, nodeKindNames } from '../../../proto/schema/node-kind.ts';
 import type { ApiProblem } from '../../http/notify/problems-schemas.ts';
 import { expectedText, headlineOf, nodesText, outputOf } from '../../text/problems.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
+import { readKinds } from '../listed-nodes.ts';
 import { timeOrAge } from '../output/age.ts';
 import { paintStatus } from '../output/colors.ts';
 import { cutEnd, wrap } from '../output/width.ts';
@@ -25,9 +27,13 @@ export function command(io: Io): Command {
 }
 
 async function show(options: SharedOptions, io: Io): Promise<void> {
-  const list = await apiOf(options, io).json('/v1/problems');
+  const api = apiOf(options, io);
+  const list = await api.json('/v1/problems');
   if (options.format === 'json') return printJson(io, list);
-  const entries = expectedLast(list.Problems).map((problem) => formatProblem(problem, io.display));
+  const kinds = list.Problems.length === 0 ? undefined : await readKinds(api);
+  const entries = expectedLast(list.Problems).map((problem) =>
+    formatProblem(problem, io.display, kinds?.get(problem.Node)),
+  );
   await io.print(`${[summaryOf(countProblems(list)), ...entries].join('\n\n')}\n`);
 }
 
@@ -43,10 +49,10 @@ function expectedLast(problems: readonly ApiProblem[]): ApiProblem[] {
  * Formats one problem as an indented block. A table of 80 columns would have no room for both the check's output and
  * the reason why nobody was notified.
  */
-function formatProblem(problem: ApiProblem, display: Display): string {
+function formatProblem(problem: ApiProblem, display: Display, kind?: NodeKind): string {
   const status = stripControlChars(problem.Status).padEnd(indent.length);
   const [first, ...rest] = [
-    `${subjectOf(problem)}, began ${timeOrAge(problem.Since, display)}`,
+    `${kind === undefined ? '' : `${nodeKindNames[kind]} `}${subjectOf(problem)}, began ${timeOrAge(problem.Since, display)}`,
     ...outputOf(problem)
       .trim()
       .split(/\r?\n/, outputLinesMax)

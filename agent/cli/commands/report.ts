@@ -1,8 +1,16 @@
 /** `rollcall report`: uptime, incidents and time to recovery of services and nodes in a period. */
 import { Command, Option } from 'commander';
+import { reportKinds } from '../../../proto/schema/node-kind.ts';
 import type { Figures, Report } from '../../../proto/schema/report.ts';
 import { Calendar, localTimezone } from '../../../proto/text/period.ts';
-import { figureColumns, formatSeconds, notesOf, periodText, reportCsv } from '../../text/report.ts';
+import {
+  figureColumns,
+  formatSeconds,
+  kindTitles,
+  notesOf,
+  periodText,
+  reportCsv,
+} from '../../text/report.ts';
 import { type AgentOptions, apiOf, printJson, withConnection } from '../common-options.ts';
 import { HttpError } from '../http-api.ts';
 import { warnIfHidden } from '../names.ts';
@@ -28,7 +36,7 @@ export function command(io: Io): Command {
     .option('--since <time>', 'start: a duration such as 30d, a day or a time (default: 30d)')
     .option('--until <time>', 'end, in the same form; a day means its start (default: now)')
     .option('--timezone <name>', 'of days and months, such as Europe/Berlin (default: that of this host)')
-    .addOption(new Option('--kind <kind>', 'only services or only nodes').choices(['service', 'node']))
+    .addOption(new Option('--kind <kind>', 'only services, hosts, targets or cron jobs').choices(reportKinds))
     .option('--daily', 'a row for each day')
     .addOption(
       new Option('--format <form>', 'output format').choices(['table', 'csv', 'json']).default('table'),
@@ -66,17 +74,13 @@ async function show(names: readonly string[], options: Options, io: Io): Promise
 function tables({ Rows, Timezone }: Report, isDaily: boolean, { display }: Io): string {
   if (Rows.length === 0) return 'Nothing is recorded in this period.\n';
   const cellsOf = (figures: Figures) => Object.values(figureColumns).map((cell) => cell(figures));
-  const parts = (['service', 'node'] as const).flatMap((kind) => {
+  const parts = reportKinds.flatMap((kind) => {
     const rows = Rows.filter(({ Kind }) => Kind === kind).flatMap((row) => {
       const name = row.Removed ? `${row.Name} (removed)` : row.Name;
       if (!isDaily) return [[name, ...cellsOf(row)]];
       return [...row.Days!.map((day) => [name, day.Date, ...cellsOf(day)]), [name, 'total', ...cellsOf(row)]];
     });
-    const header = [
-      kind === 'node' ? 'Node' : 'Service',
-      ...(isDaily ? ['Day'] : []),
-      ...Object.keys(figureColumns),
-    ];
+    const header = [kindTitles[kind], ...(isDaily ? ['Day'] : []), ...Object.keys(figureColumns)];
     return rows.length === 0
       ? []
       : [formatTable(header, rows, { display, optional: ['Longest', 'Degraded'] })];

@@ -31,6 +31,12 @@ export function timeOrAge(time: string | undefined, display: Display): string {
   return isTerminal(display) ? ago(time) : (time ?? '');
 }
 
+/** Formats a time that may be in the future, such as `in 12m` or `12m ago`. */
+export function relativeTime(time: string, nowWallMs = Date.now()): string {
+  const aheadMs = Date.parse(time) - nowWallMs;
+  return aheadMs > 0 ? `in ${shortDuration(aheadMs)}` : ago(time, nowWallMs);
+}
+
 /** Formats a time in the local time zone, such as `20:41:05`. The date is added if it is not today. */
 export function clockTime(time: string, nowWallMs = Date.now()): string {
   const date = new Date(time);

@@ -1,6 +1,7 @@
 /** `/v1/report`: uptime, incidents and time to recovery of all services and nodes in a period. */
 import { ExpectedError } from '../../../proto/errors.ts';
 import type { AvailabilityFigures, ReportRow } from '../../../proto/rpc.ts';
+import { reportKinds } from '../../../proto/schema/node-kind.ts';
 import type { Figures, Report } from '../../../proto/schema/report.ts';
 import { runSliced, type Work } from '../../../proto/slices/scheduler.ts';
 import { isoTime } from '../../../proto/text/iso-time.ts';
@@ -26,8 +27,8 @@ async function report(request: ApiRequest, { rpc, clock }: RouteContext): Promis
   const nowWallMs = Math.floor(clock.wallMs());
   const calendar = calendarOf(request);
   const [sinceWallMs, untilWallMs] = periodOf(request, calendar, nowWallMs);
-  const kind = request.get('kind');
-  if (kind !== '' && kind !== 'service' && kind !== 'node') throw invalid('kind', 'service or node');
+  const kind = (['', ...reportKinds] as const).find((each) => each === request.get('kind'));
+  if (kind === undefined) throw invalid('kind', 'service, host, target or job');
   const isDaily = flagOf(request, 'daily');
   const withIncidents = flagOf(request, 'incidents');
   const dayStartsWallMs = isDaily

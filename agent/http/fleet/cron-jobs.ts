@@ -49,15 +49,25 @@ export const cronJobRoutes = defineRoutes(() => import('./cron-jobs-schemas.ts')
   ...pingRoutes,
 });
 
-async function list(_request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse<ApiCronJob[]>> {
-  const { jobs } = await rpc.call('cron.list', {});
+async function list(request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse<ApiCronJob[]>> {
+  const { jobs } = await rpc.call('cron.list', { name: request.get('name') });
   return json(
-    jobs.map(({ name, status, output, dueWallMs, reportedWallMs }) => ({
-      Name: name,
-      Status: status,
-      Output: output,
-      LastRun: isoTime(reportedWallMs),
-      LateAfter: isoTime(dueWallMs),
+    jobs.map((job) => ({
+      Name: job.name,
+      Status: job.status,
+      Output: job.output,
+      LastRun: isoTime(job.reportedWallMs),
+      LateAfter: isoTime(job.dueWallMs),
+      Schedule: job.schedule,
+      GraceSeconds: job.graceMs / 1_000,
+      NextRun: isoTime(job.expectedWallMs),
+      RunningSince: isoTime(job.startedWallMs),
+      Runs: job.runs.map(({ atWallMs, result, durationMs, exitCode }) => ({
+        Time: isoTime(atWallMs),
+        Result: result,
+        Seconds: durationMs === null ? null : durationMs / 1_000,
+        ExitCode: exitCode,
+      })),
     })),
   );
 }

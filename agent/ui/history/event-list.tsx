@@ -1,134 +1,195 @@
-/** Events as sentences, newest first. */
+/** Events as sentences, newest first. The sentences are in the past tense, because what they report may have ended. */
+import type { ComponentChild } from 'preact';
+import { useState } from 'preact/hooks';
+import type { AbsenceEvidence } from '../../../proto/schema/absence.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
-import type { ApiFoundEvents } from '../../http/events/event-routes-schemas.ts';
+import { isFailureEvidence } from '../../../proto/text/failure-sentence.ts';
 import { Output } from '../parts/output.tsx';
-import { At } from '../parts/since.tsx';
+import { When } from '../parts/since.tsx';
 import { Status, toneOf } from '../parts/status.tsx';
 import { checkHref, nodeHref, serviceHref } from '../route.ts';
+import { type EventLine, type FoundEvent, isReturn, linesOf, timeOf } from '../text/event-lines.ts';
+import { serviceTitle } from '../text/names.ts';
+import { formatAge } from '../text/time.ts';
 
 /** The status whose icon is shown for an event that has no `To`. */
 const statusOfKind: Partial<Record<HealthEvent['Kind'], string>> = {
   'node.evidence': 'failed',
+  'node.missing': 'missing',
+  'outage.started': 'critical',
+  'server.warning': 'warning',
   'session.ended': 'warning',
+  'journal.lost': 'warning',
 };
 
-export function EventList({ events }: { events: ApiFoundEvents['Events'] }) {
+/** Shows the newest `linesMax` lines. The start of an agent is one line, however many events it has. */
+export function EventList({ events, linesMax }: { events: readonly FoundEvent[]; linesMax?: number }) {
   if (events.length === 0) return <p class="quiet">No events.</p>;
   return (
-    <ol class="changes">
-      {events.map(({ Event: event, CheckName }) => (
-        <li key={event.Offset}>
-          <Status status={event.To || (statusOfKind[event.Kind] ?? '')} short />
-          <span>
-            <At ms={Date.parse(event.ObservedAt || event.Time)} />{' '}
-            <Sentence event={event} checkName={CheckName} />
-          </span>
-          {event.Kind === 'check.changed' && toneOf(event.To) !== 'good' && (
-            <Output text={event.Output} lines={3} />
-          )}
-        </li>
+    <ol class="changes events">
+      {linesOf(events, linesMax).lines.map((line) => (
+        <Line key={line.events.at(-1)!.Event.Offset} line={line} />
       ))}
     </ol>
   );
 }
 
-function Sentence({ event, checkName }: { event: HealthEvent; checkName: string }) {
-  const { Kind, Node, Service, ServiceName, Check, To, From, Output: output } = event;
-  const node = <a href={nodeHref(Node)}>{Node}</a>;
-  const check = <a href={checkHref(Node, Check)}>{checkName || Check}</a>;
-  const service = ServiceName === '' ? Service : <a href={serviceHref(ServiceName)}>{ServiceName}</a>;
+function Line({ line }: { line: EventLine }) {
+  const [isOpen, setOpen] = useState(false);
+  const { main, events } = line;
+  const { Kind, To, Output: output } = main.Event;
+  const isSingle = events.length === 1;
+  const isFailure = ['bad', 'warn'].includes(toneOf(To));
+  const hasQuote = Kind === 'server.warning' || (isFailure && /^(check|service|problem)\./.test(Kind));
+  return (
+    <li>
+      <Status status={isSingle || isReturn(main) ? To || (statusOfKind[Kind] ?? '') : ''} short />
+      <span>
+        {isSingle ? sentenceOf(main) : startSentenceOf(line)}{' '}
+        {!isSingle && (
+          <button type="button" class="link" aria-expanded={isOpen} onClick={() => setOpen(!isOpen)}>
+            {events.length} events
+          </button>
+        )}
+      </span>
+      <When ms={timeOf(main)} />
+      {isSingle && hasQuote && <Output text={output} lines={3} />}
+      {isOpen && (
+        <ol class="changes events">
+          {events.map((each) => (
+            <Line key={each.Event.Offset} line={{ main: each, events: [each] }} />
+          ))}
+        </ol>
+      )}
+    </li>
+  );
+}
+
+/** Returns the sentence for a line with several events. It names the checks that were failing when they were added. */
+function startSentenceOf({ main, events }: EventLine): ComponentChild[] {
+  const failing = events
+    .filter(({ Event }) => ['bad', 'warn'].includes(toneOf(Event.To)))
+    .map(({ Event, CheckName }) => `${CheckName || Event.Check} was ${Event.To}`);
+  const more = failing.length > 3 ? `, and ${failing.length - 3} more were failing` : '';
+  const failures = failing.length > 0 && [
+    ' ',
+    <b key="failing">
+      {failing.slice(0, 3).join(', ')}
+      {more}.
+    </b>,
+  ];
+  const node = nodeLink(main.Event.Node);
+  if (!isReturn(main)) return ['Monitoring began for checks and services of ', node, '.', failures];
+  const left = events.find(({ Event }) => Event.Kind === 'node.left');
+  if (left === undefined) return [sentenceOf(main), failures];
+  const { Absence, AbsentMs = timeOf(main) - timeOf(left) } = (main.Event.Evidence ?? {}) as AbsenceEvidence;
+  const what = Absence === 'host_rebooted' ? [node, ' rebooted'] : ['The agent on ', node, ' restarted'];
+  return [what, ` and was away for ${formatAge(Math.max(1_000, AbsentMs))}.`, failures];
+}
+
+function nodeLink(node: string): ComponentChild {
+  return <a href={nodeHref(node)}>{node}</a>;
+}
+
+function sentenceOf({ Event: event, CheckName }: FoundEvent): ComponentChild[] {
+  const { Kind, Node, Service, ServiceName, Check, To, From, Cause, Evidence, Output: output } = event;
+  const node = nodeLink(Node);
+  const check = <a href={checkHref(Node, Check)}>{CheckName || Check}</a>;
+  const service =
+    ServiceName === '' ? Service : <a href={serviceHref(ServiceName)}>{serviceTitle(ServiceName)}</a>;
+  const to = <b>{To}</b>;
+  const maintained = Service === '' ? node : [service, ' on ', node];
+  const subject = Check !== '' ? [node, ': ', check] : Node !== '' ? node : service || 'the servers';
+  // The switch has no default, so that the compiler asks for a sentence when a kind of event is added.
+  if (isProblemKind(Kind)) {
+    const states = { opened: ['began as ', to], changed: ['changed and was then ', to], resolved: ['ended'] };
+    const suppressed = event.Suppressed ? ` It was not notified (${event.Suppressed}).` : '';
+    return [
+      'A problem of ',
+      subject,
+      ' ',
+      states[event.Kind.slice('problem.'.length) as keyof typeof states],
+      `.${suppressed}`,
+    ];
+  }
   switch (Kind) {
     case 'check.changed':
-      return (
-        <>
-          {check} on {node} is <b>{To}</b>, was {From}
-        </>
-      );
+      return [node, ': ', check, ` went from ${From} to `, to, '.'];
     case 'check.added':
-      return (
-        <>
-          {check} on {node} was added
-        </>
-      );
+      return [node, ': ', check, ' was added.'];
     case 'check.removed':
-      return (
-        <>
-          {Check} on {node} was removed
-        </>
-      );
+      return [node, `: ${Check} was removed.`];
     case 'service.registered':
+      return [node, ' was added to ', service, '.'];
     case 'service.deregistered':
-      return (
-        <>
-          {service} on {node} was {Kind.slice('service.'.length)}
-        </>
-      );
-    case 'maintenance.started':
-    case 'maintenance.ended':
-      return (
-        <>
-          Maintenance of {Service === '' ? '' : `${Service} on `}
-          {node} {Kind === 'maintenance.started' ? `started: ${output}` : 'ended'}
-        </>
-      );
-    case 'node.failed':
-      return (
-        <>
-          {node} <b>failed</b>. {output}
-        </>
-      );
-    case 'node.recovered':
-    case 'node.joined':
-      return (
-        <>
-          {node} {Kind.slice('node.'.length)}
-          {output !== '' && `. ${output}`}
-        </>
-      );
-    case 'leader.elected':
-      return <>{node} is the new leader</>;
-    case 'server.added':
-    case 'server.removed':
-      return (
-        <>
-          The server {node} was {Kind.slice('server.'.length)}
-        </>
-      );
-    case 'node.retired':
-      return <>{node} was retired</>;
-    case 'service.retired':
-      return <>The removed instances of {service} were retired</>;
-    case 'node.missing':
-      return (
-        <>
-          {node} is <b>missing</b>
-        </>
-      );
+      return [node, ' was removed from ', service, '.'];
     case 'service.changed':
-    case 'server.warning':
-      return <>{output}</>;
-    case 'session.ended':
-      return (
-        <>
-          On {node}: {output}
-        </>
-      );
-    case 'server.warning_ended':
-      return <>A warning about the server {node} has ended</>;
+      return ['The service ', service, ' became ', to, '.'];
+    case 'service.retired':
+      return ['The removed instances of ', service, ' were retired.'];
+    case 'maintenance.started':
+      return ['Maintenance of ', maintained, ` started: ${output}`];
+    case 'maintenance.ended':
+      return ['Maintenance of ', maintained, ' ended.'];
+    case 'node.enrolled':
+      return [node, ` was ${output}.`];
+    case 'node.joined':
+      return [node, `${From === '' ? ' joined the cluster' : ' came back'}. ${output}`];
+    case 'node.recovered':
+      return [node, ` recovered. ${output}`];
+    case 'node.failed':
+      return [node, ' ', to, `. ${failureText(Evidence, output)}`];
     case 'node.evidence':
-      return <>There is evidence for the failure of {node}</>;
-    default:
-      if (Kind.startsWith('node.')) {
-        return (
-          <>
-            {node} {Kind === 'node.reaped' ? 'was removed' : Kind.slice('node.'.length)}
-          </>
-        );
-      }
-      return (
-        <>
-          {Kind} {Node !== '' && node} {output}
-        </>
-      );
+      return ['More became known about the failure of ', node, `. ${failureText(Evidence, output)}`];
+    case 'node.left':
+      return Cause === 'operator'
+        ? ['An operator removed ', node, '.']
+        : ['The agent on ', node, ' was shut down.'];
+    case 'node.missing':
+      return [node, ' did not return from its shutdown in time.'];
+    case 'node.retired':
+      return [node, ' was retired.'];
+    case 'node.reaped':
+      return [node, ' was removed from the catalog.'];
+    case 'outage.started':
+      return [`An outage began in ${output}.`];
+    case 'outage.ended':
+      return [`The outage ended in ${output}.`];
+    case 'incident.acknowledged':
+      return ['The problem of ', subject, ` was ${output}.`];
+    case 'definitions.applied':
+      return [output];
+    case 'session.ended':
+      return [node, `: ${output}`];
+    case 'journal.lost':
+      return ['Some changes of ', node, ' could not be recorded.'];
+    case 'leader.elected':
+      return [node, ' became the leader of the servers.'];
+    case 'raft.entry_skipped':
+      return [`An operator made the servers skip a command: ${output}`];
+    case 'server.added':
+      return [node, ' became a server.'];
+    case 'server.removed':
+      return ['The server ', node, ' was removed.'];
+    case 'server.warning':
+      return ['A warning about ', subject, ' began.'];
+    case 'server.warning_ended':
+      return ['A warning about ', subject, ' ended.'];
+    case 'security.rejected':
+    case 'security.name_conflict':
+    case 'security.keyring_changed':
+    case 'agent.stalled':
+    case 'agent.clock_jumped':
+      return ['The agent on ', node, ` reported: ${output}`];
   }
+}
+
+function isProblemKind(kind: string): kind is `problem.${string}` {
+  return kind.startsWith('problem.');
+}
+
+/** Returns why a host failed. The output of the event says in the present tense that a port refuses connections. */
+function failureText(evidence: unknown, output: string): string {
+  const isRefused = isFailureEvidence(evidence) && evidence.Reason === 'refused';
+  return isRefused ? 'The host responded, but its agent was not running.' : output;
 }

@@ -1,6 +1,6 @@
 /** Shows why a node was declared failed the last time and, after its return, why it was gone. `rollcall why` prints the same. */
 import type { HealthEvent } from '../../../proto/schema/event.ts';
-import { At } from '../parts/since.tsx';
+import { When } from '../parts/since.tsx';
 import { tellFailure } from '../text/failure-story.ts';
 import { formatClock } from '../text/time.ts';
 import { useEvents } from './recorded-events.tsx';
@@ -11,15 +11,22 @@ const evidenceMax = 10;
 export function FailureStorySection({ node, isFailed }: { node: string; isFailed: boolean }) {
   const failure = useEvents({ node, kind: 'node.failed' }, 1)?.Events[0]?.Event;
   if (failure === undefined) return null;
+  const when = <When ms={Date.parse(failure.ObservedAt || failure.Time)} />;
+  if (isFailed) {
+    return (
+      <section class="story bad">
+        <h2>Why it was declared failed at {when}</h2>
+        <Story failure={failure} />
+      </section>
+    );
+  }
   return (
-    <section class={isFailed ? 'story bad' : 'story'}>
-      <h2>
-        {isFailed ? 'Why it was declared failed' : 'Its last failure'},{' '}
-        <At ms={Date.parse(failure.ObservedAt || failure.Time)} />
-      </h2>
-      {!isFailed && <Return failure={failure} />}
+    <details class="story">
+      <summary>
+        Its last failure was at {when}. <Return failure={failure} />
+      </summary>
       <Story failure={failure} />
-    </section>
+    </details>
   );
 }
 
@@ -27,11 +34,7 @@ export function FailureStorySection({ node, isFailed }: { node: string; isFailed
 function Return({ failure }: { failure: HealthEvent }) {
   const recovery = useEvents({ node: failure.Node, kind: 'node.recovered' }, 1)?.Events[0]?.Event;
   if (recovery === undefined || recovery.Offset < failure.Offset || recovery.Output === '') return null;
-  return (
-    <p>
-      <strong>{recovery.Output}</strong>
-    </p>
-  );
+  return <span>{recovery.Output}</span>;
 }
 
 function Story({ failure }: { failure: HealthEvent }) {

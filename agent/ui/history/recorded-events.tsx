@@ -1,12 +1,17 @@
 /** Events from the whole event log, one page at a time. The newest page gets new events as they happen. */
 import { useState } from 'preact/hooks';
+import { eventKinds } from '../../../proto/schema/constants.ts';
 import type { ApiFoundEvents } from '../../http/events/event-routes-schemas.ts';
 import { type Params, requestInTurn, withParams } from '../data/api.ts';
 import { useLive } from '../data/live.ts';
 import { At } from '../parts/since.tsx';
+import { linesOf } from '../text/event-lines.ts';
 import { EventList } from './event-list.tsx';
 
-const pageEvents = 50;
+/** Number of events that are loaded for one page. It is far above the number of lines, because one line may combine many events. */
+export const pageEvents = 200;
+/** The kinds of events that lists show by default. Each `problem.*` event repeats a failure that another event reports. */
+export const historyKinds = eventKinds.filter((kind) => !kind.startsWith('problem.'));
 
 /** The newest `limit` events that match these parameters of `/v1/events/search`. */
 export function useEvents(params: Params, limit: number): ApiFoundEvents | undefined {
@@ -24,18 +29,20 @@ export function useEvents(params: Params, limit: number): ApiFoundEvents | undef
   return useLive(pathOf(), { read });
 }
 
-export function EventPages({ params }: { params: Params }) {
+export function EventPages({ params, linesMax = 50 }: { params: Params; linesMax?: number }) {
   const selection = JSON.stringify(params);
   /** The paging state. `starts` holds the `before` offset of each older page that the user has opened. */
   const [opened, open] = useState({ selection, starts: [] as readonly number[] });
   const starts = opened.selection === selection ? opened.starts : [];
-  const found = useEvents({ ...params, before: starts.at(-1) }, pageEvents);
+  const found = useEvents({ kind: historyKinds, ...params, before: starts.at(-1) }, pageEvents);
   if (found === undefined) return <p class="quiet">Loading the events …</p>;
-  const { Events, Before, Since } = found;
+  const { Events, Since } = found;
+  const { used } = linesOf(Events, linesMax);
+  const Before = used < Events.length ? Events[used - 1]!.Event.Offset : found.Before;
   const hasOlder = Before !== 0 && Before < (starts.at(-1) ?? Number.POSITIVE_INFINITY);
   return (
     <>
-      <EventList events={Events} />
+      <EventList events={Events} linesMax={linesMax} />
       <p class="more">
         {(Before !== 0 || starts.length > 0) && (
           <>
@@ -55,7 +62,7 @@ export function EventPages({ params }: { params: Params }) {
             </button>{' '}
           </>
         )}
-        {Since !== '' && Events.length < pageEvents && (
+        {Since !== '' && used === Events.length && used < pageEvents && (
           <>
             {Before === 0 ? 'The event log begins at' : 'Searched back to'} <At ms={Date.parse(Since)} />.
           </>
@@ -69,7 +76,7 @@ export function RecordedEvents({ params }: { params: Params }) {
   return (
     <section>
       <h2>Events</h2>
-      <EventPages params={params} />
+      <EventPages params={params} linesMax={8} />
     </section>
   );
 }

@@ -1,5 +1,6 @@
 import { useEffect, useState } from 'preact/hooks';
 import type { ListedCheck } from '../../../proto/schema/lists.ts';
+import { nodeKindNames } from '../../../proto/schema/node-kind.ts';
 import type { ApiCheck } from '../../http/consul/row-schemas.ts';
 import { request } from '../data/api.ts';
 import { hasRuns, useList, useProblems } from '../data/lists.ts';
@@ -7,10 +8,11 @@ import { CheckHistory } from '../history/history.tsx';
 import { Values } from '../history/values.tsx';
 import { Acknowledge } from '../parts/acknowledge.tsx';
 import { Actions } from '../parts/actions.tsx';
+import { Job } from '../parts/job.tsx';
 import { Output } from '../parts/output.tsx';
 import { ProblemEntries } from '../parts/problem-list.tsx';
 import { SilenceNote } from '../parts/silence-note.tsx';
-import { At, Since } from '../parts/since.tsx';
+import { Since, When } from '../parts/since.tsx';
 import { Status } from '../parts/status.tsx';
 import { TargetAgents } from '../parts/target-agents.tsx';
 import { nodeHref, serviceHref } from '../route.ts';
@@ -47,6 +49,7 @@ export function CheckPage({ node, id }: { node: string; id: string }) {
               <a href={serviceHref(check.ServiceName)}>{check.ServiceName}</a> on{' '}
             </>
           )}
+          {check !== undefined && `${nodeKindNames[check.NodeKind]} `}
           <a href={nodeHref(node)}>{node}</a>
         </span>
       </p>
@@ -69,6 +72,7 @@ export function CheckPage({ node, id }: { node: string; id: string }) {
             check={id}
             canRun={hasRuns(check) && check.NodeState === 'alive' && check.NodeKind === 'host'}
           />
+          {check.NodeKind === 'job' && <Job name={node} />}
           <NewestOutput check={check} />
           {check.Notes !== '' && <p>{check.Notes}</p>}
           {check.NodeKind === 'target' && <TargetAgents target={node} check={id} />}
@@ -113,10 +117,14 @@ function NewestOutput({ check }: { check: ListedCheck }) {
         <span class="quiet">
           {OutputLive ? (
             <>
-              of <At ms={Date.parse(OutputTime)} />
+              of <When ms={Date.parse(OutputTime)} />
             </>
+          ) : check.NodeKind === 'job' ? (
+            'of the last report or missed deadline'
           ) : (
-            'when the status changed'
+            <>
+              of the last change of status, <When ms={Date.parse(since)} />
+            </>
           )}
         </span>
       </h2>

@@ -1,5 +1,6 @@
-import { EventPages } from '../history/recorded-events.tsx';
-import { SearchBar, searchParams } from '../parts/search.tsx';
+import { EventPages, historyKinds } from '../history/recorded-events.tsx';
+import { Choice, SearchBar, searchParams } from '../parts/search.tsx';
+import { query } from '../route.ts';
 
 const statuses = ['failed', 'critical', 'stale', 'warning', 'passing', 'alive', 'left', 'maintenance'];
 
@@ -7,8 +8,16 @@ export function Events() {
   return (
     <>
       <h1 tabIndex={-1}>Events</h1>
-      <SearchBar what="events" statuses={statuses} />
-      <EventPages params={searchParams()} />
+      <SearchBar what="events" statuses={statuses}>
+        <Choice
+          name="kind"
+          label="Kind"
+          none="All changes"
+          options={['problem.*']}
+          titles={{ 'problem.*': 'Only problems' }}
+        />
+      </SearchBar>
+      <EventPages params={{ ...searchParams(), kind: query('kind') || historyKinds }} />
     </>
   );
 }

@@ -1,9 +1,10 @@
 /** The lists of all services, nodes and checks. */
+import { kindTitles } from '../../text/report.ts';
 import { FilteredList } from '../parts/filtered-list.tsx';
-import { Since } from '../parts/since.tsx';
+import { At, Since } from '../parts/since.tsx';
 import { Status } from '../parts/status.tsx';
 import { checkHref, nodeHref, serviceHref } from '../route.ts';
-import { listText } from '../text/names.ts';
+import { listText, serviceTitle } from '../text/names.ts';
 
 export function Services() {
   return (
@@ -13,7 +14,7 @@ export function Services() {
       keyOf={({ Name }) => Name}
       columns={{
         Status: (service) => <Status status={service.Status} />,
-        Service: ({ Name }) => <a href={serviceHref(Name)}>{Name}</a>,
+        Service: ({ Name }) => <a href={serviceHref(Name)}>{serviceTitle(Name)}</a>,
         Healthy: ({ Healthy, Expected }) => `${Healthy} of ${Expected}`,
         Tags: ({ Tags, TagCount }) => listText(Tags, TagCount),
       }}
@@ -29,9 +30,25 @@ export function Nodes() {
       keyOf={({ Name }) => Name}
       columns={{
         Status: (node) => <Status status={node.Status} />,
-        Node: ({ Name }) => <a href={nodeHref(Name)}>{Name}</a>,
+        Name: ({ Name, Status: status, Since: since }) => (
+          <>
+            <a href={nodeHref(Name)}>{Name}</a>
+            {status === 'shutdown' && (
+              <span class="quiet">
+                {' '}
+                {since !== '' && (
+                  <>
+                    since <At ms={Date.parse(since)} />,{' '}
+                  </>
+                )}
+                expected back
+              </span>
+            )}
+          </>
+        ),
+        Kind: ({ Kind }) => kindTitles[Kind],
         Address: ({ Address }) => Address,
-        Services: (node) => listText(node.Services, node.ServiceCount),
+        Services: (node) => listText(node.Services.map(serviceTitle), node.ServiceCount),
       }}
     />
   );
@@ -49,6 +66,7 @@ export function Checks() {
         Status: (check) => <Status status={check.NodeState === 'alive' ? check.Status : check.NodeState} />,
         Check: ({ Node, ID, Name }) => <a href={checkHref(Node, ID)}>{Name}</a>,
         Node: ({ Node }) => Node,
+        Kind: ({ NodeKind }) => kindTitles[NodeKind],
         Service: ({ ServiceName }) => ServiceName,
         For: (check) => (
           <Since ms={Date.parse(check.NodeState === 'alive' ? check.Since : check.NodeSince)} word="" />

@@ -1,4 +1,5 @@
 import type { ListedNode } from '../../../proto/schema/lists.ts';
+import { kindTitles } from '../../text/report.ts';
 import { useList } from '../data/lists.ts';
 import { FailureStorySection } from '../history/failure.tsx';
 import { AvailabilityHistory } from '../history/history.tsx';
@@ -6,13 +7,15 @@ import { RecordedEvents } from '../history/recorded-events.tsx';
 import { Values } from '../history/values.tsx';
 import { Actions } from '../parts/actions.tsx';
 import { CheckList } from '../parts/check-list.tsx';
+import { Job } from '../parts/job.tsx';
 import { usePager } from '../parts/pager.tsx';
 import { ProblemList } from '../parts/problem-list.tsx';
 import { SilenceNote } from '../parts/silence-note.tsx';
-import { Since } from '../parts/since.tsx';
+import { Since, When } from '../parts/since.tsx';
 import { Status } from '../parts/status.tsx';
 import { TargetAgents } from '../parts/target-agents.tsx';
 import { serviceHref } from '../route.ts';
+import { serviceTitle } from '../text/names.ts';
 
 const checksPerPage = 20;
 
@@ -25,22 +28,27 @@ export function NodePage({ name }: { name: string }) {
   return (
     <>
       <h1 tabIndex={-1}>{name}</h1>
-      {node === undefined ? <p>There is no node with this name now.</p> : <Summary node={node} />}
+      {node === undefined ? (
+        <p>There is no host, target or cron job with this name now.</p>
+      ) : (
+        <Summary node={node} />
+      )}
       <ProblemList selection={{ node: name }} />
-      <FailureStorySection node={name} isFailed={node?.State === 'failed'} />
+      {node?.State === 'failed' && <FailureStorySection node={name} isFailed />}
+      {node?.Kind === 'job' && <Job name={name} />}
       {node !== undefined && node.ServiceCount > 0 && (
         <p>
-          Services:{' '}
+          {node.State === 'alive' ? 'Services' : 'Its services were'}:{' '}
           {node.Services.map((service) => (
             <a key={service} class="tag" href={serviceHref(service)}>
-              {service}
+              {serviceTitle(service)}
             </a>
           ))}
           {node.ServiceCount > node.Services.length &&
             ` and ${node.ServiceCount - node.Services.length} more`}
         </p>
       )}
-      {checks !== undefined && checks.Matching > 0 && (
+      {checks !== undefined && checks.Matching > 0 && node?.Kind !== 'job' && (
         <section>
           <h2>Checks</h2>
           {checks.Rows.length > 0 && <CheckList checks={checks.Rows} />}
@@ -48,8 +56,9 @@ export function NodePage({ name }: { name: string }) {
         </section>
       )}
       {node?.Kind === 'target' && <TargetAgents target={name} />}
-      {node?.State === 'alive' && <Values checks={checks?.Rows ?? []} />}
+      {node?.State === 'alive' && node.Kind !== 'job' && <Values checks={checks?.Rows ?? []} />}
       <AvailabilityHistory kind="node" name={name} version={`${node?.Status} ${node?.Since}`} />
+      {node?.State !== 'failed' && <FailureStorySection node={name} isFailed={false} />}
       <RecordedEvents params={{ node: name }} />
     </>
   );
@@ -62,13 +71,37 @@ function Summary({ node }: { node: ListedNode }) {
       <p class="lead">
         <Status status={node.Status} /> {State !== 'alive' && <Since ms={Date.parse(node.Since)} />}
         <span class="quiet">
-          {Address}
+          {kindTitles[node.Kind]}
+          {Address && ` · ${Address}`}
           {Object.entries(Meta).map(([key, value]) => value && ` · ${key}=${value}`)}
         </span>
       </p>
+      {(node.Status === 'shutdown' || node.Status === 'missing') && <Absence node={node} />}
       {Maintenance !== null && <p class="banner">In maintenance: {Maintenance}</p>}
       <SilenceNote node={Name} check={undefined} />
       <Actions node={Name} isMaintained={State === 'alive' ? Maintenance !== null : undefined} />
     </>
+  );
+}
+
+function Absence({ node: { Name, Status: status, Since: since, ExpectedBy } }: { node: ListedNode }) {
+  const when = since !== '' && (
+    <>
+      {' '}
+      at <When ms={Date.parse(since)} />
+    </>
+  );
+  if (status === 'missing')
+    return (
+      <p class="banner bad">
+        {Name} was shut down{when}, and has not returned.
+      </p>
+    );
+  return (
+    <p class="banner">
+      {Name} was shut down{when}, and is expected back. Otherwise it is reported as missing at{' '}
+      <When ms={Date.parse(ExpectedBy)} isAhead />. If it will not return, run{' '}
+      <code>rollcall force-leave {Name}</code>.
+    </p>
   );
 }

@@ -1,12 +1,11 @@
 /** The overview page: the current problems, worst first, followed by the services and the newest events. */
 
 import { useState } from 'preact/hooks';
-import { eventKinds } from '../../../proto/schema/constants.ts';
 import { expectedText, headlineOf, nodesText } from '../../text/problems.ts';
 import { problemCounts, useAllProblems, useList } from '../data/lists.ts';
 import { isStale } from '../data/live.ts';
 import { EventList } from '../history/event-list.tsx';
-import { useEvents } from '../history/recorded-events.tsx';
+import { historyKinds, pageEvents, useEvents } from '../history/recorded-events.tsx';
 import { LastFailures } from '../parts/last-failures.tsx';
 import { usePager } from '../parts/pager.tsx';
 import { ProblemEntries, ProblemList, problemsPerPage } from '../parts/problem-list.tsx';
@@ -17,14 +16,14 @@ import { BrokenReceivers } from './notifications.tsx';
 
 /** Event kinds that the overview hides, such as registrations, because they are of no interest during an outage. */
 const registrations = /^(check\.(added|removed)|service\.(?!changed)|node\.evidence)/;
-const shownKinds = eventKinds.filter((kind) => !registrations.test(kind));
+const shownKinds = historyKinds.filter((kind) => !registrations.test(kind));
 
 export function Overview() {
   const pager = usePager(problemsPerPage);
   const problems = useAllProblems({ expected: false, grouped: true, ...pager.page });
   const checks = useList('checks', { limit: 0 })?.Total;
   const services = useList('services', { limit: 24 });
-  const events = useEvents({ kind: shownKinds }, 8);
+  const events = useEvents({ kind: shownKinds }, pageEvents);
   const [showsExpected, showExpected] = useState(false);
   const counts = problemCounts.value;
   const { text, tone } = headline();
@@ -64,7 +63,7 @@ export function Overview() {
             <h2>Latest events</h2>
             <a href={href('events')}>All events</a>
           </div>
-          <EventList events={events.Events} />
+          <EventList events={events.Events} linesMax={8} />
         </section>
       )}
     </>

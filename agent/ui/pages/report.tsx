@@ -1,8 +1,9 @@
 /** Uptime, incidents and time to recovery of all services and nodes, as in `rollcall report`. */
 import { useState } from 'preact/hooks';
+import { reportKinds } from '../../../proto/schema/node-kind.ts';
 import type { Report as ApiReport } from '../../../proto/schema/report.ts';
 import { Calendar, localTimezone } from '../../../proto/text/period.ts';
-import { figureColumns, notesOf, periodText, reportCsv } from '../../text/report.ts';
+import { figureColumns, kindTitles, notesOf, periodText, reportCsv } from '../../text/report.ts';
 import { type Params, request, withParams } from '../data/api.ts';
 import { usePolled } from '../data/polled.ts';
 import { usePager } from '../parts/pager.tsx';
@@ -16,10 +17,10 @@ const rowsPerPage = 100;
 const monthsOffered = 14;
 
 const columns: Columns<ApiReport['Rows'][number]> = {
-  Kind: ({ Kind }) => Kind,
+  Kind: ({ Kind }) => kindTitles[Kind],
   Name: ({ Kind, Name, Removed }) => (
     <>
-      <a href={Kind === 'node' ? nodeHref(Name) : serviceHref(Name)}>{Name}</a>
+      <a href={Kind === 'service' ? serviceHref(Name) : nodeHref(Name)}>{Name}</a>
       {Removed && <span class="quiet"> (removed)</span>}
     </>
   ),
@@ -48,7 +49,7 @@ export function Report() {
         />
         <Choice name="month" label="Month" none="Last 30 days" options={months()} />
         <Choice name="timezone" label="Time zone" none="Local time" options={zones} />
-        <Choice name="kind" label="Kind" none="Any kind" options={['service', 'node']} />
+        <Choice name="kind" label="Kind" none="Any kind" options={reportKinds} titles={kindTitles} />
       </search>
       {report === undefined && <p class="quiet">Loading the report …</p>}
       {typeof report === 'string' && <p role="alert">The report cannot be loaded: {report}</p>}

@@ -1,3 +1,4 @@
+import { consulServiceName } from '../../../proto/schema/constants.ts';
 import type { ListedInstance } from '../../../proto/schema/lists.ts';
 import { useList } from '../data/lists.ts';
 import { AvailabilityHistory } from '../history/history.tsx';
@@ -9,8 +10,8 @@ import { usePager } from '../parts/pager.tsx';
 import { ProblemList } from '../parts/problem-list.tsx';
 import { SearchBar, searchParams } from '../parts/search.tsx';
 import { Status } from '../parts/status.tsx';
-import { nodeHref } from '../route.ts';
-import { listText } from '../text/names.ts';
+import { href, nodeHref } from '../route.ts';
+import { listText, serviceTitle } from '../text/names.ts';
 
 /** Number of instances per page. It is small because each instance requests the history of its checks. */
 const instancesPerPage = 10;
@@ -19,7 +20,7 @@ export function ServicePage({ name }: { name: string }) {
   const found = useList('services', { service: name });
   const pager = usePager(instancesPerPage, JSON.stringify(searchParams()));
   const instances = useList('instances', { service: name, ...searchParams(), ...pager.page });
-  if (found === undefined) return <h1 tabIndex={-1}>{name}</h1>;
+  if (found === undefined) return <h1 tabIndex={-1}>{serviceTitle(name)}</h1>;
   const [service] = found.Rows;
   const { Rows = [], Total = 0 } = instances ?? {};
   const checks = Rows.filter(({ NodeState }) => NodeState === 'alive').flatMap(({ Checks }) =>
@@ -27,7 +28,7 @@ export function ServicePage({ name }: { name: string }) {
   );
   return (
     <>
-      <h1 tabIndex={-1}>{name}</h1>
+      <h1 tabIndex={-1}>{serviceTitle(name)}</h1>
       {service === undefined ? (
         <p>There is no service with this name now.</p>
       ) : (
@@ -36,6 +37,12 @@ export function ServicePage({ name }: { name: string }) {
           {service.TagCount > 0 && (
             <span class="quiet">Tags: {listText(service.Tags, service.TagCount)}</span>
           )}
+        </p>
+      )}
+      {name === consulServiceName && (
+        <p>
+          The API and DNS list the servers as the service <code>consul</code>. The page{' '}
+          <a href={href('cluster')}>Cluster</a> shows their leader.
         </p>
       )}
       {service !== undefined && <Actions service={name} />}

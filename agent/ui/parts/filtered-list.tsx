@@ -1,6 +1,8 @@
 /** A list with search, filters and groups. The worst rows are first. */
 import { useState } from 'preact/hooks';
 import type { ListPage } from '../../../proto/schema/lists.ts';
+import { nodeKinds } from '../../../proto/schema/node-kind.ts';
+import { kindTitles } from '../../text/report.ts';
 import { type Params, withParams } from '../data/api.ts';
 import { type Rows, useList } from '../data/lists.ts';
 import { usePolled } from '../data/polled.ts';
@@ -20,6 +22,7 @@ interface Props<Name extends keyof Rows> extends Omit<TableProps<Rows[Name]>, 'r
 export function FilteredList<Name extends keyof Rows>({ title, ...props }: Props<Name> & { title: string }) {
   const params = {
     ...searchParams(),
+    kind: query('kind'),
     tag: query('tag'),
     label: query('label'),
     group: query('group'),
@@ -35,6 +38,9 @@ export function FilteredList<Name extends keyof Rows>({ title, ...props }: Props
     <>
       <h1 tabIndex={-1}>{title}</h1>
       <SearchBar what={title.toLowerCase()} statuses={found?.Statuses.map((each) => each.Status) ?? []}>
+        {props.list !== 'services' && (
+          <Choice name="kind" label="Kind" none="Any kind" options={nodeKinds} titles={kindTitles} />
+        )}
         <Choice name="tag" label="Tag" none="Any tag" options={Tags?.Values ?? []} count={Tags?.Count} />
         <Choice
           name="label"

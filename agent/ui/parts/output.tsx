@@ -1,6 +1,8 @@
+import { withLocalTimes } from '../text/time.ts';
+
 /** The output of a check, as text with its line breaks. */
 export function Output({ text, lines }: { text: string; lines?: number }) {
-  const shown = text.trim();
+  const shown = withLocalTimes(text.trim(), Date.now());
   if (shown === '') return null;
   return <pre class={lines === undefined ? 'output' : 'output short'}>{shown}</pre>;
 }

@@ -21,7 +21,13 @@ export function SearchBar({
         value={query('q')}
         onInput={(event) => setQuery('q', event.currentTarget.value)}
       />
-      <Choice name="status" label="Status" none="Any status" options={statuses} />
+      <Choice
+        name="status"
+        label="Status"
+        none="Any status"
+        options={statuses}
+        titles={{ shutdown: 'shut down' }}
+      />
       {children}
     </search>
   );
@@ -35,11 +41,13 @@ interface ChoiceProps {
   /** Text before each option. */
   readonly prefix?: string;
   readonly options: readonly string[];
+  /** The text to show for an option, if it is not the option itself. */
+  readonly titles?: Readonly<Record<string, string>>;
   /** Total number of values, if `options` has only the first few. */
   readonly count?: number | undefined;
 }
 
-export function Choice({ name, label, none, prefix = '', options, count = 0 }: ChoiceProps) {
+export function Choice({ name, label, none, prefix = '', options, titles = {}, count = 0 }: ChoiceProps) {
   // Always offer the value from the URL, even if no row has it any more, as can happen with a shared link.
   const offered = [...new Set([...options, query(name)])].filter(Boolean);
   if (offered.length === 0) return null;
@@ -53,7 +61,7 @@ export function Choice({ name, label, none, prefix = '', options, count = 0 }: C
       {offered.map((option) => (
         <option key={option} value={option}>
           {prefix}
-          {option}
+          {Object.hasOwn(titles, option) ? titles[option] : option}
         </option>
       ))}
       {count > options.length && (

@@ -1,5 +1,6 @@
 import type { ListedService } from '../../../proto/schema/lists.ts';
 import { serviceHref } from '../route.ts';
+import { serviceTitle } from '../text/names.ts';
 import { Status, toneOf } from './status.tsx';
 
 export function ServiceCards({ services }: { services: readonly ListedService[] }) {
@@ -10,7 +11,7 @@ export function ServiceCards({ services }: { services: readonly ListedService[] 
         <li key={Name} class={toneOf(status)}>
           <a href={serviceHref(Name)}>
             <Status status={status} short />
-            <span class="name">{Name}</span>
+            <span class="name">{serviceTitle(Name)}</span>
             <span class="quiet">
               {Healthy} of {Expected}
               <span class="hidden-text"> instances are healthy</span>

@@ -20,3 +20,16 @@ export function At({ ms }: { ms: number }) {
     </time>
   );
 }
+
+/**
+ * Shows a local time with its distance from now, such as `20:41:07, 3 min ago`. Only with `isAhead` can it say `in 3 min`,
+ * so that a small difference between clocks does not put an event into the future.
+ */
+export function When({ ms, isAhead = false }: { ms: number; isAhead?: boolean }) {
+  const ageMs = agentNowWallMs.value - ms;
+  return (
+    <span class="when">
+      <At ms={ms} />, {isAhead && ageMs < 0 ? `in ${formatAge(-ageMs)}` : `${formatAge(ageMs)} ago`}
+    </span>
+  );
+}

@@ -47,8 +47,8 @@ export function tellFailure(node: string, evidence: unknown): FailureStory | nul
   ];
   return {
     summary: isCrash
-      ? `The host of ${node} responds, but the agent on it is not running.`
-      : `${node} did not respond to any member: the host is down, or the network to it is.`,
+      ? `The host of ${node} responded, but the agent on it was not running.`
+      : `${node} did not respond to any member: the host was down, or the network to it was.`,
     steps: steps.sort((a, b) => a.atWallMs - b.atWallMs),
     doubt: doubtOf(DeclaredBy, Gossip),
   };

@@ -1,6 +1,13 @@
+import { consulServiceName } from '../../../proto/schema/constants.ts';
+
 /** Joins the first names of a list that has `count` names in total, such as `a, b and 7 more`. */
 export function listText(first: readonly string[], count: number): string {
   return (
     first.join(', ') + (count > first.length ? ` and ${(count - first.length).toLocaleString()} more` : '')
   );
+}
+
+/** Returns the name to show for a service. The servers register themselves as `consul`, because Consul's clients look for that name. */
+export function serviceTitle(name: string): string {
+  return name === consulServiceName ? 'rollcall servers' : name;
 }

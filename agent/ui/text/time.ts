@@ -35,6 +35,18 @@ export function formatTime(wallMs: number, nowWallMs: number): string {
     : `${day.format(wallMs)}, ${time}`;
 }
 
+/**
+ * Converts the UTC times in the first line of a cron job's output, which the servers write, to local time. Any other
+ * output is returned as it is.
+ */
+export function withLocalTimes(output: string, nowWallMs: number): string {
+  return output.replace(/^The (?:job|run) .*/, (line) =>
+    line.replaceAll(/\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ/g, (time) =>
+      Number.isNaN(Date.parse(time)) ? time : formatTime(Date.parse(time), nowWallMs),
+    ),
+  );
+}
+
 export function formatClock(wallMs: number): string {
   return clock.format(wallMs);
 }

@@ -1,6 +1,7 @@
 /** The recorded availability of services and nodes. Times are Unix milliseconds, and lengths are milliseconds. */
 import { z } from 'zod';
 import { availabilityDays } from '../constants.ts';
+import { type ReportKind, reportKinds } from '../node-kind.ts';
 import { call } from './wire.ts';
 
 export const subjectKind = z.enum(['service', 'node']);
@@ -28,7 +29,7 @@ const reportQuery = z.object({
    * `kind`, `names` and `text` select the rows, where '' or an empty list selects all. `text` must be a substring of
    * the name.
    */
-  kind: z.enum(['', ...subjectKind.options]),
+  kind: z.enum(['', ...reportKinds]),
   names: z.array(z.string().max(1_000)).max(1_000).readonly(),
   text: z.string().max(1_000),
   sinceWallMs: z.number(),
@@ -95,14 +96,14 @@ export interface AvailabilityAnswer {
 }
 
 export interface ReportRow extends Pick<AvailabilityAnswer, 'figures' | 'days'> {
-  readonly kind: SubjectKind;
+  readonly kind: ReportKind;
   readonly name: string;
   readonly isRemoved: boolean;
   readonly incidents: readonly Incident[];
 }
 
 export interface ReportAnswer {
-  /** The rows of the report: first services and then nodes, each sorted with the lowest uptime first. */
+  /** The rows of the report: services, hosts, targets and then cron jobs, each sorted with the lowest uptime first. */
   readonly rows: readonly ReportRow[];
   /** Number of matching rows before `offset` and `limit` are applied. */
   readonly matching: number;

@@ -103,6 +103,20 @@ export interface CronJobStatus {
    */
   readonly dueWallMs: number | null;
   readonly reportedWallMs: number | null;
+  /** Such as `every 15m` or `0 3 * * * (Europe/Berlin)`; '' if this server cannot read the definition. */
+  readonly schedule: string;
+  readonly graceMs: number;
+  /** The scheduled time of the first run that the job has not reported; null until the leader has computed it. */
+  readonly expectedWallMs: number | null;
+  /** When the run that is in progress reported its start; null if there is none. */
+  readonly startedWallMs: number | null;
+  /** The last 10 runs and missed deadlines, newest first. */
+  readonly runs: ReadonlyArray<{
+    readonly atWallMs: number;
+    readonly result: 'succeeded' | 'failed' | 'late';
+    readonly durationMs: number | null;
+    readonly exitCode: number | null;
+  }>;
 }
 
 export const fleetRpc = {
@@ -159,7 +173,10 @@ export const fleetRpc = {
    * contains only targets that the token may read.
    */
   'targets.list': call(z.object({ name: z.string() })).returns<{ targets: readonly TargetStatus[] }>(),
-  'cron.list': call(noParams).returns<{ jobs: readonly CronJobStatus[] }>(),
+  /** Lists the cron jobs that the token may read, or only the one with this `name`. */
+  'cron.list': call(z.object({ name: z.string().max(1_000).optional() })).returns<{
+    jobs: readonly CronJobStatus[];
+  }>(),
   /** Returns pairs of each cron job's name and the secret in its report URL. */
   'cron.secrets': call(noParams).returns<{ secrets: ReadonlyArray<readonly [string, string]> }>(),
   /**

@@ -12,6 +12,7 @@ import type {
   ReportRow,
 } from '../../../proto/rpc.ts';
 import { consulServiceName } from '../../../proto/schema/constants.ts';
+import { nodeKindOf, reportKinds } from '../../../proto/schema/node-kind.ts';
 import { filterSliced, sortSliced } from '../../../proto/slices/lists.ts';
 import type { Work } from '../../../proto/slices/scheduler.ts';
 import type { Status } from './periods.ts';
@@ -99,7 +100,9 @@ export function* readReport(
   const nowWallMs = wallOf(time, time.nowRecordedMs);
   const { sinceWallMs, dayStartsWallMs } = query;
   const untilWallMs = Math.min(query.untilWallMs ?? nowWallMs, nowWallMs);
-  const kinds = subjectKinds.filter((kind) => query.kind === '' || query.kind === kind);
+  const kinds = subjectKinds.filter(
+    (kind) => query.kind === '' || (query.kind === 'service') === (kind === 'service'),
+  );
   // Copy all lists before the first `yield`, because Raft commands can change the maps while this generator is paused.
   const lists = kinds.map((kind) => {
     const { present, removed } = state.tracks[kind];
@@ -112,11 +115,13 @@ export function* readReport(
     const rows: typeof found = [];
     const readable = ([name]: [string, Track]) => isWanted(kind, name) && access.allows(`${kind}:read`, name);
     for (const [name, track] of yield* filterSliced(tracks, readable)) {
+      const rowKind = kind === 'service' ? kind : nodeKindOf(track);
+      if (query.kind !== '' && query.kind !== rowKind) continue;
       const figures = new Subject(track, time).figures(sinceWallMs, untilWallMs);
       const { upMs, downMs, maintenanceMs, unknownMs } = figures;
       const isRemoved = statusNow(track) === 'absent';
       if (upMs + downMs + maintenanceMs + unknownMs > 0)
-        rows.push({ kind, name, isRemoved, figures, days: [], incidents: [], track });
+        rows.push({ kind: rowKind, name, isRemoved, figures, days: [], incidents: [], track });
       yield;
     }
     found = found.concat(yield* sortSliced(rows, worstFirst));
@@ -150,7 +155,12 @@ function selectionOf({ names, text }: ReportQuery): (kind: string, name: string)
     name.toLowerCase().includes(part);
 }
 
+/** Sorts by kind, and within a kind the lowest uptime first. */
 function worstFirst(a: ReportRow, b: ReportRow): number {
   const downShare = ({ figures: { upMs, downMs } }: ReportRow) => downMs / (upMs + downMs || 1);
-  return downShare(b) - downShare(a) || (a.name < b.name ? -1 : 1);
+  return (
+    reportKinds.indexOf(a.kind) - reportKinds.indexOf(b.kind) ||
+    downShare(b) - downShare(a) ||
+    (a.name < b.name ? -1 : 1)
+  );
 }

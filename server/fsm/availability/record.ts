@@ -238,12 +238,10 @@ function move(change: RecordChange, node: string, service: string, moved: Move):
   const [kind, name] = service === '' ? (['node', node] as const) : (['service', service] as const);
   const tracks = change.state.tracks[kind];
   const time = timeOf(change);
-  putTrack(
-    tracks,
-    name,
-    withMove(trackOf(tracks, name) ?? emptyTrack(moved.fromRecordedMs), moved, time),
-    time,
-  );
+  const known = trackOf(tracks, name) ?? emptyTrack(moved.fromRecordedMs);
+  const { appliedAs } = (kind === 'node' && change.catalog.node(node)) || known;
+  const { past, recent, missed } = withMove(known, moved, time);
+  putTrack(tracks, name, { past, recent, missed, ...(appliedAs && { appliedAs }) }, time);
 }
 
 function isSame({ parts }: CountedNode, found: readonly PartHealth[]): boolean {

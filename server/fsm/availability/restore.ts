@@ -65,7 +65,13 @@ function addEarlier(
       }));
       const periods = withEarlier(own, earlier, untilMs);
       const past = isPastTaken ? withPeriods(row.past, periods, time) : pastOf(periods, time);
-      putTrack(tracks, name, { past, recent: own.recent, missed: own.missed ?? missed }, time);
+      const { appliedAs } = trackOf(tracks, name) ?? row;
+      putTrack(
+        tracks,
+        name,
+        { past, recent: own.recent, missed: own.missed ?? missed, ...(appliedAs && { appliedAs }) },
+        time,
+      );
     }
   }
 }

@@ -9,6 +9,7 @@
  * happened. All times are recorded times (`time.ts`).
  */
 import { z } from 'zod';
+import { nodeRow } from '../../../proto/schema/catalog.ts';
 import { type Health, healths } from './health.ts';
 import { packedPast, withPeriods } from './past.ts';
 import { type Period, type Status, withGaps } from './periods.ts';
@@ -32,6 +33,8 @@ export const track = z
      * estimated.
      */
     missed: z.tuple([z.int(), z.int()]).readonly().nullable(),
+    /** Copied from the catalog row of a target or cron job, so that reports still know its kind after its removal. */
+    appliedAs: nodeRow.shape.appliedAs,
   })
   .readonly();
 export type Track = z.infer<typeof track>;

@@ -2,7 +2,14 @@
 import { type EventMeta, putCheck } from '../catalog/checks.ts';
 import type { Change } from '../change.ts';
 import { type ApplyResult, reject, unchanged } from '../outcome.ts';
-import { type CronRun, cronCheckId, type FleetState, type StartedRun, setCronRun } from './state.ts';
+import {
+  type CronRun,
+  cronCheckId,
+  type FleetState,
+  type PastRun,
+  type StartedRun,
+  setCronRun,
+} from './state.ts';
 
 type FleetChange = Change<FleetState>;
 
@@ -10,6 +17,8 @@ type FleetChange = Change<FleetState>;
 const startedMax = 32;
 /** Number of a job's newest reports that are remembered, so that a report that an agent sends again is applied only once. */
 const recentMax = 8;
+/** Number of a job's last runs that are kept for its page. */
+const pastMax = 10;
 /**
  * The largest expected error in the time that the leader assigns to a cron job's report. The error arises
  * because the leader does not know how long the report took to reach it.
@@ -25,6 +34,7 @@ export function newCronRun(name: string, secret: string, wallMs: number): CronRu
     changedWallMs: wallMs,
     expectedWallMs: null,
     started: [],
+    past: [],
     lastEnd: null,
     recent: [],
     catchingUpWallMs: null,
@@ -59,6 +69,8 @@ export type CronPing = {
   | {
       readonly status: 'passing' | 'critical';
       readonly output: string;
+      /** The exit code of a failed run, if the job has reported one. */
+      readonly exitCode?: number | undefined;
       /** The job's next run, computed from the version `revision` of its definition. */
       readonly expectedWallMs: number;
       readonly revision: number;
@@ -127,12 +139,21 @@ export function applyCronPing(change: FleetChange, ping: CronPing): ApplyResult 
   });
   const ended = startsEndedBy(run, ping);
   const started = run.started.filter((start) => !start.isLate && !ended.includes(start));
+  const start = ended.at(-1);
+  const pastRun: PastRun = {
+    atWallMs,
+    result: ping.status === 'passing' ? 'succeeded' : 'failed',
+    durationMs: start === undefined ? null : Math.max(0, atWallMs - start.atWallMs),
+    exitCode: ping.exitCode ?? null,
+  };
+  const past = [...run.past, pastRun];
   if (isOvertaken) {
+    past.sort((a, b) => a.atWallMs - b.atWallMs);
     // This report arrived after a newer report of the same job, so the status stays as the newer report has
     // set it. If this report is a failure, set the status to critical and back again, so that the failure
     // appears in the event log.
     const current = catalog.check(name, cronCheckId)!;
-    setCronRun(state, name, { ...run, started });
+    setCronRun(state, name, { ...run, started, past: past.slice(-pastMax) });
     if (ping.status === 'critical' && current.status !== 'critical') {
       setCronStatus(change, name, ping, sentAt(atWallMs));
       setCronStatus(change, name, current, sentAt(Math.max(atWallMs, run.lastEnd!.atWallMs)));
@@ -140,7 +161,13 @@ export function applyCronPing(change: FleetChange, ping: CronPing): ApplyResult 
     return {};
   }
   const expectedWallMs = nextRunOf(state, name, ping);
-  setCronRun(state, name, { ...run, started, expectedWallMs, lastEnd: { sender, sequence, atWallMs } });
+  setCronRun(state, name, {
+    ...run,
+    started,
+    past: past.slice(-pastMax),
+    expectedWallMs,
+    lastEnd: { sender, sequence, atWallMs },
+  });
   setCronStatus(change, name, ping, sentAt(atWallMs));
   return {};
 }
@@ -171,7 +198,13 @@ function correctTime({ state, wallMs }: FleetChange, before: CronRun, ping: Cron
   } else {
     if (run.lastEnd === null || !isMisdated(run.lastEnd)) return unchanged;
     const expectedWallMs = nextRunOf(state, run.name, ping);
-    setCronRun(state, run.name, { ...run, expectedWallMs, lastEnd: { sender, sequence, atWallMs } });
+    const errorMs = run.lastEnd.atWallMs - atWallMs;
+    const past = run.past.map((each) =>
+      each.atWallMs === atWallMs + errorMs && each.result !== 'late'
+        ? { ...each, atWallMs, durationMs: each.durationMs && Math.max(0, each.durationMs - errorMs) }
+        : each,
+    );
+    setCronRun(state, run.name, { ...run, past, expectedWallMs, lastEnd: { sender, sequence, atWallMs } });
   }
   return {};
 }
@@ -235,7 +268,8 @@ export function applyCronDeadlines(
       ...start,
       isLate: start.isLate || start.atWallMs <= job.lateUntilWallMs,
     }));
-    setCronRun(state, name, { ...run, started });
+    const late: PastRun = { atWallMs: change.wallMs, result: 'late', durationMs: null, exitCode: null };
+    setCronRun(state, name, { ...run, started, past: [...run.past, late].slice(-pastMax) });
     // Mark the job as late only if it is not critical already. The output of a reported failure is more
     // useful than a message that the job is late.
     if (catalog.check(name, cronCheckId)!.status !== 'critical')

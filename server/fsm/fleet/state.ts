@@ -31,6 +31,17 @@ const startedRun = z.object({
 });
 export type StartedRun = Readonly<z.infer<typeof startedRun>>;
 
+/** A run that has ended, or a deadline that the job has missed. */
+const pastRun = z.object({
+  atWallMs: z.number(),
+  result: z.enum(['succeeded', 'failed', 'late']),
+  /** The time from the report of its start to the report of its end. Null if the job reported no start. */
+  durationMs: z.number().nullable(),
+  /** The exit code that a failed run reported, or null. */
+  exitCode: z.number().nullable(),
+});
+export type PastRun = Readonly<z.infer<typeof pastRun>>;
+
 /** The state of one cron job. Times are Unix milliseconds. */
 export const cronRun = z.object({
   name: z.string(),
@@ -49,6 +60,8 @@ export const cronRun = z.object({
    */
   expectedWallMs: z.number().nullable(),
   started: z.array(startedRun).readonly(),
+  /** The last 10 runs, oldest first. The event log has only the runs that changed the status of the job. */
+  past: z.array(pastRun).readonly(),
   /** The newest report of the end of a run, or null if there was none. */
   lastEnd: z.object({ ...reportId, atWallMs: z.number() }).nullable(),
   /**

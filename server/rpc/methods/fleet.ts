@@ -9,7 +9,7 @@ import { fleetRpc } from '../../../proto/schema/rpc/fleet.ts';
 import { mapSliced } from '../../../proto/slices/lists.ts';
 import { runSliced } from '../../../proto/slices/scheduler.ts';
 import { workIndex, workOf } from '../../fleet/agent-work.ts';
-import { deadlineOf, pingCommand } from '../../fleet/cron-jobs.ts';
+import { cronJobStatus, pingCommand } from '../../fleet/cron-jobs.ts';
 import { effectsOf } from '../../fleet/effects.ts';
 import { commandOf, planApply } from '../../fleet/plan.ts';
 import { cronCheckId, workTopics } from '../../fsm/fleet/state.ts';
@@ -123,18 +123,17 @@ export const fleetMethods = defineMethods(fleetRpc, {
   'cron.list': {
     access: 'filtered',
     ...leaderRead,
-    handle: async (_, { context, consensus, caller }) => {
+    handle: async ({ name: wanted }, { context, consensus, caller }) => {
       const { state } = consensus.fsm;
       const access = caller.access();
-      const names = [...state.cronRuns.keys()].sort().filter((name) => access.allows('node:read', name));
+      const names = (wanted ? [wanted] : [...state.cronRuns.keys()].sort()).filter((name) =>
+        access.allows('node:read', name),
+      );
       // Build the list in small steps that let other work run, because computing a deadline means parsing the
       // job's definition. A job may be removed between two steps.
       const statusOf = (name: string) => {
         const run = state.cronRuns.get(name);
-        if (run === undefined) return [];
-        const { status, output } = state.catalog.check(name, cronCheckId)!;
-        const reportedWallMs = run.lastEnd?.atWallMs ?? null;
-        return [{ name, status, output, dueWallMs: deadlineOf(state, run), reportedWallMs }];
+        return run === undefined ? [] : [cronJobStatus(state, run)];
       };
       return { jobs: (await runSliced(context.clock, mapSliced(names, statusOf))).flat() };
     },

@@ -29,7 +29,7 @@ const evidence = { ...declaredBy('web-1'), Gossip: gossip };
 test('the evidence of a failure becomes a story in the order of time', () => {
   const story = tellFailure('db-1', evidence)!;
   expect(story.summary).toBe(
-    'db-1 did not respond to any member: the host is down, or the network to it is.',
+    'db-1 did not respond to any member: the host was down, or the network to it was.',
   );
   expect(story.steps.map(({ text }) => text)).toEqual([
     'web-1 pinged 10.0.0.7:8301: no answer within 500 ms. web-2 and web-3 tried too, without an answer.',
@@ -43,7 +43,7 @@ test('the evidence of a failure becomes a story in the order of time', () => {
 test('a refused connection means that only the agent is gone', () => {
   const refused = { ...evidence, Reason: 'refused' };
   expect(tellFailure('db-1', refused)?.summary).toBe(
-    'The host of db-1 responds, but the agent on it is not running.',
+    'The host of db-1 responded, but the agent on it was not running.',
   );
 });
 

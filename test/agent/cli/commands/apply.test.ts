@@ -142,7 +142,13 @@ test('the URL of a cron job needs no token, takes a log of any size, and ends wi
   expect([await status(''), await status('', { method: 'HEAD' })]).toEqual([403, 403]);
   expect((await run('cron-jobs')).out).toMatch(/^backup +critical/m);
   expect(await status('?rid=7', { method: 'POST' })).toBe(200);
-  expect((await run('cron-jobs')).out).toMatch(/^backup +passing/m);
+  expect((await run('cron-jobs')).out).toMatch(/^backup +passing +0 3 \* \* \* /m);
+  expect(JSON.parse((await run('cron-jobs', '--format', 'json')).out)[0].Runs).toMatchObject([
+    { Result: 'succeeded', Seconds: null },
+    { Result: 'failed', ExitCode: 2, Seconds: expect.any(Number) },
+  ]);
+  expect((await run('checks')).out).toMatch(/^passing +backup +cron job +run /m);
   await apply('cron_jobs: []', '--prune');
+  expect((await run('report', '--kind', 'job')).out).toMatch(/^Cron job +Uptime .*\nbackup \(removed\) /m);
   expect(await status('')).toBe(404);
 });

@@ -121,10 +121,32 @@ test('a name selects a node, a service or a check, and shows its whole output', 
 
 test('--watch repeats the list until a signal', async () => {
   const terminal = new Terminal();
-  const agent = await fakeAgent(() => {
-    if (agent.requests.length === 4) terminal.stop.abort();
+  let reads = 0;
+  const agent = await fakeAgent(({ path }) => {
+    if (path !== '/v1/health/state/any') return undefined;
+    if (++reads === 4) terminal.stop.abort();
     return { body: [check('a', 'disk', 'passing')] };
   });
   expect(await run(['checks', '--watch', '1ms', '--http-addr', agent.address], terminal)).toBe(0);
   expect(terminal.out.match(/passing/g)).toHaveLength(3);
+});
+
+test('an output that is not fresh has its age', async () => {
+  const output = (OutputLive: boolean, ageMs: number) => ({
+    Output: '0 % used',
+    OutputLive,
+    OutputTime: new Date(Date.now() - ageMs).toISOString(),
+  });
+  const rows = [
+    check('a', 'disk', 'passing', output(true, 0)),
+    check('b', 'disk', 'passing', output(true, 690_000)),
+    check('c', 'disk', 'passing', output(false, 690_000)),
+  ];
+  const { out } = await ask(health(rows), ['checks']);
+  expect(
+    out
+      .trimEnd()
+      .split('\n')
+      .map((line) => line.split(/ {2,}/).at(-1)),
+  ).toEqual(['Output', '0 % used', '(11m old) 0 % used', '(up to 11m old) 0 % used']);
 });

@@ -33,7 +33,7 @@ test('the table has a row and the incidents of each name', async () => {
   const { out, code } = await run(['report', 'blog', '--timezone', 'Asia/Kathmandu']);
   expect(code).toBe(0);
   expect(out).toMatch(/^From .* to .* \(Asia\/Kathmandu\)\nThe record begins at /);
-  expect(out).toMatch(/^Node +Uptime +Down +Incidents +Recovery .*\nblog +\d+\.\d{3} % +\S+ +1 /m);
+  expect(out).toMatch(/^Host +Uptime +Down +Incidents +Recovery .*\nblog +\d+\.\d{3} % +\S+ +1 /m);
   expect(out).toMatch(/^Incident of .*\nblog .* recovered\n$/m);
 });
 

@@ -1,0 +1,64 @@
+/**
+ * Combines the events of a start into one line. When an agent restarts, the log has an event for each of its services
+ * and one or two for each of its checks, which would push everything else out of a list.
+ */
+import type { ApiFoundEvents } from '../../http/events/event-routes-schemas.ts';
+
+export type FoundEvent = ApiFoundEvents['Events'][number];
+
+export interface EventLine {
+  /** The event that the line is about. For the start of an agent, it is `node.joined` or `node.recovered`. */
+  readonly main: FoundEvent;
+  /** All events of the line, newest first. */
+  readonly events: readonly FoundEvent[];
+}
+
+/** The longest pause between two events of one start. A shutdown and a return that are further apart are two lines. */
+const pauseMsMax = 5 * 60_000;
+
+/** Whether every start has such events. A first result that is a failure is not among them, so it gets its own line. */
+function isRoutine({ Event: { Kind, From, To } }: FoundEvent): boolean {
+  if (Kind === 'check.changed') return To === 'pending' || (From === 'pending' && To === 'passing');
+  return Kind === 'check.added' || Kind === 'service.registered';
+}
+
+export function isReturn({ Event: { Kind } }: FoundEvent): boolean {
+  return Kind === 'node.joined' || Kind === 'node.recovered';
+}
+
+export function timeOf({ Event }: FoundEvent): number {
+  return Date.parse(Event.ObservedAt || Event.Time);
+}
+
+/** Whether `older` is the next event of the start whose oldest event so far is `newer`. Both are of the same node. */
+function continues(newer: FoundEvent, older: FoundEvent): boolean {
+  if (Math.abs(timeOf(newer) - timeOf(older)) > pauseMsMax) return false;
+  if (isRoutine(newer)) return isRoutine(older) || isReturn(older);
+  return newer.Event.Kind === 'node.joined' && older.Event.Kind === 'node.left';
+}
+
+/**
+ * Turns events, newest first, into at most `linesMax` lines, newest first. The lines hold exactly the first `used`
+ * events, so the next page can begin after these without skipping or repeating any.
+ */
+export function linesOf(
+  events: readonly FoundEvent[],
+  linesMax = Number.POSITIVE_INFINITY,
+): { lines: EventLine[]; used: number } {
+  const groups: FoundEvent[][] = [];
+  const startsByNode = new Map<string, FoundEvent[]>();
+  let used = 0;
+  for (const found of events) {
+    const { Node, Kind } = found.Event;
+    const start = startsByNode.get(Node);
+    if (start !== undefined && continues(start.at(-1)!, found)) start.push(found);
+    else if (groups.length === linesMax) break;
+    else {
+      groups.push([found]);
+      if (isRoutine(found) || Kind.startsWith('node.')) startsByNode.set(Node, groups.at(-1)!);
+    }
+    used += 1;
+  }
+  const lines = groups.map((group) => ({ main: group.find(isReturn) ?? group[0]!, events: group }));
+  return { lines: lines.sort((a, b) => b.main.Event.Offset - a.main.Event.Offset), used };
+}

@@ -1,0 +1,49 @@
+import { expect, test } from 'vitest';
+import { type FoundEvent, linesOf } from '../../../agent/ui/text/event-lines.ts';
+
+/** Makes events from texts such as `web check.changed pending passing`, oldest first, and returns them newest first. */
+function eventsOf(texts: readonly string[], pauseMs = 1_000): FoundEvent[] {
+  return texts
+    .map((text, at) => {
+      const [Node, Kind, From = '', To = ''] = text.split(' ');
+      const Time = new Date(at * pauseMs).toISOString();
+      return {
+        Event: { Offset: at + 1, Time, ObservedAt: '', Node, Kind, From, To },
+        CheckName: '',
+      } as FoundEvent;
+    })
+    .toReversed();
+}
+
+const offsetsOf = (...args: Parameters<typeof linesOf>) =>
+  linesOf(...args).lines.map(({ events }) => events.map(({ Event }) => Event.Offset));
+
+const restart = [
+  'web node.left',
+  'web node.joined',
+  'web check.added',
+  'db check.changed passing critical',
+  'web service.registered',
+  'web check.changed pending critical',
+  'web check.changed pending passing',
+];
+
+test('a restart is one line, and failures during it keep their own lines', () => {
+  expect(offsetsOf(eventsOf(restart))).toEqual([[6], [4], [7, 5, 3, 2, 1]]);
+});
+
+test('the failure of a host is not combined with its recovery', () => {
+  expect(offsetsOf(eventsOf(['web node.failed', 'web node.recovered', 'web check.added']))).toEqual([
+    [3, 2],
+    [1],
+  ]);
+});
+
+test('a return after an hour is not a restart', () => {
+  expect(offsetsOf(eventsOf(['web node.left', 'web node.joined'], 3_600_000))).toEqual([[2], [1]]);
+});
+
+test('a page has exactly the newest events, so that the next page repeats none', () => {
+  expect(offsetsOf(eventsOf(restart), 2)).toEqual([[7, 5], [6]]);
+  expect(linesOf(eventsOf(restart), 2).used).toBe(3);
+});
