@@ -8,6 +8,9 @@ export const checkStatuses = ['pending', 'passing', 'warning', 'critical', 'stal
 
 /** All event kinds. To add a kind, list it here and emit it in `server/fsm`. */
 export const eventKinds = [
+  'problem.opened',
+  'problem.changed',
+  'problem.resolved',
   'node.enrolled',
   'node.joined',
   'node.failed',

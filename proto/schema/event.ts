@@ -105,7 +105,7 @@ export const healthEvent = z.strictObject({
     .string()
     .optional()
     .describe(
-      'Why this failure is not notified: "maintenance: REASON" or "silence: REASON (WHO)". The only key that is missing when it does not apply.',
+      'Why this failure is not notified: "maintenance: REASON", "silence: REASON (WHO)" or, for a problem, "parent: REASON". The `problem.*` events always have this key, with "" if nothing suppresses the problem. In other events it is missing when it does not apply.',
     ),
 });
 export type HealthEvent = z.infer<typeof healthEvent>;

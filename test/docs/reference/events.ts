@@ -5,6 +5,12 @@ import { code, page, table } from './markdown.ts';
 import { keysOf, keyTable, type Schema } from './schema-keys.ts';
 
 const kinds: Readonly<Record<EventKind, string>> = {
+  'problem.opened':
+    'A check, node, service or server has a problem. `To` is `warning` or `critical`. Not written during a start period.',
+  'problem.changed':
+    'The severity or `Suppressed` of a problem has changed. `Ref` is the offset of its `problem.opened`.',
+  'problem.resolved':
+    'A problem has ended. `To` is `passing`, also if the thing was removed. `Ref` is the offset of its `problem.opened`.',
   'node.enrolled':
     'A host has enrolled; its agent may not run yet. `Evidence` has its `Role` and the id of the `JoinToken`.',
   'node.joined':
