@@ -296,7 +296,7 @@ notify: {page_url: "${pageUrl}", receivers: [{name: ops, type: exec, args: [tee,
     await agent.process.kill();
   });
 
-  test('says why a host was gone, above its last failure and in its events', async () => {
+  test('says why a host was gone, with its last failure and in its events', async () => {
     await web.process.kill();
     await page.goto(`${server.url}/ui/nodes/web`);
     await page.locator('.story.bad').waitFor();
@@ -317,7 +317,7 @@ notify: {page_url: "${pageUrl}", receivers: [{name: ops, type: exec, args: [tee,
     await photograph('shut-down');
     await page.goto(`${server.url}/ui/nodes`);
     await page
-      .getByRole('row', { name: /shut down web .*expected back Host/ })
+      .locator('tr', { hasText: /shut down.*web.*expected back.*Host/ })
       .getByRole('link')
       .click();
     await page.getByText(/web was shut down at .* and is expected back/).waitFor();
@@ -339,8 +339,8 @@ notify: {page_url: "${pageUrl}", receivers: [{name: ops, type: exec, args: [tee,
     await page.getByRole('button', { name: 'Show the secret URL' }).click();
     const url = await page.getByText('/v1/ping/').textContent();
     for (const end of ['/start', '/3', '']) await fetch(url + end, { method: 'POST' });
-    await page.getByRole('row', { name: /failed .* 3$/ }).waitFor();
-    await page.getByRole('row', { name: /succeeded/ }).waitFor();
+    await page.locator('tr', { hasText: /failed.*3$/ }).waitFor();
+    await page.locator('tr', { hasText: 'succeeded' }).waitFor();
     expect(await page.locator('.facts').textContent()).toMatch(/every 2h.*Next deadline.*in 2 h/);
     await photograph('job');
     expect(await findBarriers('light')).toEqual([]);

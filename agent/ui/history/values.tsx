@@ -62,6 +62,7 @@ function Charts({
         </fieldset>
       </div>
       {typeof found === 'string' && <p class="quiet">The values cannot be loaded: {found}</p>}
+      {typeof found === 'object' && values.length === 0 && <p class="quiet">No values yet.</p>}
       <div class="charts">
         {values.map((value) => (
           <ValueChart key={value.Name} value={value} period={isLong ? 1 : 0} />

@@ -112,8 +112,8 @@ test('an applied target and a cron job are in the report, with their maintenance
   cluster.apply({ kind: 'fleet.maintenance', v: 1, node: 'backup', enable: true, reason: '' });
   cluster.pass(20);
   expect(cluster.report().rows).toMatchObject([
-    { name: 'backup', figures: { unknownMs: 10_000, maintenanceMs: 20_000 } },
-    { name: 'blog', figures: { unknownMs: 10_000, upMs: 20_000, downMs: 0 } },
+    { kind: 'target', name: 'blog', figures: { unknownMs: 10_000, upMs: 20_000, downMs: 0 } },
+    { kind: 'job', name: 'backup', figures: { unknownMs: 10_000, maintenanceMs: 20_000 } },
   ]);
 });
 
