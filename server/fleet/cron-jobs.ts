@@ -91,9 +91,10 @@ export function cronJobStatus(state: Readonly<State>, run: CronRun): CronJobStat
   };
 }
 
+/** Formats a schedule as an operator writes it, so `every 2h` and not `every 2h0m0s`. */
 function scheduleText({ schedule }: CronJob): string {
   return 'everyMs' in schedule
-    ? `every ${formatDuration(schedule.everyMs)}`
+    ? `every ${formatDuration(schedule.everyMs).replaceAll(/(?<=[hm])0[ms]/g, '')}`
     : `${schedule.cron} (${schedule.timezone})`;
 }
 

@@ -322,6 +322,10 @@ notify: {page_url: "${pageUrl}", receivers: [{name: ops, type: exec, args: [tee,
       .click();
     await page.getByText(/web was shut down at .* and is expected back/).waitFor();
     await photograph('expected-back');
+    expect(await rollcall(['checks', 'web', '--http-addr', server.url])).toMatchObject({
+      code: 0,
+      out: expect.stringMatching(/^web was shut down at .* and is expected back/),
+    });
     web.restart();
     await page.getByText(/The agent on web restarted/).waitFor();
     await photograph('restarted');
@@ -341,7 +345,7 @@ notify: {page_url: "${pageUrl}", receivers: [{name: ops, type: exec, args: [tee,
     for (const end of ['/start', '/3', '']) await fetch(url + end, { method: 'POST' });
     await page.locator('tr', { hasText: /failed.*3$/ }).waitFor();
     await page.locator('tr', { hasText: 'succeeded' }).waitFor();
-    expect(await page.locator('.facts').textContent()).toMatch(/every 2h.*Next deadline.*in 2 h/);
+    expect(await page.locator('.facts').textContent()).toMatch(/every 2h,.*Next deadline.*in 2 h/);
     await photograph('job');
     expect(await findBarriers('light')).toEqual([]);
     await agent.process.kill();
