@@ -23,6 +23,8 @@ export interface Alert {
   readonly sinceWallMs: number;
   /** End of the problem, Unix milliseconds; null while it lasts. */
   readonly resolvedWallMs: number | null;
+  /** Milliseconds since `sinceWallMs` in which the node, service or check was healthy between two failures. Default: 0. */
+  readonly healthyMs?: number | undefined;
   /** Labels of the check, plus the label `datacenter`. */
   readonly labels: Readonly<Record<string, string>>;
   /** Offset of the event that this alert is based on, in the event log. */

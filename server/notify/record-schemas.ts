@@ -69,6 +69,7 @@ const problem = z.object({
   failingMs: number,
   criticalMs: number,
   earlierMs: number,
+  healthyMs: number.optional(),
   paused: z.enum(['', 'deregistered', 'left', 'pending']),
   isStarting: flag,
   startPeriodUntilWallMs: number.nullable(),

@@ -58,7 +58,9 @@ describeWithPeers('commands of the documents', ['python3', 'curl', 'dig', 'check
     const slack = await startSlack();
     const { user } = await prepare({ 8080: await freePort(), 'https://hooks.slack.com': slack.url });
     await user.follow('README.md');
-    await until('the failure is notified', () => slack.messages.some((body) => body.includes('[Critical]')));
+    await until('the failure is notified', () =>
+      slack.messages.some((body) => body.includes(' is critical')),
+    );
   });
 
   test('the quick start shows what it promises', async () => {

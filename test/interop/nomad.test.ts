@@ -149,8 +149,8 @@ describeWithPeers('Nomad', ['nomad'], () => {
       ({ Receiver, Kind, Title }) => `${Receiver} ${Kind} ${Title}`,
     );
     expect(received.sort()).toEqual([
-      'default firing [Critical] ready (broken) on server-1',
-      'delayed firing [Critical] ready (broken) on server-1',
+      'default firing server-1: ready (broken) is critical',
+      'delayed firing server-1: ready (broken) is critical',
     ]);
   });
 });

@@ -74,6 +74,11 @@ export interface Problem extends ProblemSubject {
    * tracked only for services and their checks, and is reset to 0 when the current failure recovers.
    */
   readonly earlierMs: number;
+  /**
+   * Total time since `sinceWallMs` in which the node, service or check was healthy, because it recovered and failed
+   * again soon. Not set if it has failed only once.
+   */
+  readonly healthyMs?: number | undefined;
   /** The reason why an open problem currently has no check result, or '' if it has a result. */
   readonly paused: '' | 'deregistered' | 'left' | 'pending';
   /**

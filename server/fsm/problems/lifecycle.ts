@@ -137,7 +137,9 @@ function continued(row: ProblemRow, { start }: Failure, at: Moment): ProblemRow 
   if (!hasRecovered) return isInNewStart ? afterSlowRestart(row, breakMs) : undefined;
   // After a recent recovery, reopen the old problem, unless the old or the new failure lies in a start
   // period. Being critical during a start is normal, so that time must not be added to a real failure.
-  return breakMs <= reopenMs && !isInNewStart && !isStarting(row) ? { ...row, start: null } : undefined;
+  if (breakMs > reopenMs || isInNewStart || isStarting(row)) return undefined;
+  const healthyMs = (row.healthyMs ?? 0) + Math.max(0, at.wallMs - row.ended.atWallMs);
+  return { ...row, start: null, healthyMs };
 }
 
 /** Whether a problem key belongs to a node. Keys look like `web-1/` for a node, `web-1/disk` for a check and `/shop` for a service. */

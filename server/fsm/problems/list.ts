@@ -77,6 +77,7 @@ function problemOf(row: ProblemRow, toWallMs: number): Problem {
     failingMs: row.failingMs,
     criticalMs: row.criticalMs,
     earlierMs: row.earlierMs,
+    healthyMs: row.healthyMs,
     paused: row.paused,
     isMarked: row.isMarked,
     causes: row.causes,

@@ -130,7 +130,11 @@ export function onNodeEvent(change: ProblemChange, event: HealthEvent): void {
  */
 function withRealStart(problem: ProblemRow, { Evidence }: HealthEvent, returnedWallMs: number): ProblemRow {
   const { AbsentMs = 0 } = (Evidence ?? {}) as AbsenceEvidence;
-  return { ...problem, sinceWallMs: Math.min(problem.sinceWallMs, returnedWallMs - AbsentMs) };
+  const goneWallMs = returnedWallMs - AbsentMs;
+  const sinceWallMs = Math.min(problem.sinceWallMs, goneWallMs);
+  if (problem.healthyMs === undefined) return { ...problem, sinceWallMs };
+  // The node has failed more than once, and can have been healthy only before its last absence began.
+  return { ...problem, sinceWallMs, healthyMs: Math.min(problem.healthyMs, goneWallMs - sinceWallMs) };
 }
 
 /** Keeps the problems of a node's checks open while the node is away, because a reboot is no proof that they are repaired. */

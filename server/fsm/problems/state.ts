@@ -49,6 +49,7 @@ export const problemRow = z.object({
   failingMs: z.number(),
   criticalMs: z.number(),
   earlierMs: z.number(),
+  healthyMs: z.number().optional(),
   /**
    * The time up to which `failingMs` and `criticalMs` have been counted; `counted` adds the time since then.
    * For a problem that is paused or has ended, this is the last moment at which the check, node or service

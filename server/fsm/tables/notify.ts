@@ -29,6 +29,7 @@ export const alertFields = {
   output: text,
   sinceWallMs: number,
   resolvedWallMs: number.nullable(),
+  healthyMs: number.optional(),
   labels: texts,
   offset: number,
 };
@@ -44,6 +45,11 @@ const member = z.object({
   key: text,
   problem: text,
   alert: z.object(alertFields),
+  /**
+   * The part of `alert.healthyMs` that lies before the start of `problem`. It is set when the member continues with a
+   * new problem, as a flapping check does.
+   */
+  earlierHealthyMs: number.optional(),
   /** The severity with which this failure was notified to the receiver. */
   severity,
   /** The severity that the problem has now; null once it has recovered. */

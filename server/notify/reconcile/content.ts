@@ -8,7 +8,8 @@ import type { Incident, Member } from '../../fsm/tables/notify.ts';
 import { type Alert, alertsMax, type NotificationKind } from '../notification.ts';
 import type { Notice } from '../records.ts';
 import { causeLines, commonMeta, problemLines } from '../text/context-text.ts';
-import type { Pass } from './pass.ts';
+import { downMsOf, isAboutNode } from '../text/message-text.ts';
+import { groupBy, type Pass } from './pass.ts';
 import type { NewNotice } from './types.ts';
 
 type Content = Pick<Notice, 'kind' | 'severity' | 'alerts' | 'total' | 'note' | 'context' | 'open'>;
@@ -47,6 +48,7 @@ export function alertOf(problem: Problem, kind: Incident['kind']): Alert {
     output,
     sinceWallMs,
     resolvedWallMs: null,
+    healthyMs: problem.healthyMs ?? 0,
     labels,
     offset,
   };
@@ -61,12 +63,25 @@ export function asListed(member: Member): Member {
   return member.current === 'warning' ? { ...member, severity: 'warning' } : member;
 }
 
+/**
+ * Chooses the alerts that a notification lists. The title is built from these alerts only, and must also be true of the
+ * others. So the list has an example of each check name and status, and the ended alert that was failing longest.
+ */
+function listedAlerts(all: readonly Alert[]): Alert[] {
+  const isHealthy = ({ status }: Alert) => Number(status === 'passing' || status === 'alive');
+  const sorted = all.toSorted((a, b) => isHealthy(a) - isHealthy(b));
+  if (sorted.length <= alertsMax) return sorted;
+  const longest = sorted.reduce((a, b) => (downMsOf(b, 0) > downMsOf(a, 0) ? b : a));
+  const examples = [...groupBy(sorted, ({ name, status }) => `${status} ${name}`).values()].map(
+    (same) => same[0]!,
+  );
+  const preferred = new Set([longest, ...examples.filter(isAboutNode), ...examples, ...sorted]);
+  const chosen = new Set([...preferred].slice(0, alertsMax));
+  return sorted.filter((alert) => chosen.has(alert));
+}
+
 export function contentOf(kind: NotificationKind, members: readonly Member[]): Content {
-  // List the nodes and checks that are still unhealthy first. The title is built from the listed alerts only, and must
-  // not claim that all have recovered when some have not.
-  const isHealthy = ({ alert }: Member) => Number(alert.status === 'passing' || alert.status === 'alive');
-  const listed = members.toSorted((a, b) => isHealthy(a) - isHealthy(b)).slice(0, alertsMax);
-  const alerts = listed.map(({ alert }) => alert);
+  const alerts = listedAlerts(members.map(({ alert }) => alert));
   // Use the severity that the receiver was told about rather than the current one, so that the notification about the
   // end of a problem has the same severity as the one about its start.
   const isCritical = members.some(({ severity }) => severity === 'critical');

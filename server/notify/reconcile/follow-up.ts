@@ -74,7 +74,9 @@ function currentMember(pass: Pass, { receiver, kind }: Incident, member: Member)
   const status = problem?.ended?.status ?? problem?.status ?? '';
   const isSame =
     current === member.current && status === member.alert.status && problem?.id === member.problem;
-  if (isSame) return member;
+  const earlierHealthyMs = healthyMsBefore(problem, member, own);
+  const healthyMs = problem ? earlierHealthyMs + (problem.healthyMs ?? 0) : (member.alert.healthyMs ?? 0);
+  if (isSame && healthyMs === (member.alert.healthyMs ?? 0)) return member;
   if ((current === null) !== (member.current === null)) pass.countChange(receiver, member.key);
   const isHidden = problem === undefined || (current !== null && pass.suppression(problem) !== null);
   const output = isHidden ? member.alert.output : shortOutput(currentOutput(problem), kind);
@@ -88,11 +90,26 @@ function currentMember(pass: Pass, { receiver, kind }: Incident, member: Member)
   return {
     ...member,
     problem: problem?.id ?? member.problem,
-    alert: { ...member.alert, status, output, sinceWallMs, resolvedWallMs },
+    alert: { ...member.alert, status, output, sinceWallMs, resolvedWallMs, healthyMs },
+    earlierHealthyMs,
     current,
     changedClusterMs: current === member.current ? member.changedClusterMs : clusterMs,
     flapping: isSteady ? 'no' : member.flapping,
   };
+}
+
+/**
+ * Returns for how many milliseconds a member of an incident was healthy before `problem` began. That is more than zero
+ * only if the member had other problems before. `previous` is the problem that the member has referred to until now.
+ */
+function healthyMsBefore(
+  problem: Problem | undefined,
+  member: Member,
+  previous: Problem | undefined,
+): number {
+  if (problem === undefined || problem.id === member.problem) return member.earlierHealthyMs ?? 0;
+  const endWallMs = previous?.ended?.atWallMs ?? member.alert.resolvedWallMs ?? problem.sinceWallMs;
+  return (member.alert.healthyMs ?? 0) + Math.max(0, problem.sinceWallMs - endWallMs);
 }
 
 /**

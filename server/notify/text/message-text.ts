@@ -1,147 +1,193 @@
 /** Builds the phrases with which notifications describe their alerts: subject, state and duration. */
 
 import { durationText } from '../../../proto/text/duration.ts';
+import {
+  ownerOf,
+  type ProblemNames,
+  partOf,
+  problemSubject,
+  statusPhrase,
+} from '../../../proto/text/problem-sentence.ts';
 import { cronCheckId } from '../../fsm/fleet/state.ts';
-import type { Alert, Notification } from '../notification.ts';
+import type { Alert, Notification, NotificationKind } from '../notification.ts';
 
 /** The fields of a notification from which its title and text are rendered. */
 export type Content = Omit<Notification, 'key' | 'title' | 'text'>;
 
 type Headline = Pick<Content, 'kind' | 'alerts' | 'total' | 'note'>;
 
-/**
- * Maximum number of nodes named in the title of a group. `membersMax` is the maximum number of alerts listed in its
- * text.
- */
-const titleNodesMax = 3;
+/** Maximum number of nodes or services that the title of a group names. */
+const titleNamesMax = 3;
+/** Maximum number of alerts that the text of a group lists. */
 const membersMax = 10;
 const memberOutputCharsMax = 100;
 
-/**
- * Returns the one-line headline, such as `[Critical] Disk on web-1`. The state is in brackets because Gmail ignores
- * bracketed text when it compares subjects. The mails about a problem and about its end therefore stay in one thread.
- */
+/** Returns the one-line headline, which begins with what has failed: `web-1: Disk is critical`. */
 export function summaryOf(content: Headline): string {
-  const { alerts, total, kind, note } = content;
+  const { alerts, kind, note } = content;
   // The sending server may merely be cut off from a majority that still works, so these titles state only what this
   // server sees.
   const sender = note ? `Server ${note}` : 'A server';
   if (kind === 'quorum_lost') return `${sender} cannot reach a working quorum: failures may not be notified`;
   if (kind === 'quorum_back') return `${sender} reaches a working quorum again`;
-  const [first] = alerts;
-  const subject = first === undefined ? '' : total === 1 ? subjectOf(first) : groupOf(alerts, total);
-  return `[${stateOf(content)}] ${subject}`;
+  if (kind === 'test') return `${alerts[0]?.node}: test notification`;
+  const remark = remarkOf(content);
+  return `${sentenceOf(content)}${remark && ` (${remark})`}`;
 }
 
-/** Names what an alert is about: `node web-1`, `service shop` or `Disk on web-1`. */
-export function subjectOf({ node, service: id, serviceName, check, name }: Alert): string {
-  const service = serviceName || id;
-  if (node === '' && service !== '') return `service ${service}`;
-  if (check === '') return `node ${node}`;
-  const title = name || check;
-  return service === '' || title.includes(service)
-    ? `${title} on ${node}`
-    : `${title} (${service}) on ${node}`;
-}
-
-/** Names a group of alerts: `14 nodes (web-1, web-2, web-3, …)`, `Disk on 14 nodes (…)` or `14 checks on web-1`. */
-function groupOf(alerts: readonly Alert[], total: number): string {
-  const nodes = [...new Set(alerts.map((alert) => alert.node || subjectOf(alert)))];
-  const [name, ...otherNames] = new Set(
-    alerts.map((alert) => (alert.check === '' ? '' : alert.name || alert.check)),
-  );
-  const more = nodes.length > titleNodesMax || alerts.length < total ? ', …' : '';
-  const list = `${nodes.slice(0, titleNodesMax).join(', ')}${more}`;
-  const isOnePerNode =
-    otherNames.length === 0 && nodes.length === alerts.length && alerts.every(({ node }) => node !== '');
-  const hasNodes = alerts.some(({ check }) => check === '');
-  if (!isOnePerNode) return `${total} ${hasNodes ? 'failures' : 'checks'} on ${list}`;
-  return name === '' ? `${total} nodes (${list})` : `${name} on ${total} nodes (${list})`;
-}
-
-const stateWords: Readonly<Record<string, string>> = { stale: 'no new results' };
-
-/**
- * Maps the last status of a problem to the word with which a title reports its end. `warning` and `critical`
- * are included, because a problem also ends for a receiver when its severity changes and the receiver's route
- * does not match the new severity.
- */
-const endWords: Readonly<Record<string, string>> = {
-  '': 'Removed',
-  left: 'Retired',
-  warning: 'Now warning',
-  critical: 'Now critical',
-  stale: 'No new results',
-  passing: 'Recovered',
-  alive: 'Recovered',
-};
-
-function stateOf({ kind, alerts, note = '' }: Headline): string {
-  const statuses = [...new Set(alerts.map(({ status }) => status))];
-  const [status = ''] = statuses;
-  const word = statuses.length > 1 ? 'failing' : (stateWords[status] ?? status);
+/** Returns what a title adds in parentheses to tell the kind of the notification, or ''. */
+function remarkOf({ kind, alerts, note = '' }: Headline): string {
   switch (kind) {
     case 'partly_resolved':
-      return `Partly ${endWordOf(alerts) === 'Recovered' ? 'recovered' : 'ended'}`;
-    case 'resolved':
-      return isLengthUnknown(alerts)
-        ? endWordOf(alerts)
-        : `${endWordOf(alerts)} after ${durationOf(alerts, 0)}`;
+      return 'others are still failing';
     case 'summary':
-      return alerts.some(({ resolvedWallMs }) => resolvedWallMs === null)
-        ? 'Summary, not all recovered'
-        : 'Summary, all ended';
+      return alerts.every(hasEnded) ? 'summary, all ended' : 'summary, not all recovered';
     case 'outage':
-      return note === '' ? 'Outage' : `Outage of ${note}`;
+      return note === '' ? 'outage' : `outage of ${note}`;
     case 'flapping':
-      return `Flapping, now ${word}`;
-    case 'steady':
-      return 'Steady again';
+      return 'flapping';
     case 'acknowledged':
-      return note === '' ? 'Acknowledged' : `Acknowledged by ${note}`;
-    case 'test':
-      return 'Test';
+      return note === '' ? 'acknowledged' : `acknowledged by ${note}`;
+    default:
+      return '';
   }
-  return capitalized(kind === 'repeat' ? `still ${word}` : word);
 }
 
 /**
- * Returns the word for how the alerts ended, or `Ended` if they ended in different ways. It is `Recovered` only if all
- * alerts are healthy.
+ * Describes one alert or a group in a sentence. Examples for groups: `web-1, web-2, web-3 and 11 more: Disk is critical`,
+ * `web-1: 14 checks are failing`, and `web-3 has failed, and there are 6 more problems`.
  */
-function endWordOf(alerts: readonly Alert[]): string {
-  const [word = 'Ended', ...others] = new Set(alerts.map(({ status }) => endWords[status]));
-  return others.length === 0 ? word : 'Ended';
+function sentenceOf({ kind, alerts, total }: Headline): string {
+  const names = alerts.map(namesOf);
+  const owners = [...new Set(names.map(ownerOf))];
+  const [phrase = '', ...otherPhrases] = new Set(alerts.map((alert) => phraseOf(alert, kind)));
+  const [part = '', ...otherParts] = new Set(names.map(partOf));
+  const after = kind === 'steady' ? '' : afterText(alerts, total);
+  if (names[0] === undefined) return `${total} problems`;
+  if (total === 1) return `${problemSubject(names[0])} ${phrase}${after}`;
+  if (otherPhrases.length === 0 && otherParts.length === 0 && owners.length === alerts.length) {
+    const list = listOf(owners, total);
+    return part === '' ? `${list} ${plural(phrase)}${after}` : `${list}: ${part} ${phrase}${after}`;
+  }
+  // Name failed hosts first, so that a host which has lost power is not overlooked among many failing checks.
+  const down = alerts.filter((alert) => isAboutNode(alert) && !hasEnded(alert));
+  const hosts = down.filter(({ status }) => status === down[0]!.status);
+  if (hosts.length > 0 && new Set(hosts.map(({ node }) => node)).size === hosts.length) {
+    // If the notification does not list all its alerts, the number of failed hosts is not known here.
+    const named = alerts.length < total ? hosts.slice(0, titleNamesMax) : hosts;
+    const rest = total - named.length;
+    const more = rest === 1 ? 'there is 1 more problem' : `there are ${rest} more problems`;
+    return `${sentenceOf({ kind, alerts: named, total: named.length })}, and ${more}`;
+  }
+  const list =
+    alerts.length < total && owners.length > 1
+      ? `${owners.slice(0, titleNamesMax).join(', ')}, …`
+      : listOf(owners, owners.length);
+  const nouns = [...new Set(alerts.map(nounOf))].sort().join(' and ');
+  if (otherPhrases.length === 0) return `${list}: ${total} ${nouns} ${plural(phrase)}${after}`;
+  if (alerts.every(hasEnded)) return `${list}: ${total} problems have ended${after}`;
+  if (alerts.some(hasEnded)) return `${list}: ${total} problems`;
+  return `${list}: ${total} ${nouns} are ${kind === 'repeat' ? 'still ' : ''}failing`;
 }
 
-function capitalized(text: string): string {
-  return text.charAt(0).toUpperCase() + text.slice(1);
+/** Lists the first of `total` names and counts the rest: `a and b`, or `a, b, c and 11 more`. */
+function listOf(names: readonly string[], total: number): string {
+  const shown = names.slice(0, titleNamesMax);
+  const last = total > shown.length ? `${total - shown.length} more` : shown.pop();
+  return shown.length === 0 ? `${last}` : `${shown.join(', ')} and ${last}`;
+}
+
+function namesOf({ node, service, serviceName, check, name }: Alert): ProblemNames {
+  return { node, serviceName: serviceName || service, checkName: name || check };
+}
+
+/** Whether the alert is about a node itself, and not about a check or a service. */
+export function isAboutNode({ node, check }: Alert): boolean {
+  return node !== '' && check === '';
+}
+
+function nounOf(alert: Alert): string {
+  if (alert.check !== '') return 'checks';
+  return isAboutNode(alert) ? 'nodes' : 'services';
+}
+
+function hasEnded({ resolvedWallMs }: Alert): boolean {
+  return resolvedWallMs !== null;
+}
+
+/** Names what an alert is about, for use in a list: `web-1`, `web-1 (Disk)` or `shop (service)`. */
+export function subjectOf(alert: Alert): string {
+  const names = namesOf(alert);
+  const part = partOf(names);
+  return `${ownerOf(names)}${part && ` (${part})`}`;
+}
+
+/** Returns the state of an alert as the end of a sentence, such as `is still critical` in a reminder. */
+function phraseOf(alert: Alert, kind: NotificationKind): string {
+  const { status } = alert;
+  if (kind === 'steady') return 'is steady again';
+  if (kind === 'repeat') return withAdverb(statusPhrase(status === 'failed' ? 'down' : status), 'still');
+  // A problem also ends for a receiver when its severity changes and the receiver's route does not match the new severity.
+  const isStillBad = hasEnded(alert) && ['warning', 'critical', 'stale'].includes(status);
+  return isStillBad ? withAdverb(statusPhrase(status), 'now') : statusPhrase(status);
+}
+
+function withAdverb(phrase: string, adverb: string): string {
+  return phrase.startsWith('is ') ? phrase.replace('is', `is ${adverb}`) : `${adverb} ${phrase}`;
+}
+
+function plural(phrase: string): string {
+  return phrase
+    .replace(/\bis\b/, 'are')
+    .replace(/\bhas\b/, 'have')
+    .replace(/\bwas\b/, 'were');
 }
 
 /**
- * Formats the time span of the alerts: `Since 03:12 UTC (12 min)` or `From 03:12 to 03:24 UTC (12 min)`. Returns '' if
- * there are no alerts.
+ * Says for how long ended alerts were failing: ` after 8 s`, or ` after up to 8 s` if the members of a group may
+ * differ. Returns '' if an alert is still open or the time is not known.
+ */
+function afterText(alerts: readonly Alert[], total: number): string {
+  if (!alerts.every(hasEnded) || isLengthUnknown(alerts)) return '';
+  const isSame = alerts.length === total && new Set(alerts.map((alert) => durationOf([alert], 0))).size === 1;
+  return ` after ${isSame ? '' : 'up to '}${durationOf(alerts, 0)}`;
+}
+
+/**
+ * Formats the time span of the alerts: `Since 03:12 UTC (12 min)` or `From 03:12 to 03:24 UTC (12 min)`. If the
+ * alerts were healthy for a part of that span, the text says so. Returns '' if there are no alerts.
  */
 export function timeOf({ alerts, kind }: Content, atWallMs: number): string {
   if (alerts.length === 0 || kind === 'quorum_back') return '';
   const { startWallMs, endWallMs } = spanOf(alerts);
   const start = clockTime(startWallMs, atWallMs);
-  const duration = durationOf(alerts, atWallMs);
-  const isShort = (endWallMs ?? atWallMs) - startWallMs < 60_000;
+  const spanMs = Math.max(0, (endWallMs ?? atWallMs) - startWallMs);
+  const span = durationText(spanMs);
+  const down = durationOf(alerts, atWallMs);
+  const duration =
+    down === span
+      ? span
+      : `${alerts.length > 1 ? 'each failing for up to' : 'failing for'} ${down} of ${span}`;
+  const isShort = spanMs < 60_000 && down === span;
   if (endWallMs === null) return isShort ? `Since ${start} UTC` : `Since ${start} UTC (${duration})`;
   if (isLengthUnknown(alerts)) return `Until ${start} UTC; the start is not known`;
   if (isShort) return `At ${start} UTC for ${duration}`;
-  return `From ${start} to ${clockTime(endWallMs, atWallMs)} UTC (${duration})`;
+  const end = clockTime(endWallMs, atWallMs);
+  return `${end === start ? `At ${start}` : `From ${start} to ${end}`} UTC (${duration})`;
 }
 
 /**
- * Formats the time from the first alert's start to the last alert's end, or to `atWallMs` while an alert is still open.
- * Returns '' if there are no alerts.
+ * Returns for how many milliseconds an alert was failing until its end, or until `atWallMs` while it is open.
+ * Recoveries in between do not count: failures of 1 s and 7 s that are 48 s apart give 8 s.
  */
+export function downMsOf({ sinceWallMs, resolvedWallMs, healthyMs = 0 }: Alert, atWallMs: number): number {
+  return Math.max(0, (resolvedWallMs ?? atWallMs) - sinceWallMs - healthyMs);
+}
+
+/** Formats the longest time for which one of the alerts was failing. Returns '' if there are no alerts. */
 export function durationOf(alerts: readonly Alert[], atWallMs: number): string {
   if (alerts.length === 0) return '';
-  const { startWallMs, endWallMs } = spanOf(alerts);
-  return durationText(Math.max(0, (endWallMs ?? atWallMs) - startWallMs));
+  return durationText(Math.max(...alerts.map((alert) => downMsOf(alert, atWallMs))));
 }
 
 /**
@@ -182,18 +228,10 @@ function outputLine({ check, output }: Content['alerts'][number]): string {
 }
 
 /** Lists the first alerts of a group, one per line, followed by the number of alerts that were left out. */
-export function memberLines({ alerts, total, kind }: Content): string {
-  const showsState =
-    kind === 'summary' ||
-    (alerts.some(({ resolvedWallMs }) => resolvedWallMs !== null) && endWordOf(alerts) !== 'Recovered');
+export function memberLines({ alerts, total }: Content): string {
   const lines = alerts.slice(0, membersMax).map((alert) => {
     const output = outputLine(alert);
-    const state = stateOf({
-      kind: alert.resolvedWallMs === null ? 'firing' : 'resolved',
-      alerts: [alert],
-      total: 1,
-    });
-    return `- ${showsState ? `[${state}] ` : ''}${subjectOf(alert)}${output === '' ? '' : `: ${output}`}`;
+    return `- ${sentenceOf({ kind: 'firing', alerts: [alert], total: 1 })}${output && `. ${output}`}`;
   });
   if (total > lines.length) lines.push(`… and ${total - lines.length} more`);
   return lines.join('\n');

@@ -28,7 +28,7 @@ export const filteredPackets: Record<string, Scenario> = {
   async 'rpc-port-blocked'({ faults, expect }) {
     faults.block(clients, servers, { match: 'tcp dport 8300' });
     faults.setCheck('a6', 'critical');
-    await Promise.all([expect.notification(/a6|6 nodes/), pause(60_000)]);
+    await Promise.all([expect.notification(/a6|and 3 more/), pause(60_000)]);
   },
 
   async 'gossip-port-blocked'({ faults, expect }) {

@@ -34,7 +34,7 @@ test.each([false, true])('a problem stays open when its agent does not return (n
   const harness = leftWith('critical');
   if (isNew) harness.restart();
   harness.pass(hourMs);
-  expect(harness.sent.map((notice) => harness.render(notice).title)).toEqual(['[Missing] node web']);
+  expect(harness.sent.map((notice) => harness.render(notice).title)).toEqual(['web is missing']);
 });
 
 test('a problem is resolved when its agent returns without the check', () => {

@@ -70,7 +70,7 @@ test.each(['disk', 'c99'])(
       { kind: 'firing', severity: 'critical', alerts: [{ check: id }] },
       { kind: 'summary', total: id === 'disk' ? 100 : 99 },
     ]);
-    expect(run.render(accepted[1]!).title).toMatch(/^\[Summary, all ended\]/);
+    expect(run.render(accepted[1]!).title).toMatch(/\(summary, all ended\)$/);
     expect(recordsOf(run.fsm.fsm.state.notify, 'notice')).toEqual([]);
   },
 );
@@ -91,5 +91,5 @@ test('a mail that one recipient keeps deferring does not hold back the next one 
   run.answer = () => ({ kind: 'retry', reason: '452 mailbox full', accepted: ['oncall@example.com'] });
   run.disk('warning', 5);
   run.disk('critical', 40);
-  expect(run.titles()).toContain('ops [Critical] disk on web');
+  expect(run.titles()).toContain('ops web: disk is critical');
 });

@@ -46,13 +46,13 @@ test('a power failure is four messages, and hosts that stay down do not hide the
   // The former leader stays down, which is another problem.
   expect(failures.pop()!.alerts).toMatchObject([{ check: '_server_voter' }]);
   expect(failures).toHaveLength(4);
-  expect(failures[3]!.title).toContain('[Outage of datacenter dc1] up on 200 nodes');
+  expect(failures[3]!.title).toContain(' and 197 more: up is critical (outage of datacenter dc1)');
   expect(failures[3]!.text).toContain('The nodes have in common: room=b\n');
 
   await set(hosts.slice(0, 198), 'passing');
   const recoveries = await messagesAfter(90_000);
   expect(recoveries.map(({ kind, total }) => `${kind} ${total}`)).toEqual(['partly_resolved 198']);
-  expect(recoveries[0]!.text).toContain('Still failing: up on web-199, up on web-200');
+  expect(recoveries[0]!.text).toContain('Still failing: web-199 (up), web-200 (up)');
 
   await set(hosts.slice(198), 'passing');
   expect(await messagesAfter(10_000)).toMatchObject([{ kind: 'resolved', total: 2 }]);

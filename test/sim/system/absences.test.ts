@@ -193,10 +193,12 @@ function returnsOf({ referenceLog }: WholeSystem): Record<string, AbsenceEvidenc
   return Object.fromEntries(returns.map(({ Node, Evidence }) => [Node, Evidence as AbsenceEvidence | null]));
 }
 
-/** The different beginnings of the titles with which hosts were notified as recovered. */
-function recoveryTitles({ receivers }: WholeSystem): Set<string> {
+/** The different durations in the titles with which hosts were notified as recovered. */
+function recoveryDurations({ receivers }: WholeSystem): Set<string> {
   const resolved = receivers.arrivals.filter(({ notification }) => notification.kind === 'resolved');
-  return new Set(resolved.map(({ notification }) => notification.title.replace(/\].*/, ']')));
+  return new Set(
+    resolved.map(({ notification }) => notification.title.replace(/.* recovered after (up to )?/, '')),
+  );
 }
 
 test('each host that returns says why it was gone, unless its disk was full', async () => {
@@ -251,7 +253,7 @@ test.each([3_000, 600_000])('a power cut of all hosts for %i ms is logged with i
     });
   }
   expect(system.violations.list).toEqual([]);
-  if (offMs > 60_000) expect(recoveryTitles(system)).toEqual(new Set(['[Recovered after 10 min]']));
+  if (offMs > 60_000) expect(recoveryDurations(system)).toEqual(new Set(['10 min']));
 });
 
 test('a host that boots long after the others tells the whole length of the power cut', async () => {
@@ -265,5 +267,5 @@ test('a host that boots long after the others tells the whole length of the powe
   await clock.settleFor(20_000);
   expect(exitsOfClients()).toEqual(['a1 failed', 'a2 failed', 'a3 failed', 'a4 failed']);
   expect(returnsOf(system).a1).toEqual({ Absence: 'host_crashed', AbsentMs: expect.closeTo(372_500, -4) });
-  expect(recoveryTitles(system)).toEqual(new Set(['[Recovered after 5 min]', '[Recovered after 6 min]']));
+  expect(recoveryDurations(system)).toEqual(new Set(['5 min', '6 min']));
 });

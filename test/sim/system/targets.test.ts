@@ -155,7 +155,7 @@ test('the dissenting one of two agents does not decide while the other restarts,
   const ends = system.receivers.arrivals.flatMap(({ notification: { kind, alerts } }) =>
     kind === 'resolved' ? alerts : [],
   );
-  // With `passing`, it would read "Recovered".
+  // With `passing`, it would read "has recovered".
   expect(new Set(ends.filter(({ node }) => node === 'printer').map(({ status }) => status))).toEqual(
     new Set(['']),
   );

@@ -42,7 +42,7 @@ test('the answer of a receiver that rejects the sample is shown', async () => {
   const receivers = [{ name: 'ops', type: 'slack', url: `http://${hook.address}`, timeout: '60s' }];
   const { code, out } = await notifyTest('ops', { receivers });
   expect(code).toBe(1);
-  expect(out).toMatch(/^ops \(slack\) did not accept "\[Test\] Sample on .*": HTTP 403: invalid_token\n$/);
+  expect(out).toMatch(/^ops \(slack\) did not accept ".*: test notification": HTTP 403: invalid_token\n$/);
 });
 
 test('an invalid receiver, a missing variable and a misspelled name are named, and nothing is sent', async () => {

@@ -103,13 +103,13 @@ test('a receiver that is told of the removal of the check is told that the servi
   run.record({ kind: 'service.remove', service: 'a' });
   run.seconds(60);
   expect(run.titles()).toEqual([
-    expect.stringMatching(/Critical.* on web/),
-    expect.stringMatching(/Removed.* on web/),
-    'ops [Critical] service shop',
+    expect.stringMatching(/web: .* is critical/),
+    expect.stringMatching(/web: .* was removed/),
+    'ops shop: service is critical',
   ]);
   run.instance('b', 'passing');
   run.seconds(10);
-  expect(run.titles()).toEqual([expect.stringMatching(/Recovered.*service shop/)]);
+  expect(run.titles()).toEqual([expect.stringMatching(/shop: service has recovered/)]);
 });
 
 /** A service whose instances have passed for a minute. */

@@ -9,7 +9,7 @@ test('a program gets the notification on standard input and in variables, but no
   expect(result).toMatchObject({
     kind: 'retry',
     reason: expect.stringMatching(
-      /^sh exited with code 1: \[Critical\] Disk on web-1\|\|shop\|\{"Schema":1,"Key":/,
+      /^sh exited with code 1: web-1: Disk is critical\|\|shop\|\{"Schema":1,"Key":/,
     ),
   });
 });

@@ -24,7 +24,7 @@ export const firing: Notification = {
   number: 1,
   kind: 'firing',
   severity: 'critical',
-  title: '[Critical] Disk on web-1',
+  title: 'web-1: Disk is critical',
   text: 'Since 03:12 UTC (12 min)\n/var: 97 % used',
   alerts: [alert],
   total: 1,
@@ -37,7 +37,7 @@ export const resolved: Notification = {
   key: '7f3c/ops/ab12-17/2',
   number: 2,
   kind: 'resolved',
-  title: '[Recovered after 12 min] Disk on web-1',
+  title: 'web-1: Disk has recovered after 12 min',
   alerts: [{ ...alert, status: 'passing', resolvedWallMs: alert.sinceWallMs + 720_000 }],
   ackUrl: '',
 };

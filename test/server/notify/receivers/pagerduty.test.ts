@@ -12,7 +12,7 @@ test('after a part of a group has recovered, the alert describes what still fail
     ...firing,
     kind: 'partly_resolved',
     severity: 'info',
-    title: '[Recovered] a',
+    title: 'a has recovered',
     alerts: [],
   } as const;
   const { title, text, severity, alerts, total } = firing;

@@ -5,7 +5,7 @@ import { serviceOf } from '../../fsm-harness.ts';
 import { acknowledge, silenceNodes } from '../commands.ts';
 import { Scenario, settingsOf } from '../scenario.ts';
 
-const critical = 'ops [Critical] disk on web';
+const critical = 'ops web: disk is critical';
 
 test('a check is notified after 3 s, and a failed node at once', () => {
   const run = new Scenario();
@@ -14,7 +14,7 @@ test('a check is notified after 3 s, and a failed node at once', () => {
   run.seconds(0.1);
   run.fsm.failed('web');
   run.settle();
-  expect(run.titles()).toEqual([critical, 'ops [Failed] node web']);
+  expect(run.titles()).toEqual([critical, 'ops web has failed']);
 });
 
 test('repeated failures that are each shorter than the delay are notified', () => {
@@ -50,8 +50,8 @@ test.each([[[]], [[{ receiver: 'ops', delay: '30s' }]]])(
       run.seconds(2);
     }
     expect(run.titles()).toEqual([
-      'ops [Critical] alive (shop) on web',
-      'ops [Acknowledged by ann] alive (shop) on web',
+      'ops web: alive (shop) is critical',
+      'ops web: alive (shop) is critical (acknowledged by ann)',
     ]);
   },
 );
@@ -65,7 +65,7 @@ test('a warning that becomes critical takes the route for critical problems', ()
   run.disk('critical', 3);
   expect(run.titles()).toEqual([critical]);
   run.disk('passing');
-  expect(run.titles()).toEqual(['ops [Recovered after 6 s] disk on web']);
+  expect(run.titles()).toEqual(['ops web: disk has recovered after 6 s']);
 });
 
 test('a new route gets the open problems but no past ones, and a removed route gets no false recovery', () => {
@@ -76,7 +76,7 @@ test('a new route gets the open problems but no past ones, and a removed route g
   run.titles();
   run.restart(settingsOf({ receiver: 'boss' }));
   run.seconds(60);
-  expect(run.titles()).toEqual(['boss [Critical] disk on web']);
+  expect(run.titles()).toEqual(['boss web: disk is critical']);
   run.disk('passing');
   expect(run.take()).toEqual(['ops resolved 2: web (1)', 'boss resolved 2: web (1)']);
 });
@@ -91,10 +91,10 @@ test('a problem is notified when the hours of its route begin, and is not resolv
 });
 
 test.each([
-  ['passing', false, 'Recovered'],
-  ['passing', true, 'Recovered'],
-  ['warning', false, 'Now warning'],
-  ['warning', true, 'Now warning'],
+  ['passing', false, 'has recovered'],
+  ['passing', true, 'has recovered'],
+  ['warning', false, 'now has a warning'],
+  ['warning', true, 'now has a warning'],
 ] as const)(
   'a failure that turned %s while there was no leader is notified once (start seen: %s)',
   (status, isSeen, word) => {
@@ -107,7 +107,7 @@ test.each([
       run.restart();
       run.seconds(60);
     }
-    expect(run.titles()).toEqual([critical, `ops [${word} after 20 s] disk on web`]);
+    expect(run.titles()).toEqual([critical, `ops web: disk ${word} after 20 s`]);
   },
 );
 
@@ -136,7 +136,7 @@ test('a service without instances in discovery is notified only to receivers tha
   const run = new Scenario({ receiver: 'ops' }, { receiver: 'boss', match: { service: 'shop' } });
   run.instance('a', 'passing');
   run.disk('critical', 10);
-  expect(run.titles()).toEqual([critical, 'boss [Critical] service shop']);
+  expect(run.titles()).toEqual([critical, 'boss shop: service is critical']);
   run.disk('passing', 60);
   expect(run.sent.map(({ kind }) => kind)).toEqual(['resolved', 'resolved']);
 });

@@ -7,9 +7,9 @@ import { identityOf } from '../../fsm-harness.ts';
 import { acknowledge } from '../commands.ts';
 import { Scenario, settingsOf } from '../scenario.ts';
 
-const critical = 'ops [Critical] disk on web';
-const reminder = 'ops [Still critical] disk on web';
-const escalated = 'boss [Critical] disk on web';
+const critical = 'ops web: disk is critical';
+const reminder = 'ops web: disk is still critical';
+const escalated = 'boss web: disk is critical';
 const disk = { node: 'web', check: 'disk' };
 
 test.each(['check', 'incident'])(
@@ -48,9 +48,9 @@ test('a lasting failure after flapping is notified as critical, and its recovery
   run.disk('critical', 600);
   run.disk('passing');
   expect(run.titles()).toEqual([
-    'ops [Flapping, now critical] disk on web',
+    'ops web: disk is critical (flapping)',
     critical,
-    'ops [Recovered after 10 min] disk on web',
+    'ops web: disk has recovered after 10 min',
   ]);
 });
 
@@ -76,7 +76,7 @@ test.each([2, 90])(
 test('a critical problem that stays a warning is notified as one, and again when it gets worse', () => {
   const run = new Scenario({ receiver: 'ops' });
   for (const status of ['critical', 'warning', 'critical'] as const) run.disk(status, 40);
-  expect(run.titles()).toEqual([critical, 'ops [Warning] disk on web', critical]);
+  expect(run.titles()).toEqual([critical, 'ops web: disk has a warning', critical]);
 });
 
 test("the error at the end of a job's log reaches the message about that job, and the one about a group", () => {
@@ -130,8 +130,8 @@ test('a group is only partly recovered while a host is down, and says what is op
   const run = groupOfTwoNodes();
   run.seconds(70);
   expect(run.render(run.sent[1]!)).toMatchObject({
-    title: '[Partly recovered] node web',
-    open: { title: '[Failed] node db', severity: 'critical' },
+    title: expect.stringMatching(/^web has recovered after .* \(others are still failing\)$/),
+    open: { title: 'db has failed', severity: 'critical' },
   });
 });
 
@@ -140,8 +140,8 @@ test('a group with a retired host is not called recovered', () => {
   run.write({ kind: 'node.left', v: 1, node: 'db', life: 1, cause: 'operator' });
   run.settle();
   const { title, text } = run.render(run.sent[1]!);
-  expect(title).toMatch(/^\[Ended after/);
-  expect(text).toMatch(/Retired.*node db.*\n.*Recovered.*node web/);
+  expect(title).toMatch(/^db and web: 2 problems have ended after/);
+  expect(text).toMatch(/db was retired.*\n.*web has recovered/);
 });
 
 test('reminders do not keep a new problem out of its group', () => {
@@ -219,5 +219,5 @@ test('the recovery of a host says why it was gone, alone and in a group, and cla
   const sentence = 'Gone for 3 min: the host lost power or crashed, and has booted again.';
   expect(recoveryText({ a: crashed })).toContain(`\n${sentence}`);
   expect(recoveryText({ a: { AbsentMs: 185_000 } })).toMatch(/UTC[^\n]*\nBefore: s1 got no answer[^\n]*$/);
-  expect(recoveryText({ a: crashed, b: crashed })).toContain(`- node b: ${sentence}`);
+  expect(recoveryText({ a: crashed, b: crashed })).toContain(`- b has recovered after 3 min. ${sentence}`);
 });

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { Scenario } from '../scenario.ts';
 
 const forServices = { receiver: 'ops', match: { kind: 'service' } } as const;
-const serviceDown = ['ops [Critical] service shop'];
+const serviceDown = ['ops shop: service is critical'];
 
 test.each([{ service: 'shop' }, forServices.match])(
   'the route %j gets a service whose hosts are missing, until they are retired',
@@ -17,7 +17,7 @@ test.each([{ service: 'shop' }, forServices.match])(
     expect(run.titles()).toEqual(serviceDown);
     for (const node of ['web', 'other']) run.write({ kind: 'node.retire', v: 1, node, isLeaving: false });
     run.seconds(1);
-    expect(run.titles()).toEqual([expect.stringContaining('Removed')]);
+    expect(run.titles()).toEqual([expect.stringContaining('was removed')]);
   },
 );
 
@@ -51,7 +51,7 @@ test.each(['pending', 'critical'] as const)(
     run.seconds(20);
     run.instance('a', 'passing');
     run.seconds(60);
-    expect(run.titles()).toEqual(['ops [Missing] node web', expect.stringMatching(/Recovered.*node web/)]);
+    expect(run.titles()).toEqual(['ops web is missing', expect.stringMatching(/web has recovered/)]);
   },
 );
 
@@ -66,7 +66,10 @@ test('a crash loop that moves from node to node is notified once, although its s
   }
   run.instance('f', 'critical', 'f');
   run.seconds(15);
-  expect(run.titles()).toEqual(['ops [Critical] alive (shop) on d', expect.stringMatching(/Removed.* on d/)]);
+  expect(run.titles()).toEqual([
+    'ops d: alive (shop) is critical',
+    expect.stringMatching(/ d: .* was removed/),
+  ]);
 });
 
 test('a cancelled deployment on many nodes is no crash loop', () => {

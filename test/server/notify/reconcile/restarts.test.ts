@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { serviceOf } from '../../fsm-harness.ts';
 import { Scenario } from '../scenario.ts';
 
-const serviceDown = expect.stringMatching(/^ops \[Critical\] service shop/);
+const serviceDown = expect.stringMatching(/^ops shop: service is critical/);
 
 test.each([2, 40])(
   'a check that never passes is notified although its agent keeps stopping for %i s',
@@ -17,8 +17,8 @@ test.each([2, 40])(
       run.fsm.alive('web');
     }
     expect(run.titles().sort()).toEqual([
-      expect.stringMatching(/^boss \[Critical\]/),
-      expect.stringMatching(/^ops \[Critical\] alive/),
+      expect.stringMatching(/^boss .* is critical/),
+      expect.stringMatching(/^ops web: alive.* is critical/),
     ]);
   },
 );
@@ -45,7 +45,7 @@ test.each([false, true])('short runs with growing pauses are notified (on other 
   }
   // The service stays down after its last run. On one node, the check is notified first, and later reported as removed.
   expect(run.sent.map(({ kind }) => kind).slice(0, -1)).toEqual(moves ? [] : ['firing', 'resolved']);
-  expect(run.titles().at(-1)).toBe('ops [Critical] service shop');
+  expect(run.titles().at(-1)).toBe('ops shop: service is critical');
 });
 
 /** An instance of `shop` on `web` that never passes, and is removed after `runS`. */
@@ -69,7 +69,7 @@ test.each([
   expect(run.titles()[0]).toEqual(serviceDown);
   run.instance('repaired', 'passing');
   run.seconds(10);
-  expect(run.titles()).toEqual([expect.stringContaining('Recovered')]);
+  expect(run.titles()).toEqual([expect.stringContaining('has recovered')]);
 });
 
 test('a crash loop with long pauses is notified although another instance passes', () => {
@@ -77,8 +77,8 @@ test('a crash loop with long pauses is notified although another instance passes
   run.instance('healthy', 'passing', 'web-2');
   for (let round = 0; round < 4; round++) failToStart(run, `task-${round}`, 20, 400);
   expect(run.titles()).toEqual([
-    expect.stringMatching(/Critical.* on web/),
-    expect.stringMatching(/Removed/),
+    expect.stringMatching(/web: .* is critical/),
+    expect.stringMatching(/was removed/),
   ]);
 });
 
@@ -145,5 +145,5 @@ test('a service does not recover between the registration of an instance and tha
   expect(run.titles()).toEqual([serviceDown]);
   register();
   run.seconds(10);
-  expect(run.titles()).toEqual([expect.stringContaining('Recovered')]);
+  expect(run.titles()).toEqual([expect.stringContaining('has recovered')]);
 });

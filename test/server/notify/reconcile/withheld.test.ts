@@ -34,7 +34,7 @@ test('a service is notified when each of its causes ends before the delay', () =
   run.disk('critical', 200);
   run.instance('a', 'critical');
   run.disk('passing', 110);
-  expect(run.titles()).toEqual(['ops [Critical] service shop']);
+  expect(run.titles()).toEqual(['ops shop: service is critical']);
 });
 
 test('a receiver that knows one failed instance is told when a failed node takes the last one', () => {
@@ -45,7 +45,7 @@ test('a receiver that knows one failed instance is told when a failed node takes
   expect(run.titles()).toHaveLength(1);
   run.fsm.failed('other');
   run.seconds(5);
-  expect(run.titles()).toEqual(['ops [Critical] service shop']);
+  expect(run.titles()).toEqual(['ops shop: service is critical']);
 });
 
 test('rare critical moments of a lasting warning do not add up to the delay', () => {
@@ -57,7 +57,7 @@ test('rare critical moments of a lasting warning do not add up to the delay', ()
   expect(run.titles()).toEqual([]);
   run.disk('warning', 10);
   run.disk('critical', 40);
-  expect(run.titles()).toEqual(['ops [Critical] disk on web']);
+  expect(run.titles()).toEqual(['ops web: disk is critical']);
 });
 
 test('when an acknowledged warning turns critical, there is time to acknowledge it before it escalates', () => {
@@ -67,10 +67,10 @@ test('when an acknowledged warning turns critical, there is time to acknowledge 
   run.seconds(600);
   run.titles();
   run.disk('critical', 55);
-  expect(run.titles()).toEqual(['ops [Critical] disk on web']);
+  expect(run.titles()).toEqual(['ops web: disk is critical']);
   run.restart();
   run.seconds(10);
-  expect(run.titles()).toEqual(['boss [Critical] disk on web']);
+  expect(run.titles()).toEqual(['boss web: disk is critical']);
 });
 
 test('a parent service with 600 failed instances withholds its consequences, and is read once for all of them', () => {

@@ -28,5 +28,5 @@ test('the title of a long summary for one node does not suggest further nodes', 
   run.disk('critical', 5);
   const first = run.sent[0]!;
   const alerts = Array.from({ length: 100 }, (_, n) => ({ ...first.alerts[0]!, check: `disk-${n}` }));
-  expect(run.render({ ...first, kind: 'summary', alerts, total: 100 }).title).toMatch(/100 checks on web$/);
+  expect(run.render({ ...first, kind: 'summary', alerts, total: 100 }).title).toMatch(/^web: 100 checks /);
 });

@@ -45,31 +45,31 @@ const over = { resolvedWallMs: startMs + 720_000 };
 
 test('a notification about one check says what, where, since when, and the output', () => {
   const content = contentOf([alertOn('web-1')]);
-  expect(title(content)).toBe('[Critical] Disk on web-1');
+  expect(title(content)).toBe('web-1: Disk is critical');
   expect(text(content)).toBe('Since 03:12 UTC (12 min)\n/var: 97 % used\ninodes: 12 %');
 });
 
 test.each([
-  ['[Failed] node web-1', contentOf([alertOn('web-1', { check: '', name: '', status: 'failed' })])],
+  ['web-1 has failed', contentOf([alertOn('web-1', { check: '', name: '', status: 'failed' })])],
   [
-    '[Warning] HTTP (shop) on web-1',
+    'web-1: HTTP (shop) has a warning',
     contentOf([alertOn('web-1', { name: 'HTTP', service: 'shop', status: 'warning' })]),
   ],
-  ['[Still critical] Disk on web-1', contentOf([alertOn('web-1')], { kind: 'repeat' })],
+  ['web-1: Disk is still critical', contentOf([alertOn('web-1')], { kind: 'repeat' })],
   [
-    '[Still no new results] Disk on web-1',
+    'web-1: Disk still has no new results',
     contentOf([alertOn('web-1', { status: 'stale' })], { kind: 'repeat' }),
   ],
   [
-    '[Recovered after 12 min] Disk on web-1',
+    'web-1: Disk has recovered after 12 min',
     contentOf([alertOn('web-1', { ...over, status: 'passing' })], { kind: 'resolved' }),
   ],
   [
-    '[Removed after 12 min] Disk on web-1',
+    'web-1: Disk was removed after 12 min',
     contentOf([alertOn('web-1', { ...over, status: '' })], { kind: 'resolved' }),
   ],
-  ['[Flapping, now critical] Disk on web-1', contentOf([alertOn('web-1')], { kind: 'flapping' })],
-  ['[Acknowledged] Disk on web-1', contentOf([alertOn('web-1')], { kind: 'acknowledged' })],
+  ['web-1: Disk is critical (flapping)', contentOf([alertOn('web-1')], { kind: 'flapping' })],
+  ['web-1: Disk is critical (acknowledged)', contentOf([alertOn('web-1')], { kind: 'acknowledged' })],
   ['Server s1 reaches a working quorum again', contentOf([], { kind: 'quorum_back', note: 's1' })],
 ])('title: %s', (expected, content) => {
   expect(title(content)).toBe(expected);
@@ -78,10 +78,10 @@ test.each([
 test('a notification about a group has the total and its first members', () => {
   const alerts = Array.from({ length: 20 }, (_, index) => alertOn(`web-${index + 1}`));
   const content = contentOf(alerts, { total: 200 });
-  expect(title(content)).toBe('[Critical] Disk on 200 nodes (web-1, web-2, web-3, …)');
+  expect(title(content)).toBe('web-1, web-2, web-3 and 197 more: Disk is critical');
   const lines = text(content).split('\n');
   expect(lines[0]).toBe('Since 03:12 UTC (12 min)');
-  expect(lines[1]).toBe('- Disk on web-1: /var: 97 % used');
+  expect(lines[1]).toBe('- web-1: Disk is critical. /var: 97 % used');
   expect(lines.at(-1)).toBe('… and 190 more');
   expect(lines).toHaveLength(12);
 });
@@ -89,10 +89,10 @@ test('a notification about a group has the total and its first members', () => {
 test('a group of failed nodes, and one of several checks of a node', () => {
   const node = { check: '', name: '', status: 'failed' };
   expect(title(contentOf([alertOn('a', node), alertOn('b', node)], { kind: 'outage' }))).toBe(
-    '[Outage] 2 nodes (a, b)',
+    'a and b have failed (outage)',
   );
   const others = [alertOn('a'), alertOn('a', { check: 'load', name: 'Load', status: 'warning' })];
-  expect(title(contentOf(others))).toBe('[Failing] 2 checks on a');
+  expect(title(contentOf(others))).toBe('a: 2 checks are failing');
 });
 
 test('colors and control characters of an output are removed', () => {
