@@ -23,6 +23,7 @@ export interface CountedProblem {
   readonly ID: string;
   readonly Kind: string;
   readonly Severity: string;
+  readonly ServiceName: string;
   readonly Causes: readonly string[];
   readonly Expected: boolean;
 }
@@ -36,25 +37,50 @@ export interface CountedList {
 
 export function countProblems({ Problems, Nodes, Services }: CountedList): ProblemCounts {
   const open = Problems.filter(({ Expected }) => !Expected);
-  const Open = countUncaused(open);
   return {
-    Open,
-    Caused: open.length - Open,
-    Services: open.filter(({ Kind }) => Kind === 'service').length,
-    Expected: countUncaused(Problems.filter(({ Expected }) => Expected)),
+    Open: combineProblems(open).length,
+    Expected: combineProblems(Problems.filter(({ Expected }) => Expected)).length,
     Severity: open[0]?.Severity ?? '',
     UnhealthyInstances: Services.reduce((sum, { Healthy, Expected }) => sum + Expected - Healthy, 0),
     Nodes,
   };
 }
 
+/** One failure as people see and count it. It can consist of several of the problems that the servers track. */
+export interface CombinedProblem<Problem> {
+  readonly problem: Problem;
+  /** For a service: its critical checks. For a node or a check: the services that fail because of it. */
+  readonly related: readonly Problem[];
+}
+
 /**
- * Counts the problems that are not caused by another problem in the list. For example, a failed node and the service
- * that failed because of it count as one.
+ * Combines each failing service with its causes, and keeps the order of the problems. The web page and `rollcall
+ * problems` show one entry for each result, and count these entries.
+ *
+ * A service with critical checks of its own is one entry with those checks. A service that fails only because of its
+ * hosts has no entry, and is listed with each host or host check that is a cause. For example, a failed host with three
+ * services is one entry, and so is a service whose check fails on three hosts.
  */
-function countUncaused(problems: readonly CountedProblem[]): number {
-  const ids = new Set(problems.map(({ ID }) => ID));
-  return problems.filter(({ Causes }) => !Causes.some((id) => ids.has(id))).length;
+export function combineProblems<Problem extends CountedProblem>(
+  problems: readonly Problem[],
+): CombinedProblem<Problem>[] {
+  const services = new Map(
+    problems.filter(({ Kind }) => Kind === 'service').map((service) => [service.ServiceName, service]),
+  );
+  const entries = new Map(problems.map((problem) => [problem.ID, { problem, related: [] as Problem[] }]));
+  for (const problem of problems) {
+    const service = services.get(problem.ServiceName);
+    if (service === undefined || problem.Kind !== 'check' || problem.Severity !== 'critical') continue;
+    entries.get(service.ID)!.related.push(problem);
+    entries.delete(problem.ID);
+  }
+  for (const service of services.values()) {
+    if (entries.get(service.ID)!.related.length > 0) continue;
+    const causes = [...new Set(service.Causes)].flatMap((id) => entries.get(id) ?? []);
+    for (const cause of causes) cause.related.push(service);
+    if (causes.length > 0) entries.delete(service.ID);
+  }
+  return [...entries.values()];
 }
 
 export interface Notifications {

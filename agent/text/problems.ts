@@ -2,23 +2,16 @@
 import type { ProblemCounts } from '../../proto/schema/lists.ts';
 import type { ApiProblem } from '../http/notify/problems-schemas.ts';
 
-function countText(count: number, noun: string): string {
-  return `${count} ${noun}${count === 1 ? '' : 's'}`;
+/** Returns a text such as `1 host` or `5,000 hosts`. */
+export function countText(count: number, noun: string): string {
+  return `${count.toLocaleString('en')} ${noun}${count === 1 ? '' : 's'}`;
 }
 
 /**
  * Returns the one-line summary of the cluster's problems. It says "Everything is passing" only if there are no problems
  * and also no absent nodes or unhealthy instances.
  */
-export function headlineOf({
-  Open,
-  Caused,
-  Services,
-  Expected,
-  UnhealthyInstances,
-  Nodes,
-}: ProblemCounts): string {
-  if (Caused > 0) return `${countText(Open, 'problem')}, ${countText(Services, 'service')} failing`;
+export function headlineOf({ Open, Expected, UnhealthyInstances, Nodes }: ProblemCounts): string {
   if (Open > 0) return countText(Open, 'problem');
   if (Nodes.Expected === 0) return 'No nodes are visible';
   const isComplete = Nodes.Alive === Nodes.Expected && UnhealthyInstances === 0;
@@ -26,7 +19,7 @@ export function headlineOf({
 }
 
 export function nodesText({ Nodes }: ProblemCounts): string {
-  return `${Nodes.Alive} of ${countText(Nodes.Expected, 'node')} alive`;
+  return `${Nodes.Alive.toLocaleString('en')} of ${countText(Nodes.Expected, 'host')} alive`;
 }
 
 /**

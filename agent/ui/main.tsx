@@ -1,7 +1,7 @@
 /** The web page at `/ui` of every agent. */
 import { render } from 'preact';
 import { isReadOnly } from './data/api.ts';
-import { useAllProblems } from './data/lists.ts';
+import { problemCounts, useAllProblems } from './data/lists.ts';
 import { hasData, isStale, startLive } from './data/live.ts';
 import { startSilences } from './data/silences.ts';
 import { startStatus, status } from './data/status.ts';
@@ -17,6 +17,7 @@ import { Overview } from './pages/overview.tsx';
 import { Report } from './pages/report.tsx';
 import { ServicePage } from './pages/service.tsx';
 import { Freshness, TroubleBanner } from './parts/freshness.tsx';
+import { toneOf } from './parts/status.tsx';
 import { TokenForm } from './parts/token-form.tsx';
 import { href, path, startRouting } from './route.ts';
 import { startTitle } from './title.ts';
@@ -68,6 +69,18 @@ function ProblemCounter() {
   return null;
 }
 
+/** Shows the number of open problems in the navigation, so that it is visible on every page. */
+function ProblemBadge() {
+  const counts = problemCounts.value;
+  if (!counts?.Open || isStale.value) return null;
+  return (
+    <span class={`badge ${toneOf(counts.Severity)}`}>
+      {counts.Open.toLocaleString('en')}
+      <span class="hidden-text"> open</span>
+    </span>
+  );
+}
+
 function Page() {
   const [list = ''] = path.value;
   const pages = Object.entries(menu).filter(([part]) => part !== 'locks' || !isReadOnly.value);
@@ -88,6 +101,7 @@ function Page() {
               aria-current={part === list ? 'page' : undefined}
             >
               {name}
+              {part === '' && <ProblemBadge />}
             </a>
           ))}
         </nav>

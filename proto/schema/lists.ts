@@ -100,9 +100,7 @@ export const listSummary = z.object({
 export type ListPage<Row> = Readonly<z.infer<typeof listSummary>> & { readonly Rows: readonly Row[] };
 
 export const problemCounts = z.object({
-  Open: count.describe('Problems that are not expected. A service does not count in addition to its cause.'),
-  Caused: count.describe('The services that are left out for this reason.'),
-  Services: count.describe('All services whose problem is not expected.'),
+  Open: count.describe('Problems that are not expected. A service and its causes count as one.'),
   Expected: count.describe('As `Open`, of the expected problems.'),
   Severity: text.describe("The worst of the open problems; '' without any."),
   UnhealthyInstances: count,
@@ -114,6 +112,7 @@ export const problemGroup = z.object({
   Key: text,
   Count: count,
   Nodes: count,
+  FirstNodes: names.describe('The first 5 names.'),
   Since: text.describe('Of its oldest problem.'),
   SharedMeta: names.describe('`KEY=VALUE` that all its nodes have.'),
   Services: names.describe('The first 8 of the affected services.'),
@@ -125,6 +124,30 @@ export const problemGroup = z.object({
   Unacknowledged: count,
 });
 export type ProblemGroup = Readonly<z.infer<typeof problemGroup>>;
+
+const fleetMapGroup = z.object({
+  Value: text.describe("'' for the hosts without the key."),
+  Statuses: z
+    .array(z.object({ Status: text, Hosts: names }))
+    .readonly()
+    .describe('The worst first.'),
+});
+export type FleetMapGroup = Readonly<z.infer<typeof fleetMapGroup>>;
+
+export const fleetMap = z.object({
+  Total: count.describe('Hosts, including those that are expected back.'),
+  Targets: count,
+  Jobs: count,
+  Statuses: z
+    .array(z.object({ Status: text, Count: count }))
+    .readonly()
+    .describe('Of the hosts, the worst first. A host is `expected` if all its problems are.'),
+  Key: text.describe("The key of `node_meta` by which the hosts are grouped; '' if no host has any."),
+  Keys: names.describe('Up to 100 values for `group`.'),
+  Groups: z.array(fleetMapGroup).readonly().describe('Those with problems first.'),
+  Omitted: count.describe('Hosts that are in no group, because only the worst 20,000 are listed.'),
+});
+export type FleetMap = Readonly<z.infer<typeof fleetMap>>;
 
 const listedLock = z.object({
   Key: text.describe('Cut after 512 characters.'),

@@ -31,6 +31,7 @@ const statusOrder = [
   'stale',
   'degraded',
   'warning',
+  'expected',
   'shutdown',
   'maintenance',
   'pending',

@@ -4,6 +4,8 @@
  */
 import { compileSearch } from '../../proto/filter/word-search.ts';
 import {
+  type CountedProblem,
+  combineProblems,
   countProblems,
   isExpectedProblem,
   notificationsJson,
@@ -26,11 +28,17 @@ export type NodeLookup = (node: string) => {
   readonly services: readonly string[];
 };
 
+type Counted = CountedProblem & { readonly listed: ListedProblem };
+
 interface Entry {
-  /** Key of the group of equal problems; '' if the entry is a single problem. */
+  /** The problem to show. For the same failure on many nodes it is the newest one. */
+  readonly problem: ListedProblem;
+  /** The checks of a service, or the services that fail because of this entry. */
+  readonly related: readonly ListedProblem[];
+  /** Key of the group; '' if the entry is no group. */
   readonly key: string;
-  /** The problems in this entry, newest first. */
-  readonly problems: readonly ListedProblem[];
+  /** The problems in the group, newest first: the same failure on many nodes, or the many checks of a service. */
+  readonly members: readonly ListedProblem[];
 }
 
 /** Minimum number of nodes with the same problem for it to be shown as a group. */
@@ -38,6 +46,7 @@ const groupMin = 4;
 /** Maximum time between two node failures for them to be shown in the same group. */
 const pauseMsMax = 5 * 60_000;
 const servicesMax = 8;
+const firstNodesMax = 5;
 const notificationsMax = 3;
 
 /** Returns one page of the problems, with the counts of all problems. Throws BAD_REQUEST for an invalid search. */
@@ -50,7 +59,9 @@ export function* problemPage(list: ProblemList, nodeOf: NodeLookup, query: Probl
     ID: problem.id,
     Kind: problem.kind,
     Severity: problem.severity,
+    ServiceName: problem.serviceName,
     Causes: causesOf(problem),
+    listed: problem,
     Expected: isExpectedProblem(problem),
   }));
   const counts = countProblems({
@@ -59,28 +70,36 @@ export function* problemPage(list: ProblemList, nodeOf: NodeLookup, query: Probl
     Services: services.map(({ healthy, expected }) => ({ Healthy: healthy, Expected: expected })),
   });
   yield;
-  const all = yield* entriesOf(problems, query);
+  const all = yield* entriesOf(counted, nodeOf, query);
+  const shown = (problem: ListedProblem) => ({
+    ...problem,
+    output: cutText(problem.output, query.outputMax),
+    causes: causesOf(problem),
+  });
   const entries: ProblemPage['entries'][number][] = [];
   for (const entry of all.slice(query.offset, query.offset + query.limit)) {
-    const newest = entry.problems[0]!;
+    // The group lists the checks of a large service, so the newest one is enough as an example.
+    const relatedMax = entry.problem.kind === 'service' && entry.key !== '' ? 1 : servicesMax;
     entries.push({
-      problem: { ...newest, output: cutText(newest.output, query.outputMax), causes: causesOf(newest) },
-      nodeKind: nodeOf(newest.node).kind,
+      problem: shown(entry.problem),
+      nodeKind: nodeOf(entry.problem.node).kind,
       group: entry.key === '' ? null : yield* describeGroup(entry, nodeOf),
+      related: entry.related.slice(0, relatedMax).map(shown),
+      relatedCount: entry.related.length,
     });
   }
   return { counts, matching: all.length, entries };
 }
 
-function* entriesOf(problems: readonly ListedProblem[], query: ProblemQuery): Work<Entry[]> {
+function* entriesOf(problems: readonly Counted[], nodeOf: NodeLookup, query: ProblemQuery): Work<Entry[]> {
   const { expected, text, grouped, inGroup } = query;
   const hasWords = compileSearch(text);
   let entries: Entry[] = [];
   for (const isExpected of expected === null ? [false, true] : [expected]) {
     const found = yield* filterSliced(
       problems,
-      (each) =>
-        isExpectedProblem(each) === isExpected &&
+      ({ Expected, listed: each }) =>
+        Expected === isExpected &&
         hasWords([
           each.id,
           each.status,
@@ -91,45 +110,58 @@ function* entriesOf(problems: readonly ListedProblem[], query: ProblemQuery): Wo
           each.output,
         ]),
     );
-    entries = entries.concat(grouped || inGroup !== '' ? yield* group(found) : found.map(single));
+    entries = entries.concat(
+      grouped || inGroup !== '' ? yield* group(found, nodeOf) : found.map(({ listed }) => single(listed)),
+    );
   }
   if (inGroup === '') return entries;
-  const members = entries.find(({ key }) => key === inGroup)?.problems ?? [];
+  const members = entries.find(({ key }) => key === inGroup)?.members ?? [];
   return (yield* sortSliced(members, (a, b) => byName(a.node, b.node))).map(single);
 }
 
 function single(problem: ListedProblem): Entry {
-  return { key: '', problems: [problem] };
+  return { problem, related: [], key: '', members: [] };
 }
 
-function* group(problems: readonly ListedProblem[]): Work<Entry[]> {
-  const equal = new Map<string, ListedProblem[][]>();
-  yield* forEachSliced(problems, (problem) => {
-    const { id, kind, status, serviceName, checkName } = problem;
+function* group(problems: readonly Counted[], nodeOf: NodeLookup): Work<Entry[]> {
+  const equal = new Map<string, Entry[][]>();
+  yield* forEachSliced(combineProblems(problems), (combined) => {
+    const problem = combined.problem.listed;
+    const { id, kind, node, status, serviceName, checkName } = problem;
+    const related = combined.related.map(({ listed }) => listed);
+    const isLargeService = kind === 'service' && related.length >= groupMin;
+    const entry = { ...single(problem), related, ...(isLargeService ? { key: id, members: related } : {}) };
     // Group checks by name instead of id, because Nomad gives the check of each instance its own id.
-    const key = kind === 'check' || kind === 'node' ? JSON.stringify([status, serviceName, checkName]) : id;
+    const key =
+      kind === 'check' || kind === 'node'
+        ? JSON.stringify([status, serviceName, checkName, nodeOf(node).kind])
+        : id;
     const outages = equal.get(key) ?? [];
     equal.set(key, outages);
-    const newer = outages.at(-1)?.at(-1);
+    const newer = outages.at(-1)?.at(-1)?.problem;
     // Start a new group if this node failed long before the others. A host that failed yesterday is not part of
     // tonight's outage, and must not make that outage look a day old.
     if (newer === undefined || (kind === 'node' && newer.sinceWallMs - problem.sinceWallMs > pauseMsMax))
       outages.push([]);
-    outages.at(-1)!.push(problem);
+    outages.at(-1)!.push(entry);
   });
   const entries: Entry[] = [];
   yield* forEachSliced(equal, ([key, outages]) => {
     for (const [at, outage] of outages.entries()) {
-      if (countNodes(outage) >= groupMin)
-        entries.push({ key: `${key}${outages.length - at}`, problems: outage });
-      else for (const problem of outage) entries.push(single(problem));
+      const members = outage.map(({ problem }) => problem);
+      if (countNodes(members) < groupMin) {
+        for (const entry of outage) entries.push(entry);
+        continue;
+      }
+      const related = [...new Set(outage.flatMap((entry) => entry.related))];
+      entries.push({ problem: members[0]!, related, key: `${key}${outages.length - at}`, members });
     }
   });
   // Sort larger groups first within each severity, so that a large outage stays on the first page however many small
   // failures follow it.
   return yield* sortSliced(
     entries,
-    ({ problems: a }, { problems: b }) => a[0]!.severity.localeCompare(b[0]!.severity) || b.length - a.length,
+    (a, b) => a.problem.severity.localeCompare(b.problem.severity) || b.members.length - a.members.length,
   );
 }
 
@@ -137,7 +169,7 @@ function countNodes(problems: readonly ListedProblem[]): number {
   return new Set(problems.map(({ node }) => node)).size;
 }
 
-function* describeGroup({ key, problems }: Entry, nodeOf: NodeLookup): Work<ProblemGroup> {
+function* describeGroup({ key, members: problems }: Entry, nodeOf: NodeLookup): Work<ProblemGroup> {
   // Find the metadata that all nodes of the group share, because it often points to the cause.
   let shared = pairs(nodeOf(problems[0]!.node).meta);
   const services = new Set<string>();
@@ -151,10 +183,12 @@ function* describeGroup({ key, problems }: Entry, nodeOf: NodeLookup): Work<Prob
     notifications.set(text, (notifications.get(text) ?? 0) + 1);
     if (problem.acknowledgedBy === '') unacknowledged += 1;
   });
+  const nodes = yield* sortSliced([...new Set(problems.map(({ node }) => node))], byName);
   return {
     Key: key,
     Count: problems.length,
-    Nodes: countNodes(problems),
+    Nodes: nodes.length,
+    FirstNodes: nodes.slice(0, firstNodesMax),
     Since: isoTime(problems.at(-1)!.sinceWallMs),
     SharedMeta: shared,
     Services: (yield* sortSliced([...services], byName)).slice(0, servicesMax),

@@ -66,7 +66,7 @@ await waitFor(
   'three voters',
   async () => (await rollcall(first, 'operator', 'raft', 'list-peers')).match(/true/g)?.length === 3,
 );
-await waitFor('five nodes', async () => (await rollcall(first, 'problems')).includes('5 of 5 nodes alive'));
+await waitFor('five nodes', async () => (await rollcall(first, 'problems')).includes('5 of 5 hosts alive'));
 const seconds = ((performance.now() - startMs) / 1_000).toFixed(0);
 console.log(
   `${commands} commands (at most ${commandsMax}), no copied file; three voters and five nodes after ${seconds} s`,

@@ -121,19 +121,22 @@ describeWithPeers('the web page', ['chromium'], () => {
 
   test('shows failures first, as they happen', async () => {
     // The check, and its service without a healthy instance.
-    await open('/ui', '1 problem, 1 service failing');
+    await open('/ui', '1 problem');
     expect(await page.title()).toMatch(/^\(1\)/);
+    expect(await page.locator('.problems > li .name').allTextContents()).toEqual(['shop']);
+    expect(await page.locator('nav .badge').textContent()).toBe('1 open');
+    await page.getByRole('link', { name: 'web: critical' }).waitFor();
     // The output is text, not markup.
     await page.getByText(markup).first().waitFor();
     await setCheck('passing', '200 OK');
     await waitForHeading('Everything is passing');
     await setCheck('critical', '503 Service Unavailable');
-    await waitForHeading('1 problem, 1 service failing');
+    await waitForHeading('1 problem');
     expect(errors).toEqual([]);
   });
 
   test.each([
-    ['overview', '/ui', '1 problem, 1 service failing', 'shop answers'],
+    ['overview', '/ui', '1 problem', 'shop answers'],
     ['check', '/ui/nodes/web/checks/shop-http', 'shop answers', 'Passing by day'],
     ['node', '/ui/nodes/web', 'web', 'Available by day'],
     ['report', '/ui/report', 'Report', 'Download as CSV'],
@@ -214,7 +217,7 @@ describeWithPeers('the web page', ['chromium'], () => {
     );
     onTestFinished(() => page.unrouteAll());
     await open('/ui', 'The current state is unknown');
-    expect(await page.locator('.problems').textContent()).toMatch(/was critical\s*shop answers on web/);
+    expect(await page.locator('.problems').textContent()).toMatch(/was critical\s*web: shop answers/);
   });
 
   test('the links of a notification work below the path of a proxy, with a host name and without TLS', async () => {
@@ -265,7 +268,7 @@ notify: {page_url: "${pageUrl}", receivers: [{name: ops, type: exec, args: [tee,
       agent.fetch('PUT', '/v1/catalog/register', {
         Node: `host-${n}`,
         Address: '192.0.2.1',
-        NodeMeta: { zone: 'b' },
+        NodeMeta: { zone: 'b', rack: `r${n % 3}` },
         Check: { CheckID: 'disk', Status: 'critical', Output: 'x'.repeat(4_000), Definition: {} },
       });
     await fleet.until(
@@ -276,7 +279,22 @@ notify: {page_url: "${pageUrl}", receivers: [{name: ops, type: exec, args: [tee,
     await page.goto(`${agent.url}/ui`);
     await waitForHeading('120 problems');
     await page.getByText('All have zone=b').waitFor();
-    await page.getByText('Show the nodes').click();
+    await page.getByLabel('Group by').selectOption('zone');
+    await page.getByRole('heading', { name: 'zone b (120 of 120)' }).waitFor();
+    await page.getByLabel('Group by').selectOption('rack');
+    await page.getByRole('heading', { name: 'rack r2 (40 of 40)' }).waitFor();
+    const focusAfter = async (key: string) => {
+      await page.keyboard.press(key);
+      return page.evaluate('document.activeElement.ariaLabel');
+    };
+    await page.getByLabel('Group by').focus();
+    expect(await focusAfter('Tab')).toBe('host-0: critical');
+    expect(await focusAfter('ArrowRight')).toBe('host-3: critical');
+    expect(await focusAfter('ArrowDown')).toBe('host-1: critical');
+    await page.keyboard.press('Tab');
+    expect(await page.locator('.map :focus').count()).toBe(0);
+    expect(await findBarriers('light')).toEqual([]);
+    await page.getByText('120 problems: host-0, host-1').click();
     await page.getByRole('button', { name: 'Next' }).click();
     await page.getByText('101 to 120 of 120 are shown').waitFor();
     await page.getByRole('link', { name: 'host-119' }).first().waitFor();
@@ -312,7 +330,8 @@ notify: {page_url: "${pageUrl}", receivers: [{name: ops, type: exec, args: [tee,
     await fleet.until('the agent has stopped', async () => !web.process.running);
     await page.goto(`${server.url}/ui`);
     await page.getByText('The agent was shut down. Last output: 503').waitFor();
-    await page.getByText('1 of 2 nodes alive').waitFor();
+    await page.getByText('1 of 2 hosts alive').waitFor();
+    await page.getByRole('link', { name: 'web: shut down' }).waitFor();
     await page.getByRole('link', { name: /shop 0 of 1/ }).waitFor();
     await photograph('shut-down');
     await page.goto(`${server.url}/ui/nodes`);
@@ -369,7 +388,7 @@ notify: {page_url: "${pageUrl}", receivers: [{name: ops, type: exec, args: [tee,
   });
 
   test('says that nothing is recorded when the servers are gone, and then that its agent is gone', async () => {
-    await open('/ui', '1 problem, 1 service failing');
+    await open('/ui', '1 problem');
     await server.process.kill();
     await page.getByText('The only server is gone: nothing is recorded').waitFor();
     await photograph('no-servers');

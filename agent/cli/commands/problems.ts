@@ -1,6 +1,6 @@
 /** `rollcall problems`: what is wrong now, and who was notified. */
 import { Command } from 'commander';
-import { countProblems, notifiedText } from '../../../proto/problem-summary.ts';
+import { combineProblems, countProblems, notifiedText } from '../../../proto/problem-summary.ts';
 import type { ProblemCounts } from '../../../proto/schema/lists.ts';
 import { type NodeKind, nodeKindNames } from '../../../proto/schema/node-kind.ts';
 import type { ApiProblem } from '../../http/notify/problems-schemas.ts';
@@ -31,8 +31,12 @@ async function show(options: SharedOptions, io: Io): Promise<void> {
   const list = await api.json('/v1/problems');
   if (options.format === 'json') return printJson(io, list);
   const kinds = list.Problems.length === 0 ? undefined : await readKinds(api);
-  const entries = expectedLast(list.Problems).map((problem) =>
-    formatProblem(problem, io.display, kinds?.get(problem.Node)),
+  const entries = [false, true].flatMap((isExpected) =>
+    formatEntries(
+      list.Problems.filter(({ Expected }) => Expected === isExpected),
+      io.display,
+      kinds,
+    ),
   );
   await io.print(`${[summaryOf(countProblems(list)), ...entries].join('\n\n')}\n`);
 }
@@ -41,16 +45,29 @@ export function summaryOf(counts: ProblemCounts): string {
   return [headlineOf(counts), expectedText(counts), nodesText(counts)].filter(Boolean).join('; ');
 }
 
-function expectedLast(problems: readonly ApiProblem[]): ApiProblem[] {
-  return problems.toSorted((a, b) => Number(a.Expected) - Number(b.Expected));
+/** Returns one block for each problem that the summary counts. A service and its causes share a block. */
+function formatEntries(
+  problems: readonly ApiProblem[],
+  display: Display,
+  kinds?: ReadonlyMap<string, NodeKind>,
+): string[] {
+  const printed = new Set<ApiProblem>();
+  return combineProblems(problems).map(({ problem, related }) => {
+    const label = problem.Kind === 'service' ? '  cause' : '  effect';
+    // A service that fails because of many hosts is printed only with the first of them.
+    const others = related.filter((each) => !printed.has(each));
+    for (const each of others) printed.add(each);
+    const parts = others.map((each) => formatProblem(each, label, display, kinds?.get(each.Node)));
+    return [formatProblem(problem, problem.Status, display, kinds?.get(problem.Node)), ...parts].join('\n');
+  });
 }
 
 /**
  * Formats one problem as an indented block. A table of 80 columns would have no room for both the check's output and
  * the reason why nobody was notified.
  */
-function formatProblem(problem: ApiProblem, display: Display, kind?: NodeKind): string {
-  const status = stripControlChars(problem.Status).padEnd(indent.length);
+function formatProblem(problem: ApiProblem, label: string, display: Display, kind?: NodeKind): string {
+  const status = stripControlChars(label).padEnd(indent.length);
   const [first, ...rest] = [
     `${kind === undefined ? '' : `${nodeKindNames[kind]} `}${subjectOf(problem)}, began ${timeOrAge(problem.Since, display)}`,
     ...outputOf(problem)

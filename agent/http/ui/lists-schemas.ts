@@ -1,6 +1,7 @@
 /** Schemas and descriptions of the routes in `lists.ts`. */
 import { z } from 'zod';
 import {
+  fleetMap,
   listedCheck,
   listedInstance,
   listedNode,
@@ -44,7 +45,15 @@ const problemPage = z.object({
     z.object({
       Problem: problem.describe('Of a group: the newest.'),
       NodeKind: nodeKind.describe('Of the node of the problem; `host` if it has none.'),
-      Group: problemGroup.nullable(),
+      Group: problemGroup
+        .nullable()
+        .describe('The same failure on many nodes, or the many checks of a service.'),
+      Related: z
+        .array(problem)
+        .describe(
+          'With `grouped`: the first critical checks of a service, or the first 8 services that fail because of this row.',
+        ),
+      RelatedCount: count,
     }),
   ),
 });
@@ -78,13 +87,18 @@ export const operations = {
     query: selection,
     answer: pageOf(listedService),
   },
+  'GET /v1/lists/map': {
+    summary: 'The name and status of every host, in groups, for the map of the web page.',
+    query: { group: 'The key of `node_meta` to group by. If no host has it, the servers choose one.' },
+    answer: fleetMap,
+  },
   'GET /v1/lists/problems': {
     summary: 'One page of the problems, the worst first and the expected ones last. Needs a leader.',
     query: {
       ...page,
       check,
       expected: '`true` or `false`; default: both.',
-      grouped: 'The same failure on four or more nodes is one row.',
+      grouped: 'A service and its causes are one row, and so is the same failure on four or more nodes.',
       'in-group': 'Lists the problems of the group with this key, by node.',
       output,
     },

@@ -32,6 +32,10 @@ export const listRoutes = defineRoutes(schemas, {
     access,
     handler: async (request, { rpc }) => json(await rpc.call('lists.services', listQuery(request))),
   },
+  'GET /v1/lists/map': {
+    access,
+    handler: async (request, { rpc }) => json(await rpc.call('lists.map', { group: request.get('group') })),
+  },
   'GET /v1/lists/problems': {
     access,
     handler: async (request, { rpc }) => {
@@ -41,10 +45,12 @@ export const listRoutes = defineRoutes(schemas, {
         grouped: request.has('grouped'),
         inGroup: request.get('in-group'),
       });
-      const Rows = entries.map(({ problem, nodeKind, group }) => ({
+      const Rows = entries.map(({ problem, nodeKind, group, related, relatedCount }) => ({
         Problem: problemJson(problem, problem.causes),
         NodeKind: nodeKind,
         Group: group,
+        Related: related.map((each) => problemJson(each, each.causes)),
+        RelatedCount: relatedCount,
       }));
       return json({ Counts: counts, Matching: matching, Rows });
     },

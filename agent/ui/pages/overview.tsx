@@ -1,11 +1,12 @@
-/** The overview page: the current problems, worst first, followed by the services and the newest events. */
+/** The overview page: the current problems, worst first, the map of the fleet, the services and the newest events. */
 
 import { useState } from 'preact/hooks';
-import { expectedText, headlineOf, nodesText } from '../../text/problems.ts';
+import { countText, expectedText, headlineOf, nodesText } from '../../text/problems.ts';
 import { problemCounts, useAllProblems, useList } from '../data/lists.ts';
 import { isStale } from '../data/live.ts';
 import { EventList } from '../history/event-list.tsx';
 import { historyKinds, pageEvents, useEvents } from '../history/recorded-events.tsx';
+import { FleetMapSection, MapSummary, useFleetMap } from '../parts/fleet-map.tsx';
 import { LastFailures } from '../parts/last-failures.tsx';
 import { usePager } from '../parts/pager.tsx';
 import { ProblemEntries, ProblemList, problemsPerPage } from '../parts/problem-list.tsx';
@@ -25,6 +26,7 @@ export function Overview() {
   const services = useList('services', { limit: 24 });
   const events = useEvents({ kind: shownKinds }, pageEvents);
   const [showsExpected, showExpected] = useState(false);
+  const map = useFleetMap();
   const counts = problemCounts.value;
   const { text, tone } = headline();
   return (
@@ -33,39 +35,53 @@ export function Overview() {
         {text}
       </h1>
       {counts !== null && (
-        <p class="quiet">
-          {nodesText(counts)}
-          {checks !== undefined && `, ${checks.toLocaleString()} ${checks === 1 ? 'check' : 'checks'}`}
+        <p class="summary quiet">
+          {[
+            nodesText(counts),
+            map?.Targets && countText(map.Targets, 'target'),
+            map?.Jobs && countText(map.Jobs, 'cron job'),
+            checks && countText(checks, 'check'),
+          ]
+            .filter(Boolean)
+            .join(', ')}
         </p>
       )}
+      {map !== undefined && <MapSummary map={map} />}
       <BrokenReceivers />
-      {problems === undefined && isStale.value && <LastFailures />}
-      <ProblemEntries page={problems} selection={{ expected: false }} />
-      {pager.buttons(problems?.Matching)}
-      {counts !== null && counts.Expected > 0 && (
-        <details class="expected" onToggle={(event) => showExpected(event.currentTarget.open)}>
-          <summary>{expectedText(counts)}</summary>
-          {showsExpected && <ProblemList selection={{ expected: true }} />}
-        </details>
-      )}
-      {services !== undefined && (
-        <section>
-          <div class="title">
-            <h2>Services</h2>
-            <a href={href('services')}>All {services.Total.toLocaleString()}</a>
-          </div>
-          <ServiceCards services={services.Rows} />
-        </section>
-      )}
-      {events !== undefined && (
-        <section>
-          <div class="title">
-            <h2>Latest events</h2>
-            <a href={href('events')}>All events</a>
-          </div>
-          <EventList events={events.Events} linesMax={8} />
-        </section>
-      )}
+      <div class="overview">
+        <div>
+          {problems === undefined && isStale.value && <LastFailures />}
+          <ProblemEntries page={problems} selection={{ expected: false }} />
+          {pager.buttons(problems?.Matching)}
+          {counts !== null && counts.Expected > 0 && (
+            <details class="expected" onToggle={(event) => showExpected(event.currentTarget.open)}>
+              <summary>{expectedText(counts)}</summary>
+              {showsExpected && <ProblemList selection={{ expected: true }} />}
+            </details>
+          )}
+        </div>
+        {map !== undefined && <FleetMapSection map={map} />}
+        <div>
+          {services !== undefined && (
+            <section>
+              <div class="title">
+                <h2>Services</h2>
+                <a href={href('services')}>All {services.Total.toLocaleString()}</a>
+              </div>
+              <ServiceCards services={services.Rows} />
+            </section>
+          )}
+          {events !== undefined && (
+            <section>
+              <div class="title">
+                <h2>Latest events</h2>
+                <a href={href('events')}>All events</a>
+              </div>
+              <EventList events={events.Events} linesMax={8} />
+            </section>
+          )}
+        </div>
+      </div>
     </>
   );
 }

@@ -9,28 +9,51 @@ import { problemsPath } from '../data/lists.ts';
 import { reload } from '../data/live.ts';
 import { NameField, rememberName } from './actions.tsx';
 
-export function Acknowledge({ problem }: { problem: ApiProblem }) {
+/**
+ * Shows who was notified of a problem and of the `related` problems on the same card, with a button that acknowledges
+ * them all. Usually either a service or its cause is notified, and the card then does not say why the other one was not.
+ */
+export function Acknowledge({
+  problem,
+  related = [],
+}: {
+  problem: ApiProblem;
+  related?: readonly ApiProblem[];
+}) {
+  const all = [problem, ...related];
+  const notified = all.filter(wasNotified);
+  const causes = related.length === 0 ? all : all.filter(({ Kind }) => Kind !== 'service');
+  const described = notified.length > 0 ? notified : causes;
   // Warnings about the servers need no acknowledgement, because they are neither repeated nor escalated.
-  const count = problem.Kind !== 'server' && problem.AcknowledgedBy === '' ? 1 : 0;
-  return <Form texts={[notifiedText(problem)]} count={count} waiting={async () => [problem]} />;
+  const count = problem.Kind !== 'server' && described.some(isUnacknowledged) ? 1 : 0;
+  const texts = [...new Set(described.map(notifiedText))];
+  return <Form texts={texts} count={count} waiting={async () => all.filter(isUnacknowledged)} />;
 }
+
+const wasNotified = ({ Notified }: ApiProblem) => Notified.length > 0;
+const isUnacknowledged = ({ AcknowledgedBy }: ApiProblem) => AcknowledgedBy === '';
 
 /**
  * Shows who was notified of a group of problems (the same failure on many nodes), with a button that acknowledges them
- * all. `members` holds the query parameters that list the problems in the group.
+ * all. `members` holds the query parameters that list the problems in the group. `services` are the problems of
+ * the services on the same card, which the button also acknowledges.
  */
 export function AcknowledgeGroup({
   newest,
   group,
   members,
+  services,
 }: {
   newest: ApiProblem;
   group: ProblemGroup;
   members: Params;
+  services: readonly ApiProblem[];
 }) {
   const texts = group.Notifications.map(({ Text, Count }) =>
     Count === group.Count ? Text : `${Text} (${Count} of ${group.Count})`,
   );
+  const notified = services.filter(wasNotified);
+  texts.push(...notified.map((service) => `Service ${service.ServiceName}: ${notifiedText(service)}`));
   const waiting = async () => {
     const problems: ApiProblem[] = [];
     for (let count = 1; problems.length < count; ) {
@@ -42,9 +65,15 @@ export function AcknowledgeGroup({
     }
     // Acknowledge only the problems that the page has shown. Newer failures must still be notified.
     const shown = problems.filter(({ Since }) => Since >= group.Since && Since <= newest.Since);
-    return shown.filter(({ AcknowledgedBy }) => AcknowledgedBy === '');
+    return [...shown, ...services].filter(isUnacknowledged);
   };
-  return <Form texts={texts} count={group.Unacknowledged} waiting={waiting} />;
+  return (
+    <Form
+      texts={texts}
+      count={group.Unacknowledged || notified.filter(isUnacknowledged).length}
+      waiting={waiting}
+    />
+  );
 }
 
 interface FormProps {

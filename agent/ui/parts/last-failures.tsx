@@ -30,7 +30,7 @@ export function LastFailures() {
       <Failures
         failures={checks?.Rows.map((check) => ({
           status: check.Status,
-          name: `${check.Name} on ${check.Node}`,
+          name: `${check.Node}: ${check.Name}`,
           link: checkHref(check.Node, check.ID),
           output: check.Output,
         }))}

@@ -1,10 +1,11 @@
 /** Problems with their output, and who was notified. */
 
 import { useState } from 'preact/hooks';
-import type { ProblemGroup } from '../../../proto/schema/lists.ts';
+import { nodeKindNames } from '../../../proto/schema/node-kind.ts';
+import { ownerOf, partOf } from '../../../proto/text/problem-sentence.ts';
 import type { ApiProblem } from '../../http/notify/problems-schemas.ts';
 import type { ApiProblemPage } from '../../http/ui/lists-schemas.ts';
-import { outputOf } from '../../text/problems.ts';
+import { countText, outputOf } from '../../text/problems.ts';
 import type { Params } from '../data/api.ts';
 import { useProblems } from '../data/lists.ts';
 import { checkHref, href, nodeHref, serviceHref } from '../route.ts';
@@ -14,6 +15,8 @@ import { Output } from './output.tsx';
 import { usePager } from './pager.tsx';
 import { Since } from './since.tsx';
 import { Status, toneOf } from './status.tsx';
+
+type Row = ApiProblemPage['Rows'][number];
 
 export const problemsPerPage = 25;
 const nodesPerPage = 100;
@@ -34,18 +37,13 @@ export function ProblemEntries({ page, selection }: { page: ApiProblemPage | und
   if (page === undefined || page.Rows.length === 0) return null;
   return (
     <ol class="problems">
-      {page.Rows.map(({ Problem, Group }) =>
-        Group === null ? (
-          <ProblemItem key={Problem.ID} problem={Problem} />
-        ) : (
-          <GroupItem
-            key={`${Group.Key} ${Problem.Expected}`}
-            newest={Problem}
-            group={Group}
-            members={{ ...selection, expected: Problem.Expected, 'in-group': Group.Key, output: 0 }}
-          />
-        ),
-      )}
+      {page.Rows.map((row) => (
+        <Card
+          key={`${row.Group?.Key ?? row.Problem.ID} ${row.Problem.Expected}`}
+          row={row}
+          selection={selection}
+        />
+      ))}
     </ol>
   );
 }
@@ -56,55 +54,115 @@ function hrefOf({ Kind, Node, ServiceName, CheckID }: ApiProblem): string {
   return Kind === 'node' ? nodeHref(Node) : checkHref(Node, CheckID);
 }
 
-function ProblemItem({ problem }: { problem: ApiProblem }) {
-  const { Kind, Node, ServiceName, CheckID, CheckName } = problem;
+/** Shows one problem with its related problems, or the same failure on many nodes. */
+function Card({ row, selection }: { row: Row; selection: Params }) {
+  const { Problem: problem, NodeKind, Group: group, Related, RelatedCount } = row;
+  const [isOpen, setOpen] = useState(false);
+  const isService = problem.Kind === 'service';
+  const members = { ...selection, expected: problem.Expected, 'in-group': group?.Key, output: 0 };
+  const noun = nodeKindNames[NodeKind];
   return (
     <li class={toneOf(problem.Severity)}>
       <div class="what">
         <Status status={problem.Status} />
-        <a class="name" href={hrefOf(problem)}>
-          {Kind === 'service' ? `Service ${ServiceName}` : CheckName || CheckID || Node}
-        </a>
-        <Since ms={Date.parse(problem.Since)} />
+        <Title row={row} />
+        <Since ms={Date.parse(group === null || isService ? problem.Since : group.Since)} />
       </div>
-      {Kind !== 'node' && Node !== '' && (
-        <div class="where">
-          {ServiceName !== '' && (
-            <>
-              <a href={serviceHref(ServiceName)}>{ServiceName}</a> on{' '}
-            </>
+      {(group === null || problem.Kind !== 'node') && <Output text={cardOutput(row)} lines={3} />}
+      {Related.length > 0 && (
+        <ul class="related">
+          {Related.map((each) => (
+            <RelatedItem key={each.ID} problem={each} isAlone={RelatedCount === 1} />
+          ))}
+          {!isService && RelatedCount > Related.length && (
+            <li>
+              <a href={href('services')}>{countText(RelatedCount - Related.length, 'more service')}</a>
+            </li>
           )}
-          <a href={nodeHref(Node)}>{Node}</a>
-        </div>
+        </ul>
       )}
-      <Output text={outputOf(problem)} lines={3} />
-      <Acknowledge problem={problem} />
+      {group === null ? (
+        <Acknowledge problem={problem} related={Related} />
+      ) : (
+        <>
+          {group.SharedMeta.length > 0 && <div class="where">All have {group.SharedMeta.join(', ')}</div>}
+          {problem.ServiceName === '' && group.ServiceCount > RelatedCount && (
+            <div class="where">Services there: {listText(group.Services, group.ServiceCount)}</div>
+          )}
+          <details onToggle={(event) => setOpen(event.currentTarget.open)}>
+            <summary>
+              {isService
+                ? `Checks fail on ${countText(group.Nodes, noun)}`
+                : countText(group.Count, 'problem')}
+              : {listText(group.FirstNodes, group.Nodes)}
+            </summary>
+            {isOpen && <GroupNodes members={members} />}
+          </details>
+          <AcknowledgeGroup
+            newest={isService ? Related[0]! : problem}
+            group={group}
+            members={members}
+            services={isService ? [problem] : Related}
+          />
+        </>
+      )}
     </li>
   );
 }
 
-/** Shows the same failure on many nodes as one entry. */
-function GroupItem({ newest, group, members }: { newest: ApiProblem; group: ProblemGroup; members: Params }) {
-  const [isOpen, setOpen] = useState(false);
+/** Names the host, target, cron job or service first, and then what fails there. */
+function Title({ row: { Problem: problem, NodeKind, Group: group } }: { row: Row }) {
+  const { Kind, Node, ServiceName, CheckID, CheckName } = problem;
+  const names = { node: Node, serviceName: ServiceName, checkName: CheckName || CheckID };
+  const noun = nodeKindNames[NodeKind];
+  if (group !== null && Kind !== 'service') {
+    return (
+      <>
+        <span class="name">{countText(group.Nodes, noun)}</span> {partOf(names)}
+      </>
+    );
+  }
+  const hasCheck = Kind === 'check' || Kind === 'server';
+  // The only check of a cron job is named "Cron job", so the kind would repeat its name.
+  const showsKind = !hasCheck || NodeKind === 'target';
   return (
-    <li class={toneOf(newest.Severity)}>
-      <div class="what">
-        <Status status={newest.Status} />
-        <span class="name">
-          {newest.CheckName || 'No response'} on {group.Nodes.toLocaleString()} nodes
-        </span>
-        <Since ms={Date.parse(group.Since)} />
-      </div>
-      {group.SharedMeta.length > 0 && <div class="where">All have {group.SharedMeta.join(', ')}</div>}
-      {group.ServiceCount > 0 && (
-        <div class="where">Services: {listText(group.Services, group.ServiceCount)}</div>
-      )}
-      {newest.Kind === 'check' && <Output text={outputOf(newest)} lines={3} />}
-      <details onToggle={(event) => setOpen(event.currentTarget.open)}>
-        <summary>Show the nodes</summary>
-        {isOpen && <GroupNodes members={members} />}
-      </details>
-      <AcknowledgeGroup newest={newest} group={group} members={members} />
+    <>
+      <a class="name" href={Node === '' ? hrefOf(problem) : nodeHref(Node)}>
+        {ownerOf(names) || 'Servers'}
+      </a>
+      {showsKind && <span class="where">{Kind === 'service' ? 'service' : noun}</span>}
+      {hasCheck && <a href={hrefOf(problem)}>{partOf(names)}</a>}
+    </>
+  );
+}
+
+/** Returns the output of a card, without the lines of a service's output that name the checks listed below it. */
+function cardOutput({ Problem: problem, Related, Group: group }: Row): string {
+  if (problem.Kind !== 'service') return outputOf(problem);
+  const [summary, ...causes] = outputOf(problem).split('\n');
+  if (group !== null) return summary!;
+  const isListed = (line: string) =>
+    Related.some(({ CheckName, CheckID, Node }) => line.includes(`"${CheckName || CheckID}" on ${Node} `));
+  return [summary, ...causes.filter((line) => !isListed(line))].join('\n');
+}
+
+/** Shows a check that makes the card's service fail, or a service that fails because of the card's host or check. */
+function RelatedItem({ problem, isAlone }: { problem: ApiProblem; isAlone: boolean }) {
+  const { Kind, Node, ServiceName, CheckName, CheckID, Status: status } = problem;
+  if (Kind === 'service') {
+    return (
+      <li>
+        <Status status={status} short />
+        Service <a href={hrefOf(problem)}>{ServiceName}</a> fails because of this
+        {isAlone && <Output text={outputOf(problem).split('\n')[0]!} lines={3} />}
+      </li>
+    );
+  }
+  return (
+    <li>
+      <Status status={status} short={status === 'critical'} />{' '}
+      <a href={hrefOf(problem)}>{CheckName || CheckID}</a> on <a href={nodeHref(Node)}>{Node}</a>
+      <Output text={outputOf(problem)} lines={3} />
     </li>
   );
 }

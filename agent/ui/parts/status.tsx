@@ -12,6 +12,7 @@ const symbols: Readonly<Record<string, string>> = {
   passing: '✓',
   alive: '✓',
   left: '–',
+  expected: '~',
   shutdown: '↓',
 };
 
@@ -33,6 +34,10 @@ export function toneOf(status: string): string {
   return tones[status] ?? 'quiet';
 }
 
+export function symbolOf(status: string): string {
+  return symbols[status] ?? '·';
+}
+
 export function Status({
   status,
   label = status === 'shutdown' ? 'shut down' : status,
@@ -45,7 +50,7 @@ export function Status({
   return (
     <span class={`status ${toneOf(status)}`}>
       <span class="symbol" aria-hidden="true">
-        {symbols[status] ?? '·'}
+        {symbolOf(status)}
       </span>
       <span class={short ? 'hidden-text' : ''}>{label || 'unknown'}</span>
     </span>

@@ -4,6 +4,7 @@
  */
 import { z } from 'zod';
 import type {
+  FleetMap,
   ListedCheck,
   ListedInstance,
   ListedNode,
@@ -63,7 +64,7 @@ const problemQuery = pageQuery.extend({
    * the expected problems last.
    */
   expected: z.boolean().nullable(),
-  /** Whether to combine the same failure on many nodes into one entry. */
+  /** Whether to combine a service with its causes, and the same failure on many nodes, into one entry. */
   grouped: z.boolean(),
   /**
    * The key of a group, which is the same failure on many nodes. If it is set, the page lists the problems of that
@@ -86,6 +87,9 @@ export interface ProblemPage {
     readonly problem: ListedProblem;
     readonly nodeKind: NodeKind;
     readonly group: ProblemGroup | null;
+    /** The first problems that are combined with this one: the checks of a service, or the services of a failed host. */
+    readonly related: readonly ListedProblem[];
+    readonly relatedCount: number;
   }>;
 }
 
@@ -108,6 +112,8 @@ export const listRpc = {
   'lists.instances': call(listQuery).returns<ListPage<ListedInstance>>(),
   'lists.nodes': call(listQuery).returns<ListPage<ListedNode>>(),
   'lists.services': call(listQuery).returns<ListPage<ListedService>>(),
+  /** Returns the status of every host, grouped by the key `group` of the hosts' metadata. */
+  'lists.map': call(z.object({ group: name })).returns<FleetMap>(),
   'lists.locks': call(lockQuery).returns<LockPage>(),
   /** Returns one page of the problem list. Rejects with PERMISSION_DENIED if the token may not read anything. */
   'lists.problems': call(problemQuery).returns<ProblemPage>(),

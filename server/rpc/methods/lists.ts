@@ -9,6 +9,7 @@ import { listRpc } from '../../../proto/schema/rpc/lists.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import { runSliced, type Work } from '../../../proto/slices/scheduler.ts';
 import { listChecks, listInstances, listNames, listNodes } from '../../lists/catalog-lists.ts';
+import { fleetMap } from '../../lists/fleet-map.ts';
 import { type Host, hostsOf } from '../../lists/hosts.ts';
 import { listLocks } from '../../lists/lock-list.ts';
 import { type NodeLookup, problemPage } from '../../lists/problem-list.ts';
@@ -39,6 +40,14 @@ export const listMethods = defineMethods(listRpc, {
           : { problems: [], services: [] };
       const failing = problems.filter((each) => !isExpectedProblem(each)).map((each) => each.serviceName);
       return runSliced(request.context.clock, listServices(hosts, services, new Set(failing), query));
+    },
+  },
+  'lists.map': {
+    ...anyServer,
+    handle: async ({ group }, request) => {
+      const hosts = hostsOf(request.consensus.fsm.state, { node: '', service: '' }, request.caller.access());
+      const { problems } = await readProblems(request, ({ node }) => node !== '');
+      return runSliced(request.context.clock, fleetMap(hosts, problems, group));
     },
   },
   'lists.problems': {

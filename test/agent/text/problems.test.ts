@@ -15,8 +15,18 @@ test.each([
   ['an acknowledged problem', '1 problem', { Problems: [problem({ AcknowledgedBy: 'Ada' })] }],
   [
     'a check and its service',
-    '1 problem, 1 service failing',
+    '1 problem',
     { Problems: [problem({ ID: 'a' }), problem({ Kind: 'service', Causes: ['a'] })] },
+  ],
+  [
+    'a service whose check fails on two hosts',
+    '1 problem',
+    {
+      Problems: [
+        problem({ Kind: 'service', ServiceName: 'shop' }),
+        ...['a', 'b'].map((ID) => problem({ ID, ServiceName: 'shop' })),
+      ],
+    },
   ],
   [
     'a service whose cause is silenced',

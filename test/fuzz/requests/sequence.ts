@@ -49,6 +49,7 @@ const rpcReads: ReadonlyArray<readonly [string, object]> = [
   ...['notify.status', 'cron.list', 'fleet.list', 'acl.list', 'joinToken.list', 'cursor.list'].map(
     (method) => [method, {}] as const,
   ),
+  ['lists.map', { group: '' }],
   ['lists.problems', problemQuery({ grouped: true })],
   ['targets.list', { name: '' }],
   ['events.history', { node: 'web-1', check: 'door', sinceWallMs: 0 }],

@@ -20,6 +20,7 @@ function readEverything(rpc: Rpc): Promise<unknown[]> {
     ...lists.flatMap((method) => queries.map((query) => rpc.call(method, query))),
     rpc.call('lists.names', { fields: ['ServiceID', 'ServiceName', 'CheckID'], prefix: '', near: '' }),
     rpc.call('lists.names', { fields: ['ServiceName'], prefix: '', near: 'payrol' }),
+    rpc.call('lists.map', { group: '' }),
     rpc.call('lists.problems', problemQuery({ grouped: true })),
   ]);
 }

@@ -77,3 +77,35 @@ test('a large outage is before newer single failures, but not before more severe
   const { entries } = pageOf([problem('new'), ...outage.slice(0, 5), ...warnings], { grouped: true });
   expect(entries.map(({ group }) => group?.Count ?? 1)).toEqual([5, 1, 3_000]);
 });
+
+const service = (name: string, causes: readonly ListedProblem[]) =>
+  problem('', {
+    kind: 'service',
+    id: name,
+    key: name,
+    serviceName: name,
+    causes: causes.map(({ key }) => key),
+  });
+
+test('a service is one entry with its own checks, or is listed with the host that makes it fail', () => {
+  const checks = ['a', 'b'].map((node) => problem(node, { check: 'http', serviceName: 'shop' }));
+  const slow = problem('a', { check: 'slow', serviceName: 'shop', status: 'warning', severity: 'warning' });
+  const host = failed('c', 0);
+  const services = [service('shop', [...checks, host]), service('db', [host]), service('gone', [])];
+  const { counts, entries } = pageOf([...services, ...checks, host, slow], { grouped: true });
+  expect(entries.map((entry) => [entry.problem, ...entry.related].map(({ id }) => id))).toEqual([
+    ['shop', 'a/http', 'b/http'],
+    ['gone'],
+    [host.id, 'db'],
+    ['a/slow'],
+  ]);
+  expect(counts.Open).toBe(entries.length);
+});
+
+test('a service with more failing checks than it has causes is one entry, whose group lists all checks', () => {
+  const checks = outage.map(({ node }) => problem(node, { check: 'http', serviceName: 'shop' }));
+  const problems = [service('shop', checks.slice(0, 100)), ...checks];
+  const page = pageOf(problems, { grouped: true });
+  expect(page).toMatchObject({ counts: { Open: 1 }, entries: [{ group: { Count: 3_000 }, related: [{}] }] });
+  expect(pageOf(problems, { inGroup: page.entries[0]!.group!.Key }).matching).toBe(3_000);
+});

@@ -144,6 +144,7 @@ const table: { [M in RpcMethod]: [allowed: Who[], params: ParamsOf<M>] } = {
   'lists.instances': [validTokens, listQuery()],
   'lists.locks': [validTokens, { text: '', status: '', offset: 0, limit: 100 }],
   'lists.names': [validTokens, { fields: ['Node'], prefix: '', near: '' }],
+  'lists.map': [validTokens, { group: '' }],
   'lists.nodes': [validTokens, listQuery()],
   'lists.problems': [[...readers, 'agent', 'otherAgent', 'posingAgent'], problemQuery()],
   'lists.services': [validTokens, listQuery()],

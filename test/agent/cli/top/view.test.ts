@@ -18,7 +18,13 @@ function checkPage(Rows: readonly ListedCheck[], Matching = Rows.length): ListPa
 }
 
 function problemPage(...Problems: ApiProblem[]) {
-  const Rows = Problems.map((Problem) => ({ Problem, NodeKind: 'host' as const, Group: null }));
+  const Rows = Problems.map((Problem) => ({
+    Problem,
+    NodeKind: 'host' as const,
+    Group: null,
+    Related: [],
+    RelatedCount: 0,
+  }));
   return { Counts: countProblems({ ...noProblems, Problems }), Matching: Rows.length, Rows };
 }
 

@@ -47,8 +47,9 @@ test('without a token the list is an error, not "Everything is passing"', async 
 });
 
 test('the command, the metrics and the status page show the same failure', async () => {
-  expect(await run('problems')).toMatch(/^\d problems?, \d services? failing/);
-  expect(await run('problems')).toMatch(/critical +web-1\/http .*service shop.*\n +refused\n +Notified ops/);
+  const [summary, ...blocks] = (await run('problems')).split('\n\n');
+  expect(summary).toMatch(new RegExp(`^${blocks.length} problems?;`));
+  expect(await run('problems')).toMatch(/cause +web-1\/http .*service shop.*\n +refused\n +Notified ops/);
   expect(await run('problems')).toMatch(/critical +service shop.*\n.*0 of 1.*\n.*on web-1 is critical/);
   expect((await request('GET', '/metrics')).text).toContain(
     'rollcall_problem{kind="check",node="web-1",check="http",service="shop",status="critical"} 1\n',
