@@ -15,6 +15,7 @@ export const problem = z.object({
   CheckName: text,
   Labels: texts,
   Since: text,
+  HealthySeconds: count.optional().describe('If it has recovered and failed again: the time in between.'),
   Output: text.describe('Of the last change of status.'),
   Causes: z
     .array(text)

@@ -62,6 +62,7 @@ export function problemJson(problem: ListedProblem, causes: readonly string[]): 
     CheckName: problem.checkName,
     Labels: problem.labels,
     Since: isoTime(problem.sinceWallMs),
+    ...(problem.healthyMs ? { HealthySeconds: Math.round(problem.healthyMs / 1_000) } : {}),
     Output: problem.output,
     Causes: causes,
     Paused: problem.paused,

@@ -65,7 +65,7 @@ function ProblemItem({ problem }: { problem: ApiProblem }) {
         <a class="name" href={hrefOf(problem)}>
           {Kind === 'service' ? `Service ${ServiceName}` : CheckName || CheckID || Node}
         </a>
-        <Since ms={Date.parse(problem.Since)} />
+        <Since ms={Date.parse(problem.Since)} exceptSeconds={problem.HealthySeconds} />
       </div>
       {Kind !== 'node' && Node !== '' && (
         <div class="where">
@@ -117,7 +117,8 @@ function GroupNodes({ members }: { members: Params }) {
       <ul class="names">
         {page?.Rows.map(({ Problem }) => (
           <li key={Problem.ID}>
-            <a href={hrefOf(Problem)}>{Problem.Node}</a> <Since ms={Date.parse(Problem.Since)} />
+            <a href={hrefOf(Problem)}>{Problem.Node}</a>{' '}
+            <Since ms={Date.parse(Problem.Since)} exceptSeconds={Problem.HealthySeconds} />
           </li>
         ))}
       </ul>

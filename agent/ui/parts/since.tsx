@@ -2,12 +2,23 @@
 import { agentNowWallMs } from '../data/status.ts';
 import { formatAge, formatFull, formatTime } from '../text/time.ts';
 
-/** Shows the time since `ms`, such as `for 12 min`, with the exact time as a tooltip. */
-export function Since({ ms, word = 'for' }: { ms: number; word?: string }) {
+/**
+ * Shows the time since `ms`, such as `for 12 min`, with the exact time as a tooltip. `exceptSeconds` are left out, such as
+ * the time in which a check was healthy between two failures.
+ */
+export function Since({
+  ms,
+  word = 'for',
+  exceptSeconds = 0,
+}: {
+  ms: number;
+  word?: string;
+  exceptSeconds?: number | undefined;
+}) {
   if (!(ms > 0)) return null;
   return (
     <time class="since" dateTime={new Date(ms).toISOString()} title={`since ${formatFull(ms)}`}>
-      {word} {formatAge(agentNowWallMs.value - ms)}
+      {word} {formatAge(agentNowWallMs.value - ms - exceptSeconds * 1_000)}
     </time>
   );
 }

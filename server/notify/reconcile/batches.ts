@@ -92,12 +92,14 @@ function canJoin({ staysAcknowledged }: ReceiverInput, { kind, members }: Incide
 
 function batchByRoute(receiver: ReceiverInput, byLane: ReadonlyMap<string, Incident[]>, news: News): Batch {
   const { problem, severity, recipient, known } = news;
-  if (known !== undefined) {
-    const { kind, lane, scope } = known.incident;
-    return { kind, lane, scope, news: [news], incident: known.incident };
-  }
   const group = receiver.ungrouped ? null : recipient.route.group;
   const lane = group === null ? problem.key : groupOf(group, problem, severity);
+  // A warning that becomes critical can belong to another group now, for example with `group: [severity]`.
+  const changesGroup = known?.incident.kind === 'group' && known.incident.lane !== lane && isWorse(news);
+  if (known !== undefined && !changesGroup) {
+    const { incident } = known;
+    return { kind: incident.kind, lane: incident.lane, scope: incident.scope, news: [news], incident };
+  }
   return {
     kind: group === null ? 'single' : 'group',
     lane,
@@ -105,6 +107,11 @@ function batchByRoute(receiver: ReceiverInput, byLane: ReadonlyMap<string, Incid
     news: [news],
     incident: byLane.get(lane)?.[0],
   };
+}
+
+/** Whether the receiver knows the problem as a warning, and it is critical now. */
+function isWorse({ severity, known }: News): boolean {
+  return severity === 'critical' && known?.member.severity === 'warning';
 }
 
 function merged(batches: readonly Batch[]): Batch[] {
@@ -116,10 +123,18 @@ function merged(batches: readonly Batch[]): Batch[] {
 }
 
 function groupReadyClusterMs({ kind, incident, news }: Batch): number {
-  return earliest(news, ({ atClusterMs, recipient: { route } }) => {
+  const hasCritical = incident?.members.some(
+    ({ severity, current }) => severity === 'critical' && current !== 'warning',
+  );
+  return earliest(news, (each) => {
+    const { atClusterMs, severity } = each;
+    const { route } = each.recipient;
     if (kind === 'single') return atClusterMs;
     if (incident === undefined) return atClusterMs + route.groupWaitMs;
     if (kind !== 'group') return Math.max(atClusterMs, incident.notifiedClusterMs + burstMs);
+    // Do not let a receiver believe for a whole `group_interval` that a critical problem, or its group, is only a warning.
+    if (isWorse(each) || (severity === 'critical' && !hasCritical))
+      return atClusterMs + Math.min(route.groupWaitMs, route.groupIntervalMs);
     // Add the problem to the open incident of its group once `group_interval` has passed. Count from the
     // incident's last notification, or from the time when the problem became due if that is earlier.
     // Otherwise each reminder or acknowledgement sent in the meantime would restart the wait.
@@ -134,8 +149,9 @@ function isRecent({ now }: Pass, atClusterMs: number): boolean {
 /**
  * Returns the ids of problems that are unrelated to an ongoing mass failure, so that they are notified
  * without waiting for the mass failure to end. An example is one disk check that fails while 200 nodes are
- * failing. A mass failure means that many nodes, or the same check on many nodes, have failed. Returns an
- * empty set if there is no mass failure, or if there are `outage.min` or more other problems.
+ * failing. A mass failure means that many nodes, or the same check on many nodes, have failed. Other checks
+ * count as unrelated only if they are fewer than `outage.min`. Failed hosts always count as unrelated while they are too
+ * few to be a burst themselves (one or two by default), so that a dead host is not just a line among failing checks.
  */
 function unrelatedOf(pass: Pass, times: FoundNews['times']): Set<string> {
   const { min } = pass.input.config.outage;
@@ -146,7 +162,11 @@ function unrelatedOf(pass: Pass, times: FoundNews['times']): Set<string> {
   // checks that fail because of it are still few and would look unrelated.
   const hasLasted =
     most.length >= 2 * min && pass.hasReached(earliest(most, ({ atClusterMs }) => atClusterMs) + holdMs);
-  return new Set(hasLasted && ids.length < min ? ids : []);
+  const hosts = times.filter(({ problem }) => problem.kind === 'node').map(({ problem }) => problem.id);
+  return new Set([
+    ...(hasLasted && ids.length < min ? ids : []),
+    ...(hosts.length < Math.max(2, min / 2) ? hosts : []),
+  ]);
 }
 
 /**

@@ -93,7 +93,14 @@ export function failingContent(pass: Pass, { scope }: Incident, members: readonl
   const { state } = pass.input;
   const only = members.length === 1 ? pass.problems.get(members[0]!.problem) : undefined;
   const causes = causeLines({
-    parents: members.map(({ problem }) => pass.progress.get(problem)?.parent ?? ''),
+    failures: members.map(({ problem, alert }) => {
+      const progress = pass.progress.get(problem);
+      return {
+        node: alert.node,
+        parent: progress?.parent ?? '',
+        isParentDown: progress?.suppressedBy === 'parent',
+      };
+    }),
     meta: commonMeta(state.catalog, new Set(members.map(({ alert }) => alert.node))),
     isOutage: scope !== '',
   });

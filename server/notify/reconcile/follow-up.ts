@@ -56,7 +56,22 @@ function withoutEndedAcknowledgement(pass: Pass, member: Member): Member {
   return { ...member, key: '', problem: '', current: null, flapping: 'no', alert };
 }
 
-function currentMember(pass: Pass, { receiver, kind }: Incident, member: Member): Member {
+/** Whether a warning has left the group `incident`, because the receiver got it as critical in another incident. */
+function hasMoved(pass: Pass, incident: Incident, member: Member, problem: Problem): boolean {
+  if (incident.kind !== 'group' || member.severity !== 'warning' || problem.severity !== 'critical')
+    return false;
+  return pass
+    .memberships(problem)
+    .some(
+      (other) =>
+        other.incident.receiver === incident.receiver &&
+        other.member.severity === 'critical' &&
+        other.member.current !== null,
+    );
+}
+
+function currentMember(pass: Pass, incident: Incident, member: Member): Member {
+  const { receiver, kind } = incident;
   const { clusterMs, wallMs } = pass.now;
   const own = pass.problems.get(member.problem);
   const newest = pass.newest.get(member.key);
@@ -69,7 +84,10 @@ function currentMember(pass: Pass, { receiver, kind }: Incident, member: Member)
   const isSelected = (open: Problem) =>
     open.severity === member.severity ||
     pass.recipients(open).some((recipient) => recipient.receiver === receiver);
-  const current = problem?.ended === null && isSelected(problem) ? problem.severity : null;
+  const current =
+    problem?.ended === null && isSelected(problem) && !hasMoved(pass, incident, member, problem)
+      ? problem.severity
+      : null;
   if (current === member.current && problem === undefined) return member;
   const status = problem?.ended?.status ?? problem?.status ?? '';
   const isSame =

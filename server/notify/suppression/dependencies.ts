@@ -61,12 +61,24 @@ export function hasParent(catalog: Catalog, { node, check }: Failure): boolean {
 }
 
 /**
- * Returns the names of the nodes in `depends_on` that were shut down gracefully (state `left`). Unlike a failed node,
- * such a node does not suppress the notifications of its dependents, unless it is in maintenance.
+ * Returns the dependencies that were shut down gracefully, such as `node db-1` or `service db`. A service counts if a
+ * host with an instance was shut down and no other instance is up. Unlike a failed dependency, such a dependency does
+ * not suppress the notifications of its dependents, unless it is in maintenance.
  */
-export function stoppedParents(catalog: Catalog, failure: Failure): string[] {
-  const names = new Set(dependenciesOfFailure(catalog, failure).map(({ node }) => node));
-  return [...names].filter((name) => name !== failure.node && catalog.node(name)?.state === 'left');
+export function stoppedParents(state: Readonly<State>, failure: Failure): string[] {
+  const { catalog, absentNodes } = state;
+  const isStopped = (name: string) => name !== failure.node && catalog.node(name)?.state === 'left';
+  const names = dependenciesOfFailure(catalog, failure).flatMap(({ node, service }) => {
+    if (isStopped(node)) return `node ${node}`;
+    if (service === '' || node !== '') return [];
+    const hasStoppedHost = [...absentNodes].some(
+      ([name, { services }]) => services.includes(service) && isStopped(name),
+    );
+    const hasInstances = catalog.nodesWithService(service).length > 0;
+    const isUp = hasInstances && cachedServiceFailures(state, service, '').length === 0;
+    return hasStoppedHost && !isUp ? `service ${service}` : [];
+  });
+  return [...new Set(names)];
 }
 
 function isInMaintenance(state: Readonly<State>, node: string, service: string): boolean {

@@ -11,9 +11,17 @@ import type { Alert } from '../notification.ts';
 import { nodeDependenciesKey, stoppedParents } from '../suppression/dependencies.ts';
 import { subjectOf } from './message-text.ts';
 
+/** A failure in a notification, and the dependency (from `depends_on`) that may explain it. */
+interface Dependent {
+  readonly node: string;
+  /** The name of the dependency, such as `node router-1`; '' if no dependency has failed. */
+  readonly parent: string;
+  /** Whether that dependency is still down. */
+  readonly isParentDown: boolean;
+}
+
 interface Causes {
-  /** The name of the failed dependency (from `depends_on`) of each problem, or '' for a problem without one. */
-  readonly parents: readonly string[];
+  readonly failures: readonly Dependent[];
   /** Metadata that the failing nodes have in common. */
   readonly meta: readonly string[];
   readonly isOutage: boolean;
@@ -30,12 +38,33 @@ const commonNodesMin = 3;
 const commonShare = 0.8;
 
 /** Returns the lines that describe the cause of the problems; [] if nothing is known about the cause. */
-export function causeLines({ parents, meta, isOutage }: Causes): string[] {
-  const names = listOf([...new Set(parents)].filter((name) => name !== ''));
+export function causeLines({ failures, meta, isOutage }: Causes): string[] {
+  // A dependency that has recovered is not the cause of what still fails.
+  const causes = isOutage ? explainingParents(failures, ({ isParentDown }) => isParentDown) : [];
+  const awaited = explainingParents(failures, () => true);
   const lines: string[] = [];
-  if (names !== '') lines.push(isOutage ? `Cause: ${names}` : `Waited for ${names}, which was down too`);
+  if (causes.length > 0) lines.push(`Cause: ${listOf(causes)}`);
+  else if (awaited.length > 0) lines.push(`Waited for ${listOf(awaited)}, which was down too`);
   if (meta.length > 0) lines.push(`The nodes have in common: ${listOf(meta)}`);
   return lines;
+}
+
+/**
+ * Returns the failed dependencies that together explain the failures on at least 80 % of the nodes, or [] if they explain
+ * fewer. If several nodes fail, a dependency that affects only one of them is not counted: one agent that restarts does
+ * not explain why a check fails on six hosts.
+ */
+function explainingParents(
+  failures: readonly Dependent[],
+  counts: (failure: Dependent) => boolean,
+): string[] {
+  const nodeCount = new Set(failures.map(({ node }) => node)).size;
+  const nodesByParent = new Map<string, Set<string>>();
+  for (const { node, parent } of failures.filter((each) => each.parent !== '' && counts(each)))
+    nodesByParent.set(parent, (nodesByParent.get(parent) ?? new Set<string>()).add(node));
+  const shared = [...nodesByParent].filter(([, nodes]) => nodes.size >= Math.min(2, nodeCount));
+  const explained = new Set(shared.flatMap(([, nodes]) => [...nodes]));
+  return explained.size >= commonShare * nodeCount ? shared.map(([parent]) => parent) : [];
 }
 
 const pausedLines = {
@@ -45,14 +74,9 @@ const pausedLines = {
 };
 
 /** Returns the additional context lines for a notification about a single problem. `wallMs` is in Unix milliseconds. */
-export function problemLines(
-  { catalog, problems }: Readonly<State>,
-  problem: Problem,
-  wallMs: number,
-): string[] {
-  const lines = stoppedParents(catalog, problem).map(
-    (name) => `Depends on node ${name}, which was shut down`,
-  );
+export function problemLines(state: Readonly<State>, problem: Problem, wallMs: number): string[] {
+  const { catalog, problems } = state;
+  const lines = stoppedParents(state, problem).map((name) => `Depends on ${name}, which was shut down`);
   if (problem.ended !== null) return lines;
   if (problem.paused !== '') lines.push(pausedLines[problem.paused]);
   if (problem.kind === 'check' && problem.service === '') {

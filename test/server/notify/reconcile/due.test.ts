@@ -166,8 +166,11 @@ test('the reason says how to end the maintenance of a parent that does not retur
   );
 });
 
-test('a notification names a parent that was shut down without maintenance', () => {
-  expect(withStoppedParent({ node: 'db' }, false).sent).toMatchObject([
-    { context: 'Depends on node db, which was shut down' },
+test.each([
+  [{ node: 'db' }, 'node db'],
+  [{ service: 'postgres' }, 'service postgres'],
+])('a notification names the parent %j that was shut down without maintenance', (parent, name) => {
+  expect(withStoppedParent(parent, false).sent).toMatchObject([
+    { context: `Depends on ${name}, which was shut down` },
   ]);
 });

@@ -1,0 +1,86 @@
+/** What notifications claim about durations, causes and severities. */
+import { expect, test } from 'vitest';
+import { type Route, Scenario } from '../scenario.ts';
+
+test('failures of 1 s and 7 s that are 48 s apart have lasted for 8 s', () => {
+  const run = new Scenario();
+  run.disk('critical', 1);
+  run.disk('passing', 48);
+  run.disk('critical', 7);
+  run.disk('passing', 1);
+  expect(run.render(run.sent.at(-1)!)).toMatchObject({
+    title: 'web: disk has recovered after 8 s',
+    text: expect.stringContaining('(failing for 8 s of 56 s)'),
+  });
+});
+
+test('a member of a group that fails again after minutes has not been failing in between', () => {
+  const run = new Scenario({ receiver: 'ops', group: ['node'], group_interval: '1h' });
+  run.check('load', {});
+  run.check('load', { status: 'critical' });
+  run.disk('critical', 20);
+  run.disk('passing', 100);
+  run.disk('critical', 10);
+  run.check('load', {});
+  run.disk('passing', 1);
+  const { title, text } = run.render(run.sent.at(-1)!);
+  expect(title).toBe('web: 2 checks have recovered after up to 2 min');
+  expect(text).toContain('- web: disk has recovered after 30 s');
+});
+
+/** The check `srv` fails on six hosts, and `s3` fails a second later. */
+function outageWithFailedHost(...routes: Route[]): Scenario {
+  const run = new Scenario(...routes);
+  const nodes = ['s1', 's2', 's3', 's4', 's5', 's6'];
+  for (const node of nodes) run.check('srv', {}, node);
+  for (const node of nodes) run.check('srv', { status: 'critical' }, node);
+  const counts = { total: 7, failing: 6, withinMs: 60_000 };
+  run.write({ kind: 'outage.begin', v: 1, scope: 'datacenter dc1', members: nodes, ...counts });
+  run.settle();
+  run.fsm.failed('s3');
+  run.settle();
+  return run;
+}
+
+test('a host that fails during an outage of a check has its own message at once', () => {
+  const run = outageWithFailedHost();
+  run.seconds(2);
+  run.fsm.failed('s4');
+  run.settle();
+  expect(run.titles()).toEqual(['ops s3 has failed', 'ops s4 has failed']);
+});
+
+test('an agent that has restarted is not called the cause of an outage on six hosts', () => {
+  const run = outageWithFailedHost({ receiver: 'ops', delay: '45s' });
+  run.fsm.alive('s3');
+  run.seconds(60);
+  const outages = run.sent.filter(({ kind }) => kind === 'outage').map((notice) => run.render(notice));
+  expect(outages.at(-1)).toMatchObject({ total: 6 });
+  for (const { text } of outages) expect(text).not.toMatch(/Cause|Waited/);
+});
+
+test('the title of an outage of a check names a host that is down', () => {
+  const run = outageWithFailedHost();
+  run.seconds(20);
+  expect(run.titles().at(-1)).toBe(
+    'ops s3 has failed, and there are 5 more problems (outage of datacenter dc1)',
+  );
+});
+
+test.each([
+  ['severity', 'web: disk is critical', false],
+  ['node', 'web: 2 checks are failing', true],
+])('with a group by %s, a warning that becomes critical waits only for group_wait', (name, title, isSame) => {
+  const run = new Scenario({ receiver: 'ops', group: [name], group_interval: '1h' });
+  run.check('load', {});
+  run.check('load', { status: 'warning' });
+  run.disk('warning', 20);
+  run.disk('critical', 10);
+  const [first, second] = run.sent;
+  expect(second).toMatchObject({ kind: 'firing', severity: 'critical' });
+  expect(second!.incident === first!.incident).toBe(isSame);
+  expect(run.titles()).toEqual(['ops web: 2 checks have a warning', `ops ${title}`]);
+  run.check('load', {});
+  run.disk('passing', 10);
+  expect(run.sent.map(({ kind }) => kind)).toEqual(isSame ? ['resolved'] : ['resolved', 'resolved']);
+});
