@@ -80,6 +80,7 @@ const longSuites = [
   'sim/system/availability',
   'sim/system/blocked-port',
   'sim/system/liveness',
+  'sim/system/mass-failures',
   'sim/system/sessions',
   'sim/system/targets',
   'torture/torture',

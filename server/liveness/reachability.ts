@@ -7,7 +7,7 @@ import type { NodeRow } from '../../proto/schema/catalog.ts';
 import { every } from '../../proto/tasks.ts';
 import type { LivenessContext } from './context.ts';
 import { hostsToWarn, warningText } from './reachability-rules.ts';
-import { askServers } from './verify.ts';
+import { askServers, isAnswer } from './verify.ts';
 
 const intervalMs = 2_000;
 /**
@@ -23,14 +23,18 @@ const takeOverMs = 20_000;
 const pathsMax = 32_768;
 /** Maximum number of warnings that the leader writes every 2 s, so that a large network fault does not flood the Raft log. */
 const writesMax = 16;
+/** Maximum number of hosts that the servers ping every 2 s to find out whether their agents run. */
+const pingsMax = 64;
 const checkId = builtInChecks.reachability.id;
 
 interface BrokenPath {
   readonly pair: readonly [observer: string, node: string];
   /** When the first and the last ping failed. */
-  readonly firstMs: number;
+  firstMs: number;
   lastMs: number;
   failures: number;
+  /** When the node last answered a ping of a server; null if the servers have not tried yet. */
+  answeredMs: number | null;
 }
 
 export class Reachability {
@@ -53,8 +57,8 @@ export class Reachability {
   }
 
   /**
-   * Notes that a ping from `observer` to `node` has failed. `isRunning` says that the node's agent is known to run. Otherwise the node
-   * may simply be down, so the failed ping can prolong a warning but cannot lead to a new one.
+   * Notes that a ping from `observer` to `node` has failed. `isRunning` says that the node's agent seems to run. Otherwise the node
+   * is probably down, so the failed ping can prolong a warning but cannot lead to a new one.
    */
   noteFailure(observer: string, node: string, isRunning: boolean): void {
     const pair = [observer, node] as const;
@@ -67,7 +71,7 @@ export class Reachability {
       path.lastMs = nowMs;
       path.failures += 1;
     } else if (isRunning && this.#paths.size < pathsMax)
-      this.#paths.set(key, { pair, firstMs: nowMs, lastMs: nowMs, failures: 1 });
+      this.#paths.set(key, { pair, firstMs: nowMs, lastMs: nowMs, failures: 1, answeredMs: null });
   }
 
   noteSuccess(observer: string, node: string): void {
@@ -97,13 +101,14 @@ export class Reachability {
     for (const [key, { pair, lastMs }] of this.#paths) {
       if (nowMs - lastMs > expiryMs || this.#aliveRows(pair).length < 2) this.#paths.delete(key);
     }
+    await this.#dropPathsToSilentHosts(nowMs);
     // Pings that have failed only briefly also count when the leader chooses which host gets the warning. Otherwise, when nobody can
     // reach db-3, the warning could go to the first host that has reported db-3.
-    const paths = [...this.#paths.values()];
+    const paths = [...this.#paths.values()].filter(({ answeredMs }) => answeredMs !== null);
     // A report from before the last update keeps a warning, but does not start a warning: the network may have been repaired since.
     const reported = paths.filter(({ lastMs }) => lastMs >= this.#updatedMs);
     this.#updatedMs = nowMs;
-    const lasting = new Set(reported.filter(isLasting).flatMap(({ pair }) => pair));
+    const lasting = new Set(reported.filter(isProven).flatMap(({ pair }) => pair));
     const pairs = paths.map(({ pair }) => pair);
     const wanted = hostsToWarn(pairs, (host) => this.#rank(host));
     const changed = [...wanted].filter(
@@ -119,6 +124,28 @@ export class Reachability {
         this.#warned.delete(node);
       }),
     ]);
+  }
+
+  /**
+   * Has the servers ping the hosts that others cannot reach, and forgets the failed pings to hosts that answer no server. Gossip can list
+   * a dead host as alive for a minute, so only an answer shows that the network is at fault. A host is pinged when the first failure is
+   * reported, and again when the failures have lasted long enough for a warning.
+   */
+  async #dropPathsToSilentHosts(nowMs: number): Promise<void> {
+    const unproven = [...this.#paths].filter(
+      ([, path]) => path.answeredMs === null || (isLasting(path) && !isProven(path)),
+    );
+    const rows = this.#aliveRows([...new Set(unproven.map(([, { pair }]) => pair[1]))].slice(0, pingsMax));
+    const results = await Promise.all(rows.map((row) => askServers(this.#context, row, isAnswer)));
+    const hasAnswered = new Map(rows.map(({ name }, n) => [name, results[n]!.answers.some(isAnswer)]));
+    for (const [key, path] of unproven) {
+      const isRunning = hasAnswered.get(path.pair[1]);
+      if (isRunning === false) this.#paths.delete(key);
+      if (isRunning !== true) continue;
+      // If the first ping had to wait for its turn, the host may have been down in the meantime.
+      if (path.answeredMs === null) path.firstMs = Math.max(path.firstMs, nowMs - intervalMs);
+      path.answeredMs = nowMs;
+    }
   }
 
   /**
@@ -140,10 +167,12 @@ export class Reachability {
   }
 
   async #warn(name: string, others: readonly string[]): Promise<void> {
-    const { answers } = await askServers(this.#context, this.#aliveRows([name])[0]!);
+    const [pinged] = this.#aliveRows([name]);
+    if (pinged === undefined) return;
+    const { answers } = await askServers(this.#context, pinged);
     const [row] = this.#aliveRows([name]);
     const failing = this.#aliveRows(others);
-    if (row === undefined || failing.length === 0) return;
+    if (row === undefined || failing.length === 0 || !answers.some(isAnswer)) return;
     const reaching = answers
       .filter(({ server, result }) => result === 'answered' && server !== name && !others.includes(server))
       .map(({ server }) => server);
@@ -166,4 +195,9 @@ export class Reachability {
 
 function isLasting({ firstMs, lastMs, failures }: BrokenPath): boolean {
   return lastMs - firstMs >= lastingMs && failures >= failuresMin;
+}
+
+/** Whether the pings have failed for long enough, and the node has answered a server at the start and at the end of that time. */
+function isProven(path: BrokenPath): boolean {
+  return isLasting(path) && path.answeredMs !== null && path.answeredMs >= path.firstMs + lastingMs;
 }

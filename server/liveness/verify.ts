@@ -25,20 +25,24 @@ const timeoutMs = 8_000;
 /** How long the leader waits for the ping results of the remaining servers after half of the voters have replied. */
 const othersMs = 250;
 
+/** Whether the agent has answered the server, by gossip or on its RPC connection. */
+export function isAnswer({ result }: NodeProbe): boolean {
+  return result === 'answered' || result === 'connected';
+}
+
 /** Has all servers ping the node, and resolves as soon as the outcome is known. `onAnswer` gets every answer, including later ones. */
 export async function verify(
   context: LivenessContext,
   row: NodeRow,
   onAnswer: (answer: NodeProbe) => void,
 ): Promise<Verification> {
-  const isReached = ({ result }: NodeProbe) => result === 'answered' || result === 'connected';
   const hasLeft = ({ result }: NodeProbe) => result === 'left';
   const { answers, isEnough } = await askServers(context, row, (answer) => {
     onAnswer(answer);
-    return isReached(answer) || hasLeft(answer);
+    return isAnswer(answer) || hasLeft(answer);
   });
   if (answers.some(hasLeft)) return { outcome: 'left', answers };
-  if (answers.some(isReached)) return { outcome: 'reached', answers };
+  if (answers.some(isAnswer)) return { outcome: 'reached', answers };
   return { outcome: isEnough ? 'silent' : 'unknown', answers };
 }
 

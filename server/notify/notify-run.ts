@@ -247,5 +247,6 @@ function traitsOf(config: ReceiverConfig, receiver: Receiver): ReceiverTraits {
     waitingMax,
     destination: destinationOf(config),
     staysAcknowledged: type === 'pagerduty',
+    needsStart: type === 'pagerduty',
   };
 }

@@ -7,6 +7,7 @@ import { earliest, never } from '../now.ts';
 import { defaultDelayMs, groupOf } from '../routing.ts';
 import { outageOf } from '../suppression/outage-guard.ts';
 import type { FoundNews, News } from './due.ts';
+import { hasReturned, joiningFinder, planForReturned, recentNodeFailures } from './mass-failure.ts';
 import { groupBy, type Pass } from './pass.ts';
 import type { ReceiverInput } from './types.ts';
 
@@ -17,6 +18,8 @@ export interface Batch extends Pick<Incident, 'kind' | 'lane' | 'scope'> {
 }
 
 const combinedLane = '*';
+/** The lane of incidents about nodes that were back before their failure was notified. */
+export const returnedLane = '*returned';
 /**
  * Time window for detecting a burst of failures. When half of `outage.min` nodes (that is 3 nodes by default) fail
  * within this time, an outage may be starting. Notifications are then held back so that they can be combined into one.
@@ -72,17 +75,61 @@ export function batchesOf(
     return merged([...updates, ...fresh.map((batch) => combine(pass, combined, batch.news, ''))]);
   }
   if (receiver.ungrouped) return ready;
-  const bySeverity = groupBy(fresh, (batch) => batch.news[0]!.severity);
+  const mass = ofMassFailure(pass, combined, times, fresh);
+  const bySeverity = groupBy(mass.others, (batch) => batch.news[0]!.severity);
   const released = [...bySeverity].flatMap(([severity, batches]) => {
     const recent = times.filter((each) => each.severity === severity && isRecent(pass, each.atClusterMs));
     const unrelated = unrelatedOf(pass, recent);
     const parts = groupBy(batches, (batch) => batch.news.every(({ problem }) => unrelated.has(problem.id)));
-    const held = { batches: parts.get(false) ?? [], endClusterMs: burstEndClusterMs(pass, recent) };
+    const nodeTimes = recentNodeFailures(pass, recent);
+    const held = {
+      batches: parts.get(false) ?? [],
+      endClusterMs: Math.max(burstEndClusterMs(pass, recent), nodeBurstEndClusterMs(pass, nodeTimes)),
+      hasManyNodes: nodeTimes.length >= pass.input.config.outage.min,
+    };
     return [...(parts.get(true) ?? []), ...afterBurst(pass, receiver, combined, held)];
   });
   const outages =
     news.length > 0 ? [] : newOutages(pass, open).map((scope) => combine(pass, combined, [], scope));
-  return merged([...updates, ...released, ...outages]);
+  return merged([...updates, ...mass.due, ...released, ...outages]);
+}
+
+/**
+ * Takes out the batches that continue a mass failure, and those about nodes that are back already. Returns those of them
+ * that must be sent now as `due`, and all remaining batches as `others`.
+ */
+function ofMassFailure(
+  pass: Pass,
+  combined: readonly Incident[],
+  times: FoundNews['times'],
+  batches: readonly Batch[],
+): { due: Batch[]; others: Batch[] } {
+  const due: Batch[] = [];
+  const others: Batch[] = [];
+  const returned: Batch[] = [];
+  if (batches.length === 0) return { due, others };
+  const joiningOf = joiningFinder(pass, combined, times, joinMs);
+  for (const batch of batches) {
+    const { news } = batch;
+    const joining = news.every(joiningOf) ? joiningOf(news[0]!) : undefined;
+    if (batch.incident === undefined && news.every(({ problem }) => hasReturned(pass, problem)))
+      returned.push(batch);
+    else if (joining === undefined) others.push(batch);
+    else if (pass.hasReached(joining.dueClusterMs))
+      due.push({
+        kind: 'combined',
+        lane: combinedLane,
+        scope: joining.scope,
+        news,
+        incident: joining.incident,
+      });
+  }
+  const news = returned.flatMap((batch) => batch.news);
+  const plan = planForReturned(pass, news);
+  if (plan === 'separate') due.push(...returned);
+  if (plan === 'together')
+    due.push({ kind: 'combined', lane: returnedLane, scope: '', news, incident: undefined });
+  return { due, others };
 }
 
 function canJoin({ staysAcknowledged }: ReceiverInput, { kind, members }: Incident): boolean {
@@ -164,6 +211,23 @@ function burstEndClusterMs({ input }: Pass, times: FoundNews['times']): number {
 }
 
 /**
+ * Like `burstEndClusterMs`, for failed nodes. The more hosts are dead, the fewer are left to probe them, so gossip finds
+ * them many seconds apart. Three nodes (half of `outage.min`) within a minute (`outage.within`) are therefore a burst too.
+ */
+function nodeBurstEndClusterMs({ input }: Pass, nodeTimes: readonly number[]): number {
+  if (nodeTimes.length < Math.max(2, input.config.outage.min / 2)) return -never;
+  return holdMs - earliest(nodeTimes, (atClusterMs) => -atClusterMs);
+}
+
+interface Held {
+  readonly batches: readonly Batch[];
+  /** When the burst will be over if nothing more fails. */
+  readonly endClusterMs: number;
+  /** Whether `outage.min` nodes have failed recently, including nodes that are notified already. */
+  readonly hasManyNodes: boolean;
+}
+
+/**
  * Holds new notifications (`batches`) back during a burst of failures, by returning an empty list. When the wait is
  * over, returns the batches, combined into one incident if there are many or if they belong to an outage.
  */
@@ -171,7 +235,7 @@ function afterBurst(
   pass: Pass,
   receiver: ReceiverInput,
   combined: readonly Incident[],
-  { batches, endClusterMs }: { readonly batches: readonly Batch[]; readonly endClusterMs: number },
+  { batches, endClusterMs, hasManyNodes }: Held,
 ): readonly Batch[] {
   const { state, config } = pass.input;
   const news = batches.flatMap((batch) => batch.news);
@@ -191,13 +255,14 @@ function afterBurst(
   // Decide whether to combine the problems into one message. Receivers that people read, such as a chat, get
   // one message as soon as `outage.min` nodes are affected. Programs such as PagerDuty get each problem
   // separately, unless the number of failures is large and still growing, or a combined message has just been
-  // sent.
+  // sent. Failed nodes are combined for all receivers from `outage.min` nodes on.
   const isGrowing = endClusterMs > pass.now.clusterMs && count >= 2 * config.outage.min;
   const isMany = isGrowing || continued.length > 0 || (receiver.isForPeople && count >= config.outage.min);
   return batches.map((batch) => {
     const { problem, severity } = batch.news[0]!;
     const scope = severity === 'critical' ? (outageOf(state, problem)?.scope ?? '') : '';
-    return isMany || scope !== '' ? combine(pass, combined, batch.news, scope) : batch;
+    const isOneOfMany = isMany || (hasManyNodes && problem.kind === 'node');
+    return isOneOfMany || scope !== '' ? combine(pass, combined, batch.news, scope) : batch;
   });
 }
 

@@ -2,9 +2,10 @@
 import { createHash } from 'node:crypto';
 import type { Incident, Member } from '../../fsm/tables/notify.ts';
 import { outageOf } from '../suppression/outage-guard.ts';
-import { type Batch, membersMax } from './batches.ts';
-import { alertOf, asListed, failingContent, notify } from './content.ts';
+import { type Batch, membersMax, returnedLane } from './batches.ts';
+import { alertOf, asListed, contentOf, failingContent, notify } from './content.ts';
 import type { News } from './due.ts';
+import { withCurrentState } from './follow-up.ts';
 import { groupBy, type Pass } from './pass.ts';
 import type { ReceiverInput } from './types.ts';
 
@@ -32,6 +33,17 @@ export function fire(pass: Pass, receiver: ReceiverInput, batch: Batch): Inciden
     scope: batch.scope,
     members,
   };
+  // Nodes that are back already need no notification that they are down. The one about their recovery says it all.
+  if (
+    batch.lane === returnedLane &&
+    !receiver.needsStart &&
+    members.every(({ notifiesEnd }) => notifiesEnd)
+  ) {
+    const ended = withCurrentState(pass, receiver, incident);
+    const context = 'These nodes were down, and were back before that could be notified';
+    notify(pass, ended, { ...contentOf('resolved', ended.members), context });
+    return [];
+  }
   const content = failingContent(pass, incident, failing);
   const isFlapping = content.kind === 'firing' && failing.every(({ flapping }) => flapping === 'yes');
   const kind = isFlapping && knownCount === 0 ? 'flapping' : content.kind;

@@ -24,6 +24,8 @@ export interface ReceiverTraits {
   readonly isForPeople: boolean;
   /** Whether the receiver never pages again for an incident once it was acknowledged (PagerDuty). */
   readonly staysAcknowledged?: boolean;
+  /** Whether the receiver ignores the end of an incident whose start it has not got (PagerDuty). */
+  readonly needsStart?: boolean;
   /** Once this many notifications are queued for the receiver, rollcall combines notifications into one. */
   readonly waitingMax: number;
 }

@@ -37,7 +37,7 @@ async function start(meta: Record<string, string>, { healthyCount = 100, servers
   return { cluster, write, set, messagesAfter };
 }
 
-test('a power failure is four messages, and hosts that stay down do not hide the recovery of the others', async () => {
+test('a power failure is three messages, and hosts that stay down do not hide the recovery of the others', async () => {
   const { cluster, set, messagesAfter } = await start({ env: 'prod', room: 'b' }, { servers: 3 });
   await set(hosts.slice(0, 30), 'critical');
   (await cluster.leader()).crash();
@@ -45,9 +45,9 @@ test('a power failure is four messages, and hosts that stay down do not hide the
   const failures = await messagesAfter(90_000);
   // The former leader stays down, which is another problem.
   expect(failures.pop()!.alerts).toMatchObject([{ check: '_server_voter' }]);
-  expect(failures).toHaveLength(4);
-  expect(failures[3]!.title).toContain('[Outage of datacenter dc1] up on 200 nodes');
-  expect(failures[3]!.text).toContain('The nodes have in common: room=b\n');
+  expect(failures).toHaveLength(3);
+  expect(failures[2]!.title).toContain('[Outage of datacenter dc1] up on 200 nodes');
+  expect(failures[2]!.text).toContain('The nodes have in common: room=b\n');
 
   await set(hosts.slice(0, 198), 'passing');
   const recoveries = await messagesAfter(90_000);

@@ -32,7 +32,7 @@ function fleetOf(names: readonly string[], kind: string) {
 const namesOf = (prefix: string, length: number) => Array.from({ length }, (_, n) => `${prefix}-${n}`);
 
 test.each(['nodes', 'checks'])(
-  '200 of 400 %s fail in 20 s: at most six messages, and other failures wait at most 10 s',
+  '200 of 400 %s fail in 20 s: at most six messages, and further failures of that kind wait at most a minute',
   (kind) => {
     const [room, others] = [namesOf('room', 200), namesOf('other', 200)];
     const { run, fail } = fleetOf([...room, ...others], kind);
@@ -46,8 +46,8 @@ test.each(['nodes', 'checks'])(
       if (step >= 505 && step < 705) fail(room[step - 505]!);
       if (step % 10 === 0) detectOutages(run);
       run.seconds(0.1);
-      if (step >= 100 && step % 30 === 10)
-        expect(isKnown(others[(step - 100) / 30]!), `step ${step}`).toBe(true);
+      if (step >= 610 && step % 30 === 10)
+        expect(isKnown(others[(step - 610) / 30]!), `step ${step}`).toBe(true);
     }
     const messages = run.sent.filter(({ total, alerts }) => total > 1 || room.includes(alerts[0]!.node));
     expect(messages.length).toBeLessThanOrEqual(6);
@@ -79,4 +79,36 @@ test('an outage is notified once when its nodes have failed too slowly to be com
     run.seconds(10);
   }
   expect(run.sent.filter(({ kind }) => kind === 'outage')).toMatchObject([{ total: 5 }]);
+});
+
+test('a later node joins the open outage within a minute, and a full disk does not wait for that', () => {
+  const names = namesOf('room', 12);
+  const { run, fail } = fleetOf(names, 'nodes');
+  for (const node of names.slice(1)) fail(node);
+  detectOutages(run);
+  run.seconds(20);
+  const [outage] = run.sent.splice(0);
+  fail(names[0]!);
+  run.disk('critical', 13);
+  expect(run.sent.splice(0)).toMatchObject([{ kind: 'firing', alerts: [{ check: 'disk' }] }]);
+  run.seconds(47);
+  expect(run.sent).toMatchObject([{ kind: 'outage', incident: outage!.incident, total: 12 }]);
+});
+
+test.each([
+  { needsStart: false, kinds: ['resolved'] },
+  { needsStart: true, kinds: ['firing', 'resolved'] },
+])('nodes that are back already are $kinds if needsStart is $needsStart', ({ needsStart, kinds }) => {
+  const names = namesOf('room', 3);
+  const { run } = fleetOf(names, 'nodes');
+  run.traits = { needsStart };
+  run.restart();
+  for (const node of names) {
+    const { catalog } = run.fsm.fsm.state;
+    const times = { goneWallMs: run.fsm.wallMs - 20_000, returnedWallMs: run.fsm.wallMs };
+    const nodeId = catalog.node(node)!.id;
+    run.write({ kind: 'node.absence', v: 1, node, nodeId, state: 'failed', ...times, evidence: null });
+  }
+  run.seconds(35);
+  expect(run.sent).toMatchObject(kinds.map((kind) => ({ kind, total: 3 })));
 });

@@ -1,0 +1,106 @@
+/**
+ * Keeps the number of notifications small when many hosts fail for one reason and the servers learn of them one by one.
+ * Gossip needs more than a minute to find 31 dead hosts among 39. After a power cut of the whole cluster, each agent
+ * reports its own absence when it is back. Times are cluster time in milliseconds.
+ */
+import type { Problem } from '../../../proto/schema/rpc/problems.ts';
+import type { Incident } from '../../fsm/tables/notify.ts';
+import { earliest, never } from '../now.ts';
+import { outageOf } from '../suppression/outage-guard.ts';
+import type { FoundNews, News } from './due.ts';
+import { groupBy, type Pass } from './pass.ts';
+
+/** Minimum time between two notifications that add failures to the incident of a mass failure. */
+const updateMs = 60_000;
+/**
+ * How long to collect nodes that were back before their failure was notified. A single node waits `aloneMs` for a second
+ * one. Several nodes wait until no further node has returned for `quietMs`, because hosts need different times to boot,
+ * but no longer than `maxMs`. The wait ends when all hosts of the cluster have returned.
+ */
+const returnWait = { aloneMs: 10_000, quietMs: 30_000, maxMs: 120_000 };
+
+/** Whether the problem is the failure of a node that is alive again. */
+export function hasReturned(pass: Pass, problem: Problem): boolean {
+  return problem.ended?.status === 'alive' && pass.newest.get(problem.key)?.ended !== null;
+}
+
+/**
+ * Decides how to notify failures of nodes that are back already: not yet, each by itself, or all in one notification.
+ * Waiting does no harm, because nobody has to act.
+ */
+export function planForReturned(pass: Pass, news: readonly News[]): 'wait' | 'separate' | 'together' {
+  if (news.length === 0) return 'wait';
+  const firstClusterMs = earliest(news, ({ atClusterMs }) => atClusterMs);
+  const lastClusterMs = -earliest(news, ({ atClusterMs }) => -atClusterMs);
+  // Two nodes by default. The number grows with `outage.min`, so that a very large value turns this off too.
+  if (news.length < Math.max(2, Math.floor(pass.input.config.outage.min / 2)))
+    return pass.hasReached(firstClusterMs + returnWait.aloneMs) ? 'separate' : 'wait';
+  const dueClusterMs = Math.min(lastClusterMs + returnWait.quietMs, firstClusterMs + returnWait.maxMs);
+  const returned = new Set(news.map(({ problem }) => problem.node));
+  const isComplete = [...pass.input.state.catalog.nodes()].every(
+    ({ name, state, external }) => external || state !== 'alive' || returned.has(name),
+  );
+  return isComplete || pass.hasReached(dueClusterMs) ? 'together' : 'wait';
+}
+
+/** Returns the times of the node failures that are still open and began within `outage.within` before the newest one. */
+export function recentNodeFailures(pass: Pass, times: FoundNews['times']): number[] {
+  const all = times.filter(({ problem }) => problem.kind === 'node' && problem.ended === null);
+  const lastClusterMs = -earliest(all, ({ atClusterMs }) => -atClusterMs);
+  return all
+    .map(({ atClusterMs }) => atClusterMs)
+    .filter((atClusterMs) => lastClusterMs - atClusterMs <= pass.input.config.outage.withinMs);
+}
+
+export interface Joining {
+  readonly incident: Incident;
+  /** The outage that the failure is part of, such as `datacenter dc1`; '' if none has been detected. */
+  readonly scope: string;
+  /** When the receiver is to be told. */
+  readonly dueClusterMs: number;
+}
+
+/**
+ * Returns a function that finds the open incident of the mass failure that a new failure continues, or undefined if the
+ * failure needs its own notification. A failed node continues an incident about failed nodes, and a failed check
+ * continues an outage of the same check. So a full disk is never held back by dead hosts.
+ *
+ * `combined` are the receiver's incidents that combine many problems. An incident to which nothing was added for `joinMs`
+ * is not continued, so that a later failure pages again.
+ */
+export function joiningFinder(
+  pass: Pass,
+  combined: readonly Incident[],
+  times: FoundNews['times'],
+  joinMs: number,
+): (news: News) => Joining | undefined {
+  const { state, config } = pass.input;
+  const typeOf = ({ kind, checkName }: Problem) => `${kind} ${checkName}`;
+  const open = groupBy(
+    times.filter(({ problem }) => problem.ended === null),
+    ({ problem }) => typeOf(problem),
+  );
+  const candidates = combined.map((incident) => {
+    const failing = incident.members.filter(({ current }) => current === 'critical');
+    return {
+      incident,
+      types: new Set(failing.map(({ problem }) => typeOf(pass.problems.get(problem)!))),
+      addedClusterMs: -earliest(incident.members, ({ notifiedClusterMs }) => -notifiedClusterMs),
+    };
+  });
+  return ({ problem, severity, atClusterMs }) => {
+    const type = typeOf(problem);
+    if (severity !== 'critical' || (open.get(type)?.length ?? 0) < config.outage.min) return undefined;
+    const scope = outageOf(state, problem)?.scope ?? '';
+    if (scope === '' && problem.kind !== 'node') return undefined;
+    const alike = candidates.filter(
+      ({ types, addedClusterMs }) => types.has(type) && atClusterMs - addedClusterMs < joinMs,
+    );
+    const same = alike.find(({ incident }) => incident.scope === scope);
+    if (same !== undefined)
+      return { incident: same.incident, scope, dueClusterMs: same.addedClusterMs + updateMs };
+    // The failures have just turned out to be an outage. That news does not wait.
+    const earlier = alike.find(({ incident }) => incident.scope === '');
+    return earlier && { incident: earlier.incident, scope, dueClusterMs: -never };
+  };
+}

@@ -1,0 +1,88 @@
+/** How many notifications whole agents send with the default routes when many hosts lose power, and whether they are true. */
+import { expect, test } from 'vitest';
+import { notifyConfigOf } from '../../../proto/schema/notify/settings.ts';
+import type { Notification } from '../../../server/notify/notification.ts';
+import { WholeSystem } from './cluster.ts';
+import type { SystemHost } from './host.ts';
+
+/** Starts a cluster with three servers and a webhook. */
+async function start(hosts: number) {
+  const system = await WholeSystem.create({ seed: 1, servers: 3, agents: hosts - 3 });
+  const sent: Notification[] = [];
+  system.receivers.make = (name) => ({
+    name,
+    send: async (notification) => {
+      sent.push(notification);
+      return { kind: 'delivered', detail: 'HTTP 200' };
+    },
+  });
+  const notify = notifyConfigOf({
+    receivers: [{ type: 'webhook', name: 'ops', url: 'https://example.com' }],
+  });
+  for (const host of system.hosts) host.programs = [];
+  for (const server of system.servers) server.configure = (config) => ({ ...config, notify });
+  system.start();
+  await system.clock.settleFor(20_000);
+  /** The host is silent at once: it does not even close its connections. It boots after `forMs`, if that is given. */
+  const cutPower = (host: SystemHost, forMs?: number) => {
+    const repair = system.split([host]);
+    host.end('power');
+    if (forMs === undefined) return;
+    system.clock.after(forMs, () => {
+      repair();
+      host.start();
+    });
+  };
+  const runFor = async (ms: number) => {
+    await system.clock.settleFor(ms);
+    expect(system.violations.list).toEqual([]);
+    expect(system.referenceLog.events.filter(({ Check }) => Check === '_agent_reachability')).toEqual([]);
+  };
+  return { system, sent, cutPower, runFor };
+}
+
+test.each([
+  { hosts: 9, seconds: 20, duration: /after 2\d s/ },
+  { hosts: 5, seconds: 5, duration: /after 1?\d s/ },
+  { hosts: 5, seconds: 600, duration: /after 10 min/ },
+])('a power cut of $seconds s for all $hosts hosts is one message', async ({ hosts, seconds, duration }) => {
+  const { system, sent, cutPower, runFor } = await start(hosts);
+  for (const host of system.hosts) cutPower(host, seconds * 1_000);
+  await runFor(seconds * 1_000 + 20_000);
+  expect(sent).toMatchObject([{ kind: 'resolved', total: hosts, title: expect.stringMatching(duration) }]);
+  await runFor(60_000);
+  expect(sent).toHaveLength(1);
+});
+
+test('hosts that boot at different times after a power cut are one message, and one that stays off has its own', async () => {
+  const { system, sent, cutPower, runFor } = await start(9);
+  for (const [n, host] of system.hosts.entries()) cutPower(host, n === 8 ? undefined : 20_000 + n * 5_000);
+  await runFor(150_000);
+  expect(sent.map(({ kind, total }) => `${kind} ${total}`).sort()).toEqual(['firing 1', 'resolved 8']);
+  expect(sent.find(({ kind }) => kind === 'firing')!.alerts).toMatchObject([{ node: 'a6' }]);
+});
+
+test('31 of 39 hosts that go silent are at most six messages, and cause no warning about the network', async () => {
+  const { system, sent, cutPower, runFor } = await start(39);
+  for (const host of system.clients.slice(0, 31)) cutPower(host);
+  await runFor(160_000);
+  expect(sent.length).toBeLessThanOrEqual(6);
+  const fromOutage = sent.slice(sent.findIndex(({ kind }) => kind === 'outage'));
+  expect(new Set(fromOutage.map(({ incident }) => incident)).size).toBe(1);
+  expect(sent.at(-1)).toMatchObject({ kind: 'outage', total: 31 });
+});
+
+test('an outage that includes the leader is not resolved while one host stays off', async () => {
+  const { system, sent, cutPower, runFor } = await start(12);
+  for (const host of [system.leader!, ...system.clients.slice(1, 7)]) cutPower(host, 120_000);
+  cutPower(system.clients[0]!);
+  await runFor(120_000);
+  expect(sent.length).toBeLessThanOrEqual(6);
+  const outage = sent.findLast(({ kind }) => kind === 'outage')!;
+  expect(outage.total).toBe(8);
+  await runFor(90_000);
+  expect(sent.findLast(({ incident }) => incident === outage.incident)).toMatchObject({
+    kind: 'partly_resolved',
+    open: { alerts: [{ node: 'a1' }] },
+  });
+});
