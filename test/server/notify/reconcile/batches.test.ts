@@ -49,6 +49,8 @@ test.each(['nodes', 'checks'])(
       if (step >= 610 && step % 30 === 10)
         expect(isKnown(others[(step - 610) / 30]!), `step ${step}`).toBe(true);
     }
+    // The last failures are in the next update of the outage.
+    run.seconds(60);
     const messages = run.sent.filter(({ total, alerts }) => total > 1 || room.includes(alerts[0]!.node));
     expect(messages.length).toBeLessThanOrEqual(6);
     expect(messages.at(-1)).toMatchObject({ kind: 'outage' });
