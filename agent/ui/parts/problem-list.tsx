@@ -66,7 +66,11 @@ function Card({ row, selection }: { row: Row; selection: Params }) {
       <div class="what">
         <Status status={problem.Status} />
         <Title row={row} />
-        <Since ms={Date.parse(group === null || isService ? problem.Since : group.Since)} />
+        {group === null || isService ? (
+          <Since ms={Date.parse(problem.Since)} exceptSeconds={problem.HealthySeconds} />
+        ) : (
+          <Since ms={Date.parse(group.Since)} />
+        )}
       </div>
       {(group === null || problem.Kind !== 'node') && <Output text={cardOutput(row)} lines={3} />}
       {Related.length > 0 && (
@@ -175,7 +179,8 @@ function GroupNodes({ members }: { members: Params }) {
       <ul class="names">
         {page?.Rows.map(({ Problem }) => (
           <li key={Problem.ID}>
-            <a href={hrefOf(Problem)}>{Problem.Node}</a> <Since ms={Date.parse(Problem.Since)} />
+            <a href={hrefOf(Problem)}>{Problem.Node}</a>{' '}
+            <Since ms={Date.parse(Problem.Since)} exceptSeconds={Problem.HealthySeconds} />
           </li>
         ))}
       </ul>

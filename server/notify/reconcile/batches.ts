@@ -7,6 +7,7 @@ import { earliest, never } from '../now.ts';
 import { defaultDelayMs, groupOf } from '../routing.ts';
 import { outageOf } from '../suppression/outage-guard.ts';
 import type { FoundNews, News } from './due.ts';
+import { hasReturned, joiningFinder, planForReturned, recentNodeFailures } from './mass-failure.ts';
 import { groupBy, type Pass } from './pass.ts';
 import type { ReceiverInput } from './types.ts';
 
@@ -17,6 +18,8 @@ export interface Batch extends Pick<Incident, 'kind' | 'lane' | 'scope'> {
 }
 
 const combinedLane = '*';
+/** The lane of incidents about nodes that were back before their failure was notified. */
+export const returnedLane = '*returned';
 /**
  * Time window for detecting a burst of failures. When half of `outage.min` nodes (that is 3 nodes by default) fail
  * within this time, an outage may be starting. Notifications are then held back so that they can be combined into one.
@@ -72,17 +75,61 @@ export function batchesOf(
     return merged([...updates, ...fresh.map((batch) => combine(pass, combined, batch.news, ''))]);
   }
   if (receiver.ungrouped) return ready;
-  const bySeverity = groupBy(fresh, (batch) => batch.news[0]!.severity);
+  const mass = ofMassFailure(pass, combined, times, fresh);
+  const bySeverity = groupBy(mass.others, (batch) => batch.news[0]!.severity);
   const released = [...bySeverity].flatMap(([severity, batches]) => {
     const recent = times.filter((each) => each.severity === severity && isRecent(pass, each.atClusterMs));
     const unrelated = unrelatedOf(pass, recent);
     const parts = groupBy(batches, (batch) => batch.news.every(({ problem }) => unrelated.has(problem.id)));
-    const held = { batches: parts.get(false) ?? [], endClusterMs: burstEndClusterMs(pass, recent) };
+    const nodeTimes = recentNodeFailures(pass, recent);
+    const held = {
+      batches: parts.get(false) ?? [],
+      endClusterMs: Math.max(burstEndClusterMs(pass, recent), nodeBurstEndClusterMs(pass, nodeTimes)),
+      hasManyNodes: nodeTimes.length >= pass.input.config.outage.min,
+    };
     return [...(parts.get(true) ?? []), ...afterBurst(pass, receiver, combined, held)];
   });
   const outages =
     news.length > 0 ? [] : newOutages(pass, open).map((scope) => combine(pass, combined, [], scope));
-  return merged([...updates, ...released, ...outages]);
+  return merged([...updates, ...mass.due, ...released, ...outages]);
+}
+
+/**
+ * Takes out the batches that continue a mass failure, and those about nodes that are back already. Returns those of them
+ * that must be sent now as `due`, and all remaining batches as `others`.
+ */
+function ofMassFailure(
+  pass: Pass,
+  combined: readonly Incident[],
+  times: FoundNews['times'],
+  batches: readonly Batch[],
+): { due: Batch[]; others: Batch[] } {
+  const due: Batch[] = [];
+  const others: Batch[] = [];
+  const returned: Batch[] = [];
+  if (batches.length === 0) return { due, others };
+  const joiningOf = joiningFinder(pass, combined, times, joinMs);
+  for (const batch of batches) {
+    const { news } = batch;
+    const joining = news.every(joiningOf) ? joiningOf(news[0]!) : undefined;
+    if (batch.incident === undefined && news.every(({ problem }) => hasReturned(pass, problem)))
+      returned.push(batch);
+    else if (joining === undefined) others.push(batch);
+    else if (pass.hasReached(joining.dueClusterMs))
+      due.push({
+        kind: 'combined',
+        lane: combinedLane,
+        scope: joining.scope,
+        news,
+        incident: joining.incident,
+      });
+  }
+  const news = returned.flatMap((batch) => batch.news);
+  const plan = planForReturned(pass, news);
+  if (plan === 'separate') due.push(...returned);
+  if (plan === 'together')
+    due.push({ kind: 'combined', lane: returnedLane, scope: '', news, incident: undefined });
+  return { due, others };
 }
 
 function canJoin({ staysAcknowledged }: ReceiverInput, { kind, members }: Incident): boolean {
@@ -92,12 +139,14 @@ function canJoin({ staysAcknowledged }: ReceiverInput, { kind, members }: Incide
 
 function batchByRoute(receiver: ReceiverInput, byLane: ReadonlyMap<string, Incident[]>, news: News): Batch {
   const { problem, severity, recipient, known } = news;
-  if (known !== undefined) {
-    const { kind, lane, scope } = known.incident;
-    return { kind, lane, scope, news: [news], incident: known.incident };
-  }
   const group = receiver.ungrouped ? null : recipient.route.group;
   const lane = group === null ? problem.key : groupOf(group, problem, severity);
+  // A warning that becomes critical can belong to another group now, for example with `group: [severity]`.
+  const changesGroup = known?.incident.kind === 'group' && known.incident.lane !== lane && isWorse(news);
+  if (known !== undefined && !changesGroup) {
+    const { incident } = known;
+    return { kind: incident.kind, lane: incident.lane, scope: incident.scope, news: [news], incident };
+  }
   return {
     kind: group === null ? 'single' : 'group',
     lane,
@@ -105,6 +154,11 @@ function batchByRoute(receiver: ReceiverInput, byLane: ReadonlyMap<string, Incid
     news: [news],
     incident: byLane.get(lane)?.[0],
   };
+}
+
+/** Whether the receiver knows the problem as a warning, and it is critical now. */
+function isWorse({ severity, known }: News): boolean {
+  return severity === 'critical' && known?.member.severity === 'warning';
 }
 
 function merged(batches: readonly Batch[]): Batch[] {
@@ -116,10 +170,18 @@ function merged(batches: readonly Batch[]): Batch[] {
 }
 
 function groupReadyClusterMs({ kind, incident, news }: Batch): number {
-  return earliest(news, ({ atClusterMs, recipient: { route } }) => {
+  const hasCritical = incident?.members.some(
+    ({ severity, current }) => severity === 'critical' && current !== 'warning',
+  );
+  return earliest(news, (each) => {
+    const { atClusterMs, severity } = each;
+    const { route } = each.recipient;
     if (kind === 'single') return atClusterMs;
     if (incident === undefined) return atClusterMs + route.groupWaitMs;
     if (kind !== 'group') return Math.max(atClusterMs, incident.notifiedClusterMs + burstMs);
+    // Do not let a receiver believe for a whole `group_interval` that a critical problem, or its group, is only a warning.
+    if (isWorse(each) || (severity === 'critical' && !hasCritical))
+      return atClusterMs + Math.min(route.groupWaitMs, route.groupIntervalMs);
     // Add the problem to the open incident of its group once `group_interval` has passed. Count from the
     // incident's last notification, or from the time when the problem became due if that is earlier.
     // Otherwise each reminder or acknowledgement sent in the meantime would restart the wait.
@@ -134,8 +196,9 @@ function isRecent({ now }: Pass, atClusterMs: number): boolean {
 /**
  * Returns the ids of problems that are unrelated to an ongoing mass failure, so that they are notified
  * without waiting for the mass failure to end. An example is one disk check that fails while 200 nodes are
- * failing. A mass failure means that many nodes, or the same check on many nodes, have failed. Returns an
- * empty set if there is no mass failure, or if there are `outage.min` or more other problems.
+ * failing. A mass failure means that many nodes, or the same check on many nodes, have failed. Other checks
+ * count as unrelated only if they are fewer than `outage.min`. Failed hosts always count as unrelated while they are too
+ * few to be a burst themselves (one or two by default), so that a dead host is not just a line among failing checks.
  */
 function unrelatedOf(pass: Pass, times: FoundNews['times']): Set<string> {
   const { min } = pass.input.config.outage;
@@ -146,7 +209,11 @@ function unrelatedOf(pass: Pass, times: FoundNews['times']): Set<string> {
   // checks that fail because of it are still few and would look unrelated.
   const hasLasted =
     most.length >= 2 * min && pass.hasReached(earliest(most, ({ atClusterMs }) => atClusterMs) + holdMs);
-  return new Set(hasLasted && ids.length < min ? ids : []);
+  const hosts = times.filter(({ problem }) => problem.kind === 'node').map(({ problem }) => problem.id);
+  return new Set([
+    ...(hasLasted && ids.length < min ? ids : []),
+    ...(hosts.length < Math.max(2, min / 2) ? hosts : []),
+  ]);
 }
 
 /**
@@ -164,6 +231,23 @@ function burstEndClusterMs({ input }: Pass, times: FoundNews['times']): number {
 }
 
 /**
+ * Like `burstEndClusterMs`, for failed nodes. The more hosts are dead, the fewer are left to probe them, so gossip finds
+ * them many seconds apart. Three nodes (half of `outage.min`) within a minute (`outage.within`) are therefore a burst too.
+ */
+function nodeBurstEndClusterMs({ input }: Pass, nodeTimes: readonly number[]): number {
+  if (nodeTimes.length < Math.max(2, input.config.outage.min / 2)) return -never;
+  return holdMs - earliest(nodeTimes, (atClusterMs) => -atClusterMs);
+}
+
+interface Held {
+  readonly batches: readonly Batch[];
+  /** When the burst will be over if nothing more fails. */
+  readonly endClusterMs: number;
+  /** Whether `outage.min` nodes have failed recently, including nodes that are notified already. */
+  readonly hasManyNodes: boolean;
+}
+
+/**
  * Holds new notifications (`batches`) back during a burst of failures, by returning an empty list. When the wait is
  * over, returns the batches, combined into one incident if there are many or if they belong to an outage.
  */
@@ -171,7 +255,7 @@ function afterBurst(
   pass: Pass,
   receiver: ReceiverInput,
   combined: readonly Incident[],
-  { batches, endClusterMs }: { readonly batches: readonly Batch[]; readonly endClusterMs: number },
+  { batches, endClusterMs, hasManyNodes }: Held,
 ): readonly Batch[] {
   const { state, config } = pass.input;
   const news = batches.flatMap((batch) => batch.news);
@@ -191,13 +275,14 @@ function afterBurst(
   // Decide whether to combine the problems into one message. Receivers that people read, such as a chat, get
   // one message as soon as `outage.min` nodes are affected. Programs such as PagerDuty get each problem
   // separately, unless the number of failures is large and still growing, or a combined message has just been
-  // sent.
+  // sent. Failed nodes are combined for all receivers from `outage.min` nodes on.
   const isGrowing = endClusterMs > pass.now.clusterMs && count >= 2 * config.outage.min;
   const isMany = isGrowing || continued.length > 0 || (receiver.isForPeople && count >= config.outage.min);
   return batches.map((batch) => {
     const { problem, severity } = batch.news[0]!;
     const scope = severity === 'critical' ? (outageOf(state, problem)?.scope ?? '') : '';
-    return isMany || scope !== '' ? combine(pass, combined, batch.news, scope) : batch;
+    const isOneOfMany = isMany || (hasManyNodes && problem.kind === 'node');
+    return isOneOfMany || scope !== '' ? combine(pass, combined, batch.news, scope) : batch;
   });
 }
 
