@@ -67,18 +67,19 @@ export function combineProblems<Problem extends CountedProblem>(
   const services = new Map(
     problems.filter(({ Kind }) => Kind === 'service').map((service) => [service.ServiceName, service]),
   );
-  const entries = new Map(problems.map((problem) => [problem.ID, { problem, related: [] as Problem[] }]));
+  const entries = new Map(problems.map((problem) => [problem, { problem, related: [] as Problem[] }]));
   for (const problem of problems) {
     const service = services.get(problem.ServiceName);
     if (service === undefined || problem.Kind !== 'check' || problem.Severity !== 'critical') continue;
-    entries.get(service.ID)!.related.push(problem);
-    entries.delete(problem.ID);
+    entries.get(service)!.related.push(problem);
+    entries.delete(problem);
   }
+  const entriesById = new Map([...entries.values()].map((entry) => [entry.problem.ID, entry]));
   for (const service of services.values()) {
-    if (entries.get(service.ID)!.related.length > 0) continue;
-    const causes = [...new Set(service.Causes)].flatMap((id) => entries.get(id) ?? []);
+    if (entries.get(service)!.related.length > 0) continue;
+    const causes = [...new Set(service.Causes)].flatMap((id) => entriesById.get(id) ?? []);
     for (const cause of causes) cause.related.push(service);
-    if (causes.length > 0) entries.delete(service.ID);
+    if (causes.length > 0) entries.delete(service);
   }
   return [...entries.values()];
 }
