@@ -30,6 +30,8 @@ export interface RunLoopOptions {
    * the earliest time is used.
    */
   onResult(report: RunReport): readonly CheckState[];
+  /** Called after `onResult`. Returns the longest time until the next run, or Infinity if the schedule alone decides. */
+  pauseMsMax(): number;
   /** Called after `onResult`, when the next run is scheduled. */
   onScheduled(): void;
   /**
@@ -137,9 +139,8 @@ export class RunLoop {
     const durationMs = clock.nowMs() - startedAtMs;
     const startDelayMs = Math.max(0, startedAtMs - scheduledAtMs);
     const states = onResult({ definition, result, durationMs, startDelayMs });
-    this.#schedule(
-      Math.min(...states.map((state) => nextStartMs(schedule, state, startedAtMs, this.#now()))),
-    );
+    const startsMs = states.map((state) => nextStartMs(schedule, state, startedAtMs, this.#now()));
+    this.#schedule(Math.min(...startsMs, clock.nowMs() + this.#options.pauseMsMax()));
     this.#options.onScheduled();
     return result;
   }

@@ -6,6 +6,7 @@
 import type { CheckMemory } from '../proto/check-host.ts';
 import type { Clock, Timer } from '../proto/host.ts';
 import { afterRunning } from '../proto/running-time.ts';
+import { startPeriodDefaultMs } from '../proto/schema/constants.ts';
 import type { CheckDefinition } from '../proto/schema/definitions.ts';
 import { withKeys } from '../proto/with-keys.ts';
 import type { ConcurrencyLimiter } from './concurrency-limiter.ts';
@@ -26,6 +27,13 @@ import {
   type StatusThresholds,
 } from './status-machine.ts';
 import type { CheckResult, CheckTypes } from './types/check-type.ts';
+
+/**
+ * Longest time between two runs of a check with a pattern while one of its mounts, units or containers fails in its start
+ * period. At boot, a network mount often appears a few seconds after the first run. With `interval: 1m`, the start period
+ * could otherwise end before the second run, and the mount would be notified as missing.
+ */
+const startingItemPauseMs = 10_000;
 
 /**
  * Number of bytes by which a result may exceed the output limit. Check types truncate the output of the checked program
@@ -106,6 +114,10 @@ export class ScheduledCheck {
             const items = report.result.items === undefined ? [] : host.itemsOf(definition.id);
             return [this, ...items].map((check) => check.#state);
           },
+          pauseMsMax: () =>
+            'pattern' in definition.spec && host.itemsOf(definition.id).some((item) => item.#isStarting())
+              ? startingItemPauseMs
+              : Number.POSITIVE_INFINITY,
           onScheduled: () => this.#scheduleExpiry(),
           onWaiting: (dueMs) => this.#startExpiryTimer(this.#expiresAtMs() - dueMs),
         });
@@ -186,6 +198,12 @@ export class ScheduledCheck {
     this.#restored = false;
     if (status === 'passing') this.#isRestarting = false;
     this.#setState(applyResult(this.#state, thresholds, result, this.#now()), cause);
+  }
+
+  /** Whether this check is failing, and was added less than its `start_period` ago. */
+  #isStarting(): boolean {
+    const endMs = this.#startedAtMs + (this.definition.startPeriodMs ?? startPeriodDefaultMs);
+    return ['warning', 'critical'].includes(this.#state.status) && this.#now().nowMs < endMs;
   }
 
   #setState(state: CheckState, cause: ChangeCause): void {

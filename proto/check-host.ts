@@ -211,7 +211,7 @@ export interface ProcessFacts {
   readonly parentPid: number;
   /** Program name, at most 15 bytes. */
   readonly name: string;
-  /** Program and arguments; empty for kernel threads and zombies. */
+  /** Program and arguments; empty for kernel threads and zombies, and if they could never be read because the process hangs. */
   readonly argv: readonly string[];
 }
 

@@ -29,6 +29,14 @@ export class Change<Used = unknown> {
   gap: Gap | null = null;
   /** Set by the last command of a restore: the snapshot's content, which is then merged into all tables. */
   restored: { readonly records: readonly StateRecord[]; readonly keys: KeyStore } | null = null;
+  /**
+   * Brings the tables that follow the catalog, such as problems and the uptime history, up to date with what the command
+   * has done so far. That happens at the end of every command anyway. A command calls this function only if those tables
+   * must see a state that the rest of the command will overwrite.
+   */
+  informTables: () => void = () => {};
+  /** How many of `events` the tables have received. */
+  passedEvents = 0;
   readonly #markOf: MarkOf;
   #time: string | null = null;
 

@@ -148,6 +148,7 @@ export class Fsm {
     const change = new Change(state, entry.index, wallMs, (event) =>
       markOf(state, event, wallMs, recurringSilences),
     );
+    change.informTables = () => informTables(change);
     const fields = applyBody(change, body);
     const { restored } = change;
     if (restored !== null) restoreSnapshot(change, { ...stateOf(restored.records), keys: restored.keys });
@@ -171,18 +172,17 @@ function markHour({ events, clusterMs }: State, event: HealthEvent | undefined):
 }
 
 function informTables(change: Change<State>): void {
-  passEventsToTables(change, 0);
-  const passed = change.events.length;
+  passEventsToTables(change);
   const changes = change.catalog.takeChanges();
   for (const table of tables) table.onCatalogChange?.(change, changes);
-  passEventsToTables(change, passed);
+  passEventsToTables(change);
 }
 
-function passEventsToTables(change: Change<State>, first: number): void {
+function passEventsToTables(change: Change<State>): void {
   // Pass each event to all tables. Read `events.length` anew in every iteration, because a table can emit
   // further events while it handles an event.
-  for (let at = first; at < change.events.length; at++) {
-    const event = change.events[at]!;
+  while (change.passedEvents < change.events.length) {
+    const event = change.events[change.passedEvents++]!;
     for (const table of tables) if (table.onEvent?.(change, event)) change.markChanged(table.name);
   }
 }

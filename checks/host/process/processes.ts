@@ -1,9 +1,6 @@
-/**
- * Reads the processes of this host from `/proc`. Such a read can block while the kernel has locked the process. The
- * files are therefore read one at a time, so that at most one thread is blocked.
- */
+/** Reads the processes of this host from `/proc`. */
 import { readFileSync, readlinkSync } from 'node:fs';
-import { readdir, readFile } from 'node:fs/promises';
+import { readdir } from 'node:fs/promises';
 import type {
   ProcessFacts,
   RunningProcess,
@@ -12,19 +9,31 @@ import type {
 } from '../../../proto/check-host.ts';
 import { sharePending } from '../../../proto/share-pending.ts';
 import { unlessOutOfFiles } from '../../open-file-limits.ts';
+import { ProcFiles } from './proc-files.ts';
 
 export interface HostProcesses extends ScriptProcesses {
   list(): Promise<readonly RunningProcess[]>;
 }
 
-export function hostProcesses(): HostProcesses {
-  const list = sharePending(listProcesses);
+/** Where the processes are listed, and how their files are read. */
+interface Proc {
+  readonly root: string;
+  readonly files: ProcFiles;
+}
+
+/** Returns the functions that list, find and kill processes. Only tests pass `proc`. */
+export function hostProcesses(proc: Proc = { root: '/proc', files: new ProcFiles() }): HostProcesses {
+  let listed: readonly RunningProcess[] = [];
+  const list = sharePending(async () => {
+    listed = await listProcesses(proc, listed);
+    return listed;
+  });
   const scans = new Map<string, ScriptProcessScan>();
   let last: Promise<unknown> = Promise.resolve();
   return {
     list: () => list(''),
     find: (prefix, members) => {
-      const scan = scans.get(prefix) ?? new ScriptProcessScan(prefix);
+      const scan = scans.get(prefix) ?? new ScriptProcessScan(proc, prefix);
       scans.set(prefix, scan);
       // A scan that runs out of file descriptors finds nothing. The next scan tries again.
       const found = last.then(() => scan.find(members)).catch(() => []);
@@ -48,11 +57,13 @@ const scansUntilFull = 10;
  * ignored: they are the agent's own helpers, such as the configuration reader, or scripts that end with their run.
  */
 class ScriptProcessScan {
+  readonly #proc: Proc;
   readonly #prefix: string;
   #unrelated = new Set<number>();
   #scans = 0;
 
-  constructor(prefix: string) {
+  constructor(proc: Proc, prefix: string) {
+    this.#proc = proc;
     this.#prefix = prefix;
   }
 
@@ -60,15 +71,18 @@ class ScriptProcessScan {
     const skipped = this.#scans++ % scansUntilFull === 0 ? new Set<number>() : this.#unrelated;
     this.#unrelated = new Set();
     const found: ScriptProcess[] = [];
-    for (const pid of await processIds()) {
+    for (const pid of await processIds(this.#proc)) {
       if (pid === process.pid) continue;
       const isMember = members.has(pid);
-      const run = skipped.has(pid) && !isMember ? null : this.#runIn(await readProcFile(pid, 'environ'));
+      const environ = skipped.has(pid) && !isMember ? '' : await readProcFile(this.#proc, pid, 'environ');
+      // Leave a process whose environment cannot be read now to a later scan, because its script may still be running.
+      if (environ === null) continue;
+      const run = this.#runIn(environ);
       if (run === null && !isMember) {
         this.#unrelated.add(pid);
         continue;
       }
-      const facts = await readFacts(pid);
+      const facts = await readFacts(this.#proc, pid);
       if (facts === null || (run === null && facts.parentPid === process.pid)) continue;
       found.push({ ...facts, run });
     }
@@ -84,13 +98,16 @@ class ScriptProcessScan {
   }
 }
 
-async function listProcesses(): Promise<readonly RunningProcess[]> {
+async function listProcesses(
+  proc: Proc,
+  earlier: readonly ProcessFacts[],
+): Promise<readonly RunningProcess[]> {
   const found: RunningProcess[] = [];
-  for (const pid of await processIds()) {
-    const facts = await readFacts(pid);
+  for (const pid of await processIds(proc)) {
+    const facts = await readFacts(proc, pid, earlier);
     if (facts === null) continue;
-    const executable = readProcLink(pid, 'exe')?.replace(/ \(deleted\)$/, '') ?? null;
-    found.push({ ...facts, executable, folder: readProcLink(pid, 'cwd') });
+    const executable = readProcLink(proc, pid, 'exe')?.replace(/ \(deleted\)$/, '') ?? null;
+    found.push({ ...facts, executable, folder: readProcLink(proc, pid, 'cwd') });
   }
   return found;
 }
@@ -105,39 +122,48 @@ function killProcess({ pid, startTicks }: ProcessFacts): boolean {
   }
 }
 
-async function processIds(): Promise<number[]> {
-  const names = await readdir('/proc').catch(unlessOutOfFiles([]));
+async function processIds({ root }: Proc): Promise<number[]> {
+  const names = await readdir(root).catch(unlessOutOfFiles([]));
   return names.filter((name) => /^\d+$/.test(name)).map(Number);
 }
 
 /**
  * Reads the name, parent, start time and arguments of a process. Returns null for zombies and for processes that have
- * ended.
+ * ended. If a file of the process blocks, the facts come from `earlier`, the previous list of processes, so that a
+ * script that waits for a file system still counts as running.
  */
-async function readFacts(pid: number): Promise<ProcessFacts | null> {
-  const text = await readProcFile(pid, 'stat');
+async function readFacts(
+  proc: Proc,
+  pid: number,
+  earlier: readonly ProcessFacts[] = [],
+): Promise<ProcessFacts | null> {
+  const known = () => earlier.find((each) => each.pid === pid) ?? null;
+  const text = await readProcFile(proc, pid, 'stat');
+  if (text === null) return known();
   if (text === '') return null;
   const { state, ...stat } = parseStat(text);
   if (state === 'Z' || state === 'X') return null;
-  const argv = (await readProcFile(pid, 'cmdline')).split('\0').slice(0, -1);
-  return { pid, ...stat, argv };
+  const cmdline = await readProcFile(proc, pid, 'cmdline');
+  if (cmdline !== null) return { pid, ...stat, argv: cmdline.split('\0').slice(0, -1) };
+  const before = known();
+  return { pid, ...stat, argv: before?.startTicks === stat.startTicks ? before.argv : [] };
 }
 
 /**
  * Reads the executable or working directory of a process. Returns null for kernel threads, and if permission is denied.
  * The read is synchronous because, unlike the files in /proc, a link never blocks.
  */
-function readProcLink(pid: number, link: 'exe' | 'cwd'): string | null {
+function readProcLink({ root }: Proc, pid: number, link: 'exe' | 'cwd'): string | null {
   try {
-    return readlinkSync(`/proc/${pid}/${link}`);
+    return readlinkSync(`${root}/${pid}/${link}`);
   } catch {
     return null;
   }
 }
 
-/** Reads a file in /proc/PID. Returns '' if the process has ended or permission is denied. */
-function readProcFile(pid: number, file: string): Promise<string> {
-  return readFile(`/proc/${pid}/${file}`, 'latin1').catch(unlessOutOfFiles(''));
+/** Reads a file in /proc/PID. Returns '' if the process has ended or permission is denied, and null if the read blocks. */
+function readProcFile({ root, files }: Proc, pid: number, file: string): Promise<string | null> {
+  return files.read(`${root}/${pid}/${file}`);
 }
 
 /**

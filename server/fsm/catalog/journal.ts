@@ -14,6 +14,7 @@ import {
   mayWriteCheckId,
 } from '../../../proto/schema/built-in-checks.ts';
 import type { NodeRow } from '../../../proto/schema/catalog.ts';
+import { affectsDiscovery } from '../../../proto/schema/check-labels.ts';
 import type { AgentIdentity, JournalRecord } from '../../../proto/schema/journal.ts';
 import { revisionBefore } from '../../../proto/schema/journal-revision.ts';
 import { type RecordChange, recordNode } from '../availability/record.ts';
@@ -74,7 +75,12 @@ export function applyJournal(
     runs.set(runOf(record), revision);
     hasApplied = true;
     beforeRecord(record);
+    // An agent that could reach no leader sends the failure of an instance, its removal and its replacement in one
+    // batch. The down time of the service depends on the states in between, so the other tables must see them.
+    const isRemoval = removesFailingInstance(change, row.name, record);
+    if (isRemoval) change.informTables();
     applyRecord(change, row.name, record, rows);
+    if (isRemoval || mayEndDownTime(change, row.name, record)) change.informTables();
     if (rows.refused > 0) firstRefused ??= record;
   }
   // Report the changes that did not fit within the node's size limit as lost, and acknowledge them anyway. If they
@@ -95,6 +101,29 @@ export function applyJournal(
   if (hasApplied)
     change.catalog.advanceJournal(row.name, body.journalId, revision, [...runs].slice(-runsMax));
   return { revision };
+}
+
+/** Whether the record deregisters a service instance that is critical or stale, by its own check or by a check of its node. */
+function removesFailingInstance({ catalog }: Change, node: string, record: JournalRecord): boolean {
+  if (record.kind !== 'service.remove') return false;
+  return catalog
+    .checksOf(node)
+    .some(
+      (check) =>
+        ['', record.service].includes(check.serviceId) &&
+        ['critical', 'stale'].includes(check.status) &&
+        affectsDiscovery(check),
+    );
+}
+
+/** Whether the record is a good result for a service that counts as down because its failed instances were deregistered. */
+function mayEndDownTime(
+  { state, catalog }: Change<ProblemsState>,
+  node: string,
+  record: JournalRecord,
+): boolean {
+  if (record.kind !== 'check.status' || !['passing', 'warning'].includes(record.status)) return false;
+  return state.removedInstances.has(catalog.check(node, record.check)?.serviceName ?? '');
 }
 
 /**

@@ -3,7 +3,7 @@
  * failure is not notified.
  */
 import type { CheckRow } from '../../../proto/schema/catalog.ts';
-import { type Dependency, dependenciesOf } from '../../../proto/schema/check-labels.ts';
+import { affectsDiscovery, type Dependency, dependenciesOf } from '../../../proto/schema/check-labels.ts';
 import type { Catalog } from '../../catalog/catalog.ts';
 import { maintenanceOf } from '../../fsm/silences/planned-suppression.ts';
 import type { State } from '../../fsm/state.ts';
@@ -105,7 +105,8 @@ function failuresOf(state: Readonly<State>, dependency: Dependency, ownNode: str
 
 /**
  * Returns the failure that makes a node count as down, if any. An external node has no agent, so its node checks decide
- * whether it is down.
+ * whether it is down. As in the uptime history, checks with `affects_discovery: false` do not count: a certificate that
+ * expires soon must not suppress the failures of everything that depends on the node.
  */
 function nodeFailures(state: Readonly<State>, name: string): readonly Failure[] {
   const { catalog } = state;
@@ -113,7 +114,9 @@ function nodeFailures(state: Readonly<State>, name: string): readonly Failure[] 
   const row = catalog.node(name);
   if (row === undefined) return [];
   if (!row.external) return row.state === 'failed' ? [{ node: name, check: '' }] : [];
-  const failed = catalog.checksOf(name).find((check) => check.serviceId === '' && isDown(check));
+  const failed = catalog
+    .checksOf(name)
+    .find((check) => check.serviceId === '' && isDown(check) && affectsDiscovery(check));
   return failed === undefined ? [] : [{ node: name, check: failed.id }];
 }
 

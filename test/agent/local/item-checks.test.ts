@@ -70,6 +70,20 @@ test('only an item that fails in the first run has the start period', async () =
   expect(['units:a', 'units:b'].map((id) => state.check(id)!.definition.StartPeriodMs)).toEqual([300_000, 0]);
 });
 
+test('an item that fails in the first run is checked again within its start period, whatever the interval', async () => {
+  const { run, setItems, rows, clock } = hostWith({ interval: '1h' });
+  await run({ late: 'critical', broken: 'critical' });
+  await clock.settleFor(35_000);
+  setItems({ late: 'passing', broken: 'critical' });
+  await clock.settleFor(15_000);
+  expect(rows()).toEqual({ units: 'passing', 'units:broken': 'critical' });
+  // After the start period, the interval applies again.
+  await clock.settleFor(30_000);
+  setItems({ late: 'passing', broken: 'passing' });
+  await clock.settleFor(60_000);
+  expect(rows()).toEqual({ units: 'passing', 'units:broken': 'critical' });
+});
+
 test('thresholds count for each item, and `retry_interval` applies to an unconfirmed failure', async () => {
   const { run, rows, clock } = hostWith({
     interval: '1h',

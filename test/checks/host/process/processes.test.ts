@@ -1,6 +1,9 @@
-import { spawn } from 'node:child_process';
+import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { expect, test } from 'vitest';
+import { closeSync, mkdirSync, mkdtempSync, openSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { expect, onTestFinished, test } from 'vitest';
+import { ProcFiles } from '../../../../checks/host/process/proc-files.ts';
 import { hostProcesses } from '../../../../checks/host/process/processes.ts';
 import { untilExecuted } from '../../../until-executed.ts';
 
@@ -79,4 +82,36 @@ test('processes of another agent on this host are not found', async () => {
   expect(await hostProcesses().find(prefix, noMembers)).toEqual([]);
   theirs.end();
   await theirs.ended;
+});
+
+test('processes whose files block hold up neither the other processes nor the thread pool', async () => {
+  const root = mkdtempSync(`${tmpdir()}/proc-`);
+  const add = (pid: number) => {
+    mkdirSync(`${root}/${pid}`);
+    writeFileSync(`${root}/${pid}/stat`, `${pid} (python3) S 1 ${'0 '.repeat(17)}7`);
+    writeFileSync(`${root}/${pid}/cmdline`, `python3\0${pid}.py\0`);
+    writeFileSync(`${root}/${pid}/environ`, `${prefix}1\0`);
+  };
+  for (const pid of [2, 3, 4, 5]) add(pid);
+  const host = hostProcesses({ root, files: new ProcFiles(200) });
+  const scripts = async () => (await host.list()).map(({ argv }) => argv[1]);
+  // On a busy machine, a healthy read can miss the short timeout. A later scan then reads the file again.
+  const patiently = { timeout: 20_000 };
+  await expect.poll(scripts, patiently).toEqual(['2.py', '3.py', '4.py', '5.py']);
+
+  // Reading a named pipe blocks. There are more pipes than Node.js has threads.
+  const pipes = ['2/cmdline', '2/environ', '3/cmdline', '3/environ', '4/stat'].map(
+    (file) => `${root}/${file}`,
+  );
+  for (const pipe of pipes) rmSync(pipe);
+  execFileSync('mkfifo', pipes);
+  const writers = pipes.map((pipe) => openSync(pipe, 'r+'));
+  onTestFinished(() => {
+    rmSync(root, { recursive: true });
+    for (const writer of writers) closeSync(writer);
+  });
+  rmSync(`${root}/5`, { recursive: true });
+  add(6);
+  await expect.poll(scripts, patiently).toEqual(['2.py', '3.py', '4.py', '6.py']);
+  await expect.poll(() => host.find(prefix, new Set([2])), patiently).toMatchObject([{ pid: 6 }]);
 });

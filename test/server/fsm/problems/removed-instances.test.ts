@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest';
 import { nodeMaintenance } from '../../../../proto/schema/constants.ts';
 import { serviceCounts } from '../../../../server/fsm/problems/service-counts.ts';
+import { checkOf, serviceOf } from '../../fsm-harness.ts';
 import { Scenario } from '../../notify/scenario.ts';
 import { AvailabilityHarness } from '../availability/harness.ts';
 
@@ -37,6 +38,45 @@ test('the service is down and a problem until a new instance passes', () => {
   expect(cluster.read().figures).toMatchObject({ incidents: 1, recovered: 1 });
   cluster.deregister('web-2', 'b');
   expect(cluster.open()).toEqual([]);
+});
+
+/** Records of an agent that could reach no leader, each with its age in seconds. */
+const late = {
+  status: (check: string, status: 'passing' | 'critical', ageS: number) =>
+    ({ kind: 'check.status', check, status, output: '', cause: 'check', ageMs: ageS * 1_000 }) as const,
+  remove: (service: string, ageS: number) =>
+    ({ kind: 'service.remove', service, ageMs: ageS * 1_000 }) as const,
+  register: (id: string, ageS: number) =>
+    [
+      { kind: 'service.put', service: serviceOf(id, { name: 'shop' }), ageMs: ageS * 1_000 },
+      { kind: 'check.put', check: checkOf(id, { serviceId: id, status: 'pending' }), ageMs: ageS * 1_000 },
+    ] as const,
+};
+const lateOutage = [late.status('a', 'critical', 300), late.remove('a', 200)];
+const lateReturn = [...lateOutage, ...late.register('b', 110), late.status('b', 'passing', 100)];
+
+test.each([
+  ['a failure and the removal', lateOutage, ['passing 60', 'critical 360'], 1],
+  ['a failure, the removal and a replacement', lateReturn, ['passing 60', 'critical 200', 'passing 160'], 0],
+  [
+    'a replacement that fails and is removed too',
+    [...lateReturn, late.status('b', 'critical', 80), late.remove('b', 10)],
+    ['passing 60', 'critical 200', 'passing 20', 'critical 140'],
+    1,
+  ],
+  [
+    'an ordinary stop',
+    [late.status('a', 'critical', 300), late.remove('a', 299)],
+    ['passing 60', 'critical 1', 'unknown 359'],
+    0,
+  ],
+])('one late report with %s counts like separate reports', (_, records, spans, problems) => {
+  const cluster = new AvailabilityHarness();
+  cluster.register('web-1', 'a', 'passing');
+  cluster.wait(360);
+  cluster.send('web-1', ...records);
+  cluster.wait(60);
+  expect([cluster.spans(), cluster.open('service').length]).toEqual([spans, problems]);
 });
 
 test('retiring the service ends its problem and its down time', () => {

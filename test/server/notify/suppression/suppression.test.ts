@@ -161,21 +161,27 @@ test('the metadata depends_on of a node applies to the node and its checks', () 
   expect([fleet.why('web-1'), fleet.why('web-1', 'http')]).toEqual([expected, expected]);
 });
 
-test('a failed check of an external node stands for the node', () => {
-  const fleet = new Fleet();
-  const row = { name: 'switch-1', id: '', address: '10.0.0.2', datacenter: 'dc1', taggedAddresses: null };
-  const check = { ...checkOf('ping', { status: 'critical' }), node: 'switch-1' };
-  fleet.commit({
-    kind: 'catalog.register',
-    v: 1,
-    node: { ...row, meta: null, skipUpdate: false },
-    service: null,
-    checks: [{ ...check, serviceName: '', serviceTags: [] }],
-  });
-  fleet.check('web-1', 'http', 'critical', [{ node: 'switch-1' }]);
-  expect(fleet.why('web-1', 'http')).toBe('parent: consequence of check ping on switch-1');
-  expect(fleet.why('switch-1', 'ping')).toBeNull();
-});
+test.each([
+  [{}, 'parent: consequence of check ping on switch-1'],
+  [{ AffectsDiscovery: false }, null],
+])(
+  'a failed check of an external node stands for the node only if it affects discovery: %j',
+  (definition, why) => {
+    const fleet = new Fleet();
+    const row = { name: 'switch-1', id: '', address: '10.0.0.2', datacenter: 'dc1', taggedAddresses: null };
+    const check = { ...checkOf('ping', { status: 'critical', definition }), node: 'switch-1' };
+    fleet.commit({
+      kind: 'catalog.register',
+      v: 1,
+      node: { ...row, meta: null, skipUpdate: false },
+      service: null,
+      checks: [{ ...check, serviceName: '', serviceTags: [] }],
+    });
+    fleet.check('web-1', 'http', 'critical', [{ node: 'switch-1' }]);
+    expect(fleet.why('web-1', 'http')).toBe(why);
+    expect(fleet.why('switch-1', 'ping')).toBeNull();
+  },
+);
 
 test('a long chain of dependencies ends without an answer', () => {
   const fleet = new Fleet();
