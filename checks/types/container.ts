@@ -17,7 +17,7 @@ import {
   passing,
   type RunContext,
 } from './check-type.ts';
-import { foundItems, isSelected } from './items.ts';
+import { foundItems, selectorOf } from './items.ts';
 
 /** The socket of the Podman service that runs as root. */
 export const podmanSocket = '/run/podman/podman.sock';
@@ -64,7 +64,8 @@ export function containerCheck(
 
       // Search the list even for a single name, instead of asking the engine for that name. The engine would
       // also accept a name such as `db` as the beginning of another container's id.
-      const selected = listed.filter(({ name }) => (pattern ? isSelected(pattern, name) : name === wanted));
+      const isSelected = pattern ? selectorOf(pattern) : (name: string) => name === wanted;
+      const selected = listed.filter(({ name }) => isSelected(name));
       const containers = new Map(
         selected.map(({ id }) => [id, before?.containers.get(id) ?? new WatchedContainer(clock)]),
       );

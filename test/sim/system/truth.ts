@@ -26,7 +26,10 @@ export class Truth {
     this.#system.clock.after(sampleMs, () => this.start());
   }
 
-  /** Call it before each fault, or a state that lasts less than the interval is missed. */
+  /**
+   * Call it before each fault, or a state that lasts less than the interval is missed. Call it also when a host returns or a fault is
+   * repaired, because the event log can have the return a few milliseconds later.
+   */
   sample(): void {
     const { hosts, network, receivers } = this.#system;
     const { rules } = network.firewall;
@@ -53,9 +56,11 @@ export class Truth {
     for (const host of hosts) {
       const linked = servers.filter((server) => allTraffic.some((kind) => this.#isOpen(host, server, kind)));
       const isCutOff = linked.length < servers.length && !this.#isMajority(linked.filter(runs));
+      const isAlone = !hosts.some((other) => other !== host && runs(other));
       for (const history of host.histories) {
         const isCurrent = history === host.history;
         history.cutOff.set(isCurrent && isCutOff, clock.nowMs());
+        history.alone.set(isAlone, clock.nowMs());
         history.disturbed.set(isDisturbed, clock.nowMs());
         history.gone.set(quorum.length > 0 && !(isCurrent && connected.has(host)), clock.nowMs());
       }
