@@ -156,6 +156,7 @@ export class RunHistory {
       reason,
       kill: reason === 'agent_killed' ? previousKill : null,
       isStartKnown: !isOutdated && elapsedMs >= 0,
+      ...(hasBooted === true && { hasBooted }),
       isUnsent: hasBooted === true || elapsedMs >= reportedMsMin[state],
     };
     this.#add(gap);

@@ -93,11 +93,11 @@ export function absenceCommand(log: Log, row: NodeRow, gap: RunGap, now: LeaderT
   if (isStartCredible(log, node, gap, returnedWallMs, wallMs))
     return { ...command, goneWallMs, evidence: { ...evidenceOf(gap) } };
   // The start time of the gap is unknown, so the gap may have been a quick restart. A leader would have noticed a long absence, so the
-  // gap is logged only if there was no leader shortly before its end.
+  // gap is logged only if there was no leader shortly before its end, or if the host has booted, which is logged however short it was.
   const wasLeaderless = log.leaderless.some(
     ([fromWallMs, untilWallMs]) => fromWallMs <= returnedWallMs && untilWallMs >= returnedWallMs - noticedMs,
   );
-  return wasLeaderless ? { ...command, goneWallMs: returnedWallMs, evidence: null } : null;
+  return wasLeaderless || gap.hasBooted ? { ...command, goneWallMs: returnedWallMs, evidence: null } : null;
 }
 
 function evidenceOf({ reason, kill, fromAgoMs, untilAgoMs }: RunGap): AbsenceEvidence {

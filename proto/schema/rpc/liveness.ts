@@ -61,6 +61,8 @@ const runGap = z
       .nullable(),
     /** False if the gap may have begun at any time after `fromAgoMs`, because the agent could not write to its disk. */
     isStartKnown: z.boolean(),
+    /** True if the host is known to have booted during the gap. The agent can know that even without a `reason`. */
+    hasBooted: z.boolean().optional(),
   })
   .refine(({ fromAgoMs, untilAgoMs }) => fromAgoMs >= untilAgoMs, 'fromAgoMs must be at least untilAgoMs');
 /** A time in which an agent did not run, according to that agent. Times are ages in milliseconds. */

@@ -105,7 +105,12 @@ function observe(w: World): Request {
   if (w.random.chance(0.3)) {
     const gap = {
       ...{ fromAgoMs: 30_000, untilAgoMs: 0, ranForMs: 0, state: w.random.pick(['failed', 'left']) },
-      ...{ reason: 'agent_killed', kill: { signal: 'SIGKILL', outOfMemory: false }, isStartKnown: true },
+      ...{
+        reason: 'agent_killed',
+        kill: { signal: 'SIGKILL', outOfMemory: false },
+        isStartKnown: true,
+        hasBooted: false,
+      },
     };
     return request('liveness.reportGaps', { node, nodeId: `id-${node}`, gaps: [gap] });
   }

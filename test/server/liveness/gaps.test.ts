@@ -192,3 +192,11 @@ test('a node that was reaped still gets its reason, until it is retired', () => 
   harness.commit({ kind: 'node.retire', v: 1, node: 'web', isLeaving: false });
   expect(harness.fsm.state.nodeExits.size).toBe(0);
 });
+
+test('a short gap with an unknown start is logged once if the host has booted, and otherwise not at all', () => {
+  const gap = gapOf(22_000, 10_000, { reason: null, isStartKnown: false });
+  expect(report(gap)).toEqual([]);
+  const withBoot = { ...gap, hasBooted: true };
+  expect(report(withBoot).map(({ Kind }) => Kind)).toEqual(['node.failed', 'node.recovered']);
+  expect(report(withBoot)).toEqual([]);
+});
