@@ -2,9 +2,11 @@
  * Nodes, services and checks in memory. Rows are replaced and never changed in place, so a snapshot only copies references.
  * Only the state machine writes here.
  */
+
 import { assert } from '../../proto/assert.ts';
 import type { ServiceName } from '../../proto/rpc.ts';
 import type { CheckRow, NodeRow, ServiceRow } from '../../proto/schema/catalog.ts';
+import { withKeys } from '../../proto/with-keys.ts';
 import { Discovery } from './discovery.ts';
 import { Indexes, statusTopic, topicOf } from './indexes.ts';
 import { Lookups } from './lookups.ts';
@@ -158,7 +160,7 @@ export class Catalog {
   ): void {
     const row = this.#nodes.get(name);
     assert(row !== undefined, () => `the journal of an unknown node ${name}`);
-    this.#nodes.set(name, { ...row, journalId, revision, ...(journalRuns && { journalRuns }) });
+    this.#nodes.set(name, withKeys(row, { journalId, revision, ...(journalRuns && { journalRuns }) }));
   }
 
   /** Stores the incarnation that the leader last saw in gossip. This raises no index, so it wakes no blocking query. */
