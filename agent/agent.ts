@@ -17,6 +17,7 @@ import { startEnrolledTasks } from './start/enrolled-host.ts';
 import { openLocal, startChecks, stopChecks } from './start/local.ts';
 import { makeReloader } from './start/reload.ts';
 import { announceRetirement, connectToServers, type ServerConnection } from './start/server-connection.ts';
+import { findUnknownNames, startNameSearch } from './start/unknown-names.ts';
 import { ownApi } from './watches/own-api.ts';
 import { Watches } from './watches/watches.ts';
 
@@ -89,7 +90,16 @@ async function startParts(context: AgentContext, autoReload: AutoReload): Promis
         await running.stop(failure);
       }
     },
-    reload: () => reloader.reload(),
+    reload: async () => {
+      const difference = await reloader.reload();
+      const unknown = (await findUnknownNames(current.config, parts)) ?? [];
+      for (const warning of unknown) logger.warn(warning);
+      if (unknown.length === 0) return difference;
+      return {
+        ...difference,
+        warnings: [...(difference.warnings ?? []), ...unknown.map((text) => `warning: ${text}`)],
+      };
+    },
     leave: async () => {
       // First tell the leader to stop expecting this node back. That must come first, because a server that has left
       // Raft no longer knows the leader.
@@ -105,5 +115,6 @@ async function startParts(context: AgentContext, autoReload: AutoReload): Promis
   startChecks(context, local);
   startRetryJoin(context, cluster);
   startEnrolledTasks(context, parts);
+  startNameSearch(context, parts);
   return agent;
 }

@@ -135,6 +135,6 @@ export function wholeNumber(text: string): number {
 export function durationMs(text: string): number {
   const parsed = parseDuration(text);
   if (!parsed.ok || parsed.ms <= 0)
-    throw new InvalidArgumentError('It must be a duration such as 10s or 5m.');
+    throw new InvalidArgumentError('It must be a duration such as 10s, 5m or 7d.');
   return parsed.ms;
 }

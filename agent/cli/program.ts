@@ -13,6 +13,7 @@ const commands: Readonly<Record<string, readonly [summary: string, load: () => P
   init: ['Set up the first server of a secure cluster.', () => import('./commands/init.ts')],
   enroll: ['Set up this host with a join token.', () => import('./commands/enroll.ts')],
   'join-token': ['Manage the tokens with which hosts enroll.', () => import('./commands/join-token.ts')],
+  status: ['Show an overview: servers, hosts, services and problems.', () => import('./commands/status.ts')],
   members: ['List the members of the cluster.', () => import('./commands/members.ts')],
   problems: ['List what is wrong, and who was notified.', () => import('./commands/problems.ts')],
   checks: ['List checks and their status.', () => import('./commands/checks.ts')],
@@ -65,6 +66,24 @@ const commands: Readonly<Record<string, readonly [summary: string, load: () => P
   ],
 };
 
+/** The command to suggest for a word that people know from Consul, systemd or other monitoring programs. */
+const guessedCommands = new Map(
+  Object.entries({
+    status: 'health overview summary',
+    members: 'nodes hosts',
+    checks: 'catalog services monitors list ls ps',
+    problems: 'alerts incidents',
+    events: 'log logs monitor watch tail subscribe',
+    'cron-jobs': 'cron jobs',
+    silence: 'mute downtime pause',
+    maint: 'maintenance',
+    ack: 'acknowledge',
+    report: 'uptime',
+    agent: 'start run server',
+    '--version': 'version',
+  }).flatMap(([command, words]) => words.split(' ').map((word) => [word, command] as const)),
+);
+
 /** Runs one command line and returns the exit code: 0, 1 for a failure, 2 for wrong usage. */
 export async function run(argv: readonly string[], rawIo: Io): Promise<number> {
   const io = withPrintableOutput(rawIo);
@@ -81,7 +100,7 @@ async function runCommand(words: readonly string[], io: Io): Promise<void> {
   const argv = words[0] === 'help' ? [...words.slice(1), '--help'] : words;
   const chosen = argv.find((word) => !word.startsWith('-'));
   if (chosen !== undefined && commands[chosen] === undefined) {
-    const near = suggest(chosen, Object.keys(commands));
+    const near = guessedCommands.get(chosen) ?? suggest(chosen, Object.keys(commands));
     const hint = near === undefined ? 'see rollcall --help' : `did you mean "${near}"?`;
     throw new Exit(exitUsage, `unknown command "${chosen}": ${hint}`);
   }

@@ -22,6 +22,7 @@ import { resolveRefs } from './sources/env-and-file-refs.ts';
 import { type ConfigFile, readConfigFiles } from './sources/files.ts';
 import { type AgentFlags, flagLayer } from './sources/flags.ts';
 import { describeForeignFile, isForeignText } from './sources/foreign-file.ts';
+import { reportForeignVariables } from './sources/foreign-variables.ts';
 import { type HostFacts, thisHost } from './sources/host-addresses.ts';
 import { mergeLayers } from './sources/merge.ts';
 import { parseConfigText } from './sources/parse.ts';
@@ -70,6 +71,7 @@ export async function loadConfig(
   const readable = !problems.failed;
   await reportSkippedFiles(request.paths, files, problems);
   const parsed = files.flatMap((file) => readTree(file, problems) ?? []).map(withoutEmptySettings);
+  for (const file of parsed) reportForeignVariables(file, problems);
   // Report missing settings only if all files could be read, because a setting that seems to be missing may
   // be in an unreadable file.
   const complete = request.partial !== true && readable && parsed.length === files.length;

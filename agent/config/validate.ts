@@ -3,7 +3,7 @@
  * position.
  */
 import type { z } from 'zod';
-import { suggest } from '../../proto/text/suggest.ts';
+import { explainUnknownKey } from '../../proto/text/unknown-key.ts';
 import type { Problems } from './problems.ts';
 import { fileSchema, keysAt } from './schema.ts';
 import { consulKeysOf, isConsulKey } from './settings/consul-keys.ts';
@@ -56,7 +56,8 @@ function reportUnknownKey(path: Path, settings: SourceObject, problems: Problems
   // contains the keys of all receiver types.
   const own = (keysAt(block) ?? []).filter((name) => name !== key);
   const known = [...own, ...consulKeysOf(group), ...old];
-  problems.error(placeOfKey(settings, path), path, 'is not a known key', suggest(key, known) ?? '');
+  const { message, suggestion } = explainUnknownKey(key, known);
+  problems.error(placeOfKey(settings, path), path, message, suggestion);
 }
 
 const typeNames: Readonly<Record<string, string>> = {

@@ -34,6 +34,8 @@ export interface RunningAgent {
    * enrolled with a join token.
    */
   readonly askToRejoin: (() => Promise<Admission | Lockout>) | null;
+  /** Returns a warning for each node or service that the configuration names and the cluster lacks; null if no server responds. */
+  readonly findUnknownNames?: () => Promise<readonly string[] | null>;
 }
 
 const timeoutMs = 3_000;

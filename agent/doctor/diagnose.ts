@@ -74,6 +74,9 @@ export async function diagnose(
     ...(ports && { ports }),
     ...(agent && { servers: examineServers(agent) }),
     ...(reply && { servers: reply.then(async (answer) => [await examineAdmission(config, answer)]) }),
+    ...(agent?.findUnknownNames && {
+      names: agent.findUnknownNames().then((found) => (found ?? []).map((text) => warning(text, ''))),
+    }),
     dns: joins.then(examineDns),
     network: network(),
     // Run this after the port check, because both listen on the agent's ports.

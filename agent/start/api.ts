@@ -17,6 +17,7 @@ import type { AgentContext, AgentHost } from './context.ts';
 import { askServers } from './enrolled-host.ts';
 import type { LocalParts } from './local.ts';
 import type { ServerConnection } from './server-connection.ts';
+import { findUnknownNames } from './unknown-names.ts';
 
 type Parts = LocalParts & ClusterParts & ServerConnection;
 type Commands = Pick<HttpContext, 'reload' | 'leave'>;
@@ -73,6 +74,7 @@ function httpContext(context: AgentContext, parts: Parts, agent: Commands): Http
       gossip,
       ...errors,
       token: agentTokens?.current().agent,
+      findUnknownNames: () => findUnknownNames(current.config, parts),
       askToRejoin: context.certificate === undefined ? null : () => askServers(context, parts),
     });
   });

@@ -34,7 +34,8 @@ export async function verifyProgram(
     const reason = name.includes('/')
       ? `fork/exec ${name}: no such file or directory${isRelative ? ` in ${options.cwd}: use the absolute path, or set cwd` : ''}`
       : `exec: "${name}": executable file not found in $PATH`;
-    return { ok: false, reason };
+    const advice = /\s/.test(name) ? '. In args, write the program and each argument as separate items' : '';
+    return { ok: false, reason: reason + advice };
   }
   const script = await findScript(options, program.file, facts);
   for (const { path, file } of script === null ? [program] : [program, script]) {

@@ -14,7 +14,8 @@ const marginMs = 500;
 
 const notPermitted = /socket: (Operation not permitted|Permission denied)/;
 const permissionAdvice =
-  'ping may not open a socket: give the agent CAP_NET_RAW (docs/install.md, ICMP checks)';
+  'ping may not open a socket: give the agent CAP_NET_RAW. Run `sudo systemctl edit rollcall`, add the lines [Service], ' +
+  'CapabilityBoundingSet=CAP_NET_RAW and AmbientCapabilities=CAP_NET_RAW, and restart the service';
 
 export function icmpCheck(sandbox: Sandbox): CheckType<SpecOf<'icmp'>> {
   return {

@@ -1,6 +1,6 @@
 /**
- * Durations in Go's syntax (`10s`, `1m30s`, `1.5h`), as in Consul's definitions. In the program a duration is
- * a number of milliseconds.
+ * Durations in Go's syntax (`10s`, `1m30s`, `1.5h`), as in Consul's definitions. Unlike Go, rollcall also reads days
+ * of 24 hours (`7d`). In the program a duration is a number of milliseconds.
  */
 
 /** Milliseconds per unit. There are two Unicode characters for the micro sign. */
@@ -13,7 +13,11 @@ const unitMs: Readonly<Record<string, number>> = {
   s: 1_000,
   m: 60_000,
   h: 3_600_000,
+  d: 86_400_000,
 };
+
+/** The error message for a value that is not a duration. Its examples show the usual units. */
+export const durationRule = 'must be a duration such as "30s", "1h30m" or "7d"';
 
 /** The longest duration that Go can represent, with nanoseconds in 63 bits: about 292 years. */
 const durationMsMax = (2 ** 63 - 1) / 1e6;
@@ -52,7 +56,7 @@ export function durationFromNanoseconds(nanoseconds: number): number {
   return nanoseconds / nanosecondsPerMs;
 }
 
-/** Formats as Go does: `1h0m0s`, `1m30s`, `1.5s`, `250ms`, `0s`. */
+/** Formats as Go does: `1h0m0s`, `1m30s`, `1.5s`, `250ms`, `0s`. It writes no days, which Consul's clients cannot read. */
 export function formatDuration(ms: number): string {
   if (ms === 0) return '0s';
   const sign = ms < 0 ? '-' : '';

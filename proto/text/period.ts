@@ -78,7 +78,7 @@ export class Calendar {
     const [, date, time = '00:00', offset] =
       /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?)(Z|[+-]\d\d:?\d\d)?)?$/i.exec(text) ?? [];
     if (date === undefined) {
-      const duration = parseDuration(text.replace(/^(\d+\.?\d*)d/, (_, days) => `${Number(days) * 24}h`));
+      const duration = parseDuration(text);
       return duration.ok && duration.ms > 0 ? Math.max(0, Math.floor(nowWallMs - duration.ms)) : null;
     }
     const wallMs = Date.parse(`${date}T${time}${offset ?? 'Z'}`);

@@ -5,11 +5,13 @@ import type { FleetChange } from '../../proto/schema/rpc/fleet.ts';
 import type { Work } from '../../proto/slices/scheduler.ts';
 import { hasExtensions } from '../../proto/text/cron.ts';
 import { joinNames } from '../../proto/text/join-names.ts';
+import { spellingAdvice } from '../../proto/text/suggest.ts';
 import { agentNodes, isSelected, parsedOrNull, refusalOn } from '../fsm/fleet/definitions.ts';
 import type { FleetRow } from '../fsm/fleet/state.ts';
 import type { State } from '../fsm/state.ts';
 import { requirementsKey } from '../targets/assign.ts';
 import type { Plan } from './plan.ts';
+import { findUnknownNames } from './unknown-names.ts';
 
 const hostNamesMax = 20;
 const warningsMax = 100;
@@ -79,6 +81,7 @@ export function* effectsOf(
     if (warning !== null) warnings.push(`targets ${joinNames(names)}: ${warning}`);
     yield;
   }
+  warnings.push(...(yield* findUnknownNames(state, plan, agents)));
   const omitted = warnings.length - warningsMax;
   return {
     changes,
@@ -117,7 +120,9 @@ function fleetWarnings(state: Readonly<State>, check: FleetCheck, hosts: readonl
   for (const row of hosts) {
     const local = localCheckOn(state, row, check);
     if (local && !isOverriding(local)) withServiceCheck.push(row.name);
-    const reason = isOverriding(local) ? 'a local check has the same id' : refusalOn(row, [check]);
+    const reason = isOverriding(local)
+      ? 'a local check has the same id: give the fleet check another id, or remove the local check'
+      : refusalOn(row, [check]);
     if (reason === null) continue;
     const names = refusing.get(reason) ?? [];
     refusing.set(reason, names);
@@ -140,7 +145,8 @@ function targetWarning({ select, checks, spread }: Target, agents: readonly Node
   const able = selected.filter((row) => refusalOn(row, checks) === null);
   if (able.length === 0) return `no agent will check, because ${refusalOn(selected[0]!, checks)}`;
   if (spread !== '' && !able.some(({ meta }) => meta !== null && Object.hasOwn(meta, spread))) {
-    return `no agent has "${spread}" in its node_meta, so spread has no effect`;
+    const keys = new Set(able.flatMap(({ meta }) => Object.keys(meta ?? {})));
+    return `no agent has "${spread}" in its node_meta, so spread has no effect: ${spellingAdvice(spread, keys)}`;
   }
   return null;
 }

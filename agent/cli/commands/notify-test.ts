@@ -21,10 +21,11 @@ import { collectSecrets } from '../../config/sources/env-and-file-refs.ts';
 import { toPlain, valueAt } from '../../config/sources/source-tree.ts';
 import { realReceiverHost } from '../../daemon/receiver-host.ts';
 import { collect, printJson, type SharedOptions, userName, withFormat } from '../common-options.ts';
+import { defaultConfigDir } from '../enrollment/local-tokens.ts';
 import { Exit, exitFailed, exitUsage, type Io, stripControlChars } from '../terminal.ts';
 
 interface Options extends SharedOptions {
-  readonly config: readonly string[];
+  readonly config?: readonly string[];
   readonly severity: Notification['severity'];
   readonly resolve?: boolean;
 }
@@ -48,7 +49,11 @@ export function testCommand(io: Io): Command {
   return withFormat(new Command('test'))
     .description('Send a sample to a receiver and show its answer.')
     .argument('<receiver>', 'name of the receiver')
-    .requiredOption('-c, --config <path>', 'configuration file or directory of a server; repeatable', collect)
+    .option(
+      '-c, --config <path>',
+      `configuration file or directory of a server; repeatable (default: ${defaultConfigDir})`,
+      collect,
+    )
     .addHelpText(
       'after',
       '\nThe sample is sent by this command, without the restrictions of the systemd service.',
@@ -67,7 +72,11 @@ export function testCommand(io: Io): Command {
 }
 
 async function test(name: string, options: Options, io: Io): Promise<void> {
-  const { receiver: config, settings, secrets } = await findReceiver(name, options.config, io);
+  const {
+    receiver: config,
+    settings,
+    secrets,
+  } = await findReceiver(name, options.config ?? [defaultConfigDir], io);
   const receiver = makeReceiver(
     config,
     realReceiverHost(() => secrets),
@@ -95,8 +104,9 @@ async function findReceiver(
   io: Io,
 ): Promise<{ receiver: ReceiverConfig; settings: NotifySettings; secrets: readonly string[] }> {
   const { tree, problems } = await loadConfig({ paths, flags: {}, partial: true });
+  const print = (problem: Problem) => io.printError(`${stripControlChars(formatProblem(problem))}\n`);
   const printAll = async (found: readonly Problem[]) => {
-    for (const problem of found) await io.printError(`${stripControlChars(formatProblem(problem))}\n`);
+    for (const problem of found) await print(problem);
     if (found.length > 0) throw new Exit(exitFailed, 'nothing was sent');
   };
   await printAll(problems.filter(({ key, level }) => level === 'error' && /^(notify|$)/.test(key)));
@@ -111,9 +121,12 @@ async function findReceiver(
     const hint = near === undefined ? `there is ${names.join(', ') || 'none'}` : `did you mean "${near}"?`;
     throw new Exit(exitUsage, `no receiver "${name}" in the configuration: ${hint}`);
   }
-  // Even a warning about this receiver, such as an unset environment variable, stops the test. Warnings about other
-  // receivers do not matter.
-  await printAll(problems.filter(({ key }) => key.startsWith(`notify.receivers[${index}]`)));
+  // Even a warning about a key of this receiver, such as an unset environment variable, stops the test. Warnings about
+  // other receivers do not matter.
+  const own = `notify.receivers[${index}]`;
+  await printAll(problems.filter(({ key }) => key.startsWith(`${own}.`)));
+  // A receiver that no route names yet can be tested, so that warning is only printed.
+  for (const problem of problems.filter(({ key }) => key === own)) await print(problem);
   return { receiver, settings, secrets: collectSecrets(tree) };
 }
 

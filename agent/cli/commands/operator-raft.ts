@@ -61,16 +61,28 @@ export function addRaftCommands(raft: Command, io: Io): void {
 async function list(options: ListOptions, io: Io): Promise<void> {
   const found = await servers(options, io);
   if (options.format === 'json') return printJson(io, found);
+  const hasLeader = found.some(({ Leader }) => Leader);
   const rows = found.map(({ ID, Node, Address, Leader, Voter, Problem }) => [
     Node,
     ID,
     Address,
-    Leader ? 'leader' : (Problem ?? 'follower'),
+    Leader ? 'leader' : (Problem ?? (hasLeader ? 'follower' : 'no leader')),
     String(Voter),
   ]);
   await printTable(io, ['Node', 'ID', 'Address', 'State', 'Voter'], rows, { optional: ['ID'] });
   for (const text of found.flatMap(({ Warnings = [] }) => Warnings))
     await io.print(`Warning: ${stripControlChars(text)}\n`);
+  if (!hasLeader) await io.print(`${stripControlChars(noLeaderAdvice(found))}\n`);
+}
+
+function noLeaderAdvice(all: readonly RaftServer[]): string {
+  const voters = all.filter(({ Voter }) => Voter);
+  const down = voters.filter(({ Problem }) => Problem !== undefined).map(({ Node }) => Node);
+  const [running, needed] = [voters.length - down.length, Math.floor(voters.length / 2) + 1];
+  const start = `There is no leader. Running voters: ${running} of ${voters.length}; needed: ${needed}.`;
+  return running >= needed
+    ? `${start} If an election does not end within seconds, run \`rollcall doctor\` on each server.`
+    : `${start} Start ${down.join(', ')}. If they are lost for good, see \`rollcall operator recover --help\`.`;
 }
 
 async function servers(options: ListOptions, io: Io): Promise<readonly RaftServer[]> {

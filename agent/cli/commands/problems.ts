@@ -49,7 +49,7 @@ function expectedLast(problems: readonly ApiProblem[]): ApiProblem[] {
  * Formats one problem as an indented block. A table of 80 columns would have no room for both the check's output and
  * the reason why nobody was notified.
  */
-function formatProblem(problem: ApiProblem, display: Display, kind?: NodeKind): string {
+export function formatProblem(problem: ApiProblem, display: Display, kind?: NodeKind): string {
   const status = stripControlChars(problem.Status).padEnd(indent.length);
   const [first, ...rest] = [
     `${kind === undefined ? '' : `${nodeKindNames[kind]} `}${subjectOf(problem)}, began ${timeOrAge(problem.Since, display)}`,

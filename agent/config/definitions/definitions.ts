@@ -13,6 +13,7 @@ import {
   parseServiceDefinition,
   type ServiceDefinition,
 } from '../../../proto/schema/definitions.ts';
+import { unknownKeyText } from '../../../proto/text/unknown-key.ts';
 import type { Problems } from '../problems.ts';
 import {
   formatPlace,
@@ -119,7 +120,7 @@ export function report(
   problems: Problems,
 ): void {
   // For an unknown key, report the position of the key; for an invalid value, that of the value.
-  const unknown = found.message === 'is not a known key';
+  const unknown = found.message.startsWith(unknownKeyText);
   const at = unknown ? placeOfKey(item, found.path) : placeOfValue(item, found.path);
   const key = at.path?.[0] === 'defaults' ? at.path : [...path, ...found.path];
   problems[level](at, key, found.message, found.suggestion);

@@ -1,9 +1,11 @@
 /** Reads the files of `rollcall apply`, with the templates, defaults and error messages of configuration files. */
 import { fleetKinds } from '../../../proto/schema/constants.ts';
 import { type FleetKind, parseFleetDefinition, uniqueName } from '../../../proto/schema/definitions/fleet.ts';
-import { suggest } from '../../../proto/text/suggest.ts';
+import { explainUnknownKey } from '../../../proto/text/unknown-key.ts';
 import { type Problem, Problems } from '../problems.ts';
+import { keysAt } from '../schema.ts';
 import { readConfigFiles } from '../sources/files.ts';
+import { reportForeignVariables } from '../sources/foreign-variables.ts';
 import { mergeLayers } from '../sources/merge.ts';
 import { parseConfigText } from '../sources/parse.ts';
 import {
@@ -76,6 +78,7 @@ export async function readFleetFiles(paths: readonly string[], { prune = false }
 
 /** Keeps only the valid top-level keys of one file. */
 function withValidKeys(tree: SourceObject, problems: Problems): SourceObject {
+  reportForeignVariables(tree, problems);
   const shared = map(
     [...tree.entries].filter(([key]) => sharedKeys.includes(key)),
     tree.at,
@@ -84,13 +87,12 @@ function withValidKeys(tree: SourceObject, problems: Problems): SourceObject {
   for (const [key, { keyAt, value }] of tree.entries) {
     if (sharedKeys.includes(key)) continue;
     if (!(fleetKinds as readonly string[]).includes(key)) {
-      const suggestion = key === 'checks' ? 'fleet_checks' : suggest(key, [...fleetKinds, ...sharedKeys]);
-      problems.error(
-        keyAt,
-        [key],
-        `is not a key of a file for apply, which has ${fleetKinds.join(', ')}`,
-        suggestion,
-      );
+      const { suggestion } = explainUnknownKey(key, [...fleetKinds, ...sharedKeys]);
+      const message =
+        suggestion === undefined && keysAt([])?.includes(key)
+          ? `cannot be applied: put it into a file in /etc/rollcall.d on ${key === 'notify' ? 'every server' : 'the host'}, and run \`rollcall reload\` there`
+          : `is not a key of a file for apply, which has ${fleetKinds.join(', ')}`;
+      problems.error(keyAt, [key], message, suggestion);
     } else if (value.kind !== 'list') problems.error(value.at, [key], 'must be a list; write [] for none');
     else {
       const items = value.items.map((item, index) => withPath(item, [key, index]));

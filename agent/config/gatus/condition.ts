@@ -85,7 +85,8 @@ export function patternOf({ operand }: Condition): string | null {
 export function numberOf({ operand }: Condition): number {
   if (/^(?:0|[1-9]\d{0,14})$/.test(operand)) return Number(operand);
   const duration = parseDuration(operand);
-  if (duration.ok && duration.ms >= 0) return Math.trunc(duration.ms);
+  // Gatus reads durations as Go does, without days, so `10d` does not mean ten days there.
+  if (duration.ok && duration.ms >= 0 && !operand.includes('d')) return Math.trunc(duration.ms);
   throw new Untranslatable(`"${operand}" is neither a whole number from 0 nor a duration such as 48h`);
 }
 

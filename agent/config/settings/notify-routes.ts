@@ -49,6 +49,18 @@ export function* findNeverMatching(
     yield [[], `routes[${first[0]}] sends all of it to ${receivers.join(' and ')}, and the first route wins`];
 }
 
+/**
+ * Returns the kinds of failure that no route can match. For example, routes that all select by label never match a
+ * failed host, because only checks have labels.
+ */
+export function findUnroutedKinds(routes: readonly RouteConfig[]): Array<'node' | 'check'> {
+  const canMatch = (kind: string, { match }: RouteConfig) =>
+    (match.kind?.includes(kind) ?? true) &&
+    (match.severity?.includes('critical') ?? true) &&
+    kindError(kind, match) === null;
+  return (['node', 'check'] as const).filter((kind) => !routes.some((route) => canMatch(kind, route)));
+}
+
 function patternsError(field: string, patterns: readonly string[]): string | null {
   const { included, excluded } = splitPatterns(patterns);
   for (const pattern of [...included, ...excluded]) {

@@ -22,7 +22,7 @@ import {
   valueAt,
 } from '../sources/source-tree.ts';
 import { clusterSettings } from './cluster.ts';
-import { findNeverMatching, findUnusedKeys } from './notify-routes.ts';
+import { findNeverMatching, findUnroutedKinds, findUnusedKeys } from './notify-routes.ts';
 
 export const notifySettings = {
   /** The notification settings. Null if `notify` is not set, and on client agents. */
@@ -64,7 +64,11 @@ export function checkNotify(tree: SourceObject, { complete }: Context, problems:
   if (complete && isForServers && read(tree, 'server') !== true) {
     const except = settings.page_url === undefined ? '' : ', except for page_url';
     // Only a warning, because operators often copy one configuration folder to all hosts.
-    report('warning', [], `has no effect on this agent${except}: the servers send the notifications`);
+    report(
+      'warning',
+      [],
+      `has no effect on this agent${except}: the servers send the notifications, so put it on every server`,
+    );
   }
   const { receivers = [], routes = [] } = settings;
   const names = receivers.map(({ name }) => name);
@@ -109,6 +113,15 @@ function checkRoutes(
     for (const [path, reason] of findNeverMatching(route, routes.slice(0, index), datacenter))
       report('error', ['routes', index, ...path], `can never match: ${reason}`);
   }
+  for (const kind of findUnroutedKinds(routes)) {
+    const what = kind === 'node' ? 'a host that fails' : 'a critical check';
+    const route = `{receiver: ${routes[0]!.receivers[0]}, match: {kind: ${kind}, severity: critical}}`;
+    report(
+      'warning',
+      ['routes'],
+      `no route matches ${what}, so nobody would be told: add a route such as ${route}`,
+    );
+  }
   const used = [
     ...routes.flatMap((each) => [...each.receivers, ...(each.escalation?.receivers ?? [])]),
     ...onQuorumLoss,
@@ -118,7 +131,7 @@ function checkRoutes(
       report(
         'warning',
         ['receivers', index],
-        `no route names "${name}": it gets no notifications about nodes and checks`,
+        `no route names "${name}": it gets no notifications about nodes and checks until you add a route such as {receiver: ${name}}`,
       );
   }
 }

@@ -1,7 +1,7 @@
 /** Schemas and conversions that several files in `settings/` share. */
 import { z } from 'zod';
 import { assert } from '../../../proto/assert.ts';
-import { parseDuration } from '../../../proto/text/duration.ts';
+import { durationRule, parseDuration } from '../../../proto/text/duration.ts';
 
 /**
  * Returns a schema for a string with its own validation. The function `wrong` returns an error message, or '' if the
@@ -16,12 +16,11 @@ export function text(wrong: (value: string) => string, noText?: string) {
 
 /** Schema for a duration in Go's syntax of at least `minMs`. `min` is that minimum as text, for the error message. */
 export function duration(minMs: number, min: string) {
-  const form = 'must be a duration such as "30s", "5m" or "1h30m"';
   return text((value) => {
     const parsed = parseDuration(value);
-    if (!parsed.ok) return `${form}, not "${value}"`;
+    if (!parsed.ok) return `${durationRule}, not "${value}"`;
     return parsed.ms < minMs ? `must be at least ${min}` : '';
-  }, form);
+  }, durationRule);
 }
 
 /** Converts a validated duration text to milliseconds. */

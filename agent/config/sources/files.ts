@@ -136,7 +136,8 @@ function top(path: string): Place {
 
 const reasons: Readonly<Record<string, string>> = {
   ENOENT: 'there is no such file or folder',
-  EACCES: 'permission denied',
+  EACCES:
+    'permission denied: let the user who runs rollcall read it (chown, chmod). The systemd service runs as the user rollcall',
   EISDIR: 'it is a folder',
   ENOTDIR: 'part of the path is not a folder',
 };

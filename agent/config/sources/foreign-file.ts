@@ -4,6 +4,7 @@
  */
 import { fleetKinds } from '../../../proto/schema/constants.ts';
 import { suggest } from '../../../proto/text/suggest.ts';
+import { explainUnknownKey } from '../../../proto/text/unknown-key.ts';
 import type { SourceObject } from './source-tree.ts';
 
 /** Keys that occur in a check definition but not in a service definition. */
@@ -40,7 +41,11 @@ export function describeForeignFile(file: SourceObject, known: ReadonlySet<strin
   }
   const foreign = keys.filter((key) => !known.has(key) && suggest(key, known) === undefined);
   if (foreign.length * 2 <= keys.length) return null;
-  const message = `this is not a configuration file: it has keys such as "${[...file.entries.keys()][0]}"`;
+  const first = [...file.entries.keys()][0]!;
+  const advice = explainUnknownKey(first, [...known]);
+  const hint =
+    advice.meant === undefined || advice.suggestion !== undefined ? '' : `, which ${advice.message}`;
+  const message = `this is not a configuration file: it has keys such as "${first}"${hint}`;
   return { message, isUnrelated: !keys.some((key) => known.has(key)) };
 }
 

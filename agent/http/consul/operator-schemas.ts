@@ -67,7 +67,7 @@ const raftServer = z.object({
   Leader: z.boolean(),
   ProtocolVersion: text,
   Voter: z.boolean(),
-  Problem: z.enum(['left', 'failed', 'unhealthy']).optional(),
+  Problem: z.enum(['left', 'failed', 'unhealthy', 'unreachable']).optional(),
   Warnings: z.array(text).optional(),
 });
 export type RaftServer = JsonOf<typeof raftServer>;

@@ -3,7 +3,7 @@ import { z } from 'zod';
 import { ExpectedError } from '../../../proto/errors.ts';
 import type { SessionDraft } from '../../../proto/rpc.ts';
 import { serfHealth } from '../../../proto/schema/constants.ts';
-import { parseDuration } from '../../../proto/text/duration.ts';
+import { formatDuration, parseDuration } from '../../../proto/text/duration.ts';
 import { decodeJsonBody } from '../body.ts';
 import { error500 } from '../consul-errors.ts';
 import { decodeBody } from '../decode-body.ts';
@@ -104,7 +104,8 @@ export function parseSession({ body }: ApiRequest, ownNode: string): SessionDraf
     node: input.node || ownNode,
     lockDelayNs: lockDelayNs(input.lock_delay ?? '15s'),
     behavior,
-    ttl,
+    // Consul's clients parse the TTL of a session, and Go does not know days.
+    ttl: ttl.includes('d') ? formatDuration(ttlMs(ttl)) : ttl,
     ttlMs: ttl === '' ? 0 : ttlMs(ttl),
     nodeChecks: [...new Set([...nodeChecks, ...(checks ?? [])])],
     serviceChecks: (input.service_checks ?? []).map(({ id }) => id),

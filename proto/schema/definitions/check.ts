@@ -1,7 +1,6 @@
 /** Check definitions: Consul's fields and our own, with defaults. */
 
 import { z } from 'zod';
-import { isLoopback } from '../../text/address.ts';
 import { parseCron } from '../../text/cron.ts';
 import { boundedCheckId, boundedName } from '../bounded.ts';
 import { isReservedCheckId, reservedIdText } from '../built-in-checks.ts';
@@ -10,6 +9,7 @@ import { type CheckSpec, checkTypeSchemas } from './check-types.ts';
 import { type Decoded, type DecodeOptions, decode } from './decode.ts';
 import { dependenciesOf, dependsOnKey, labelsKey, labelsOf } from './dependencies.ts';
 import { duration, ignored, type Refuse } from './fields.ts';
+import { likelyMistake } from './likely-mistakes.ts';
 import { type DefinitionProblem, type ParsedDefinition, type Path, problem } from './problem.ts';
 import { consulTypeKeys, unusedKeys } from './unused-keys.ts';
 
@@ -176,11 +176,6 @@ export function parseCheckDefinition(
   return { ok: true, definition: definition!, warnings: found.warnings };
 }
 
-const mysqlPort = 3306;
-const mysqlBlocksHost =
-  'MariaDB blocks all clients of a host after 100 connections in a row without a login (max_connect_errors), and ' +
-  'this check would still pass: check 127.0.0.1 on the database host, or use a script that logs in';
-
 /**
  * Builds a check definition from `raw`, which is found at path `at` in the decoded input. Errors and warnings are added
  * to `found`. Returns null if `raw` selects no check type.
@@ -210,15 +205,15 @@ export function buildCheck(
     const problems = isOwnTypeKey(key) ? found.errors : found.warnings;
     problems.push(problem(place(key), whyUnused(key, raw, schema)));
   }
+  const errorsBefore = found.errors.length;
   // TypeScript cannot call `spec` on the union of all check types. The cast is safe, because each type reads only its
   // own keys from `raw`.
   const spec = (schema.spec as (raw: CheckInput, refuse: Refuse) => CheckSpec)(raw, refuse);
   for (const [key, message] of unusedKeys(spec, isGiven(raw.cron))) {
     if (isGiven(raw[key as keyof CheckInput])) refuse(key, message);
   }
-  if (spec.type === 'tcp' && spec.target.port === mysqlPort && !isLoopback(spec.target.host)) {
-    found.warnings.push(problem(place('tcp'), mysqlBlocksHost));
-  }
+  const mistake = found.errors.length === errorsBefore ? likelyMistake(spec) : null;
+  if (mistake !== null) found.warnings.push(problem(place(mistake[0]), mistake[1]));
   const failuresBeforeCritical = Math.max(1, raw.failures_before_critical ?? 1);
   const failuresBeforeWarning = Math.max(1, raw.failures_before_warning ?? failuresBeforeCritical);
   if (failuresBeforeWarning > failuresBeforeCritical) {

@@ -7,7 +7,7 @@
  */
 
 import type { z } from 'zod';
-import { suggest } from '../../text/suggest.ts';
+import { explainUnknownKey } from '../../text/unknown-key.ts';
 import { parseUntrusted } from '../parse-untrusted.ts';
 import { duration } from './fields.ts';
 import { type DefinitionProblem, jsonTypeName, type Path, problem } from './problem.ts';
@@ -162,9 +162,9 @@ class KeyReader {
   }
 
   #unknownKey(key: string, known: string[]): DefinitionProblem {
-    const suggestion = suggest(key, known);
-    if (suggestion !== undefined) this.faulty.add(JSON.stringify([...this.#at, suggestion]));
-    return problem([...this.#at, key], 'is not a known key', {
+    const { message, suggestion, meant } = explainUnknownKey(key, known);
+    if (meant !== undefined) this.faulty.add(JSON.stringify([...this.#at, meant]));
+    return problem([...this.#at, key], message, {
       ...(suggestion === undefined ? {} : { suggestion }),
       consul: `Request decode failed: json: unknown field ${JSON.stringify(key)}`,
     });

@@ -3,21 +3,21 @@
  * that contain durations.
  */
 import { z } from 'zod';
-import { durationFromNanoseconds, parseDuration } from '../../text/duration.ts';
+import { durationFromNanoseconds, durationRule, parseDuration } from '../../text/duration.ts';
 
 /** Duration in Go's syntax, converted to milliseconds. A number is in nanoseconds, as in Consul's JSON. */
 export const duration = z
-  .union([z.string(), z.number()], { error: 'must be a duration such as "10s"' })
+  .union([z.string(), z.number()], { error: durationRule })
   .transform((value, context) => {
     if (typeof value === 'number') return durationFromNanoseconds(value);
     const parsed = parseDuration(value);
     if (parsed.ok) return parsed.ms;
     context.issues.push({
       code: 'custom',
-      message: `must be a duration such as "10s", "1m30s" or "500ms" (${parsed.message})`,
+      message: `${durationRule} (${parsed.message})`,
       input: value,
       params: { consul: `Request decode failed: ${parsed.message}` },
     });
     return z.NEVER;
   })
-  .meta({ description: 'A duration such as "10s", "1m30s" or "500ms".', examples: ['10s'] });
+  .meta({ description: 'A duration such as "10s", "1m30s", "500ms" or "7d".', examples: ['10s'] });

@@ -3,7 +3,7 @@ import { z } from 'zod';
 import { messageOf } from '../../errors.ts';
 import type { Endpoint } from '../../host.ts';
 import { parseAddress } from '../../text/address.ts';
-import { parseDuration } from '../../text/duration.ts';
+import { durationRule, parseDuration } from '../../text/duration.ts';
 import type { Path } from './problem.ts';
 
 export { duration } from './duration.ts';
@@ -177,7 +177,7 @@ function durationLimit<Fallback>(
   if (value === undefined) return fallback;
   const parsed = parseDuration(String(value));
   if (parsed.ok && parsed.ms > 0) return parsed.ms;
-  refuse(key, parsed.ok ? 'must be longer than 0' : `must be a duration such as "10s" (${parsed.message})`);
+  refuse(key, parsed.ok ? 'must be longer than 0' : `${durationRule} (${parsed.message})`);
   return fallback;
 }
 
@@ -246,12 +246,15 @@ export function orderedLimits<Value extends number | null>(
   return limits;
 }
 
-/** Parses the warning and critical thresholds of a percentage for which higher is worse. */
+/** Parses the warning and critical thresholds of a resource such as a disk, in percent used. */
 export function percentLimits(
   given: GivenLimits,
   fallback: LimitPair<number>,
-  refuse: Refuse,
+  refuseKey: Refuse,
 ): LimitPair<number> {
+  // Other programs, such as Nagios, take the free space, which is the usual reason for an error here.
+  const refuse: Refuse = (key, message) =>
+    refuseKey(key, `${message}. Thresholds are percent used: for "less than 10 % free", write 90%`);
   const warning = percentLimit('warning', given.warning, fallback.warning, refuse);
   const critical = percentLimit('critical', given.critical, fallback.critical, refuse);
   return orderedLimits('higher', given, { warning, critical }, refuse);

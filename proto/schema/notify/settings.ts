@@ -3,7 +3,7 @@
  * receivers are in `receivers.ts`.
  */
 import { z } from 'zod';
-import { parseDuration } from '../../text/duration.ts';
+import { durationRule, parseDuration } from '../../text/duration.ts';
 import { builtInChecks } from '../built-in-checks.ts';
 import { isTimezone, parseTimeRange, parseWeekdays, type RouteHours } from './hours.ts';
 import { findTemplateError } from './placeholders.ts';
@@ -80,10 +80,10 @@ export interface OutageConfig {
 }
 
 function duration(minMs: number, min: string) {
-  return z.string('must be a duration such as "30s", "5m" or "1h30m"').superRefine((text, context) => {
+  return z.string(durationRule).superRefine((text, context) => {
     const parsed = parseDuration(text);
     const add = (message: string) => context.addIssue({ code: 'custom', message });
-    if (!parsed.ok) add(`must be a duration such as "30s", "5m" or "1h30m", not "${text}"`);
+    if (!parsed.ok) add(`${durationRule}, not "${text}"`);
     else if (parsed.ms < minMs) add(`must be at least ${min}`);
   });
 }

@@ -11,8 +11,11 @@ export interface ServerEntry {
   readonly address: string;
   readonly leader: boolean;
   readonly voter: boolean;
-  /** What is wrong with the server. Missing while the server is healthy. */
-  readonly problem?: 'left' | 'failed' | 'unhealthy';
+  /**
+   * What is wrong with the server. Missing while the server is healthy. `unreachable` means that there is no leader and
+   * that the answering server has not heard of this server since its own start.
+   */
+  readonly problem?: 'left' | 'failed' | 'unhealthy' | 'unreachable';
   /** The texts of the open warnings about this server. Missing if there are none. */
   readonly warnings?: readonly string[];
 }

@@ -10,6 +10,7 @@ import type { Consensus } from '../../consensus/consensus.ts';
 import { transferLeadership } from '../../consensus/transfer-leadership.ts';
 import type { State } from '../../fsm/state.ts';
 import { openWarnings } from '../../fsm/tables/server-warnings.ts';
+import { isUp, memberWithId } from '../../gossip-view.ts';
 import { failureTolerance } from '../../leader/server-health.ts';
 import { defineMethods, leaderRead } from '../method.ts';
 import { leaderTasksOf, type MethodContext } from './context.ts';
@@ -21,7 +22,11 @@ export const operatorMethods = defineMethods(operatorRpc, {
     access: 'operator:read',
     ...leaderRead,
     runsOn: ({ stale }) => (stale ? 'any' : 'leader'),
-    handle: (_, { consensus }) => ({ servers: entriesOf(consensus) }),
+    handle: (_, { context, consensus }) => {
+      const servers = entriesOf(consensus);
+      const hasLeader = servers.some(({ leader }) => leader);
+      return { servers: hasLeader ? servers : servers.map((entry) => withGossipState(entry, context)) };
+    },
   },
   'server.health': {
     access: 'operator:read',
@@ -110,6 +115,16 @@ function entriesOf({ raftNode, fsm }: Consensus): ServerEntry[] {
     voter: voters.includes(id),
     ...problemsOf(fsm.state, id),
   }));
+}
+
+/**
+ * Replaces the recorded state of a server with what gossip knows. Without a leader nothing is recorded, so the catalog
+ * still has the servers as alive whose failure has cost the quorum.
+ */
+function withGossipState({ problem: _, ...entry }: ServerEntry, { gossip }: MethodContext): ServerEntry {
+  const member = memberWithId(gossip, entry.id, entry.node);
+  if (member === undefined) return { ...entry, problem: 'unreachable' };
+  return isUp(member) ? entry : { ...entry, problem: member.state === 'left' ? 'left' : 'failed' };
 }
 
 function problemsOf(state: Readonly<State>, id: ServerId): Pick<ServerEntry, 'problem' | 'warnings'> {

@@ -116,8 +116,8 @@ test('one pass reports the errors of all layers with positions and suggestions',
     'a.yaml:5:3: error: ports.htpp: is not a known key (did you mean "http"?)',
     'a.yaml:6:13: error: ports.serf_lan: must be at most 65535',
     'a.yaml:7:24: error: retry_join[1]: cloud auto-join (`provider=…`) is not supported; use host names or addresses',
-    'a.yaml:8:17: error: retry_interval: must be a duration such as "30s", "5m" or "1h30m"',
-    'a.yaml:9:20: error: reconnect_timeout: must be a duration such as "30s", "5m" or "1h30m", not "3 days"',
+    'a.yaml:8:17: error: retry_interval: must be a duration such as "30s", "1h30m" or "7d"',
+    'a.yaml:9:20: error: reconnect_timeout: must be a duration such as "30s", "1h30m" or "7d", not "3 days"',
     'a.yaml:10:19: error: node_meta.zone: must be a string, not a number (put it in quotes)',
     'a.yaml:11:1: warning: telemetry: is a key of Consul that rollcall does not support; it has no effect',
     'a.yaml:12:47: error: check.intervall: is not a known key (did you mean "interval"?)',
@@ -198,7 +198,7 @@ test('a problem names the path of the definition in its own file', async () => {
 test('a problem in a default or template is reported once', async () => {
   const { problems } = await load(
     {
-      'a.yaml': `defaults: {check: {timeout: 1d}}
+      'a.yaml': `defaults: {check: {timeout: 1w}}
 templates: {t: {check: {name: "\${each}", http: nowhere, interval: 5s}}}
 checks:
   - {use: t, with: {each: a}}

@@ -14,7 +14,11 @@ notify:
 function problemsOf(route: string, complete = true): string[] {
   const problems = new Problems();
   checkNotify(parseConfigText('a.yaml', `${head}    - ${route}`, problems)!, { complete }, problems);
-  return problems.sorted(['a.yaml']).map(formatProblem);
+  // Many of these routes match no failed host. That warning is tested in `test/agent/cli/mistakes.test.ts`.
+  return problems
+    .sorted(['a.yaml'])
+    .map(formatProblem)
+    .filter((line) => !line.includes('no route matches'));
 }
 
 test.each([
@@ -63,6 +67,7 @@ test('receivers on a client agent cause a warning', () => {
   checkNotify(tree, { complete: true }, problems);
   expect(problems.sorted(['a.yaml']).map(formatProblem)).toEqual([
     expect.stringMatching(/warning: notify.*no effect/),
+    expect.stringContaining('no route matches a host that fails'),
   ]);
 });
 

@@ -33,7 +33,7 @@ test.each([
   ],
   [
     { dns_config: { service_ttl: { web: 'x' } } },
-    'error: dns_config.service_ttl.web: must be a duration such as "30s", "5m" or "1h30m", not "x"',
+    'error: dns_config.service_ttl.web: must be a duration such as "30s", "1h30m" or "7d", not "x"',
   ],
   [{ dns_config: { soa: { min_ttl: -1 } } }, 'error: dns_config.soa.min_ttl: must be at least 0'],
   [{ ports: { serf_lan: -1 } }, 'error: ports.serf_lan: must be at least 0'],

@@ -38,6 +38,8 @@ function warnings(value: unknown): string[] {
     : ['refused'];
 }
 
+const percentUsed = '. Thresholds are percent used: for "less than 10 % free", write 90%';
+
 test("a minimal check has Consul's defaults", () => {
   expect(check({ name: 'web', http: 'http://127.0.0.1/', interval: '10s' })).toEqual({
     id: 'web',
@@ -123,7 +125,7 @@ test('all errors are reported at once, with suggestions for misspelled keys', ()
     'Intervall: is not a known key → interval',
     'name: must be a string, not 5',
     'status: must be one of passing, warning, critical, not "fine"',
-    'timeout: must be a duration such as "10s", "1m30s" or "500ms" (time: missing unit in duration "10")',
+    'timeout: must be a duration such as "30s", "1h30m" or "7d" (time: missing unit in duration "10")',
     'header.a: must be a list of strings',
   ]);
 });
@@ -298,14 +300,23 @@ test.each([
   [{ args: [''] }, 'args: must begin with the name of a program'],
   [{ args: ['x'], sha256: 'abc' }, 'sha256: must be 64 hexadecimal digits'],
   [{ args: ['x'], limits: { memory: 'much' } }, 'limits.memory: must be a size such as "256MiB"'],
-  [{ args: ['x'], limits: { ram: 5 } }, 'limits.ram: is not a known key'],
+  [{ args: ['x'], limits: { ram: 5 } }, 'limits.ram: is not a known key → memory'],
   [{ os_service: '--help' }, 'os_service: is not a valid unit name'],
-  [{ disk: '/', critical: '120%' }, 'critical: must be a percentage above 0 and up to 100'],
-  [{ disk: '/', warning: 0 }, 'warning: must be a percentage above 0 and up to 100'],
-  [{ disk: '/', warning: 0.8 }, 'warning: is 0.8 %, which is nearly nothing: write 80 or "0.8%"'],
-  [{ disk: '/', warning: 90, critical: 80 }, 'warning: must not be above critical (80)'],
-  [{ disk: '/', warning: 95 }, 'warning: must not be above the default of critical: set critical too'],
-  [{ memory: true, warning: '90%', critical: '80%' }, 'warning: must not be above critical (80%)'],
+  [{ disk: '/', critical: '120%' }, `critical: must be a percentage above 0 and up to 100${percentUsed}`],
+  [{ disk: '/', warning: 0 }, `warning: must be a percentage above 0 and up to 100${percentUsed}`],
+  [
+    { disk: '/', warning: 0.8 },
+    `warning: is 0.8 %, which is nearly nothing: write 80 or "0.8%"${percentUsed}`,
+  ],
+  [{ disk: '/', warning: 90, critical: 80 }, `warning: must not be above critical (80)${percentUsed}`],
+  [
+    { disk: '/', warning: 95 },
+    `warning: must not be above the default of critical: set critical too${percentUsed}`,
+  ],
+  [
+    { memory: true, warning: '90%', critical: '80%' },
+    `warning: must not be above critical (80%)${percentUsed}`,
+  ],
   [{ load: true, warning: 4, critical: 2 }, 'warning: must not be above critical (2)'],
   [{ clock: true, warning: '2s', critical: '1s' }, 'warning: must not be above critical (1s)'],
   [{ file_age: '/x', warning: '2h', critical: '1h' }, 'warning: must not be above critical (1h)'],
@@ -476,7 +487,7 @@ test('an invalid value does not hide other errors and is not reported as missing
 
 test('__proto__ and constructor are ordinary keys', () => {
   const value = JSON.parse('{"name":"n","ttl":"1s","__proto__":{"x":1}}');
-  expect(errors(value)).toEqual(['__proto__: is not a known key']);
+  expect(errors(value)).toEqual([expect.stringContaining('__proto__: is not a known key')]);
   const parsed = parseServiceDefinition(JSON.parse('{"name":"n","meta":{"__proto__":"x"}}'));
   expect(({} as Record<string, unknown>).x).toBeUndefined();
   expect(parsed.ok).toBe(true);

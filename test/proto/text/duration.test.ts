@@ -21,7 +21,7 @@ test.each([
 test.each([
   ['10', 'time: missing unit in duration "10"'],
   ['10 s', 'time: unknown unit " s" in duration "10 s"'],
-  ['1d', 'time: unknown unit "d" in duration "1d"'],
+  ['1w', 'time: unknown unit "w" in duration "1w"'],
   ['10 parsecs', 'time: unknown unit " parsecs" in duration "10 parsecs"'],
   ['', 'time: invalid duration ""'],
   ['abc', 'time: invalid duration "abc"'],

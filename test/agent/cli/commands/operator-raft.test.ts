@@ -28,6 +28,20 @@ test('list-peers does not show a server that was shut down as a follower, and pr
   expect(out).toMatch(/^s2 .* left .*\nWarning: 0 more servers may fail$/m);
 });
 
+test.each([
+  ['failed', /^s1 .* no leader .*\ns2 .* failed .*\n.*1 of 2; needed: 2\. Start s2\. .*operator recover/m],
+  [undefined, /2 of 2; needed: 2\. .*rollcall doctor/],
+])('list-peers without a leader says what to do when the other server is %s', async (Problem, expected) => {
+  const Servers = [
+    { ...servers[0], Leader: false },
+    { ...servers[1], Voter: true, Problem },
+  ];
+  const answers = { 'GET /v1/operator/raft/configuration': { body: { Servers } } };
+  const { out } = await ask(answers, ['operator', 'raft', 'list-peers', '--stale']);
+  expect(out).toMatch(expected);
+  expect(out).not.toContain('follower');
+});
+
 test('remove-peer accepts the name, id or address of a server', async () => {
   const answers = { ...listed, 'DELETE /v1/operator/raft/peer': {} };
   for (const name of ['s2', 'id-2', '10.0.0.2:8300']) {

@@ -25,6 +25,14 @@ test('every server lists the same servers', async () => {
   const stale = await until(cluster, first.rpc.call('server.list', { stale: true }));
   expect(stale.servers).toHaveLength(3);
   expect(stale.servers.some((server) => server.leader)).toBe(false);
+  // Nothing can be recorded without a leader, so the states of the servers must come from gossip.
+  cluster.updateGossip();
+  const known = await until(cluster, first.rpc.call('server.list', { stale: true }));
+  expect(Object.fromEntries(known.servers.map(({ id, problem }) => [id, problem]))).toEqual({
+    [leader.id]: 'failed',
+    [first.id]: undefined,
+    [second.id]: 'failed',
+  });
 });
 
 test('a server can be removed by address, unless the quorum would be lost', async () => {

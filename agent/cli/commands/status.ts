@@ -1,0 +1,133 @@
+/** `rollcall status`: the overview of the cluster, with its servers, its hosts and services, and the open problems. */
+import { Command } from 'commander';
+import { countProblems } from '../../../proto/problem-summary.ts';
+import { consulServiceName } from '../../../proto/schema/constants.ts';
+import type { ListPage } from '../../../proto/schema/lists.ts';
+import type { ClusterStatus } from '../../http/ui/cluster-status-schemas.ts';
+import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
+import type { Api } from '../http-api.ts';
+import { awaySentence, readKinds } from '../listed-nodes.ts';
+import { warnIfHidden } from '../names.ts';
+import { wrap } from '../output/width.ts';
+import { Exit, exitFailed, type Io, stripControlChars } from '../terminal.ts';
+import { type WatchOptions, watch, withWatch } from '../watch.ts';
+import { formatProblem, summaryOf } from './problems.ts';
+
+/** Maximum number of problems, and of hosts that are expected back, that the overview shows. */
+const shownMax = 5;
+const labelWidth = 10;
+
+const help = `
+Shows the servers and the leader, the numbers of hosts, targets, cron jobs and services by status, the hosts that were
+shut down and are expected back, and the ${shownMax} worst open problems. \`rollcall problems\` lists all problems.
+The exit code is 1 if the servers have no leader. Otherwise it is 0, also if there are problems.`;
+
+type Counts = Pick<ListPage<unknown>, 'Total' | 'Statuses'>;
+
+export function command(io: Io): Command {
+  return withWatch(withAgent(new Command()))
+    .addHelpText('after', help)
+    .action((options: SharedOptions & WatchOptions) => watch(options, io, (screen) => show(options, screen)));
+}
+
+async function show(options: SharedOptions, io: Io): Promise<void> {
+  const api = apiOf(options, io);
+  const cluster = await api.json('/v1/status/cluster');
+  const { Agent, Datacenter, Leader, Servers } = cluster;
+  const print = (label: string, text: string) => {
+    const lines = wrap(stripControlChars(text), io.display.columns - labelWidth);
+    return io.print(`${label.padEnd(labelWidth)}${lines.join(`\n${' '.repeat(labelWidth)}`)}\n`);
+  };
+  const isJson = options.format === 'json';
+  if (!isJson) {
+    await print('Agent', `${Agent} in ${Datacenter}`);
+    await print('Servers', serversText(cluster));
+  }
+  if (Leader === '') {
+    if (isJson) await printJson(io, { Agent, Datacenter, Leader, Servers });
+    // The counts of a server without a leader are left out, because they would show dead hosts as passing.
+    const reason =
+      cluster.Error === '' ? 'the servers have no leader' : `no server responds (${cluster.Error})`;
+    throw new Exit(
+      exitFailed,
+      stripControlChars(
+        `${reason}, so nothing is recorded and the problems are unknown. \`rollcall doctor\` shows the cause`,
+      ),
+    );
+  }
+  const { open, away, ...counts } = await readOverview(api);
+  if (counts.Hosts.Total === 0) await warnIfHidden(api, io);
+  if (isJson)
+    return printJson(io, {
+      Agent,
+      Datacenter,
+      Leader,
+      Servers,
+      ...counts,
+      ExpectedBack: away.Rows,
+      Problems: open,
+    });
+  await print('Hosts', countsText(counts.Hosts));
+  await print('Targets', countsText(counts.Targets));
+  await print('Cron jobs', countsText(counts.Jobs));
+  await print('Services', countsText(counts.Services));
+  await print('Problems', summaryOf(counts.ProblemCounts));
+  const kinds = open.length === 0 ? undefined : await readKinds(api);
+  const wrapped = (text: string) => wrap(text, io.display.columns).join('\n');
+  const blocks = [
+    ...away.Rows.slice(0, shownMax).map((host) => wrapped(awaySentence(host))),
+    ...(away.Matching > shownMax
+      ? [`${away.Matching - shownMax} more hosts are expected back: see \`rollcall checks\`.`]
+      : []),
+    ...open.slice(0, shownMax).map((problem) => formatProblem(problem, io.display, kinds?.get(problem.Node))),
+    ...(open.length > shownMax ? ['`rollcall problems` lists the others.'] : []),
+  ];
+  for (const block of blocks) await io.print(`\n${block}\n`);
+}
+
+async function readOverview(api: Api) {
+  const nodesOf = (kind: string) => api.json('/v1/lists/nodes', { kind, limit: '0' }).then(countsOf);
+  const [Hosts, Targets, Jobs, services, ofServers, away, list] = await Promise.all([
+    nodesOf('host'),
+    nodesOf('target'),
+    nodesOf('job'),
+    api.json('/v1/lists/services', { limit: '0' }),
+    api.json('/v1/lists/services', { service: consulServiceName, limit: '0' }),
+    api.json('/v1/lists/nodes', { status: 'shutdown', limit: '1000' }),
+    api.json('/v1/problems'),
+  ]);
+  // The service `consul` stands for the servers, which have their own line.
+  const Services = countsOf({
+    Total: services.Total - ofServers.Total,
+    Statuses: services.Statuses.map(({ Status, Count }) => ({
+      Status,
+      Count: Count - (ofServers.Statuses.find((each) => each.Status === Status)?.Count ?? 0),
+    })),
+  });
+  const open = list.Problems.filter(({ Expected }) => !Expected);
+  return { Hosts, Targets, Jobs, Services, ProblemCounts: countProblems(list), open, away };
+}
+
+function countsOf({ Total, Statuses }: Counts): Counts {
+  return { Total, Statuses: Statuses.filter(({ Count }) => Count > 0) };
+}
+
+/** For example `5: 1 critical, 1 shut down, 3 passing`. */
+function countsText({ Total, Statuses }: Counts): string {
+  const parts = Statuses.map(
+    ({ Status, Count }) => `${Count} ${Status === 'shutdown' ? 'shut down' : Status}`,
+  );
+  return Total === 0 ? 'none' : `${Total}: ${parts.join(', ')}`;
+}
+
+/** For example `2 of 3 alive: s1 (leader), s2, s3 (failed)`. */
+function serversText({ Leader, Servers }: ClusterStatus): string {
+  if (Servers.length === 0) return Leader === '' ? 'none is known' : `${Leader} (leader)`;
+  const isAlive = (state: string) => state === 'alive' || state === 'suspect';
+  const names = Servers.toSorted((a, b) => a.Name.localeCompare(b.Name)).map(({ Name, State }) => {
+    const notes = [...(Name === Leader ? ['leader'] : []), ...(State === 'alive' ? [] : [State])];
+    return notes.length === 0 ? Name : `${Name} (${notes.join(', ')})`;
+  });
+  const alive = Servers.filter(({ State }) => isAlive(State)).length;
+  return `${alive} of ${Servers.length} alive${Leader === '' ? ', no leader' : ''}: ${names.join(', ')}`;
+}

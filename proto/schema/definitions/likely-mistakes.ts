@@ -1,0 +1,45 @@
+/** Finds settings of a check that are valid, but that hardly do what their author wants. */
+import { isLoopback } from '../../text/address.ts';
+import type { CheckSpec } from './check-types.ts';
+
+const mysqlPort = 3306;
+const mysqlBlocksHost =
+  'MariaDB blocks all clients of a host after 100 connections in a row without a login (max_connect_errors), and ' +
+  'this check would still pass: check 127.0.0.1 on the database host, or use a script that logs in';
+
+/** A threshold up to this percentage was probably meant as free space, as with `check_disk -c 10%` of Nagios. */
+const freePercentMax = 30;
+const shellOperator = /^(\||\|\||&&|2?>>?|2>&1)$/;
+
+/** Returns the key and the text of a warning about a check, or null if nothing looks wrong. */
+export function likelyMistake(spec: CheckSpec): readonly [key: string, message: string] | null {
+  if (spec.type === 'tcp' && spec.target.port === mysqlPort && !isLoopback(spec.target.host))
+    return ['tcp', mysqlBlocksHost];
+  if (spec.type === 'disk' || spec.type === 'memory') {
+    const key = spec.criticalPercent <= freePercentMax ? 'critical' : 'warning';
+    const percent = spec[`${key}Percent`];
+    if (percent > freePercentMax) return null;
+    return [
+      key,
+      `is reached when ${percent} % is used: for "less than ${percent} % free", write ${100 - percent}%`,
+    ];
+  }
+  if (spec.type !== 'script' && spec.type !== 'docker') return null;
+  if (!isCommandLine(spec.args[0] ?? '') && !spec.args.some((arg) => shellOperator.test(arg))) return null;
+  return ['args', `looks like a command line, but no shell reads it: ${argsAdvice}`];
+}
+
+const argsAdvice = 'write one item for each word, as in [check_load, -w, "5"], or [sh, -c, "COMMAND"]';
+
+/** Whether a program's name includes its arguments. A space in a folder, as in `/opt/My App/check`, does not count. */
+function isCommandLine(program: string): boolean {
+  const [, ...others] = program.trim().split(/\s+/);
+  return (
+    others.length > 0 &&
+    !(
+      program.startsWith('/') &&
+      /^[^/:]+\//.test(others.at(-1)!) &&
+      !others.some((word) => /^[-/]/.test(word))
+    )
+  );
+}
