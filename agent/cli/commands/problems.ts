@@ -46,7 +46,7 @@ export function summaryOf(counts: ProblemCounts): string {
 }
 
 /** Returns one block for each problem that the summary counts. A service and its causes share a block. */
-function formatEntries(
+export function formatEntries(
   problems: readonly ApiProblem[],
   display: Display,
   kinds?: ReadonlyMap<string, NodeKind>,
