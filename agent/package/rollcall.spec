@@ -73,6 +73,7 @@ fi
 /usr/bin/rollcall
 /usr/lib/rollcall
 /usr/lib/systemd/system/rollcall.service
+/usr/lib/systemd/system/rollcall-subscriber@.service
 /usr/share/bash-completion/completions/rollcall
 /usr/share/fish/vendor_completions.d/rollcall.fish
 /usr/share/zsh/site-functions/_rollcall

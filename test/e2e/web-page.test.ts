@@ -9,6 +9,7 @@ import { fileURLToPath } from 'node:url';
 import axe, { type AxeResults } from 'axe-core';
 import { type Browser, chromium, type Page } from 'playwright-core';
 import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test } from 'vitest';
+import { rollcall } from '../agent/cli/harness.ts';
 import { describeWithPeers, findProgram } from '../peers.ts';
 import { type TestAgent, TestFleet } from './agents.ts';
 
@@ -316,7 +317,7 @@ notify: {page_url: "${pageUrl}", receivers: [{name: ops, type: exec, args: [tee,
     await photograph('shut-down');
   });
 
-  test('asks for a token if access control hides the catalog', async () => {
+  test('asks for a token, shares it between tabs, and offers only the actions that it allows', async () => {
     const secret = '11111111-2222-3333-4444-555555555555';
     const file = join(fleet.folder, 'acl.yaml');
     await writeFile(
@@ -330,6 +331,34 @@ notify: {page_url: "${pageUrl}", receivers: [{name: ops, type: exec, args: [tee,
     await page.getByLabel('Token').fill(secret);
     await page.keyboard.press('Enter');
     await waitForHeading('Everything is passing');
+
+    const silence = page.getByRole('button', { name: 'Silence' });
+    await page.goto(`${locked.url}/ui/nodes/locked`);
+    await silence.first().waitFor();
+    await page.getByRole('button', { name: 'Log out' }).click();
+    await waitForHeading('An access token is needed');
+
+    // A token that may only look gets no actions. A second tab needs no login, and its logout applies to both tabs.
+    const acl = (...words: string[]) =>
+      rollcall(['acl', 'token', ...words, '--http-addr', locked.url, '--token', secret, '--format', 'json']);
+    const viewer = JSON.parse((await acl('create', '--viewer')).out);
+    await page.getByLabel('Token').fill(viewer.SecretID);
+    await page.keyboard.press('Enter');
+    await page.getByText('you may only look').waitFor();
+    await page.getByRole('heading', { level: 1, name: /locked/ }).waitFor();
+    expect(await silence.count()).toBe(0);
+    const opened = page.waitForEvent('popup');
+    await page.evaluate('void window.open("/ui", "_blank", "noopener")');
+    const tab = await opened;
+    await tab.getByText('you may only look').waitFor({ timeout });
+    await tab.getByRole('button', { name: 'Log out' }).click();
+    await waitForHeading('An access token is needed');
+    await tab.close();
+
+    await acl('delete', '--id', viewer.AccessorID);
+    await page.getByLabel('Token').fill(viewer.SecretID);
+    await page.keyboard.press('Enter');
+    await page.getByText('Your token is unknown or has expired.').waitFor();
     await locked.process.kill();
   });
 

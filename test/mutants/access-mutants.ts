@@ -108,7 +108,7 @@ const reads: readonly Mutant[] = [
     bug: 'reading events creates a cursor without the right to it',
     test: 'test/server/reads/access.test.ts',
     file: 'server/rpc/methods/events.ts',
-    from: "if (cursor !== undefined) caller.access().require('event:write', cursor);",
+    from: "if (cursor !== undefined) caller.access().require('cursor:write', cursor);",
     to: '',
   },
   {

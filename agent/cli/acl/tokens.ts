@@ -5,9 +5,11 @@ import type { Token } from '../../http/consul/acl-schemas.ts';
 import { apiOf, collect, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { type Api, pathSegment } from '../http-api.ts';
 import { Exit, exitFailed, exitUsage, type Io } from '../terminal.ts';
+import { ensurePolicies, type GeneratedPolicyOptions, generatePolicies } from './generated-policies.ts';
 import { formatToken, printToken } from './print.ts';
+import { createWithSecretFile } from './secret-file.ts';
 
-interface TokenOptions extends SharedOptions {
+interface TokenOptions extends SharedOptions, GeneratedPolicyOptions {
   readonly description?: string;
   readonly policyName?: readonly string[];
   readonly policyId?: readonly string[];
@@ -18,6 +20,7 @@ interface TokenOptions extends SharedOptions {
 interface CreateOptions extends TokenOptions {
   readonly accessor?: string;
   readonly secret?: string;
+  readonly secretFile?: string;
   readonly expiresTtl?: string;
 }
 
@@ -34,6 +37,13 @@ export function addTokenCommands(tokens: Command, io: Io): void {
   const withRights = (command: Command) =>
     command
       .option('--description <text>', 'description of the token')
+      .option('--viewer', 'may look at the web page, lists and metrics, but not at keys, and change nothing')
+      .option('--subscriber <cursor>', 'may read nodes, services and their events, and move this cursor')
+      .option(
+        '--allow <right>',
+        'a right such as operator:write, node:write=web-1 or key:read=shop/*; may be repeated',
+        collect,
+      )
       .option('--policy-name <name>', 'policy of the token; may be repeated', collect)
       .option('--policy-id <id>', 'the same by id', collect)
       .option('--service-identity <name>', 'all that an instance of this service needs', collect)
@@ -45,12 +55,8 @@ export function addTokenCommands(tokens: Command, io: Io): void {
     .option('--accessor <uuid>', 'accessor id; default: a random one')
     .option('--secret <uuid>', 'secret; default: a random one')
     .option('--expires-ttl <duration>', 'time until the token expires')
-    .action(async (options: CreateOptions) => {
-      const { accessor, secret, expiresTtl } = options;
-      const body = { ...bodyOf(options), AccessorID: accessor, SecretID: secret, ExpirationTTL: expiresTtl };
-      const answer = await apiOf(options, io).put('/v1/acl/token', {}, JSON.stringify(body));
-      await printToken(JSON.parse(answer) as Token, options, io);
-    });
+    .option('--secret-file <file>', 'write the secret to this new file instead; - prints only the secret')
+    .action((options: CreateOptions) => createToken(options, io));
   add('list', 'List all tokens.').action(async (options: SharedOptions) => {
     const found = await apiOf(options, io).json('/v1/acl/tokens');
     if (options.format === 'json') return printJson(io, found);
@@ -59,13 +65,20 @@ export function addTokenCommands(tokens: Command, io: Io): void {
   withId(add('read', 'Show a token.')).action(async (options: IdOptions) => {
     await printToken(await find(apiOf(options, io), options.id), options, io);
   });
-  withRights(withId(add('update', 'Change a token. Each option replaces the values of its kind.')))
+  withRights(
+    withId(
+      add(
+        'update',
+        'Change a token. --viewer, --subscriber and --allow add rights; other options replace the values of their kind.',
+      ),
+    ),
+  )
     .option('--merge-policies', 'keep the policies that the token has')
     .action(async (options: TokenOptions & IdOptions & { readonly mergePolicies?: boolean }) => {
       const api = apiOf(options, io);
       const { AccessorID, Policies = [], ...before } = await find(api, options.id);
       const given = bodyOf(options);
-      const keepsPolicies = options.mergePolicies || given.Policies.length === 0;
+      const keepsPolicies = options.mergePolicies || !(options.policyName || options.policyId);
       const merged = {
         ...before,
         Description: given.Description ?? before.Description,
@@ -73,6 +86,7 @@ export function addTokenCommands(tokens: Command, io: Io): void {
         ...(options.serviceIdentity && { ServiceIdentities: given.ServiceIdentities }),
         ...(options.nodeIdentity && { NodeIdentities: given.NodeIdentities }),
       };
+      await ensurePolicies(api, generatePolicies(options));
       const answer = await api.put(`/v1/acl/token/${AccessorID}`, {}, JSON.stringify(merged));
       await printToken(JSON.parse(answer) as Token, options, io);
     });
@@ -96,11 +110,26 @@ export function addTokenCommands(tokens: Command, io: Io): void {
   );
 }
 
+async function createToken(options: CreateOptions, io: Io): Promise<void> {
+  const { accessor, secret, expiresTtl, secretFile } = options;
+  const api = apiOf(options, io);
+  const body = { ...bodyOf(options), AccessorID: accessor, SecretID: secret, ExpirationTTL: expiresTtl };
+  const create = async () => {
+    await ensurePolicies(api, generatePolicies(options));
+    return JSON.parse(await api.put('/v1/acl/token', {}, JSON.stringify(body))) as Token;
+  };
+  if (secretFile === undefined) return printToken(await create(), options, io);
+  if (secretFile === '-') return io.print(`${(await create()).SecretID}\n`);
+  const token = await createWithSecretFile(secretFile, create);
+  await printToken({ ...token, SecretID: `(in ${secretFile})` }, options, io);
+}
+
 function bodyOf(options: TokenOptions) {
   const { description, policyName = [], policyId = [], serviceIdentity = [], nodeIdentity = [] } = options;
+  const names = [...policyName, ...generatePolicies(options).map(({ Name }) => Name)];
   return {
     Description: description,
-    Policies: [...policyName.map((Name) => ({ Name })), ...policyId.map((ID) => ({ ID }))],
+    Policies: [...names.map((Name) => ({ Name })), ...policyId.map((ID) => ({ ID }))],
     ServiceIdentities: serviceIdentity.map((ServiceName) => ({ ServiceName })),
     NodeIdentities: nodeIdentity.map((text) => {
       const [NodeName = '', Datacenter = ''] = text.split(':');

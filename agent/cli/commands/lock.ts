@@ -2,18 +2,21 @@
 import { constants } from 'node:os';
 import { basename } from 'node:path';
 import { Command, Option } from 'commander';
+import { allowOption, tokenOptionsFor } from '../../../proto/acl/refusal-advice.ts';
 import { messageOf } from '../../../proto/errors.ts';
 import { hostClock } from '../../../proto/host-clock.ts';
 import { fitsUrl, urlRule } from '../../../proto/schema/kv.ts';
 import { formatDuration } from '../../../proto/text/duration.ts';
 import { joinNames } from '../../../proto/text/join-names.ts';
 import { type AgentOptions, apiOf, durationMs, withConnection } from '../common-options.ts';
+import type { Api } from '../http-api.ts';
 import { CommandProcesses, statusOfSignal } from '../lock/command-processes.ts';
 import { invocationOf, readInheritance } from '../lock/inheritance.ts';
 import { Lock } from '../lock/lock.ts';
 import { terminalState } from '../lock/process-table.ts';
 import { lockDelayExtraMsMin, supervise } from '../lock/supervise.ts';
-import { Exit, exitUsage, type Io, stripControlChars } from '../terminal.ts';
+import { adviceFor } from '../output/advice.ts';
+import { Exit, exitFailed, exitUsage, type Io, stripControlChars } from '../terminal.ts';
 
 /** Options of `rollcall lock`. Durations are in milliseconds. */
 interface LockOptions extends AgentOptions {
@@ -76,6 +79,19 @@ function problemOf(
   return `--lock-delay must be at least ${formatDuration(lockDelayExtraMsMin)} longer than --stop-timeout (${formatDuration(stopTimeout)}), so that the command has ended before another holder starts`;
 }
 
+/**
+ * Rethrows an error. If it is a refusal for lack of rights, it is printed here with advice for both rights that a lock
+ * needs, because the refusal names only the first one that is missing.
+ */
+async function explainRefusal(error: unknown, key: string, api: Api, io: Io): Promise<never> {
+  const message = messageOf(error);
+  if (tokenOptionsFor(message) === '') throw error;
+  const { Agent } = await api.json('/v1/status/cluster').catch(() => ({ Agent: 'NODE' }));
+  const tokenOptions = `${allowOption('key:write', key)} ${allowOption('session:write', Agent)}`;
+  await io.printError(`rollcall: ${message}\n${adviceFor(message, tokenOptions)}\n`);
+  throw new Exit(exitFailed);
+}
+
 async function runWithLock(key: string, argv: string[], options: LockOptions, io: Io): Promise<number> {
   const { timeout = Infinity, ttl: ttlMs, lockDelay: lockDelayMs, stopTimeout: stopTimeoutMs } = options;
   const inheritance = readInheritance(io.env);
@@ -120,7 +136,9 @@ async function runWithLock(key: string, argv: string[], options: LockOptions, io
   const handled = [...passedSignals, ...refused].filter((signal) => !ignored.includes(signal));
   for (const signal of handled) process.on(signal, onSignal);
   try {
-    const token = await lock.acquire(timeout, interrupted.signal);
+    const token = await lock
+      .acquire(timeout, interrupted.signal)
+      .catch((error) => explainRefusal(error, key, api, io));
     interrupted.signal.throwIfAborted();
     if (token === null)
       throw new Exit(exitTimeout, `${key} was not acquired within ${formatDuration(timeout)}`);

@@ -1,5 +1,7 @@
 /** Advice to print after common errors. The HTTP API uses Consul's error messages, which do not say what to do. */
 
+import { createTokenCommand, tokenOptionsFor } from '../../../proto/acl/refusal-advice.ts';
+
 const advice: ReadonlyArray<readonly [RegExp, string]> = [
   [
     /anonymous token is used/,
@@ -12,7 +14,16 @@ const advice: ReadonlyArray<readonly [RegExp, string]> = [
   ],
 ];
 
-/** Returns the advice for an error message, or '' if there is none. */
-export function adviceFor(message: string): string {
-  return advice.find(([pattern]) => pattern.test(message))?.[1] ?? '';
+/**
+ * Returns the advice for an error message, or '' if there is none. After a refusal for lack of rights, it has the
+ * command that creates a suitable token, with `tokenOptions` as its options.
+ */
+export function adviceFor(message: string, tokenOptions = tokenOptionsFor(message)): string {
+  const general = advice.find(([pattern]) => pattern.test(message))?.[1] ?? '';
+  if (tokenOptions === '') return general;
+  // A token that may create tokens has all rights in effect, so do not suggest creating one.
+  const rights = tokenOptions.startsWith('--allow acl:')
+    ? 'Run the command on a server with sudo, or pass a management token with --token-file.'
+    : `On a server, sudo gives all rights. For other hosts and users, create a token there:\n  ${createTokenCommand} ${tokenOptions}\nSave its SecretID in a file, and pass that with --token-file.`;
+  return general === '' ? rights : `${general}\n${rights}`;
 }

@@ -43,6 +43,7 @@ export function authorize(
   const names: Partial<Record<Resource, string>> = {
     agent: facts.node,
     node: facts.node,
+    cursor: request.param,
     event: request.param,
     key: request.param,
   };

@@ -8,7 +8,13 @@ import type { Route } from '../route.ts';
 import { permissionsOf } from './authorize.ts';
 import { readMethods } from './blocked-requests.ts';
 
-const shown: ReadonlySet<Permission> = new Set(['node:read', 'service:read', 'event:read', 'operator:read']);
+const shown: ReadonlySet<Permission> = new Set([
+  'node:read',
+  'service:read',
+  'event:read',
+  'cursor:read',
+  'operator:read',
+]);
 
 /**
  * Returns why the read-only listener refuses the request, or null if the request is allowed. `route` is undefined if no

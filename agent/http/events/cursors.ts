@@ -16,12 +16,12 @@ const schemas = lazyImport(() => import('./cursors-schemas.ts'));
 
 export const cursorRoutes = defineRoutes(schemas, {
   'GET /v1/events/cursors': {
-    access: { filtered: ['event:read'] },
+    access: { filtered: ['cursor:read'] },
     handler: list,
   },
-  'GET /v1/events/cursors/{cursor}': { access: 'event:read', handler: show },
-  'PUT /v1/events/cursors/{cursor}': { access: 'event:write', handler: acknowledge },
-  'DELETE /v1/events/cursors/{cursor}': { access: 'event:write', handler: remove },
+  'GET /v1/events/cursors/{cursor}': { access: 'cursor:read', handler: show },
+  'PUT /v1/events/cursors/{cursor}': { access: 'cursor:write', handler: acknowledge },
+  'DELETE /v1/events/cursors/{cursor}': { access: 'cursor:write', handler: remove },
 });
 
 async function list(_request: ApiRequest, context: RouteContext): Promise<ApiResponse<Cursor[]>> {

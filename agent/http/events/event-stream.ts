@@ -44,7 +44,7 @@ export async function startSubscription(
   const parsed = parseEventRequest(request);
   // The servers check both permissions again, but by then the response already has status 200.
   requireEventRead(access);
-  if (parsed.cursor !== undefined) access.require('event:write', parsed.cursor);
+  if (parsed.cursor !== undefined) access.require('cursor:write', parsed.cursor);
   const status = await eventLogStatus(rpc);
   const { logId, lastOffset } = status;
   const resolved = resolveStart(parsed, status);

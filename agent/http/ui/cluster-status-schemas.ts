@@ -28,6 +28,9 @@ const clusterStatus = z.object({
   Servers: z
     .array(server)
     .describe('The voters; without a response of a server, all servers that gossip knows.'),
+  Rights: z
+    .object({ OperatorWrite: z.boolean(), NodeWrite: z.boolean() })
+    .describe('Whether the token of this request has `operator:write`, and `node:write` for any node.'),
 });
 export type ClusterStatus = JsonOf<typeof clusterStatus>;
 

@@ -2,6 +2,7 @@
  * `/v1/status/cluster`: whether the servers can accept writes, as this agent sees it. The route responds even if no
  * server is reachable. Its response is under 2 KB, so that the web page can poll it every few seconds.
  */
+import type { Access } from '../../../proto/acl/access.ts';
 import { isExpected, messageOf } from '../../../proto/errors.ts';
 import type { ServerStatus } from '../../../proto/rpc.ts';
 import { formatAddress } from '../../../proto/text/address.ts';
@@ -19,11 +20,11 @@ const schemas = () => import('./cluster-status-schemas.ts');
 export const clusterStatusRoutes = defineRoutes(schemas, {
   'GET /v1/status/cluster': {
     access: 'anyone',
-    handler: async (_request, context) => json(await clusterStatus(context)),
+    handler: async ({ access }, context) => json(await clusterStatus(access, context)),
   },
 });
 
-async function clusterStatus(context: RouteContext): Promise<ClusterStatus> {
+async function clusterStatus(access: Access, context: RouteContext): Promise<ClusterStatus> {
   const { clock, facts, membership, rpc } = context;
   const answer = await rpc.call('status', {}, { timeoutMs }).catch((error: unknown) => {
     if (isExpected(error)) return messageOf(error);
@@ -43,6 +44,7 @@ async function clusterStatus(context: RouteContext): Promise<ClusterStatus> {
     LastOffset: status?.lastOffset ?? 0,
     Log: status?.logId ?? '',
     Servers: servers,
+    Rights: { OperatorWrite: access.allows('operator:write'), NodeWrite: access.allowsAny('node:write') },
   };
 }
 

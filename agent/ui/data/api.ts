@@ -1,22 +1,30 @@
 /** Requests to the agent that served the page. */
 import { signal } from '@preact/signals';
+import { createTokenCommand, tokenOptionsFor } from '../../../proto/acl/refusal-advice.ts';
 import { root } from './root.ts';
 
 /** Storage key of the token. It includes the path prefix, because one proxy may serve several clusters. */
 const tokenKey = `rollcall-token${root}`;
 
-/** The ACL token that the user entered, or '' if there is none. It is kept until the tab is closed. */
-export const token = signal(sessionStorage.getItem(tokenKey) ?? '');
+/** The ACL token that the user entered, or '' if there is none. All tabs share it until the user logs out. */
+export const token = localStorage.getItem(tokenKey) ?? '';
 
+/** Logs in with a token, or logs out with ''. The page is loaded again, so that it keeps no data of the old token. */
 export function setToken(value: string): void {
-  sessionStorage.setItem(tokenKey, value);
-  token.value = value;
+  if (value === '') localStorage.removeItem(tokenKey);
+  else localStorage.setItem(tokenKey, value);
+  location.reload();
 }
 
-export function tokenHeaders(): Record<string, string> {
-  return token.peek() === '' ? {} : { 'X-Consul-Token': token.peek() };
+// Follow a login or logout in another tab. `pageshow` covers a page that the Back button restores from memory.
+for (const event of ['storage', 'pageshow']) {
+  addEventListener(event, () => {
+    if ((localStorage.getItem(tokenKey) ?? '') !== token) location.reload();
+  });
 }
 
+/** True while the agent does not know the token, for example because the token was deleted or has expired. */
+export const isTokenUnknown = signal(false);
 /** True after the agent has refused a request because the ACL token is missing or insufficient. */
 export const needsToken = signal(false);
 /** Whether the agent's default ACL policy is `deny`, so that responses omit what the token may not read. */
@@ -24,12 +32,14 @@ export const deniesByDefault = signal(false);
 /** True if the page was loaded from the agent's read-only port (`ports.read_only`), which accepts no changes. */
 export const isReadOnly = signal(false);
 
-/** A response with an error status. `message` is the agent's error text. */
+/** A response with an error status. `message` is the agent's error text, followed by advice if a right is missing. */
 export class ApiError extends Error {
   readonly status: number;
 
   constructor(status: number, message: string) {
-    super(message || `HTTP status ${status}`);
+    const options = tokenOptionsFor(message);
+    const advice = `. Log in with another token. This creates one on a server: ${createTokenCommand} ${options}`;
+    super(options === '' ? message || `HTTP status ${status}` : message.trim().replace(/\.$/, '') + advice);
     this.status = status;
   }
 }
@@ -47,11 +57,12 @@ export async function request<T>(
     body,
     timeoutMs = timeoutMsDefault,
     signal: stop,
-  }: { method?: string; body?: unknown; timeoutMs?: number; signal?: AbortSignal } = {},
+    secret = token,
+  }: { secret?: string; method?: string; body?: unknown; timeoutMs?: number; signal?: AbortSignal } = {},
 ): Promise<T> {
   const response = await fetch(root + path, {
     method,
-    headers: tokenHeaders(),
+    headers: secret === '' ? {} : { 'X-Consul-Token': secret },
     signal: AbortSignal.any([AbortSignal.timeout(timeoutMs), ...(stop ? [stop] : [])]),
     ...(body === undefined ? {} : { body: JSON.stringify(body) }),
   });

@@ -7,7 +7,7 @@ import { computed, signal } from '@preact/signals';
 import { useEffect, useState } from 'preact/hooks';
 import type { ListedNode, ListPage } from '../../../proto/schema/lists.ts';
 import type { ApiFoundEvents } from '../../http/events/event-routes-schemas.ts';
-import { deniesByDefault, needsToken, request, requestInTurn } from './api.ts';
+import { deniesByDefault, isTokenUnknown, needsToken, request, requestInTurn } from './api.ts';
 import { trouble } from './status.ts';
 
 /** After noticing an event, the page waits this long before it looks for more events. */
@@ -47,7 +47,7 @@ export const isStale = computed(() => trouble.value !== null || loadError.value 
  * Whether the page can read the catalog. A cluster has at least one node, so an empty catalog means that the token may
  * read nothing.
  */
-export const hasData = computed(() => (nodeCount.value ?? 0) > 0);
+export const hasData = computed(() => (nodeCount.value ?? 0) > 0 && !isTokenUnknown.value);
 export const isUnreadable = computed(
   () => !hasData.value && (needsToken.value || (deniesByDefault.value && nodeCount.value !== null)),
 );

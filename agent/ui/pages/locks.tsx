@@ -1,4 +1,5 @@
 /** The locks and the sessions that hold them. */
+import { createTokenCommand } from '../../../proto/acl/refusal-advice.ts';
 import type { ListedLock, LockPage } from '../../../proto/schema/lists.ts';
 import { deniesByDefault, isReadOnly, withParams } from '../data/api.ts';
 import { useLive } from '../data/live.ts';
@@ -63,6 +64,6 @@ function LockList() {
 function summaryOf({ Matching, Total }: LockPage): string {
   if (Total > 0) return `${Matching.toLocaleString()} of ${Total.toLocaleString()}`;
   return deniesByDefault.value
-    ? 'No lock is held, or the token lacks key:read or session:read.'
+    ? `No lock is held, or the token may not see it. This creates one that may: ${createTokenCommand} --viewer --allow 'key:read=*' --allow 'session:read=*'`
     : 'No lock is held.';
 }

@@ -1,4 +1,6 @@
 /** Shown in place of a page while the catalog cannot be read. An empty list would look as if nothing had failed. */
+import { createTokenCommand } from '../../../proto/acl/refusal-advice.ts';
+import { isTokenUnknown, token } from '../data/api.ts';
 import { isStale, isUnreadable } from '../data/live.ts';
 
 export function NoData() {
@@ -6,9 +8,16 @@ export function NoData() {
   return (
     <>
       <h1 tabIndex={-1}>An access token is needed</h1>
+      {token !== '' && (
+        <p>
+          {isTokenUnknown.value
+            ? 'Your token is unknown or has expired.'
+            : 'Your token may not read any node.'}
+        </p>
+      )}
       <p>
-        Enter a token with <code>node:read</code> and <code>service:read</code>. It is kept until this tab is
-        closed.
+        To create a token that may only look, run <code>{createTokenCommand} --viewer</code> on a server.
+        Enter its <code>SecretID</code> below. This browser keeps it until you log out.
       </p>
     </>
   );

@@ -4,9 +4,10 @@ import { notifiedText } from '../../../proto/problem-summary.ts';
 import type { ProblemGroup } from '../../../proto/schema/lists.ts';
 import type { ApiProblem } from '../../http/notify/problems-schemas.ts';
 import type { ApiProblemPage } from '../../http/ui/lists-schemas.ts';
-import { isReadOnly, type Params, request } from '../data/api.ts';
+import { type Params, request } from '../data/api.ts';
 import { problemsPath } from '../data/lists.ts';
 import { reload } from '../data/live.ts';
+import { mayOperate } from '../data/status.ts';
 import { NameField, rememberName } from './actions.tsx';
 
 export function Acknowledge({ problem }: { problem: ApiProblem }) {
@@ -72,7 +73,7 @@ function Form({ texts, count, waiting }: FormProps) {
           <div key={text}>{text}</div>
         ))}
       </div>
-      {count > 0 && !isReadOnly.value && (
+      {count > 0 && mayOperate.value && (
         <button type="button" aria-expanded={isOpen} onClick={() => setOpen(!isOpen)}>
           Acknowledge …
         </button>

@@ -4,8 +4,9 @@ import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import type { AddedSilence } from '../../http/notify/silences-schemas.ts';
 import type { RemoteRun } from '../../http/ui/remote-work-schemas.ts';
-import { isReadOnly, request } from '../data/api.ts';
+import { request } from '../data/api.ts';
 import { reloadSilences } from '../data/silences.ts';
+import { mayChangeNodes, mayOperate } from '../data/status.ts';
 import { formatTime } from '../text/time.ts';
 
 const userKey = 'rollcall-user';
@@ -29,7 +30,7 @@ interface ActionsProps extends Target {
 export function Actions({ canRun = false, isMaintained, serviceId = '', ...target }: ActionsProps) {
   const [form, setForm] = useState<'silence' | 'maintenance' | null>(null);
   const [outcome, setOutcome] = useState('');
-  if (isReadOnly.value) return null;
+  if (!mayOperate.value) return null;
   const attempt = async (busy: string, work: () => Promise<string>) => {
     setOutcome(busy);
     setOutcome(await work().catch((error: Error) => `That failed: ${error.message}`));
@@ -58,7 +59,7 @@ export function Actions({ canRun = false, isMaintained, serviceId = '', ...targe
   const toggle = (name: 'silence' | 'maintenance') => setForm(form === name ? null : name);
   return (
     <div class="actions">
-      {canRun && (
+      {mayChangeNodes.value && canRun && (
         <button type="button" onClick={run}>
           Run now
         </button>
@@ -66,12 +67,12 @@ export function Actions({ canRun = false, isMaintained, serviceId = '', ...targe
       <button type="button" aria-expanded={form === 'silence'} onClick={() => toggle('silence')}>
         Silence …
       </button>
-      {isMaintained === true && (
+      {mayChangeNodes.value && isMaintained === true && (
         <button type="button" onClick={() => setMaintenance(false, '')}>
           End maintenance
         </button>
       )}
-      {isMaintained === false && (
+      {mayChangeNodes.value && isMaintained === false && (
         <button type="button" aria-expanded={form === 'maintenance'} onClick={() => toggle('maintenance')}>
           Maintenance …
         </button>
@@ -102,7 +103,7 @@ export function ChangeButton({
   children: ComponentChildren;
 }) {
   const [error, setError] = useState('');
-  if (isReadOnly.value) return null;
+  if (!mayOperate.value) return null;
   const click = () => {
     setError('');
     change().catch(({ message }: Error) => setError(`That failed: ${message}`));

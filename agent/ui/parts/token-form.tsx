@@ -1,24 +1,40 @@
-/** Form for entering the ACL token that all requests of this browser tab send. */
-import { needsToken, setToken, token } from '../data/api.ts';
-import { isUnreadable } from '../data/live.ts';
+/** Logs in with an ACL token, which all tabs of this browser then send, and logs out. */
+import { createTokenCommand } from '../../../proto/acl/refusal-advice.ts';
+import { isReadOnly, needsToken, setToken, token } from '../data/api.ts';
+import { hasData, isUnreadable } from '../data/live.ts';
+import { status } from '../data/status.ts';
 
 export function TokenForm() {
   const submit = (event: SubmitEvent) => {
     event.preventDefault();
     setToken(String(new FormData(event.currentTarget as HTMLFormElement).get('token') ?? '').trim());
-    // Reload the page, so that all data is fetched again with the rights of the new token.
-    location.reload();
   };
+  const mayOnlyLook = hasData.value && !isReadOnly.value && status.value?.Rights.OperatorWrite === false;
   return (
-    <details class="token" open={needsToken.value || isUnreadable.value}>
-      <summary>{token.value === '' ? 'Access token' : 'This tab has an access token'}</summary>
-      <form onSubmit={submit}>
-        <label>
-          Token{' '}
-          <input name="token" type="password" autocomplete="current-password" defaultValue={token.value} />
-        </label>
-        <button type="submit">Use</button>
-      </form>
-    </details>
+    <>
+      <details class="token" open={needsToken.value || isUnreadable.value}>
+        <summary>
+          {token === '' ? 'Log in' : 'Use another token'}
+          {mayOnlyLook && ' (you may only look)'}
+        </summary>
+        {mayOnlyLook && (
+          <p>
+            For a token that may also acknowledge and silence, run{' '}
+            <code>{createTokenCommand} --viewer --allow operator:write</code> on a server.
+          </p>
+        )}
+        <form onSubmit={submit}>
+          <label>
+            Token <input name="token" type="password" autocomplete="current-password" required />
+          </label>
+          <button type="submit">Log in</button>
+        </form>
+      </details>
+      {token !== '' && (
+        <button type="button" onClick={() => setToken('')}>
+          Log out
+        </button>
+      )}
+    </>
   );
 }

@@ -5,7 +5,7 @@ import { leaderTasksOf } from './context.ts';
 
 export const cursorMethods = defineMethods(cursorRpc, {
   'cursor.acknowledge': {
-    access: ({ name }, { caller }) => caller.access().require('event:write', name),
+    access: ({ name }, { caller }) => caller.access().require('cursor:write', name),
     runsOn: 'leader',
     idempotency: 'idempotent',
     handle: async ({ name, offset }, { context }) => {
@@ -14,7 +14,7 @@ export const cursorMethods = defineMethods(cursorRpc, {
     },
   },
   'cursor.remove': {
-    access: ({ name }, { caller }) => caller.access().require('event:write', name),
+    access: ({ name }, { caller }) => caller.access().require('cursor:write', name),
     runsOn: 'leader',
     idempotency: 'idempotent',
     handle: async ({ name }, { consensus }) => {
@@ -28,7 +28,7 @@ export const cursorMethods = defineMethods(cursorRpc, {
     handle: (_, { context, caller }) => {
       const access = caller.access();
       const cursors = leaderTasksOf(context).cursors.list();
-      return { cursors: cursors.filter(({ name }) => access.allows('event:read', name)) };
+      return { cursors: cursors.filter(({ name }) => access.allows('cursor:read', name)) };
     },
   },
 });

@@ -27,7 +27,7 @@ export const eventMethods = defineMethods(eventRpc, {
       requireEventRead(caller.access());
       // Reading with a cursor (a named read position that the servers store) needs write permission, because it creates
       // the cursor and locks other subscribers out of it.
-      if (cursor !== undefined) caller.access().require('event:write', cursor);
+      if (cursor !== undefined) caller.access().require('cursor:write', cursor);
     },
     runsOn: ({ cursor }) => (cursor === undefined ? 'any' : 'leader'),
     handle: (params, { context, consensus, caller }, signal) =>

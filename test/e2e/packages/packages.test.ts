@@ -128,7 +128,12 @@ describeWithPeers('the Debian package', ['dpkg-deb'], () => {
     const started = unit.match(/\/usr\/\S+/g) ?? [];
     expect(started).toContain('/usr/lib/rollcall/bin/node');
     const manPages = manifest.man.map((path) => `${path.replace('dist/', '/usr/')}.gz`);
-    const expected = [...started, ...manPages, '/usr/lib/rollcall/sbom.cdx.json'];
+    const expected = [
+      ...started,
+      ...manPages,
+      '/usr/lib/systemd/system/rollcall-subscriber@.service',
+      '/usr/lib/rollcall/sbom.cdx.json',
+    ];
     expect(expected.filter((path) => !existsSync(join(system, path)))).toEqual([]);
     await shell(system, 'md5sum --check --quiet DEBIAN/md5sums');
   });

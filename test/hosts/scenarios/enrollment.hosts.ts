@@ -1,6 +1,7 @@
 /** Mistakes during the setup show when they are made, and an enrolled host finds its way back after it has missed a new gossip key. */
 import { expect } from 'vitest';
-import { enroll, init, type JoinTokens, start, waitUntilHealthy } from '../cluster.ts';
+import { enroll, get, init, type JoinTokens, start, waitUntilHealthy } from '../cluster.ts';
+import { documentedBlock, follow } from '../documents.ts';
 import { install } from '../packages.ts';
 import { Scenario } from '../scenario.ts';
 
@@ -34,6 +35,48 @@ step('validate refuses a file that only root can read, as the start of the servi
   expect(await validate()).toMatchObject({ exitCode: 0 });
   await web.run('systemctl restart rollcall');
   await waitUntilHealthy([server], [web]);
+});
+
+step('after the three commands of the guide, a script gets a failure and its recovery', async () => {
+  const guide = 'docs/scripts.md';
+  await server.write('/home/admin/pager.sh', documentedBlock(guide, 'Write the script', 'bash'));
+  await follow(server, guide, 'Start it on a server');
+  await expect.poll(() => get(server, '/v1/events/cursors')).toMatchObject([{ Name: 'pager', Taken: true }]);
+
+  const secret = await server.run('cat /etc/rollcall/subscribers/pager.token');
+  const processes = await server.run('ps -e -ww -o user:32,args e');
+  expect(processes).toMatch(/^rollcall-pager .* events --follow/m);
+  expect(processes).not.toContain(secret);
+
+  const heard = async () =>
+    (await server.run('cat /var/lib/rollcall-subscribers/pager/events.ndjson || true'))
+      .split('\n')
+      .filter((line) => line.includes('"queue"'))
+      .map((line) => JSON.parse(line).Kind);
+  await web.write(
+    '/etc/rollcall.d/queue.yaml',
+    'checks: [{id: queue, name: queue, ttl: 1h, status: passing}]\n',
+  );
+  await web.run('rollcall reload');
+  const report = (result: string) =>
+    web.run(
+      `curl -fsS -X PUT -H "X-Consul-Token: $(cat /etc/rollcall.d/admin.token)" http://127.0.0.1:8500/v1/agent/check/${result}/queue`,
+    );
+  await report('pass');
+  await report('fail');
+  await expect.poll(heard).toEqual(['problem.opened']);
+
+  // The cursor keeps the events of the time in which the subscriber is stopped.
+  await server.run('systemctl stop rollcall-subscriber@pager');
+  await report('pass');
+  await expect
+    .poll(() => server.run('rollcall events --kind problem.resolved --check queue'))
+    .toContain('queue');
+  await server.run('systemctl start rollcall-subscriber@pager');
+  await expect.poll(heard).toEqual(['problem.opened', 'problem.resolved']);
+
+  await follow(server, guide, 'Remove it');
+  expect(await get(server, '/v1/events/cursors')).toEqual([]);
 });
 
 step('a host that was off during keyring rotate comes back by itself, with the new key', async () => {

@@ -90,7 +90,7 @@ test('a token that may read no events gets an error and no position, also if it 
 
 test('a cursor is created and listed only with the right to its name', async () => {
   const { rpc, leader, wait, settle, createToken } = await startAclCluster();
-  const pager = await createToken('pager', `${readAll}event "pager" { policy = "write" }`);
+  const pager = await createToken('pager', `${readAll}cursor "pager" { policy = "write" }`);
   const read = (as: Rpc, cursor: string) => collect(as.stream('events.read', { ...fromStart, cursor }));
   const refused = [read(rpc, 'anonymous'), read(pager, 'other')];
   read(pager, 'pager');

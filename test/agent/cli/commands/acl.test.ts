@@ -1,4 +1,7 @@
-import { expect, test } from 'vitest';
+import { existsSync, mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
 import { until } from '../../../e2e/agents.ts';
 import { AgentHarness } from '../../agent-harness.ts';
 import { rollcall } from '../harness.ts';
@@ -15,7 +18,17 @@ async function start() {
   );
   const acl = (...args: string[]) => run([...args, '--token', SecretID]);
   await acl('policy', 'create', '--name', 'nodes', '--rules', 'node_prefix "" { policy = "read" }');
-  return { agent, acl };
+  const secretFor = async (...options: string[]) =>
+    (await acl('token', 'create', '--secret-file', '-', ...options)).out.trim();
+  /** Sends a request such as `GET /v1/kv/a`, and resolves with its status. */
+  const statusOf = async (secret: string, request: string, body?: string) => {
+    const [method, path] = request.split(' ') as [string, string];
+    const headers = { 'X-Consul-Token': secret };
+    const response = await fetch(agent.url + path, { method, headers, body: body ?? null });
+    await response.text();
+    return response.status;
+  };
+  return { agent, acl, secretFor, statusOf };
 }
 
 test('a policy of the anonymous token applies to requests without a token', async () => {
@@ -48,4 +61,85 @@ test('an unknown policy is not reported as an unknown token', async () => {
   expect((await acl('policy', 'read', '--name', 'other')).error).toBe(
     'rollcall: no policy has the name "other"\n',
   );
+});
+
+test('a subscriber may move only its own cursor, and neither it nor a viewer changes anything else or reads secrets', async () => {
+  const { secretFor, statusOf } = await start();
+  const subscriber = await secretFor('--subscriber', 'pager');
+  const viewer = await secretFor('--viewer');
+  const offset = '{"Offset": 0}';
+  expect(await statusOf(subscriber, 'PUT /v1/events/cursors/pager', offset)).toBe(200);
+  expect(await statusOf(viewer, 'PUT /v1/events/cursors/pager', offset)).toBe(403);
+  expect(await statusOf(subscriber, 'GET /v1/agent/self')).toBe(403);
+  expect(await statusOf(viewer, 'GET /v1/silences')).toBe(200);
+  const refused = [
+    'PUT /v1/events/cursors/pager2',
+    'PUT /v1/event/fire/pager',
+    'PUT /v1/agent/query-members/pager',
+    'PUT /v1/silences',
+    'PUT /v1/kv/a',
+    'GET /v1/kv/a',
+    'GET /v1/acl/tokens',
+    'GET /v1/apply',
+    'GET /v1/cron-jobs/paths',
+    'GET /v1/operator/keyring',
+  ];
+  for (const secret of [subscriber, viewer]) {
+    expect(await statusOf(secret, 'GET /v1/events?after=0')).toBe(200);
+    for (const request of refused) expect(await statusOf(secret, request), request).toBe(403);
+  }
+});
+
+test('a refused command succeeds with the token that its advice names', async () => {
+  const { agent, secretFor } = await start();
+  const commands = [
+    ['lock', 'shop/backup', 'true'],
+    ['kv', 'put', 'shop/color', 'red'],
+    ['export'],
+    ['operator', 'raft', 'list-peers'],
+  ];
+  const weak = await secretFor('--policy-name', 'nodes');
+  const run = (words: string[], token: string) =>
+    rollcall([...words, '--http-addr', agent.url, '--token', token]);
+  const advisedOptions = async (words: string[]) => {
+    const { error } = await run(words, weak);
+    expect(error).toMatch(/^rollcall: Permission denied: token with AccessorID/);
+    return /sudo rollcall acl token create (.*)/.exec(error)![1]!.split(' ');
+  };
+  for (const words of commands) {
+    const token = await secretFor(...(await advisedOptions(words)));
+    expect(await run(words, token), words[0]).toMatchObject({ code: 0 });
+  }
+  expect(await advisedOptions(['events', '--follow', '--cursor', 'pager'])).toEqual([
+    '--subscriber',
+    'pager',
+  ]);
+});
+
+test('a generated policy is shared by tokens, unless somebody has changed its rules', async () => {
+  const { acl } = await start();
+  expect((await acl('token', 'create', '--viewer')).code).toBe(0);
+  const { AccessorID } = JSON.parse((await acl('token', 'create', '--policy-name', 'nodes')).out);
+  expect(
+    JSON.parse((await acl('token', 'update', '--id', AccessorID, '--viewer')).out).Policies,
+  ).toMatchObject([{ Name: 'nodes' }, { Name: 'viewer' }]);
+  await acl('policy', 'update', '--name', 'viewer', '--rules', 'operator = "write"');
+  expect((await acl('token', 'create', '--viewer')).error).toContain('exists with other rules');
+});
+
+test('--secret-file writes a private file, prints no secret, and replaces no file', async () => {
+  const { acl, statusOf } = await start();
+  const folder = mkdtempSync(join(tmpdir(), 'rollcall-secret-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const file = join(folder, 'subscribers/pager.token');
+  const create = (...options: string[]) => acl('token', 'create', '--secret-file', file, ...options);
+  expect((await create('--policy-name', 'unknown')).code).toBe(1);
+  expect(existsSync(file)).toBe(false);
+
+  const { out } = await create('--subscriber', 'pager');
+  expect((await create('--viewer')).error).toContain('exists');
+  const secret = readFileSync(file, 'utf8').trim();
+  expect(await statusOf(secret, 'PUT /v1/events/cursors/pager', '{"Offset": 0}')).toBe(200);
+  expect(out).not.toContain(secret);
+  expect(statSync(file).mode & 0o777).toBe(0o600);
 });
