@@ -3,6 +3,7 @@ import { render } from 'preact';
 import { isReadOnly } from './data/api.ts';
 import { useAllProblems } from './data/lists.ts';
 import { hasData, isStale, startLive } from './data/live.ts';
+import { startRights } from './data/rights.ts';
 import { startSilences } from './data/silences.ts';
 import { startStatus, status } from './data/status.ts';
 import { CheckPage } from './pages/check.tsx';
@@ -107,6 +108,7 @@ function Page() {
 
 startRouting();
 startStatus();
+startRights();
 startSilences();
 startTitle();
 startLive();

@@ -28,15 +28,22 @@ const clusterStatus = z.object({
   Servers: z
     .array(server)
     .describe('The voters; without a response of a server, all servers that gossip knows.'),
-  Rights: z
-    .object({ OperatorWrite: z.boolean(), NodeWrite: z.boolean() })
-    .describe('Whether the token of this request has `operator:write`, and `node:write` for any node.'),
 });
 export type ClusterStatus = JsonOf<typeof clusterStatus>;
+
+const rights = z.object({
+  OperatorWrite: z.boolean().describe('Whether the token has `operator:write`.'),
+  NodeWrite: z.boolean().describe('Whether the token has `node:write` for any node.'),
+});
+export type Rights = JsonOf<typeof rights>;
 
 export const operations = {
   'GET /v1/status/cluster': {
     summary: 'Whether the servers can write, as the agent sees it. Also responds without servers.',
     answer: clusterStatus,
+  },
+  'GET /v1/status/rights': {
+    summary: 'Which actions of the web page the token of this request allows.',
+    answer: rights,
   },
 } satisfies Operations;

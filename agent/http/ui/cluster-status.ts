@@ -2,7 +2,6 @@
  * `/v1/status/cluster`: whether the servers can accept writes, as this agent sees it. The route responds even if no
  * server is reachable. Its response is under 2 KB, so that the web page can poll it every few seconds.
  */
-import type { Access } from '../../../proto/acl/access.ts';
 import { isExpected, messageOf } from '../../../proto/errors.ts';
 import type { ServerStatus } from '../../../proto/rpc.ts';
 import { formatAddress } from '../../../proto/text/address.ts';
@@ -20,11 +19,17 @@ const schemas = () => import('./cluster-status-schemas.ts');
 export const clusterStatusRoutes = defineRoutes(schemas, {
   'GET /v1/status/cluster': {
     access: 'anyone',
-    handler: async ({ access }, context) => json(await clusterStatus(access, context)),
+    handler: async (_request, context) => json(await clusterStatus(context)),
+  },
+  // This is not part of the status, because looking up a token can need a server.
+  'GET /v1/status/rights': {
+    access: { inHandler: [] },
+    handler: ({ access }) =>
+      json({ OperatorWrite: access.allows('operator:write'), NodeWrite: access.allowsAny('node:write') }),
   },
 });
 
-async function clusterStatus(access: Access, context: RouteContext): Promise<ClusterStatus> {
+async function clusterStatus(context: RouteContext): Promise<ClusterStatus> {
   const { clock, facts, membership, rpc } = context;
   const answer = await rpc.call('status', {}, { timeoutMs }).catch((error: unknown) => {
     if (isExpected(error)) return messageOf(error);
@@ -44,7 +49,6 @@ async function clusterStatus(access: Access, context: RouteContext): Promise<Clu
     LastOffset: status?.lastOffset ?? 0,
     Log: status?.logId ?? '',
     Servers: servers,
-    Rights: { OperatorWrite: access.allows('operator:write'), NodeWrite: access.allowsAny('node:write') },
   };
 }
 

@@ -57,12 +57,11 @@ export async function request<T>(
     body,
     timeoutMs = timeoutMsDefault,
     signal: stop,
-    secret = token,
-  }: { secret?: string; method?: string; body?: unknown; timeoutMs?: number; signal?: AbortSignal } = {},
+  }: { method?: string; body?: unknown; timeoutMs?: number; signal?: AbortSignal } = {},
 ): Promise<T> {
   const response = await fetch(root + path, {
     method,
-    headers: secret === '' ? {} : { 'X-Consul-Token': secret },
+    headers: token === '' ? {} : { 'X-Consul-Token': token },
     signal: AbortSignal.any([AbortSignal.timeout(timeoutMs), ...(stop ? [stop] : [])]),
     ...(body === undefined ? {} : { body: JSON.stringify(body) }),
   });

@@ -4,7 +4,7 @@
  */
 import { computed, signal } from '@preact/signals';
 import type { ClusterStatus, ServerState } from '../../http/ui/cluster-status-schemas.ts';
-import { ApiError, isReadOnly, isTokenUnknown, request } from './api.ts';
+import { request } from './api.ts';
 import { root } from './root.ts';
 import { describeTrouble, type Trouble } from './trouble.ts';
 
@@ -41,11 +41,6 @@ export const trouble = computed<Trouble | null>(() =>
   }),
 );
 
-/** Whether the page offers to acknowledge, silence and send again. It offers nothing until it knows the token's rights. */
-export const mayOperate = computed(() => !isReadOnly.value && status.value?.Rights.OperatorWrite === true);
-/** Whether the page also offers to run checks and to start or end maintenance. */
-export const mayChangeNodes = computed(() => mayOperate.value && status.value?.Rights.NodeWrite === true);
-
 export interface OtherPage {
   readonly name: string;
   readonly url: string;
@@ -57,26 +52,9 @@ export interface OtherPage {
  */
 export const otherPages = signal<readonly OtherPage[]>(JSON.parse(localStorage.getItem(serversKey) ?? '[]'));
 
-/**
- * Reads the status. The agent refuses every request with an unknown token, so the status is then read without the
- * token. Otherwise the page would claim that the agent does not respond.
- */
-async function readStatus(): Promise<ClusterStatus> {
-  const [path, timeoutMs] = ['/v1/status/cluster', 8_000];
-  try {
-    const answer = await request<ClusterStatus>(path, { timeoutMs });
-    isTokenUnknown.value = false;
-    return answer;
-  } catch (error) {
-    if (!(error instanceof ApiError && error.message.startsWith('ACL not found'))) throw error;
-    isTokenUnknown.value = true;
-    return request<ClusterStatus>(path, { timeoutMs, secret: '' });
-  }
-}
-
 async function ask(): Promise<void> {
   try {
-    const answer = await readStatus();
+    const answer = await request<ClusterStatus>('/v1/status/cluster', { timeoutMs: 8_000 });
     status.value = answer;
     heardWallMs.value = Date.now();
     if (answer.Leader !== '') leaderSeenWallMs.value = Date.now();

@@ -7,7 +7,7 @@ import type { ApiProblemPage } from '../../http/ui/lists-schemas.ts';
 import { type Params, request } from '../data/api.ts';
 import { problemsPath } from '../data/lists.ts';
 import { reload } from '../data/live.ts';
-import { mayOperate } from '../data/status.ts';
+import { mayOperate } from '../data/rights.ts';
 import { NameField, rememberName } from './actions.tsx';
 
 export function Acknowledge({ problem }: { problem: ApiProblem }) {

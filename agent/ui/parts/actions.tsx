@@ -5,8 +5,8 @@ import { useState } from 'preact/hooks';
 import type { AddedSilence } from '../../http/notify/silences-schemas.ts';
 import type { RemoteRun } from '../../http/ui/remote-work-schemas.ts';
 import { request } from '../data/api.ts';
+import { mayChangeNodes, mayOperate } from '../data/rights.ts';
 import { reloadSilences } from '../data/silences.ts';
-import { mayChangeNodes, mayOperate } from '../data/status.ts';
 import { formatTime } from '../text/time.ts';
 
 const userKey = 'rollcall-user';

@@ -2,14 +2,14 @@
 import { createTokenCommand } from '../../../proto/acl/refusal-advice.ts';
 import { isReadOnly, needsToken, setToken, token } from '../data/api.ts';
 import { hasData, isUnreadable } from '../data/live.ts';
-import { status } from '../data/status.ts';
+import { rights } from '../data/rights.ts';
 
 export function TokenForm() {
   const submit = (event: SubmitEvent) => {
     event.preventDefault();
     setToken(String(new FormData(event.currentTarget as HTMLFormElement).get('token') ?? '').trim());
   };
-  const mayOnlyLook = hasData.value && !isReadOnly.value && status.value?.Rights.OperatorWrite === false;
+  const mayOnlyLook = hasData.value && !isReadOnly.value && rights.value?.OperatorWrite === false;
   return (
     <>
       <details class="token" open={needsToken.value || isUnreadable.value}>

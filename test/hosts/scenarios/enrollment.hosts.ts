@@ -44,8 +44,8 @@ step('after the three commands of the guide, a script gets a failure and its rec
   await expect.poll(() => get(server, '/v1/events/cursors')).toMatchObject([{ Name: 'pager', Taken: true }]);
 
   const secret = await server.run('cat /etc/rollcall/subscribers/pager.token');
-  const processes = await server.run('ps -e -ww -o user:32,args e');
-  expect(processes).toMatch(/^rollcall-pager .* events --follow/m);
+  const processes = await server.run('ps -e -ww -o args e');
+  expect(processes).toMatch(/ events --follow .* USER=rollcall-pager\b/);
   expect(processes).not.toContain(secret);
 
   const heard = async () =>

@@ -1,0 +1,30 @@
+/** What the token allows, so that the page offers only actions that can succeed. It offers none until it knows. */
+import { computed, signal } from '@preact/signals';
+import type { Rights } from '../../http/ui/cluster-status-schemas.ts';
+import { ApiError, isReadOnly, isTokenUnknown, request } from './api.ts';
+
+/** The rights are read again at this interval, because a token can be changed or deleted, or can expire. */
+const everyMs = 30_000;
+const retryMs = 3_000;
+
+/** Null before the first response. */
+export const rights = signal<Rights | null>(null);
+/** Whether the page offers to acknowledge, to silence, and to send notifications again. */
+export const mayOperate = computed(() => !isReadOnly.value && rights.value?.OperatorWrite === true);
+/** Whether the page also offers to run checks and to start or end maintenance. */
+export const mayChangeNodes = computed(() => mayOperate.value && rights.value?.NodeWrite === true);
+
+/** Keeps `rights` and `isTokenUnknown` current. While no server responds, they keep their last values. */
+export function startRights(): void {
+  request<Rights>('/v1/status/rights').then(
+    (answer) => {
+      rights.value = answer;
+      isTokenUnknown.value = false;
+      setTimeout(startRights, everyMs);
+    },
+    (error: unknown) => {
+      if (error instanceof ApiError && error.message.startsWith('ACL not found')) isTokenUnknown.value = true;
+      setTimeout(startRights, retryMs);
+    },
+  );
+}
