@@ -21,6 +21,12 @@ export const clusterStatusRoutes = defineRoutes(schemas, {
     access: 'anyone',
     handler: async (_request, context) => json(await clusterStatus(context)),
   },
+  // This is not part of the status, because looking up a token can need a server.
+  'GET /v1/status/rights': {
+    access: { inHandler: [] },
+    handler: ({ access }) =>
+      json({ OperatorWrite: access.allows('operator:write'), NodeWrite: access.allowsAny('node:write') }),
+  },
 });
 
 async function clusterStatus(context: RouteContext): Promise<ClusterStatus> {
