@@ -1,22 +1,13 @@
 /** Counts problems and describes them in text. The servers and `rollcall problems` share this code. */
-import { stoppingMs } from './schema/constants.ts';
 import type { ProblemCounts } from './schema/lists.ts';
 import type { ListedProblem } from './schema/rpc/problems.ts';
 
 /**
  * Whether a problem needs no action right now, because the affected node, service or check is starting, stopping,
- * silenced or in maintenance.
+ * silenced or in maintenance. The answer follows from the `problem.*` events, so that subscribers and lists agree.
  */
-export function isExpectedProblem({
-  isStarting,
-  withheld,
-  paused,
-  failingMs,
-  earlierMs,
-  notified,
-}: ListedProblem): boolean {
-  const isStopping = paused === 'deregistered' && failingMs - earlierMs < stoppingMs && notified.length === 0;
-  return isStarting || isStopping || withheld?.reason === 'silence' || withheld?.reason === 'maintenance';
+export function isExpectedProblem({ openedOffset, suppressed }: ListedProblem): boolean {
+  return openedOffset === 0 || suppressed.startsWith('silence:') || suppressed.startsWith('maintenance:');
 }
 
 export interface CountedProblem {

@@ -20,6 +20,15 @@ export interface ReadOptions extends Omit<ListenOptions, 'cursor'> {
   readonly last?: number;
 }
 
+/** The problems that are open at one offset of the event log. */
+export interface OpenProblems {
+  /** The `problem.opened` event of each problem, oldest first, with its current `To`, `Output` and `Suppressed`. */
+  readonly events: readonly HealthEvent[];
+  /** Pass `after` and `log` to `Client.events` to get every later change. */
+  readonly after: number;
+  readonly log: string;
+}
+
 const connectionLost: GapRecord = {
   Gap: { From: 0, To: 0, Reason: 'the connection was lost, events in between are missing' },
 };
@@ -104,6 +113,22 @@ export class Client {
         if (!(error instanceof LogChangedError)) throw error;
         yield position.startNewLog();
       }
+    }
+  }
+
+  /**
+   * Returns the open problems that match the selection, and the position from which to follow them. Throws `RequestError` for an invalid
+   * request or if the servers have no leader, and `ConnectionError` if no agent responds.
+   */
+  async openProblems(options: EventSelection & { readonly signal?: AbortSignal } = {}): Promise<OpenProblems> {
+    const { lines } = await this.#agents.open('/v1/events/problems', selectionQuery(options), options.signal);
+    try {
+      let body = '';
+      for await (const line of lines) body += line;
+      const { Events, Offset, Log } = JSON.parse(body);
+      return { events: Events, after: Offset, log: Log };
+    } catch (error) {
+      throw new ConnectionError(reasonOf(error), { cause: error });
     }
   }
 

@@ -3,7 +3,7 @@
  *
  *     import { connect } from 'rollcall/client';
  *     const client = connect(['http://10.0.0.1:8500', 'http://10.0.0.2:8500']);
- *     for await (const record of client.events({ cursor: 'pager' })) {
+ *     for await (const record of client.events({ cursor: 'pager', kinds: ['problem.*'] })) {
  *       if ('Gap' in record) console.warn('events are missing:', record.Gap.Reason);
  *       else await page(record);
  *     }
@@ -16,10 +16,10 @@
  * cursor, one of them gets the events. The next one takes over when the first has stopped or has not sent a request for 10 s.
  */
 
-export type { EventCause, EventKind, HealthEvent } from '../../proto/schema/event.ts';
+export type { EventCause, EventKind, HealthEvent, ProblemEvidence } from '../../proto/schema/event.ts';
 export type { LocalEvent } from '../../proto/schema/local-event.ts';
 export type { ConnectOptions } from './agent-list.ts';
-export { Client, type ListenOptions, type ReadOptions } from './client.ts';
+export { Client, type ListenOptions, type OpenProblems, type ReadOptions } from './client.ts';
 export { ConnectionError, RequestError } from './errors.ts';
 export type { EventSelection } from './query.ts';
 export type { Gap, GapRecord, PositionRecord } from './records.ts';

@@ -5,7 +5,7 @@
 import { ExpectedError, isExpected } from '../errors.ts';
 import type { EventFilter } from '../rpc.ts';
 import { eventKinds } from '../schema/constants.ts';
-import type { HealthEvent } from '../schema/event.ts';
+import type { HealthEvent, ProblemEvidence } from '../schema/event.ts';
 import type { Fields } from './filter.ts';
 import { compileFilter } from './filter.ts';
 
@@ -68,7 +68,13 @@ export function compileEventFilter(
   return (event) => hasNames(event) && matches(event);
 }
 
-type EventNames = Pick<HealthEvent, 'Kind' | 'Node' | 'Service' | 'ServiceName' | 'Check' | 'To'>;
+type EventNames = Pick<HealthEvent, 'Kind' | 'Node' | 'Service' | 'ServiceName' | 'Check' | 'To'> &
+  Partial<Pick<HealthEvent, 'Evidence'>>;
+
+/** The events of a problem carry their own tags and labels, so that a filter also matches the end of a check that was removed. */
+function problemEvidenceOf({ Kind, Evidence }: EventNames): ProblemEvidence | undefined {
+  return Kind.startsWith('problem.') ? ((Evidence ?? undefined) as ProblemEvidence | undefined) : undefined;
+}
 
 /** Compiles only the lists of an event filter and ignores its expression. See `compileEventFilter`. */
 export function compileNameFilter(
@@ -93,12 +99,13 @@ export function compileNameFilter(
   if (filter.tags.length > 0) {
     const wanted = [...new Set(filter.tags.map((tag) => tag.toLowerCase()))];
     tests.push((event) => {
-      const tags = serviceOf(event.Node, event.Service)?.tags.map((tag) => tag.toLowerCase()) ?? [];
+      const given = problemEvidenceOf(event)?.Tags ?? serviceOf(event.Node, event.Service)?.tags ?? [];
+      const tags = given.map((tag) => tag.toLowerCase());
       return wanted.every((tag) => tags.includes(tag));
     });
   }
   for (const [name, value] of filter.labels.map(parseLabel)) {
-    tests.push((event) => labelsOf(event.Node, event.Check)[name] === value);
+    tests.push((event) => (problemEvidenceOf(event)?.Labels ?? labelsOf(event.Node, event.Check))[name] === value);
   }
   return (event) => tests.every((test) => test(event));
 }
@@ -134,7 +141,8 @@ function parseLabel(text: string): readonly [name: string, value: string] {
   throw new ExpectedError('BAD_REQUEST', `Invalid label "${text.slice(0, 100)}": it must be NAME=VALUE`);
 }
 
-function kindsOf(pattern: string): string[] {
+/** Returns the event kinds that a pattern such as `node.*` selects. Throws BAD_REQUEST if there are none. */
+export function kindsOf(pattern: string): string[] {
   const known = eventKinds.filter((kind) =>
     pattern.endsWith('.*') ? kind.startsWith(pattern.slice(0, -1)) : kind === pattern,
   );

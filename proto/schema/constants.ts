@@ -48,6 +48,14 @@ export const eventKinds = [
   'agent.clock_jumped',
 ] as const;
 
+/**
+ * Patterns for all event kinds but `problem.*`. Lists for people select these by default, because each `problem.*` event repeats what
+ * another event has said.
+ */
+export const kindsWithoutProblems = [
+  ...new Set(eventKinds.map((kind) => kind.replace(/\..*/, '.*'))),
+].filter((pattern) => pattern !== 'problem.*');
+
 /** Check id of the row with the gossip status of a node, as in Consul. */
 export const serfHealth = 'serfHealth';
 /** Name and id of the service that represents a server. */

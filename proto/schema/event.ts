@@ -56,10 +56,21 @@ export const absenceEvidence = z.strictObject({
     .describe('True if the agent was killed because memory ran out. Only under systemd.'),
 }) satisfies z.ZodType<AbsenceEvidence>;
 
-/** `Evidence` may be any JSON. The union names the two shapes that subscribers use most, so that the published schemas describe them. */
+/** The `Evidence` of the `problem.*` events. It is the same in all events of one problem. */
+const problemEvidence = z.strictObject({
+  ID: z.string().describe('The `ID` of the problem in `/v1/problems`.'),
+  Kind: z.enum(['check', 'node', 'service', 'server']).describe('What has the problem.'),
+  Since: z.string().describe('When it began to fail, which can be earlier than `problem.opened`.'),
+  Tags: z.array(z.string()).describe('For a check, the tags of its service.'),
+  Labels: z.record(z.string(), z.string()).describe('For a check, its labels.'),
+});
+export type ProblemEvidence = z.infer<typeof problemEvidence>;
+
+/** `Evidence` may be any JSON. The union names the shapes that subscribers use most, so that the published schemas describe them. */
 const evidence: z.ZodType<z.core.util.JSONType> = z.union([
   failureEvidence.meta({ id: 'FailureEvidence', description: 'With `node.failed` and `node.evidence`.' }),
   absenceEvidence.meta({ id: 'AbsenceEvidence', description: 'With `node.recovered` and `node.joined`.' }),
+  problemEvidence.meta({ id: 'ProblemEvidence', description: 'With the `problem.*` events.' }),
   z.json(),
 ]);
 
@@ -85,12 +96,12 @@ export const healthEvent = z.strictObject({
   To: z
     .string()
     .describe(
-      "The new state of a node (alive, failed, left) or status of a check or service (pending, passing, warning, critical, stale); '' when the thing is gone.",
+      "The new state of a node (alive, failed, left) or status of a check or service (pending, passing, warning, critical, stale); '' when the thing is gone. For a problem, its severity (warning, critical), or passing at its end.",
     ),
   Output: z
     .string()
     .describe(
-      'Output of the run that changed the status, bounded; a cut is marked in the text. For a node, a sentence that says why it has failed, or why it was gone.',
+      'Output of the run that changed the status, bounded; a cut is marked in the text. For a node, a sentence that says why it has failed, or why it was gone. For a problem, a sentence for a person.',
     ),
   Cause: eventCause.describe('Why it happened.'),
   Evidence: evidence.describe(

@@ -7,6 +7,7 @@ import { decode } from '../../proto/codec.ts';
 import { isExpected } from '../../proto/errors.ts';
 import type { Entry, Membership } from '../../proto/raft.ts';
 import type { HealthEvent } from '../../proto/schema/event.ts';
+import type { CatalogChanges } from '../catalog/catalog.ts';
 import { applyMembership } from './catalog/servers.ts';
 import { Change } from './change.ts';
 import { applyBody, decodeCommand } from './command.ts';
@@ -14,6 +15,7 @@ import { hourMs } from './core-state.ts';
 import { EntryFailure } from './entry-failure.ts';
 import { type Gap, repairGapOffsets } from './offset-gaps.ts';
 import { type CommandResult, reject } from './outcome.ts';
+import { type EntryEffects, writeProblemEvents } from './problems/events.ts';
 import { restoreSnapshot } from './restore-snapshot.ts';
 import { markOf } from './silences/planned-suppression.ts';
 import { captureState, encodeState, StateBuilder, stateOf } from './snapshot.ts';
@@ -121,7 +123,7 @@ export class Fsm {
         const change = new Change(this.#state, entry.index, this.#state.events.wallMs);
         applyMembership(change, decode(entry.data) as Membership);
         change.markChanged('catalog');
-        informTables(change);
+        informTables(change, { recurringSilences: null, hasNewSilences: false, isExpiry: false });
         return { ...nothing, events: change.events };
       }
       case 'command':
@@ -148,10 +150,16 @@ export class Fsm {
     const change = new Change(state, entry.index, wallMs, (event) =>
       markOf(state, event, wallMs, recurringSilences),
     );
+    const { silences } = state;
     const fields = applyBody(change, body);
     const { restored } = change;
     if (restored !== null) restoreSnapshot(change, { ...stateOf(restored.records), keys: restored.keys });
-    informTables(change);
+    informTables(change, {
+      recurringSilences,
+      // Commands and restores replace the whole map of silences.
+      hasNewSilences: state.silences !== silences,
+      isExpiry: body.kind === 'problems.expire',
+    });
     const result = { kind: body.kind, index: entry.index, offset: state.events.last, error: null, ...fields };
     if (idempotencyKey !== null) {
       state.idempotencyKeys.add({ idempotencyKey, clusterMs, result });
@@ -170,12 +178,14 @@ function markHour({ events, clusterMs }: State, event: HealthEvent | undefined):
   events.hours = [...events.hours, { offset: event.Offset, clusterMs }];
 }
 
-function informTables(change: Change<State>): void {
+function informTables(change: Change<State>, effects: Omit<EntryEffects, keyof CatalogChanges>): void {
   passEventsToTables(change, 0);
   const passed = change.events.length;
   const changes = change.catalog.takeChanges();
   for (const table of tables) table.onCatalogChange?.(change, changes);
   passEventsToTables(change, passed);
+  // The `problem.*` events come last and are not passed to the tables, because they only sum up what the other events have caused.
+  writeProblemEvents(change, { ...changes, ...effects });
 }
 
 function passEventsToTables(change: Change<State>, first: number): void {

@@ -1,6 +1,8 @@
-/** Proposes the changes to problems that are caused only by the passing of time, such as `node.missing`. */
+/** Proposes the changes to problems that are caused only by the passing of time, such as `node.missing` or the end of a start period. */
 import { every } from '../../proto/tasks.ts';
 import { dueCommand } from '../fsm/problems/deadlines.ts';
+import { isProblemEventDue } from '../fsm/problems/events.ts';
+import { RecurringSilences } from '../fsm/silences/match.ts';
 import type { LeaderContext } from './context.ts';
 
 /**
@@ -12,8 +14,12 @@ export function expireProblems(
   { clock, state, clusterMs, propose }: Pick<LeaderContext, 'clock' | 'state' | 'clusterMs' | 'propose'>,
   signal: AbortSignal,
 ): Promise<void> {
+  const recurring = new RecurringSilences();
   return every({ clock, signal, firstMs, intervalMs: 1_000 }, async () => {
-    const command = dueCommand(state(), { clusterMs: clusterMs() });
-    if (command !== null) await propose(command);
+    const now = { clusterMs: clusterMs(), wallMs: clock.wallMs() };
+    const isDue =
+      dueCommand(state(), now) !== null ||
+      isProblemEventDue(state(), now, recurring.at(state().silences, now.wallMs));
+    if (isDue) await propose({ kind: 'problems.expire', v: 1 });
   });
 }

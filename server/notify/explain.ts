@@ -24,7 +24,7 @@ import { notifiedOf } from './reconcile/types.ts';
 import type { FailedNotice, Notice } from './records.ts';
 import type { Subject } from './route-match.ts';
 import { activeRecipient, recipientsOf } from './routing.ts';
-import { hasParent } from './suppression/dependencies.ts';
+import { hasParent } from '../fsm/problems/dependencies.ts';
 import { outageDefaults } from './suppression/outage-guard.ts';
 import { suppressedBy } from './suppression/suppression.ts';
 

@@ -1,6 +1,7 @@
 /** `rollcall events`: lists events, or follows the event log with `--follow`. */
 import { Command, Option } from 'commander';
 import { messageOf } from '../../../proto/errors.ts';
+import { kindsWithoutProblems } from '../../../proto/schema/constants.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import type { LocalRecord } from '../../../proto/schema/local-event.ts';
 import type { GapRecord, PositionRecord } from '../../client/index.ts';
@@ -33,6 +34,7 @@ import { Exit, exitFailed, exitUsage, type Io } from '../terminal.ts';
 interface Options extends SharedOptions, SelectionOptions {
   readonly follow?: boolean;
   readonly local?: boolean;
+  readonly open?: boolean;
   readonly after?: number;
   readonly cursor?: string;
   readonly last: number;
@@ -63,9 +65,17 @@ export function command(io: Io): Command {
         'with --follow: resume from this cursor, and acknowledge each event after --exec succeeded',
       ).conflicts('after'),
     )
+    .addOption(
+      new Option('--open', 'begin with the problems that are open now; implies --kind problem.*').conflicts([
+        'after',
+        'cursor',
+        'last',
+        'local',
+      ]),
+    )
     .option('--after <offset>', 'events after this offset; 0: from the oldest', wholeNumber)
     .option('--last <n>', 'number of newest events to print', wholeNumber, lastDefault)
-    .option('--kind <kind>', 'only events of this kind, such as node.failed or node.*; repeatable', collect)
+    .option('--kind <kind>', 'only events of this kind, such as problem.* or node.failed; repeatable', collect)
     .option('--node <name>', 'only events of this node; repeatable', collect)
     .option('--service <id>', 'only events of this service; repeatable', collect)
     .option(
@@ -90,14 +100,14 @@ export function command(io: Io): Command {
     )
     .addHelpText(
       'after',
-      '\nA failed command is retried after 1 s, 2 s, … up to 1 m; later events wait.\nWith --format json each record is one line.',
+      "\nTo hear of every failure and its end: rollcall events --follow --kind 'problem.*'\nThese events repeat others, so the text output has them only with --kind, --filter or --exec.\nA failed command is retried after 1 s, 2 s, … up to 1 m; later events wait.\nWith --format json each record is one line.",
     )
     .action((options: Options) => showEvents(options, io));
 }
 
 async function showEvents(given: Options, io: Io): Promise<void> {
   const api = apiOf(given, io);
-  const options = await withChecksOfServices(api, given);
+  const options = withDefaultKinds(await withChecksOfServices(api, given));
   const { cursor, follow = false } = options;
   if (cursor !== undefined && !follow) throw new Exit(exitUsage, '--cursor needs --follow');
   const signal = io.stopSignal();
@@ -117,6 +127,15 @@ async function showEvents(given: Options, io: Io): Promise<void> {
   if (isEmpty && !follow) await explainNoEvents(api, options, io);
   if (signal.aborted && !follow) throw new Exit(exitFailed, 'stopped before the end');
   if (command !== null && command.skipped > 0) throw new Exit(exitFailed);
+}
+
+/** Chooses the kinds if there is no `--kind`. Programs get the whole log, but a person need not read about each failure twice. */
+function withDefaultKinds(options: Options): Options {
+  const { kind, open, format, exec, filter, local } = options;
+  if (kind !== undefined) return options;
+  if (open) return { ...options, kind: ['problem.*'] };
+  const isForPerson = format !== 'json' && exec === undefined && filter === undefined && !local;
+  return isForPerson ? { ...options, kind: kindsWithoutProblems } : options;
 }
 
 /**
@@ -169,7 +188,11 @@ async function* fromLog(api: Api, options: Options, signal: AbortSignal, io: Io)
     ...(after === undefined ? {} : { after }),
     signal,
   };
-  if (follow) {
+  if (options.open) {
+    const { events, ...position } = await makeClient(api).openProblems(start);
+    yield* events;
+    if (follow) yield* makeFollowingClient(api, io).records({ ...start, ...position });
+  } else if (follow) {
     // Make one plain request first, so that the command fails at once if the agent is unreachable. The client for
     // `--follow` would keep reconnecting instead.
     await api.get('/v1/events', { limit: '1' });

@@ -1,6 +1,7 @@
 /** The parameters that all ways of reading the event log share: where to start, which log, which events. */
 import { ExpectedError } from '../../../proto/errors.ts';
 import { compileEventFilter } from '../../../proto/filter/event-filter.ts';
+import { requirePossibleMatch } from '../../../proto/filter/possible-events.ts';
 import type { EventFilter, ServerStatus } from '../../../proto/rpc.ts';
 import { isCursorName } from '../../../proto/schema/cursor-name.ts';
 import type { StreamRecord } from '../../../proto/schema/event.ts';
@@ -49,6 +50,7 @@ export function parseEventFilter(request: ApiRequest): EventFilter {
   };
   // Compile the filter only to validate it. Once a stream has started, it is too late to respond with an error status.
   compileEventFilter(filter, () => undefined);
+  requirePossibleMatch(filter);
   return filter;
 }
 

@@ -68,4 +68,15 @@ export const operations = {
     summary: 'The catalog at one offset of the event log.',
     answer: snapshot,
   },
+  'GET /v1/events/problems': {
+    summary: 'The open problems as events, and the offset from which to follow `problem.*`. Needs a leader.',
+    query: eventFilter,
+    answer: z.object({
+      Events: z
+        .array(event)
+        .describe('The `problem.opened` of each, oldest first, with the current `To`, `Output` and `Suppressed`.'),
+      Offset: count,
+      Log: text,
+    }),
+  },
 } satisfies Operations;

@@ -20,6 +20,13 @@ export const eventRoutes = defineRoutes(schemas, {
   'GET /v1/events/stream': { access: { filtered: ['node:read', 'service:read'] }, handler: streamEvents },
   'GET /v1/events/search': { access: { filtered: ['node:read', 'service:read'] }, handler: search },
   'GET /v1/events/snapshot': { access: { filtered: ['node:read', 'service:read'] }, handler: snapshot },
+  'GET /v1/events/problems': {
+    access: { filtered: ['node:read', 'service:read'] },
+    handler: async (request, { rpc }) => {
+      const { events, offset, logId } = await rpc.call('problems.opened', { filter: parseEventFilter(request) });
+      return json({ Events: events, Offset: offset, Log: logId });
+    },
+  },
 });
 
 const searchLimitDefault = 100;

@@ -87,6 +87,12 @@ function compileFilter(request: ApiRequest): (event: LocalEvent) => boolean {
   if (filter.labels?.length) {
     throw new ExpectedError('BAD_REQUEST', 'Invalid label: local events cannot be filtered by labels');
   }
+  if (filter.kinds.some((kind) => kind.startsWith('problem.'))) {
+    throw new ExpectedError(
+      'BAD_REQUEST',
+      'Invalid kind: only the servers know the problems, so they are not among the local events. Use node.* and check.changed',
+    );
+  }
   const matches = compileEventFilter(filter, () => undefined);
   return (event) => matches({ ...event, Offset: 0 }) && canReadEvent(request.access, event);
 }

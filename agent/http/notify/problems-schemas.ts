@@ -23,8 +23,12 @@ export const problem = z.object({
   Expected: z
     .boolean()
     .describe(
-      'It is silenced, in maintenance or in its start period, or failed only just before its deregistration.',
+      'It is not counted: `Opened` is 0, or `Suppressed` is a silence or maintenance.',
     ),
+  Opened: count.describe(
+    'Offset of its `problem.opened` event; 0 in its start period, and in the first 3 s of a failure of a service or its check.',
+  ),
+  Suppressed: text.describe('As in its newest `problem.*` event.'),
   Notified: z.array(text).describe('Names of the receivers that were told.'),
   Withheld: z
     .object({ Reason: text, Text: text })
@@ -43,6 +47,8 @@ const problemList = z.object({
   Services: z
     .array(z.object({ Name: text, Healthy: count, Expected: count }))
     .describe('Numbers of instances.'),
+  Offset: count.describe('The `problem.*` events after this offset continue this list.'),
+  Log: text.describe('Id of the event log.'),
 });
 export type ApiProblemList = JsonOf<typeof problemList>;
 

@@ -16,7 +16,7 @@ export const problemRoutes = defineRoutes(schemas, {
   'GET /v1/problems': {
     access: { filtered: ['node:read', 'service:read'] },
     handler: async (_request, { rpc }) => {
-      const { problems, nodes, services } = await rpc.call('problems.list', {});
+      const { problems, nodes, services, offset, logId } = await rpc.call('problems.list', {});
       const idsByKey = new Map(problems.map(({ key, id }) => [key, id]));
       return json({
         Problems: problems.map((problem) =>
@@ -31,6 +31,8 @@ export const problemRoutes = defineRoutes(schemas, {
           Healthy: healthy,
           Expected: expected,
         })),
+        Offset: offset,
+        Log: logId,
       });
     },
   },
@@ -66,6 +68,8 @@ export function problemJson(problem: ListedProblem, causes: readonly string[]): 
     Causes: causes,
     Paused: problem.paused,
     Expected: isExpectedProblem(problem),
+    Opened: problem.openedOffset,
+    Suppressed: problem.suppressed,
     ...notificationsJson(problem),
   };
 }

@@ -1,4 +1,5 @@
 /** Events from the whole event log, one page at a time. The newest page gets new events as they happen. */
+import { kindsWithoutProblems } from '../../../proto/schema/constants.ts';
 import { useState } from 'preact/hooks';
 import type { ApiFoundEvents } from '../../http/events/event-routes-schemas.ts';
 import { type Params, requestInTurn, withParams } from '../data/api.ts';
@@ -29,7 +30,8 @@ export function EventPages({ params }: { params: Params }) {
   /** The paging state. `starts` holds the `before` offset of each older page that the user has opened. */
   const [opened, open] = useState({ selection, starts: [] as readonly number[] });
   const starts = opened.selection === selection ? opened.starts : [];
-  const found = useEvents({ ...params, before: starts.at(-1) }, pageEvents);
+  const kind = params.kind || kindsWithoutProblems;
+  const found = useEvents({ ...params, kind, before: starts.at(-1) }, pageEvents);
   if (found === undefined) return <p class="quiet">Loading the events …</p>;
   const { Events, Before, Since } = found;
   const hasOlder = Before !== 0 && Before < (starts.at(-1) ?? Number.POSITIVE_INFINITY);

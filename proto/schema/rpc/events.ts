@@ -5,7 +5,7 @@ import type { HealthEvent, StreamRecord } from '../event.ts';
 import { call, stream } from './wire.ts';
 
 const names = z.array(z.string().max(1_000)).max(1_000).readonly();
-const eventFilter = z.object({
+export const eventFilter = z.object({
   kinds: names,
   nodes: names,
   services: names,

@@ -3,6 +3,8 @@
  * command line, metrics and notifications all use this list.
  */
 import { z } from 'zod';
+import type { HealthEvent } from '../event.ts';
+import { eventFilter } from './events.ts';
 import { call, type Nothing } from './wire.ts';
 
 /**
@@ -116,7 +118,21 @@ export interface ProblemNotifications {
   readonly acknowledgedBy: string;
 }
 
-export type ListedProblem = Problem & ProblemNotifications;
+/** What the `problem.*` events have said about a problem. */
+export interface ProblemEvents {
+  /** Offset of its `problem.opened` event, or 0 if the problem does not count yet, for example in a start period. */
+  readonly openedOffset: number;
+  /** The `Suppressed` of its newest event, such as `maintenance: new disk`; '' if nothing suppresses the problem. */
+  readonly suppressed: string;
+}
+
+export type ListedProblem = Problem & ProblemNotifications & ProblemEvents;
+
+/** An offset in the event log, with the id of that log. */
+export interface LogPosition {
+  readonly offset: number;
+  readonly logId: string;
+}
 
 export interface ProblemList {
   /** The open problems, with critical problems before warnings, and within each severity the newest first. */
@@ -145,7 +161,12 @@ export const problemsRpc = {
    * because an empty list would suggest that all is well. With `ofServices`, only problems of the kind `service` are
    * listed.
    */
-  'problems.list': call(z.object({ ofServices: z.boolean().optional() })).returns<ProblemList>(),
+  'problems.list': call(z.object({ ofServices: z.boolean().optional() })).returns<ProblemList & LogPosition>(),
+  /**
+   * Returns the `problem.opened` event of each open problem that matches the filter, oldest first, with the current `To`, `Output`
+   * and `Suppressed`. The events after `offset` continue from there.
+   */
+  'problems.opened': call(z.object({ filter: eventFilter })).returns<{ events: readonly HealthEvent[] } & LogPosition>(),
   /**
    * Retires a failed or stopped node, that is, stops expecting it back and ends its problems. `force-leave` uses this.
    * For a node that is neither failed nor stopped, `isRetired` is false.

@@ -13,7 +13,7 @@ import { withoutMiddle } from '../../../proto/text/shorten.ts';
 import { withKeys } from '../../../proto/with-keys.ts';
 import type { Change } from '../change.ts';
 import { afterSlowRestart, endClusterMsOf, isStarting } from './start-period.ts';
-import { counted, isFailing, type ProblemChange, type ProblemRow, placeOf, rowsOf, setIn } from './state.ts';
+import { addToStep, counted, isFailing, type ProblemChange, type ProblemRow, placeOf, rowsOf, setIn } from './state.ts';
 
 /**
  * If a check, node or service fails again within this time after a recovery, its previous problem is reopened
@@ -203,18 +203,21 @@ export function end(
   output = '',
 ): void {
   if (row?.ended !== null) return;
-  put(change, {
+  const ended = put(change, {
     ...counted(row, at.clusterMs),
     earlierMs: isFailing(row) && status === 'passing' ? 0 : row.earlierMs,
     paused: '',
     ended: { atWallMs: at.wallMs, status, output: storedOutput(output) },
     expiresClusterMs: change.state.clusterMs + keepEndedMs,
   });
+  addToStep(change.state, ended);
 }
 
 /** Stores `row` as the newest problem of its check, node or service, and returns `row`. */
 export function put(change: ProblemChange, row: ProblemRow): ProblemRow {
   setIn(change.state.problems, ...placeOf(row.subject), row);
+  // An ended problem can be stored again under a new name. Subscribers have heard of its end already, through `end`.
+  if (row.ended === null) addToStep(change.state, row);
   change.markChanged('problems');
   return row;
 }

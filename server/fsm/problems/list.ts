@@ -51,7 +51,8 @@ function problemsOf(state: Readonly<State>, rows: readonly ProblemRow[], { clust
   ];
 }
 
-function problemOf(row: ProblemRow, toWallMs: number): Problem {
+/** Converts a stored problem to a list entry. Adding `toWallMs` to a cluster time gives the wall clock time. */
+export function problemOf(row: ProblemRow, toWallMs: number): Problem {
   const { subject, start } = row;
   const kindOnNode = subject.check === '' ? 'node' : 'check';
   // Listing every field is many times faster than spreading `subject` and `row` into one object.

@@ -5,6 +5,7 @@
 import { z } from 'zod';
 import type { Change } from '../change.ts';
 import { count } from '../table.ts';
+import type { CountedProblems } from './counted-problems.ts';
 
 const texts = z.record(z.string(), z.string());
 const names = z.array(z.string()).readonly();
@@ -162,6 +163,34 @@ export interface ProblemsState {
   removedInstances: Map<string, RemovedInstances>;
   /** The nodes on which `rollcall leave` is running, each with a deadline in cluster time. A node that leaves by then is not expected back. */
   retiringNodes: Map<string, number>;
+  /** The problems that subscribers have been told about, and that `rollcall problems` counts. See `events.ts`. */
+  countedProblems: CountedProblems;
+  /** The ids of the silences that were active when the `Suppressed` texts in `countedProblems` were last brought up to date. */
+  activeSilences: readonly string[];
+  /**
+   * What the Raft entry that is being applied has done to problems; empty between two entries. There is one step for each event, because
+   * one entry can contain both a failure and its recovery, and subscribers must hear of both.
+   */
+  problemSteps: ProblemStep[];
+}
+
+/** The problems that one event has changed, by id, as they were after that event. */
+export interface ProblemStep {
+  readonly rows: Map<string, ProblemRow>;
+  /** The `ObservedAt` of the event, or ''. */
+  readonly observedAt: string;
+}
+
+/** Begins a new step in `ProblemsState.problemSteps`. */
+export function beginStep({ problemSteps }: ProblemsState, observedAt: string): void {
+  if (problemSteps.at(-1)?.rows.size === 0) problemSteps.pop();
+  problemSteps.push({ rows: new Map(), observedAt });
+}
+
+/** Adds a changed problem to the current step in `ProblemsState.problemSteps`. */
+export function addToStep(state: ProblemsState, row: ProblemRow): void {
+  if (state.problemSteps.length === 0) beginStep(state, '');
+  state.problemSteps.at(-1)!.rows.set(row.id, row);
 }
 
 /** The Raft command that is being applied, with access to the problems. */
@@ -196,6 +225,15 @@ export function deleteIn<Value>(map: ByNode<Value>, node: string, key: string): 
 /** The newest problems of a node and its checks. For the node name '', the newest problems of whole services. */
 export function rowsOf({ problems }: ProblemsState, node: string): ProblemRow[] {
   return [...(problems.get(node)?.values() ?? [])];
+}
+
+/** Returns the newest problem with this key, such as `web-1/disk`. A key begins with the name of the node, in which `/` and `%` are escaped. */
+export function rowWithKey({ problems }: ProblemsState, key: string): ProblemRow | undefined {
+  const slash = key.indexOf('/');
+  const rows = problems.get(key.slice(0, slash).replaceAll('%2F', '/').replaceAll('%25', '%'));
+  const row = rows?.get(key.slice(slash + 1));
+  // A check that was restarted with a new id keeps the key of its predecessor.
+  return row?.key === key ? row : [...(rows?.values() ?? [])].find((each) => each.key === key);
 }
 
 /** Returns the newest problem of every check, node and service, whether open or ended. */

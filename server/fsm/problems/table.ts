@@ -1,6 +1,7 @@
 /**
  * Connects problems to the state machine: what a snapshot contains, which Raft commands exist, and which code runs after other commands.
- * Start with `state.ts` for the data and `lifecycle.ts` for the states of a problem. `checks.ts`, `nodes.ts` and `services.ts` have the rules.
+ * Start with `state.ts` for the data and `lifecycle.ts` for the states of a problem. `checks.ts`, `nodes.ts` and `services.ts` have the rules,
+ * and `events.ts` tells the subscribers.
  */
 import { z } from 'zod';
 import { applyNodeLeft } from '../catalog/gossip-status.ts';
@@ -10,6 +11,7 @@ import { type ApplyResult, reject } from '../outcome.ts';
 import { defineTable } from '../table.ts';
 import type { NodeExitsState } from '../tables/node-exits.ts';
 import { onCheckStatus, onChecksRemoved, refreshChecks } from './checks.ts';
+import { CountedProblems, countedProblem } from './counted-problems.ts';
 import { applyExpire } from './deadlines.ts';
 import { servicesOfMissingNodes } from './missing-instances.ts';
 import { onNodeEvent, retireAbsent } from './nodes.ts';
@@ -18,6 +20,7 @@ import { restoreProblems } from './restore.ts';
 import { retireService, updateService } from './services.ts';
 import {
   absentNode,
+  beginStep,
   failedStarts,
   newestRows,
   type ProblemsState,
@@ -37,6 +40,9 @@ export const problemsTable = defineTable({
     absentNodes: new Map(),
     removedInstances: new Map(),
     retiringNodes: new Map(),
+    countedProblems: new CountedProblems(),
+    activeSilences: [],
+    problemSteps: [],
   }),
   records: {
     problem: {
@@ -80,6 +86,21 @@ export const problemsTable = defineTable({
       load: ({ retiringNodes }, row) => retiringNodes.set(...row),
       isRestored: false,
     },
+    // These two describe what the subscribers of this cluster have been told. After a restore, new events tell them the difference.
+    countedProblem: {
+      schema: countedProblem,
+      save: ({ countedProblems }) => countedProblems.values(),
+      load: ({ countedProblems }, row) => countedProblems.set(row),
+      isRestored: false,
+    },
+    activeSilence: {
+      schema: z.string(),
+      save: ({ activeSilences }) => activeSilences,
+      load(state, id) {
+        state.activeSilences = [...state.activeSilences, id];
+      },
+      isRestored: false,
+    },
   },
   restore: restoreProblems,
   commands: {
@@ -89,6 +110,7 @@ export const problemsTable = defineTable({
   },
   onEvent(change, event) {
     const { Kind } = event;
+    beginStep(change.state, event.ObservedAt);
     if (Kind === 'check.added' || Kind === 'check.changed') onCheckStatus(change, event);
     else if (Kind === 'check.removed' || Kind === 'service.deregistered') onChecksRemoved(change, event);
     else if (Kind.startsWith('node.')) onNodeEvent(change, event);
@@ -99,6 +121,7 @@ export const problemsTable = defineTable({
     return false;
   },
   onCatalogChange(change, { nodes, services }) {
+    beginStep(change.state, '');
     for (const node of nodes) refreshChecks(change, node);
     for (const name of new Set([...services, ...servicesOfMissingNodes(change)])) updateService(change, name);
     for (const oldest of change.state.removedInstances.keys()) {

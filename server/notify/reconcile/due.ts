@@ -6,7 +6,7 @@ import type { Severity } from '../../../proto/schema/notify/settings.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import { earliest, never } from '../now.ts';
 import { activeRecipients, defaultDelayMs, type Recipient, waitMsOf } from '../routing.ts';
-import { hasParent } from '../suppression/dependencies.ts';
+import { hasParent } from '../../fsm/problems/dependencies.ts';
 import type { Membership, Pass } from './pass.ts';
 import type { Due, Progress } from './types.ts';
 

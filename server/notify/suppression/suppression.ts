@@ -8,7 +8,7 @@ import { type Named, plannedOf } from '../../fsm/silences/planned-suppression.ts
 import type { State } from '../../fsm/state.ts';
 import { ackKey } from '../../fsm/tables/acknowledgements.ts';
 import type { Incident, Member } from '../../fsm/tables/notify.ts';
-import { causeOf } from './dependencies.ts';
+import { causeOf } from '../../fsm/problems/dependencies.ts';
 
 export interface Suppression {
   readonly kind: 'silence' | 'maintenance' | 'start_period' | 'parent';

@@ -8,7 +8,7 @@ import { durationText } from '../../../proto/text/duration.ts';
 import type { Catalog } from '../../catalog/catalog.ts';
 import type { State } from '../../fsm/state.ts';
 import type { Alert } from '../notification.ts';
-import { nodeDependenciesKey, stoppedParents } from '../suppression/dependencies.ts';
+import { nodeDependenciesKey, stoppedParents } from '../../fsm/problems/dependencies.ts';
 import { subjectOf } from './message-text.ts';
 
 interface Causes {

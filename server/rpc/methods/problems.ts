@@ -4,10 +4,13 @@
  */
 
 import type { Access } from '../../../proto/acl/access.ts';
-import { canReadService, requireEventRead } from '../../../proto/acl/event-access.ts';
+import { canReadEvent, canReadService, requireEventRead } from '../../../proto/acl/event-access.ts';
 import { ExpectedError, isExpected } from '../../../proto/errors.ts';
+import { compileEventFilter } from '../../../proto/filter/event-filter.ts';
 import {
   type ListedProblem,
+  type LogPosition,
+  type ProblemEvents,
   type Problem,
   type ProblemList,
   problemsRpc,
@@ -33,6 +36,20 @@ export const problemMethods = defineMethods(problemsRpc, {
     handle: ({ ofServices }, request) => {
       requireProblemRead(request.caller.access());
       return readProblems(request, ({ kind }) => !ofServices || kind === 'service');
+    },
+  },
+  'problems.opened': {
+    ...leaderRead,
+    access: 'filtered',
+    handle: async ({ filter }, { caller, consensus, context }) => {
+      const access = caller.access();
+      requireEventRead(access);
+      const { countedProblems, events } = consensus.fsm.state;
+      const position = { offset: events.last, logId: events.logId };
+      const opened = countedProblems.values().map(({ event }) => event);
+      const matches = compileEventFilter(filter, () => undefined);
+      const wanted = filterSliced(opened, (event) => canReadEvent(access, event) && matches(event));
+      return { events: await runSliced(context.clock, wanted), ...position };
     },
   },
   'node.retire': {
@@ -107,12 +124,18 @@ export function requireProblemRead(access: Access): void {
 export async function readProblems(
   { caller, consensus, context }: MethodRequest,
   isWanted: (problem: Problem) => boolean,
-): Promise<ProblemList> {
+): Promise<ProblemList & LogPosition> {
   const access = caller.access();
   const { state } = consensus.fsm;
   const now = { clusterMs: consensus.raftNode.clusterMs, wallMs: context.clock.wallMs() };
   const all = listOpenProblems(state, now);
   const open = all.filter((problem) => problem.ended === null && isWanted(problem));
+  // Read these before the first pause, so that they belong to the offset in the result.
+  const opened = new Map(open.map(({ id }) => [id, state.countedProblems.get(id)?.event]));
+  const eventsOf = ({ id }: Problem): ProblemEvents => ({
+    openedOffset: opened.get(id)?.Offset ?? 0,
+    suppressed: opened.get(id)?.Suppressed ?? '',
+  });
   const countReadable = (names: NodeSet) =>
     access.allowsAll('node:read')
       ? names.size
@@ -122,12 +145,15 @@ export async function readProblems(
   // state stays `alive` even while they are down.
   const alive = count('alive') - countReadable(state.fleet.targets) - countReadable(state.fleet.cron_jobs);
   const counts = {
+    offset: state.events.last,
+    logId: state.events.logId,
     nodes: { alive, expected: alive + count('failed') + countReadable(state.absentNodes) },
     services: serviceCounts(state).filter(({ name }) => access.allows('service:read', name)),
   };
   if (open.length === 0) return { problems: [], ...counts };
   const notifications = notificationsOf(state, all, context.notify.config(), now, access.readsAll);
-  return { problems: await runSliced(context.clock, openProblems(open, access, notifications)), ...counts };
+  const detailsOf = (problem: Problem) => withKeys(notifications(problem), eventsOf(problem));
+  return { problems: await runSliced(context.clock, openProblems(open, access, detailsOf)), ...counts };
 }
 
 /**
@@ -138,11 +164,11 @@ export async function readProblems(
 function* openProblems(
   open: readonly Problem[],
   access: Access,
-  notifications: ReturnType<typeof notificationsOf>,
+  detailsOf: (problem: Problem) => Omit<ListedProblem, keyof Problem>,
 ): Work<ListedProblem[]> {
   const readable = yield* filterSliced(open, (problem) => canRead(access, problem));
   const listed = yield* mapSliced(readable, (problem) =>
-    withKeys(withReadableCauses(access, problem), notifications(problem)),
+    withKeys(withReadableCauses(access, problem), detailsOf(problem)),
   );
   return yield* sortSliced(
     listed,

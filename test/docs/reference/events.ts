@@ -88,6 +88,7 @@ export function eventsPage(): string {
     error = {},
     FailureEvidence = {},
     AbsenceEvidence = {},
+    ProblemEvidence = {},
   } = (schemaOf('record') as Schema).$defs ?? {};
   return page(
     'Events',
@@ -99,6 +100,9 @@ export function eventsPage(): string {
     ),
     '## Fields',
     keyTable(keysOf(event)),
+    '## Evidence of a problem',
+    'All `problem.*` events of one problem have the same `Evidence`, with these keys.',
+    keyTable(keysOf(ProblemEvidence)),
     '## Evidence of a failure',
     'The `Evidence` of `node.failed` and `node.evidence` always has these keys.',
     keyTable(keysOf(FailureEvidence)),

@@ -165,6 +165,7 @@ const table: { [M in RpcMethod]: [allowed: Who[], params: ParamsOf<M>] } = {
   'node.retire': [operators, { node }],
   'service.retire': [operators, { name: 'shop' }],
   'problems.list': [[...readers, 'agent', 'otherAgent', 'posingAgent'], {}],
+  'problems.opened': [[...readers, 'agent', 'otherAgent', 'posingAgent'], { filter }],
   'raft.messages': [servers, { messages: [] }],
   'server.health': [readers, {}],
   'server.leave': [servers, { nodeId: 'x' }],

@@ -1,6 +1,13 @@
 /** The real state machine and the real notify task in virtual time. There is no Raft: a command is applied at once. */
+import { encode } from '../../../proto/codec.ts';
 import { type NotifyConfig, notifyConfigOf } from '../../../proto/schema/notify/settings.ts';
+import type { HealthEvent } from '../../../proto/schema/event.ts';
+import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import { type CommandBody, encodeCommand } from '../../../server/fsm/command.ts';
+import type { StateRecord } from '../../../server/fsm/core-state.ts';
+import { isRestored } from '../../../server/fsm/restore-snapshot.ts';
+import { suppressedBy } from '../../../server/notify/suppression/suppression.ts';
+import { ProblemSubscriber } from '../checkers/problem-events.ts';
 import { Fsm } from '../../../server/fsm/fsm.ts';
 import { stateOf, viewState } from '../../../server/fsm/snapshot.ts';
 import { expireProblems } from '../../../server/leader/expire-problems.ts';
@@ -17,6 +24,12 @@ export class SimLeader {
   readonly messages: Message[] = [];
   /** What was logged as an error. */
   readonly errors: string[] = [];
+  /** What the subscribers to `problem.*` found wrong. */
+  readonly subscriberErrors: string[] = [];
+  /** The first one reads from the first event. The second one starts from the open problems at each election. */
+  readonly #subscribers = [new ProblemSubscriber()];
+  /** The state in the middle of the history, for `restore`. */
+  #backup: readonly StateRecord[] = [];
   readonly #history: History;
   readonly #clock = new VirtualClock();
   readonly #fsm = new Fsm({ logId: 'log-1', membership: membershipOf(['id-s1']) });
@@ -38,9 +51,44 @@ export class SimLeader {
   async run(): Promise<void> {
     const { steps, endS } = this.#history;
     for (const step of steps) this.#clock.after(step.atS * 1_000, () => this.#take(step));
+    this.#clock.after((steps[Math.floor(steps.length / 2)]?.atS ?? 0) * 1_000, () => {
+      this.#backup = structuredClone(viewState(this.#fsm.state).records);
+    });
     this.#lead();
     await this.#clock.settleFor(endS * 1_000);
     this.#term.abort();
+    this.#restore();
+  }
+
+  /**
+   * Restores the backup here, and then in a new cluster, which gets all of its problems from it. The model of notifications knows no
+   * restores, so this comes after the last message.
+   */
+  #restore(): void {
+    const records = encode(this.#backup.filter(isRestored));
+    for (const id of ['same cluster', 'new cluster']) {
+      if (id === 'new cluster') {
+        this.#fsm.replace(new Fsm({ logId: 'log-2', membership: membershipOf(['id-s1']) }).state);
+        this.#subscribers.splice(0, Infinity, new ProblemSubscriber());
+      }
+      this.#commit({ kind: 'restore.begin', v: 1, id });
+      this.#commit({ kind: 'restore.piece', v: 1, id, number: 1, records });
+      this.#commit({ kind: 'restore.finish', v: 1, id, pieces: 1 });
+      this.#commit({ kind: 'problems.expire', v: 1 });
+    }
+  }
+
+  #checkSubscribers(events: readonly HealthEvent[], wallMs: number): void {
+    const { state } = this.#fsm;
+    // A problem that is paused keeps its last suppression, and that of a whole service follows from its causes.
+    const isSuppressed = (problem: Problem) =>
+      problem.kind === 'service' || problem.paused === 'deregistered'
+        ? null
+        : suppressedBy(state, { ...problem, name: problem.checkName }, wallMs) !== null;
+    for (const subscriber of this.#subscribers) {
+      const found = [...events.map((event) => subscriber.apply(event)), subscriber.difference(state, isSuppressed)];
+      for (const text of found) if (text !== '') this.subscriberErrors.push(`at ${this.#clock.nowMs() / 1_000} s: ${text}`);
+    }
   }
 
   #take(step: Step): void {
@@ -60,6 +108,7 @@ export class SimLeader {
       this.#term.abort();
       // The next leader knows only what a snapshot has.
       this.#fsm.replace(stateOf(structuredClone(viewState(this.#fsm.state).records)));
+      this.#subscribers[1] = new ProblemSubscriber(this.#fsm.state.countedProblems.values().map(({ event }) => event));
       this.#clock.after(step.forS * 1_000, () => this.#lead());
     }
   }
@@ -108,6 +157,7 @@ export class SimLeader {
       data,
     });
     if (result?.error) this.errors.push(`${body.kind}: ${result.error.message}`);
+    this.#checkSubscribers(events, wallMs);
     if (events.length > 0) for (const listener of this.#listeners) listener();
   }
 

@@ -12,8 +12,9 @@ export interface HistoryResult {
 export async function runHistory(history: History): Promise<HistoryResult> {
   const leader = new SimLeader(history);
   await leader.run();
-  const { messages, errors } = leader;
+  const { messages, errors, subscriberErrors } = leader;
   const violations = errors.slice(0, 1).map((text) => ({ rule: 'no errors', text }));
+  violations.push(...subscriberErrors.slice(0, 1).map((text) => ({ rule: 'subscribers agree', text })));
   return { violations: [...violations, ...judge(history, messages)], messages };
 }
 

@@ -4,6 +4,7 @@ import type { CatalogRows } from '../../../proto/rpc.ts';
 import { serfHealth } from '../../../proto/schema/constants.ts';
 import { wrongReason } from '../checkers/absence-reasons.ts';
 import { missedFailure } from '../checkers/liveness.ts';
+import { ProblemSubscriber } from '../checkers/problem-events.ts';
 import type { WholeSystem } from './cluster.ts';
 import type { SystemHost } from './host.ts';
 
@@ -12,7 +13,7 @@ export async function notConverged(system: WholeSystem): Promise<string> {
   const { referenceLog, subscribers } = system;
   const difference = await stateDifference(system);
   if (difference !== '') return difference;
-  const missing = notificationDifference(system);
+  const missing = notificationDifference(system) || problemDifference(system);
   if (missing !== '') return missing;
   const last = Math.max(referenceLog.last, Number(system.leader?.api?.raftStatus()?.last_offset ?? 0));
   const behind = subscribers.find(({ at }) => at < last);
@@ -101,6 +102,21 @@ function catalogDifference({ nodes, checks }: CatalogRows, host: SystemHost): st
   const found = checks.filter((row) => row.node === name).map(({ id, status }) => `${id} ${status}`);
   const isSame = expected.sort().join() === found.sort().join();
   return isSame ? '' : `the checks of ${name} are ${expected.join(', ')}, not ${found.join(', ')}`;
+}
+
+/** A subscriber to `problem.*` has an open problem for each node that has failed, and none for a node that is alive. */
+function problemDifference({ referenceLog: { events } }: WholeSystem): string {
+  const subscriber = new ProblemSubscriber();
+  const states = new Map<string, string>();
+  for (const event of events) {
+    const wrong = subscriber.apply(event);
+    if (wrong !== '') return wrong;
+    if (event.Kind.startsWith('node.') && event.To !== '') states.set(event.Node, event.To);
+    if (event.Kind === 'node.reaped') states.delete(event.Node);
+  }
+  const open = new Set([...subscriber.open.values()].flatMap(({ Node, Check }) => (Check === '' ? [Node] : [])));
+  const wrong = [...states].find(([node, state]) => state === (open.has(node) ? 'alive' : 'failed'));
+  return wrong === undefined ? '' : `${wrong[0]} is ${wrong[1]}, but the problem events say otherwise`;
 }
 
 /** Every receiver knows exactly the problems that the catalog of the leader has. */

@@ -5,8 +5,9 @@
 import type { CheckRow } from '../../../proto/schema/catalog.ts';
 import { type Dependency, dependenciesOf } from '../../../proto/schema/check-labels.ts';
 import type { Catalog } from '../../catalog/catalog.ts';
-import { maintenanceOf } from '../../fsm/silences/planned-suppression.ts';
-import type { State } from '../../fsm/state.ts';
+import { maintenanceOf } from '../silences/planned-suppression.ts';
+import type { State } from '../state.ts';
+import type { Inputs } from './counted-problems.ts';
 
 /** Node metadata key whose value lists the nodes that this node depends on, separated by commas. */
 export const nodeDependenciesKey = 'depends_on';
@@ -31,24 +32,51 @@ export interface Failure {
  * cycle.
  */
 export function causeOf(state: Readonly<State>, failure: Failure): Failure | null {
+  if (caches.get(state)?.index !== state.index)
+    caches.set(state, { index: state.index, serviceFailures: new Map() });
+  return searchCause(state, failure, caches.get(state)!)?.cause ?? null;
+}
+
+/** What the searches for causes share while the state does not change. */
+export interface DependencySearch {
+  /** Caches the failures of each service, because thousands of checks can depend on one service with hundreds of instances. */
+  readonly serviceFailures: Map<string, readonly Failure[]>;
+  /** If given, the search adds the names of the nodes and services whose state it has read. */
+  readonly inputs?: Inputs;
+}
+
+/** The cache of `causeOf`, which is valid until the Raft index changes. */
+const caches = new WeakMap<Readonly<State>, DependencySearch & { index: number }>();
+
+/**
+ * Searches as `causeOf` does, and also returns the dependency of `failure` that leads to the cause. The state machine must call this
+ * function with a cache of its own, because it changes the state before it changes the Raft index.
+ */
+export function searchCause(
+  state: Readonly<State>,
+  failure: Failure,
+  search: DependencySearch,
+): { cause: Failure; dependency: Dependency } | null {
   const { catalog } = state;
   // Fast path for the usual case of no dependencies, because this function is called for every open problem.
   if (catalog.node(failure.node)?.state === 'alive' && !hasParent(catalog, failure)) return null;
   const seen = new Set([keyOf(failure)]);
-  const causesOf = (each: Failure) =>
-    dependenciesOfFailure(catalog, each)
-      .map((dependency) => failuresOf(state, dependency, each.node))
-      .filter((causes) => causes.length > 0);
+  const causesOf = (each: Failure) => {
+    search.inputs?.nodes.add(each.node);
+    return dependenciesOfFailure(catalog, each)
+      .map((dependency) => ({ dependency, causes: failuresOf(state, dependency, each.node, search) }))
+      .filter(({ causes }) => causes.length > 0);
+  };
   const open = causesOf(failure);
   // Breadth-first search: the loop appends to `open` while it iterates over it.
-  for (const causes of open) {
+  for (const { dependency, causes } of open) {
     for (const cause of causes) {
       if (seen.has(keyOf(cause))) continue;
       if (seen.size >= visitsMax) return null;
       seen.add(keyOf(cause));
       const next = causesOf(cause);
-      if (next.length === 0) return cause;
-      open.push(...next);
+      if (next.length === 0) return { cause, dependency };
+      open.push(...next.map((step) => ({ dependency, causes: step.causes })));
     }
   }
   return null;
@@ -90,11 +118,17 @@ function dependenciesOfFailure(catalog: Catalog, { node, check }: Failure): read
 }
 
 /** Returns the failures that make the dependency count as down; [] while the dependency is up or unknown. */
-function failuresOf(state: Readonly<State>, dependency: Dependency, ownNode: string): readonly Failure[] {
+function failuresOf(state: Readonly<State>, dependency: Dependency, ownNode: string, { serviceFailures: cache, inputs }: DependencySearch): readonly Failure[] {
   const { catalog } = state;
   const { node, service, check } = dependency;
-  if (service !== '') return cachedServiceFailures(state, service, node);
+  if (service !== '') {
+    inputs?.services.add(service);
+    const key = JSON.stringify([service, node]);
+    if (!cache.has(key)) cache.set(key, serviceFailures(state, service, node));
+    return cache.get(key)!;
+  }
   const name = node === '' ? ownNode : node;
+  inputs?.nodes.add(name);
   if (check === '') return nodeFailures(state, name);
   const row = catalog.check(name, check);
   // The check may be missing from the catalog because its node was shut down. In that case, the state of the
@@ -115,21 +149,6 @@ function nodeFailures(state: Readonly<State>, name: string): readonly Failure[] 
   if (!row.external) return row.state === 'failed' ? [{ node: name, check: '' }] : [];
   const failed = catalog.checksOf(name).find((check) => check.serviceId === '' && isDown(check));
   return failed === undefined ? [] : [{ node: name, check: failed.id }];
-}
-
-/**
- * Caches the failures of each service until the Raft index changes, because thousands of checks can depend on one
- * service with hundreds of instances.
- */
-const caches = new WeakMap<Readonly<State>, { index: number; failures: Map<string, readonly Failure[]> }>();
-
-function cachedServiceFailures(state: Readonly<State>, name: string, onNode: string): readonly Failure[] {
-  if (caches.get(state)?.index !== state.index)
-    caches.set(state, { index: state.index, failures: new Map() });
-  const { failures } = caches.get(state)!;
-  const key = JSON.stringify([name, onNode]);
-  if (!failures.has(key)) failures.set(key, serviceFailures(state, name, onNode));
-  return failures.get(key)!;
 }
 
 /** Returns one failure for each instance of the service if all instances are down, and otherwise []. */

@@ -1,0 +1,146 @@
+import { expect, test } from 'vitest';
+import { compileEventFilter, everyEvent } from '../../../../proto/filter/event-filter.ts';
+import { nodeMaintenance } from '../../../../proto/schema/constants.ts';
+import { healthEvent } from '../../../../proto/schema/event.ts';
+import { silenceCommand } from '../../../sim/histories/commands.ts';
+import { ProblemsHarness } from './harness.ts';
+
+function clusterOf(...nodes: string[]) {
+  const cluster = new ProblemsHarness();
+  for (const node of nodes) cluster.alive(node);
+  /** The `problem.*` events since the last call, as `opened web-1/disk critical [Suppressed]`. */
+  const heard = () =>
+    cluster.events
+      .splice(0)
+      .filter(({ Kind }) => Kind.startsWith('problem.'))
+      .map(({ Kind, Node, Check, Service, To, Suppressed }) =>
+        `${Kind.slice('problem.'.length)} ${Node}/${Check || Service} ${To} ${Suppressed}`.trimEnd(),
+      );
+  return { cluster, heard };
+}
+
+test('a check opens, changes and resolves its problem in the entries of its changes', () => {
+  const { cluster } = clusterOf('blog');
+  cluster.addCheck('blog', 'home');
+  cluster.events.length = 0;
+  for (const status of ['warning', 'critical', 'stale', 'passing'] as const)
+    cluster.send('blog', { kind: 'check.status', check: 'home', status, output: 'HTTP\nbody', cause: 'check' });
+  const events = cluster.events.filter(({ Kind }) => Kind.startsWith('problem.'));
+  const Ref = events[0]!.Offset;
+  expect(events.map((event) => healthEvent.parse(event))).toMatchObject([
+    { Kind: 'problem.opened', From: '', To: 'warning', Ref: 0, Suppressed: '' },
+    { Kind: 'problem.changed', From: 'warning', To: 'critical', Ref },
+    { Kind: 'problem.resolved', From: 'critical', To: 'passing', Ref },
+  ]);
+  expect(events[1]!.Output).toMatch(/^blog: home is critical.*HTTP$/);
+});
+
+test('a deployment is not heard, even if the old instance fails while it stops', () => {
+  const { cluster, heard } = clusterOf('web-1');
+  cluster.register('web-1', 'v1', 'passing');
+  cluster.set('web-1', 'v1', 'critical');
+  cluster.wait(2);
+  cluster.deregister('web-1', 'v1');
+  cluster.wait(5);
+  cluster.register('web-1', 'v2', 'critical');
+  cluster.wait(50);
+  cluster.set('web-1', 'v2', 'passing');
+  cluster.wait(120);
+  expect(heard()).toEqual([]);
+});
+
+test('an instance that never passes is heard at the end of its start period, with its service', () => {
+  const { cluster, heard } = clusterOf('web-1');
+  cluster.register('web-1', 'v1', 'critical');
+  cluster.wait(59);
+  expect(heard()).toEqual([]);
+  cluster.wait(1);
+  expect(heard()).toEqual(['opened web-1/v1 critical', 'opened /shop critical']);
+  cluster.set('web-1', 'v1', 'passing');
+  expect(heard()).toEqual(['resolved web-1/v1 passing', 'resolved /shop passing']);
+});
+
+test('a reboot is not heard, but a host that stays off is', () => {
+  const { cluster, heard } = clusterOf('web-1');
+  cluster.shutDown('web-1');
+  cluster.wait(90);
+  cluster.alive('web-1');
+  cluster.shutDown('web-1');
+  cluster.wait(599);
+  expect(heard()).toEqual([]);
+  cluster.wait(1);
+  expect(heard()).toEqual(['opened web-1/ critical']);
+  cluster.apply({ kind: 'node.retire', v: 1, node: 'web-1', isLeaving: false });
+  expect(heard()).toEqual(['resolved web-1/ passing']);
+});
+
+test('a failure that began and ended while there was no leader is heard once', () => {
+  const { cluster, heard } = clusterOf('web-1');
+  cluster.register('web-1', 'v1', 'passing');
+  cluster.wait(100);
+  const result = { kind: 'check.status', check: 'v1', output: '', cause: 'check' } as const;
+  cluster.send(
+    'web-1',
+    { ...result, status: 'critical', ageMs: 50_000 },
+    { ...result, status: 'passing', ageMs: 20_000 },
+  );
+  expect(heard()).toEqual(['opened web-1/v1 critical', 'resolved web-1/v1 passing']);
+  cluster.register('web-1', 'v1', 'pending');
+  expect(heard()).toEqual([]);
+});
+
+test('Suppressed follows silences, maintenance and parents, also after a snapshot was loaded', () => {
+  const { cluster, heard } = clusterOf('web-1', 'db-1');
+  cluster.register('db-1', 'db', 'passing');
+  cluster.addCheck('web-1', 'app', { definition: { DependsOn: [{ Service: 'shop' }] } });
+  cluster.set('web-1', 'app', 'critical');
+  cluster.apply(silenceCommand('s', 'web-*', 10_000));
+  cluster.loadOwnSnapshot();
+  cluster.wait(10);
+  cluster.addCheck('web-1', nodeMaintenance, { status: 'critical', type: 'maintenance', notes: 'new disk' });
+  cluster.send('web-1', { kind: 'check.remove', check: nodeMaintenance });
+  cluster.loadOwnSnapshot();
+  cluster.failed('db-1');
+  cluster.alive('db-1');
+  expect(heard()).toEqual([
+    'opened web-1/app critical',
+    'changed web-1/app critical silence: upgrade (ann)',
+    'changed web-1/app critical',
+    'changed web-1/app critical maintenance: new disk',
+    'changed web-1/app critical',
+    'opened db-1/ critical',
+    'changed web-1/app critical parent: service shop',
+    'resolved db-1/ passing',
+    'changed web-1/app critical',
+  ]);
+});
+
+test('a service is suppressed while all of its causes are', () => {
+  const { cluster, heard } = clusterOf('web-1');
+  cluster.register('web-1', 'v1', 'passing');
+  cluster.apply(silenceCommand('s', 'web-1', 60_000));
+  cluster.set('web-1', 'v1', 'critical');
+  cluster.wait(60);
+  expect(heard().filter((line) => line.includes('/shop'))).toEqual([
+    'opened /shop critical silence: upgrade (ann)',
+    'changed /shop critical',
+  ]);
+});
+
+test('a warning of the servers is a problem', () => {
+  const { cluster, heard } = clusterOf('s1');
+  const warning = { kind: 'disk', subject: 'id-s1', node: 's1', output: '3 % free', receivers: [] } as const;
+  cluster.apply({ kind: 'warning.begin', v: 1, warning });
+  cluster.apply({ kind: 'warning.end', v: 1, offset: [...cluster.fsm.state.serverWarnings.keys()][0]! });
+  expect(heard()).toEqual(['opened s1/_server_disk warning', 'resolved s1/_server_disk passing']);
+});
+
+test('a filter by label also gets the end of a check that was removed', () => {
+  const { cluster } = clusterOf('web-1');
+  const definition = { Labels: { team: 'shop' }, StartPeriodMs: 0 };
+  cluster.addCheck('web-1', 'disk', { status: 'critical', definition });
+  cluster.send('web-1', { kind: 'check.remove', check: 'disk' });
+  cluster.wait(30);
+  const matches = compileEventFilter({ ...everyEvent, labels: ['team=shop'] }, () => undefined);
+  expect(cluster.events.filter(matches).map(({ Kind }) => Kind)).toEqual(['problem.opened', 'problem.resolved']);
+});
