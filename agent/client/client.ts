@@ -120,7 +120,9 @@ export class Client {
    * Returns the open problems that match the selection, and the position from which to follow them. Throws `RequestError` for an invalid
    * request or if the servers have no leader, and `ConnectionError` if no agent responds.
    */
-  async openProblems(options: EventSelection & { readonly signal?: AbortSignal } = {}): Promise<OpenProblems> {
+  async openProblems(
+    options: EventSelection & { readonly signal?: AbortSignal } = {},
+  ): Promise<OpenProblems> {
     const { lines } = await this.#agents.open('/v1/events/problems', selectionQuery(options), options.signal);
     try {
       let body = '';

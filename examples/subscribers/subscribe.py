@@ -1,10 +1,10 @@
 #!/usr/bin/env python3
-"""Prints every event and stores the last offset in a file. It resumes there after a lost connection, at another agent, and
+"""Prints every failure and its end, and stores the last offset in a file. It resumes there after a lost connection, at another agent, and
 after a restart. After a crash the last event may be printed again.
 
     subscribe.py STATE_FILE AGENT_URL...
 
-With access control, set ROLLCALL_HTTP_TOKEN.
+EVENT_KIND selects other events than problem.*; set it to '' for all. With access control, set ROLLCALL_HTTP_TOKEN.
 """
 
 import http.client
@@ -18,10 +18,13 @@ import urllib.request
 
 # An idle stream sends its position every 15 s.
 IDLE_TIMEOUT_S = 45
+KIND = os.environ.get("EVENT_KIND", "problem.*")
 
 
 def reason_of(event):
-    """Why a node has failed, such as ["timeout"], or why it was gone, such as ["host_crashed"]. Empty for other events."""
+    """The sentence about a problem, why a node has failed, such as ["timeout"], or why it was gone, such as ["host_crashed"]."""
+    if event["Kind"].startswith("problem."):
+        return [event["Output"]]
     if event["Kind"] == "node.failed":
         return [event["Evidence"]["Reason"]]
     if event["Kind"] in ("node.recovered", "node.joined") and "Absence" in (event["Evidence"] or {}):
@@ -47,7 +50,7 @@ def write_position(file, offset, log):
 
 def subscribe(agent, file):
     """Reads events until the connection is lost."""
-    query = urllib.parse.urlencode(read_position(file))
+    query = urllib.parse.urlencode({**read_position(file), **({"kind": KIND} if KIND else {})})
     request = urllib.request.Request(f"{agent}/v1/events/stream?{query}")
     request.add_header("Accept", "application/x-ndjson")
     request.add_header("X-Consul-Token", os.environ.get("ROLLCALL_HTTP_TOKEN", ""))
@@ -60,7 +63,7 @@ def subscribe(agent, file):
                       f"{record['From']}>{record['To']}", *reason_of(record), flush=True)
                 write_position(file, record["Offset"], log)
             elif "Gap" in record:
-                print(f"events are missing, read /v1/events/snapshot: {record['Gap']}", file=sys.stderr)
+                print(f"events are missing, read /v1/events/problems: {record['Gap']}", file=sys.stderr)
                 write_position(file, record["Gap"]["To"], log)
             elif "Position" in record:
                 write_position(file, record["Position"], log)
@@ -80,7 +83,7 @@ def main():
                 reason = error.read().decode("utf-8", "replace")
                 if error.code == 410:
                     # The servers have a new event log: start with its oldest event.
-                    print(f"events are missing, read /v1/events/snapshot: {reason}", file=sys.stderr)
+                    print(f"events are missing, read /v1/events/problems: {reason}", file=sys.stderr)
                     os.remove(file)
                 elif error.code < 500:
                     sys.exit(f"{agent}: {reason}")

@@ -1,11 +1,12 @@
 #!/bin/sh
-# Prints every event as a line of JSON and stores the last offset in a file. It resumes there after a lost connection, at another
+# Prints every failure and its end as a line of JSON, and stores the last offset in a file. It resumes there after a lost connection, at another
 # agent, and after a restart. After a crash the last event may be printed again.
 #
 #     subscribe.sh STATE_FILE AGENT_URL...
 #
-# With access control, set ROLLCALL_HTTP_TOKEN.
+# EVENT_KIND selects other events than problem.*; set it to '' for all. With access control, set ROLLCALL_HTTP_TOKEN.
 [ $# -ge 2 ] || { echo "usage: $0 STATE_FILE AGENT_URL..." >&2; exit 2; }
+kind=${EVENT_KIND-problem.*}
 state=$1
 shift
 
@@ -25,7 +26,7 @@ while :; do
     # The token is not an argument of curl, because other users can see those.
     printf 'X-Consul-Token: %s\n' "${ROLLCALL_HTTP_TOKEN-}" |
       curl --no-buffer --silent --show-error --fail --speed-limit 1 --speed-time 45 --dump-header "$state.head" \
-        --header @- --header 'Accept: application/x-ndjson' "$agent/v1/events/stream?after=$after${log:+&log=$log}" |
+        --header @- --header 'Accept: application/x-ndjson' "$agent/v1/events/stream?after=$after${log:+&log=$log}${kind:+&kind=$kind}" |
       while IFS= read -r line; do
         case $line in
           '{"Schema":1,"Offset":'*'}')
@@ -38,7 +39,7 @@ while :; do
             write_position "${offset%\}}"
             ;;
           '{"Gap":'*'}')
-            printf 'events are missing, read /v1/events/snapshot: %s\n' "$line" >&2
+            printf 'events are missing, read /v1/events/problems: %s\n' "$line" >&2
             offset=${line#*'"To":'}
             write_position "${offset%%,*}"
             ;;
@@ -47,7 +48,7 @@ while :; do
       done
     if grep -q '^HTTP[^ ]* 410' "$state.head"; then
       # The servers have a new event log: start with its oldest event.
-      echo "events are missing, read /v1/events/snapshot: the servers have a new log instead of $log" >&2
+      echo "events are missing, read /v1/events/problems: the servers have a new log instead of $log" >&2
       rm -f "$state"
     elif grep -q '^HTTP[^ ]* 403' "$state.head"; then
       echo "$agent: Permission denied: set ROLLCALL_HTTP_TOKEN to a token that may read nodes and services" >&2

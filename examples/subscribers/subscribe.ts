@@ -1,10 +1,10 @@
 /**
- * Prints every event and stores the last offset in a file. It resumes there after a lost connection, at another agent, and after a
+ * Prints every failure and its end, and stores the last offset in a file. It resumes there after a lost connection, at another agent, and after a
  * restart. After a crash the last event may be printed again.
  *
  *     node dist/examples/subscribers/subscribe.js STATE_FILE AGENT_URL…
  *
- * With access control, set ROLLCALL_HTTP_TOKEN.
+ * EVENT_KIND selects other events than `problem.*`; set it to '' for all. With access control, set ROLLCALL_HTTP_TOKEN.
  */
 import { readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { connect } from 'rollcall/client';
@@ -19,15 +19,16 @@ const client = connect(agents, {
   headers: { 'X-Consul-Token': process.env.ROLLCALL_HTTP_TOKEN ?? '' },
   onError: (message) => console.error(message),
 });
-for await (const record of client.records(readPosition(stateFile))) {
+const kind = process.env.EVENT_KIND ?? 'problem.*';
+for await (const record of client.records({ ...readPosition(stateFile), kinds: kind === '' ? [] : [kind] })) {
   if ('Offset' in record) {
     const { Offset, Time, Kind, Node, Check, From, To, Output } = record;
-    // The output of a node's event is a sentence that says why the node has failed, or why it was gone.
-    const reason = Kind.startsWith('node.') && Output !== '' ? [Output] : [];
+    // The output of these events is a sentence for a person.
+    const reason = /^(problem|node)\./.test(Kind) && Output !== '' ? [Output] : [];
     console.log(Offset, Time, Kind, Node, Check, `${From}>${To}`, ...reason);
     writePosition(stateFile, Offset);
   } else if ('Gap' in record) {
-    console.error(`events are missing, read /v1/events/snapshot: ${record.Gap.Reason}`);
+    console.error(`events are missing, read /v1/events/problems: ${record.Gap.Reason}`);
     writePosition(stateFile, record.Gap.To);
   } else writePosition(stateFile, record.Position);
 }

@@ -105,7 +105,9 @@ export function compileNameFilter(
     });
   }
   for (const [name, value] of filter.labels.map(parseLabel)) {
-    tests.push((event) => (problemEvidenceOf(event)?.Labels ?? labelsOf(event.Node, event.Check))[name] === value);
+    tests.push(
+      (event) => (problemEvidenceOf(event)?.Labels ?? labelsOf(event.Node, event.Check))[name] === value,
+    );
   }
   return (event) => tests.every((test) => test(event));
 }

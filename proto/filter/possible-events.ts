@@ -34,7 +34,8 @@ const advice = "To hear of every failure and its end, select the kind 'problem.*
 /** Throws BAD_REQUEST, with the values that are possible, if a part of the filter can never match. The filter must compile. */
 export function requirePossibleMatch(filter: EventFilter): void {
   const kinds = filter.kinds.length === 0 ? eventKinds : (filter.kinds.flatMap(kindsOf) as EventKind[]);
-  const noEvent = filter.kinds.length === 0 ? 'no event' : `no event of the kind ${filter.kinds.join(' or ')}`;
+  const noEvent =
+    filter.kinds.length === 0 ? 'no event' : `no event of the kind ${filter.kinds.join(' or ')}`;
   const statuses = new Set(kinds.flatMap((kind) => statusesOfKind[kind] ?? []));
   const requireStatus = (status: string) => {
     if (status === '' || statuses.has(status)) return;

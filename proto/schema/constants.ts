@@ -52,9 +52,9 @@ export const eventKinds = [
  * Patterns for all event kinds but `problem.*`. Lists for people select these by default, because each `problem.*` event repeats what
  * another event has said.
  */
-export const kindsWithoutProblems = [
-  ...new Set(eventKinds.map((kind) => kind.replace(/\..*/, '.*'))),
-].filter((pattern) => pattern !== 'problem.*');
+export const kindsWithoutProblems = [...new Set(eventKinds.map((kind) => kind.replace(/\..*/, '.*')))].filter(
+  (pattern) => pattern !== 'problem.*',
+);
 
 /** Check id of the row with the gossip status of a node, as in Consul. */
 export const serfHealth = 'serfHealth';

@@ -12,6 +12,7 @@ import type { NotifyExplanation } from '../../proto/schema/rpc/notify.ts';
 import type { Problem, ProblemNotifications } from '../../proto/schema/rpc/problems.ts';
 import { durationText } from '../../proto/text/duration.ts';
 import { joinNames } from '../../proto/text/join-names.ts';
+import { hasParent } from '../fsm/problems/dependencies.ts';
 import { missingInstances } from '../fsm/problems/missing-instances.ts';
 import { nodesOf, serviceSubject } from '../fsm/problems/services.ts';
 import { subjectOf } from '../fsm/problems/subject.ts';
@@ -24,7 +25,6 @@ import { notifiedOf } from './reconcile/types.ts';
 import type { FailedNotice, Notice } from './records.ts';
 import type { Subject } from './route-match.ts';
 import { activeRecipient, recipientsOf } from './routing.ts';
-import { hasParent } from '../fsm/problems/dependencies.ts';
 import { outageDefaults } from './suppression/outage-guard.ts';
 import { suppressedBy } from './suppression/suppression.ts';
 

@@ -75,7 +75,11 @@ export function command(io: Io): Command {
     )
     .option('--after <offset>', 'events after this offset; 0: from the oldest', wholeNumber)
     .option('--last <n>', 'number of newest events to print', wholeNumber, lastDefault)
-    .option('--kind <kind>', 'only events of this kind, such as problem.* or node.failed; repeatable', collect)
+    .option(
+      '--kind <kind>',
+      'only events of this kind, such as problem.* or node.failed; repeatable',
+      collect,
+    )
     .option('--node <name>', 'only events of this node; repeatable', collect)
     .option('--service <id>', 'only events of this service; repeatable', collect)
     .option(

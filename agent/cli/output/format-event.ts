@@ -7,7 +7,14 @@ import { paintStatus } from './colors.ts';
 import { cutEnd, cutMiddle, widthOf, wrap } from './width.ts';
 
 const outputCharactersMax = 120;
-const sentenceKinds = ['session.ended', 'node.recovered', 'node.joined', 'problem.opened', 'problem.changed', 'problem.resolved'];
+const sentenceKinds = [
+  'session.ended',
+  'node.recovered',
+  'node.joined',
+  'problem.opened',
+  'problem.changed',
+  'problem.resolved',
+];
 /** The indentation of further lines: the width of the offset and of the gap after it. */
 const indent = ' '.repeat(8);
 

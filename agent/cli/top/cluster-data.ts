@@ -2,9 +2,10 @@
  * Polls the data of `rollcall top`: the counts, and the rows of the open tab. Each source is read independently, so
  * that members are still shown while no server responds.
  */
-import { kindsWithoutProblems } from '../../../proto/schema/constants.ts';
+
 import { setTimeout as pause } from 'node:timers/promises';
 import { messageOf } from '../../../proto/errors.ts';
+import { kindsWithoutProblems } from '../../../proto/schema/constants.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import type { ListedCheck, ListPage } from '../../../proto/schema/lists.ts';
 import type { ApiMember } from '../../http/consul/row-schemas.ts';
@@ -80,7 +81,9 @@ export class ClusterData {
       }
     };
     const pageOf = (tab: TabName) =>
-      tab === this.#tab ? { kind: kindsWithoutProblems, q: this.#filter, limit: `${rowsMax}`, output: `${outputMax}` } : { limit: '0' };
+      tab === this.#tab
+        ? { kind: kindsWithoutProblems, q: this.#filter, limit: `${rowsMax}`, output: `${outputMax}` }
+        : { limit: '0' };
     const readMembers = async () => (await api.json('/v1/agent/members')) ?? [];
     const readEvents = async () =>
       (await api.json('/v1/events/search', { q: this.#filter, limit: `${rowsMax}` })).Events.map(

@@ -74,7 +74,9 @@ export const operations = {
     answer: z.object({
       Events: z
         .array(event)
-        .describe('The `problem.opened` of each, oldest first, with the current `To`, `Output` and `Suppressed`.'),
+        .describe(
+          'The `problem.opened` of each, oldest first, with the current `To`, `Output` and `Suppressed`.',
+        ),
       Offset: count,
       Log: text,
     }),

@@ -23,7 +23,9 @@ export const eventRoutes = defineRoutes(schemas, {
   'GET /v1/events/problems': {
     access: { filtered: ['node:read', 'service:read'] },
     handler: async (request, { rpc }) => {
-      const { events, offset, logId } = await rpc.call('problems.opened', { filter: parseEventFilter(request) });
+      const { events, offset, logId } = await rpc.call('problems.opened', {
+        filter: parseEventFilter(request),
+      });
       return json({ Events: events, Offset: offset, Log: logId });
     },
   },

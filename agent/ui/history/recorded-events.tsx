@@ -1,6 +1,7 @@
 /** Events from the whole event log, one page at a time. The newest page gets new events as they happen. */
-import { kindsWithoutProblems } from '../../../proto/schema/constants.ts';
+
 import { useState } from 'preact/hooks';
+import { kindsWithoutProblems } from '../../../proto/schema/constants.ts';
 import type { ApiFoundEvents } from '../../http/events/event-routes-schemas.ts';
 import { type Params, requestInTurn, withParams } from '../data/api.ts';
 import { useLive } from '../data/live.ts';

@@ -161,12 +161,16 @@ export const problemsRpc = {
    * because an empty list would suggest that all is well. With `ofServices`, only problems of the kind `service` are
    * listed.
    */
-  'problems.list': call(z.object({ ofServices: z.boolean().optional() })).returns<ProblemList & LogPosition>(),
+  'problems.list': call(z.object({ ofServices: z.boolean().optional() })).returns<
+    ProblemList & LogPosition
+  >(),
   /**
    * Returns the `problem.opened` event of each open problem that matches the filter, oldest first, with the current `To`, `Output`
    * and `Suppressed`. The events after `offset` continue from there.
    */
-  'problems.opened': call(z.object({ filter: eventFilter })).returns<{ events: readonly HealthEvent[] } & LogPosition>(),
+  'problems.opened': call(z.object({ filter: eventFilter })).returns<
+    { events: readonly HealthEvent[] } & LogPosition
+  >(),
   /**
    * Retires a failed or stopped node, that is, stops expecting it back and ends its problems. `force-leave` uses this.
    * For a node that is neither failed nor stopped, `isRetired` is false.

@@ -59,7 +59,8 @@ export class CountedProblems {
     this.#byId.set(problem.id, problem);
     for (const kind of inputKinds) {
       const index = this.#idsByInput[kind];
-      for (const name of problem.inputs[kind]) index.set(name, (index.get(name) ?? new Set()).add(problem.id));
+      for (const name of problem.inputs[kind])
+        index.set(name, (index.get(name) ?? new Set()).add(problem.id));
     }
   }
 

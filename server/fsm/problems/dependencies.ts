@@ -118,7 +118,12 @@ function dependenciesOfFailure(catalog: Catalog, { node, check }: Failure): read
 }
 
 /** Returns the failures that make the dependency count as down; [] while the dependency is up or unknown. */
-function failuresOf(state: Readonly<State>, dependency: Dependency, ownNode: string, { serviceFailures: cache, inputs }: DependencySearch): readonly Failure[] {
+function failuresOf(
+  state: Readonly<State>,
+  dependency: Dependency,
+  ownNode: string,
+  { serviceFailures: cache, inputs }: DependencySearch,
+): readonly Failure[] {
   const { catalog } = state;
   const { node, service, check } = dependency;
   if (service !== '') {

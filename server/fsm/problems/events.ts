@@ -9,6 +9,8 @@ import { stoppingMs } from '../../../proto/schema/constants.ts';
 import type { EventDraft, HealthEvent, ProblemEvidence } from '../../../proto/schema/event.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import { isoTime } from '../../../proto/text/iso-time.ts';
+import { problemSentence } from '../../../proto/text/problem-sentence.ts';
+import { withoutMiddle } from '../../../proto/text/shorten.ts';
 import type { Change } from '../change.ts';
 import { activeSilenceIds } from '../silences/planned-suppression.ts';
 import type { State } from '../state.ts';
@@ -16,7 +18,6 @@ import { openWarnings } from '../tables/server-warnings.ts';
 import type { CountedProblem } from './counted-problems.ts';
 import { hasFailedToStart } from './failed-starts.ts';
 import { problemOf } from './list.ts';
-import { problemSentence } from './sentence.ts';
 import { serverProblem } from './servers.ts';
 import { isStarting } from './start-period.ts';
 import { counted, isFailing, newestRows, type ProblemRow, placeOf, rowWithKey } from './state.ts';
@@ -137,7 +138,7 @@ class EventWriter {
     }
     if (problem.ended === null || known === undefined) known = this.#put(problem, place, known, observedAt);
     if (problem.ended !== null && known !== undefined)
-      this.#resolve(known, problemSentence(problem), observedAt);
+      this.#resolve(known, outputOf(problem, problem.ended), observedAt);
   }
 
   /** Looks at a problem again because something that can suppress it has changed, or because a warning of the servers has ended. */
@@ -169,7 +170,7 @@ class EventWriter {
     const Suppressed = text || (isGone ? (known?.event.Suppressed ?? '') : '');
     let event = known?.event;
     if (event === undefined || event.To !== problem.severity || event.Suppressed !== Suppressed) {
-      const now = { To: problem.severity, Output: problemSentence({ ...problem, ended: null }), Suppressed };
+      const now = { To: problem.severity, Output: outputOf(problem, problem), Suppressed };
       if (event === undefined) {
         const ObservedAt = ended === null ? observedAt : isoTime(problem.sinceWallMs);
         event = this.#emit({ ...namesOf(problem), ...now, Kind: 'problem.opened', ObservedAt });
@@ -194,6 +195,19 @@ class EventWriter {
     change.markChanged('problems');
     return change.events.at(-1)!;
   }
+}
+
+/** Maximum number of characters that an event takes from the output of a check. */
+const detailLengthMax = 400;
+
+/** Returns the title of a notification and the first line of the output, such as `blog: home is critical. HTTP 503`. */
+function outputOf(problem: Problem, { status, output }: Pick<Problem, 'status' | 'output'>): string {
+  // The other lines are long, and for a whole service they name nodes that the reader may not be allowed to see.
+  const [detail = ''] = output.trim().split('\n', 1);
+  // Some warnings of the servers are about the whole cluster and have no node.
+  const names = problem.kind === 'server' && problem.node === '' ? { ...problem, node: 'servers' } : problem;
+  const sentence = problemSentence({ ...names, checkName: problem.checkName || problem.check }, status);
+  return `${sentence}. ${withoutMiddle(detail, detailLengthMax)}`.trimEnd();
 }
 
 /** The fields that say what a problem is about. */

@@ -13,7 +13,16 @@ import { withoutMiddle } from '../../../proto/text/shorten.ts';
 import { withKeys } from '../../../proto/with-keys.ts';
 import type { Change } from '../change.ts';
 import { afterSlowRestart, endClusterMsOf, isStarting } from './start-period.ts';
-import { addToStep, counted, isFailing, type ProblemChange, type ProblemRow, placeOf, rowsOf, setIn } from './state.ts';
+import {
+  addToStep,
+  counted,
+  isFailing,
+  type ProblemChange,
+  type ProblemRow,
+  placeOf,
+  rowsOf,
+  setIn,
+} from './state.ts';
 
 /**
  * If a check, node or service fails again within this time after a recovery, its previous problem is reopened

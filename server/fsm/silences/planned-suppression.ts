@@ -106,7 +106,8 @@ export function suppressedText(state: Readonly<State>, alert: Named, activeIds: 
     if (!activeIds.includes(id)) return null;
     return recurring === null ? startWallMs + durationMs : Number.POSITIVE_INFINITY;
   };
-  const found = maintenanceOf(state, alert) ?? (activeIds.length === 0 ? null : silenceOf(state, alert, endOf));
+  const found =
+    maintenanceOf(state, alert) ?? (activeIds.length === 0 ? null : silenceOf(state, alert, endOf));
   return found === null ? '' : `${found.kind}: ${found.reason}`;
 }
 

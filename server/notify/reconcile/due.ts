@@ -4,9 +4,9 @@
  */
 import type { Severity } from '../../../proto/schema/notify/settings.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
+import { hasParent } from '../../fsm/problems/dependencies.ts';
 import { earliest, never } from '../now.ts';
 import { activeRecipients, defaultDelayMs, type Recipient, waitMsOf } from '../routing.ts';
-import { hasParent } from '../../fsm/problems/dependencies.ts';
 import type { Membership, Pass } from './pass.ts';
 import type { Due, Progress } from './types.ts';
 

@@ -4,11 +4,11 @@
  */
 import { labelsOf } from '../../../proto/schema/check-labels.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
+import { causeOf } from '../../fsm/problems/dependencies.ts';
 import { type Named, plannedOf } from '../../fsm/silences/planned-suppression.ts';
 import type { State } from '../../fsm/state.ts';
 import { ackKey } from '../../fsm/tables/acknowledgements.ts';
 import type { Incident, Member } from '../../fsm/tables/notify.ts';
-import { causeOf } from '../../fsm/problems/dependencies.ts';
 
 export interface Suppression {
   readonly kind: 'silence' | 'maintenance' | 'start_period' | 'parent';

@@ -6,9 +6,9 @@
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import { durationText } from '../../../proto/text/duration.ts';
 import type { Catalog } from '../../catalog/catalog.ts';
+import { nodeDependenciesKey, stoppedParents } from '../../fsm/problems/dependencies.ts';
 import type { State } from '../../fsm/state.ts';
 import type { Alert } from '../notification.ts';
-import { nodeDependenciesKey, stoppedParents } from '../../fsm/problems/dependencies.ts';
 import { subjectOf } from './message-text.ts';
 
 interface Causes {

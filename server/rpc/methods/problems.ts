@@ -10,8 +10,8 @@ import { compileEventFilter } from '../../../proto/filter/event-filter.ts';
 import {
   type ListedProblem,
   type LogPosition,
-  type ProblemEvents,
   type Problem,
+  type ProblemEvents,
   type ProblemList,
   problemsRpc,
 } from '../../../proto/schema/rpc/problems.ts';

@@ -1,20 +1,20 @@
 /** The real state machine and the real notify task in virtual time. There is no Raft: a command is applied at once. */
 import { encode } from '../../../proto/codec.ts';
-import { type NotifyConfig, notifyConfigOf } from '../../../proto/schema/notify/settings.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
+import { type NotifyConfig, notifyConfigOf } from '../../../proto/schema/notify/settings.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import { type CommandBody, encodeCommand } from '../../../server/fsm/command.ts';
 import type { StateRecord } from '../../../server/fsm/core-state.ts';
-import { isRestored } from '../../../server/fsm/restore-snapshot.ts';
-import { suppressedBy } from '../../../server/notify/suppression/suppression.ts';
-import { ProblemSubscriber } from '../checkers/problem-events.ts';
 import { Fsm } from '../../../server/fsm/fsm.ts';
+import { isRestored } from '../../../server/fsm/restore-snapshot.ts';
 import { stateOf, viewState } from '../../../server/fsm/snapshot.ts';
 import { expireProblems } from '../../../server/leader/expire-problems.ts';
 import type { DeliveryResult, Notification } from '../../../server/notify/notification.ts';
 import { type NotifyPorts, NotifyTask } from '../../../server/notify/notify-task.ts';
+import { suppressedBy } from '../../../server/notify/suppression/suppression.ts';
 import { silent } from '../../server/fakes.ts';
 import { membershipOf } from '../../server/fsm-harness.ts';
+import { ProblemSubscriber } from '../checkers/problem-events.ts';
 import { VirtualClock, wallStartMs } from '../machine/clock.ts';
 import { AgentCommands, settingsOf, silenceCommand } from './commands.ts';
 import { type History, type Message, type Step, subjectOf } from './history.ts';
@@ -86,8 +86,12 @@ export class SimLeader {
         ? null
         : suppressedBy(state, { ...problem, name: problem.checkName }, wallMs) !== null;
     for (const subscriber of this.#subscribers) {
-      const found = [...events.map((event) => subscriber.apply(event)), subscriber.difference(state, isSuppressed)];
-      for (const text of found) if (text !== '') this.subscriberErrors.push(`at ${this.#clock.nowMs() / 1_000} s: ${text}`);
+      const found = [
+        ...events.map((event) => subscriber.apply(event)),
+        subscriber.difference(state, isSuppressed),
+      ];
+      for (const text of found)
+        if (text !== '') this.subscriberErrors.push(`at ${this.#clock.nowMs() / 1_000} s: ${text}`);
     }
   }
 
@@ -108,7 +112,9 @@ export class SimLeader {
       this.#term.abort();
       // The next leader knows only what a snapshot has.
       this.#fsm.replace(stateOf(structuredClone(viewState(this.#fsm.state).records)));
-      this.#subscribers[1] = new ProblemSubscriber(this.#fsm.state.countedProblems.values().map(({ event }) => event));
+      this.#subscribers[1] = new ProblemSubscriber(
+        this.#fsm.state.countedProblems.values().map(({ event }) => event),
+      );
       this.#clock.after(step.forS * 1_000, () => this.#lead());
     }
   }

@@ -24,7 +24,13 @@ test('a check opens, changes and resolves its problem in the entries of its chan
   cluster.addCheck('blog', 'home');
   cluster.events.length = 0;
   for (const status of ['warning', 'critical', 'stale', 'passing'] as const)
-    cluster.send('blog', { kind: 'check.status', check: 'home', status, output: 'HTTP\nbody', cause: 'check' });
+    cluster.send('blog', {
+      kind: 'check.status',
+      check: 'home',
+      status,
+      output: 'HTTP\nbody',
+      cause: 'check',
+    });
   const events = cluster.events.filter(({ Kind }) => Kind.startsWith('problem.'));
   const Ref = events[0]!.Offset;
   expect(events.map((event) => healthEvent.parse(event))).toMatchObject([
@@ -142,5 +148,8 @@ test('a filter by label also gets the end of a check that was removed', () => {
   cluster.send('web-1', { kind: 'check.remove', check: 'disk' });
   cluster.wait(30);
   const matches = compileEventFilter({ ...everyEvent, labels: ['team=shop'] }, () => undefined);
-  expect(cluster.events.filter(matches).map(({ Kind }) => Kind)).toEqual(['problem.opened', 'problem.resolved']);
+  expect(cluster.events.filter(matches).map(({ Kind }) => Kind)).toEqual([
+    'problem.opened',
+    'problem.resolved',
+  ]);
 });
