@@ -27,7 +27,12 @@ class Subscriber {
 
   constructor([program, ...args]: readonly string[], env: NodeJS.ProcessEnv = { EVENT_KIND: '' }) {
     // Has its own process group, so that the child processes of the shell are killed too.
-    this.#child = spawn(program!, args, { cwd: root, env: { ...process.env, ...env }, detached: true, stdio: ['ignore', 'pipe', 'pipe'] });
+    this.#child = spawn(program!, args, {
+      cwd: root,
+      env: { ...process.env, ...env },
+      detached: true,
+      stdio: ['ignore', 'pipe', 'pipe'],
+    });
     this.#child.stdout!.setEncoding('utf8').on('data', (text) => {
       this.#out += text;
     });

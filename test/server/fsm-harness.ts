@@ -25,8 +25,16 @@ export function membershipOf(voters: readonly string[], learners: readonly strin
   return { voters, outgoing: null, learners, addresses };
 }
 
+/** Leaves out the `problem.*` events, for tests of the events that cause them. */
+export function withoutProblems(events: readonly HealthEvent[]): HealthEvent[] {
+  return events.filter(({ Kind }) => !Kind.startsWith('problem.'));
+}
+
 export class FsmHarness {
   readonly fsm = new Fsm({ logId: 'log-1', membership: membershipOf(['id-s1']) });
+  /** All events. */
+  readonly log: HealthEvent[] = [];
+  /** The events without `problem.*`. */
   readonly events: HealthEvent[] = [];
   wallMs = startMs;
   clusterMs = 0;
@@ -83,7 +91,8 @@ export class FsmHarness {
   #append(kind: 'command' | 'membership' | 'noop', data: Uint8Array): CommandResult | null {
     const { index } = this.fsm.state;
     const applied = this.fsm.apply({ index: index + 1, term: this.#term, kind, data });
-    this.events.push(...applied.events);
+    this.log.push(...applied.events);
+    this.events.push(...withoutProblems(applied.events));
     return applied.result;
   }
 

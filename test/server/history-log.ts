@@ -9,12 +9,12 @@ export function logOf(harness: FsmHarness, firstKept = 1) {
     first: firstKept,
     pagesRead: 0,
     get last(): number {
-      return harness.events.length;
+      return harness.log.length;
     },
     async read(after: number, { limit }: { readonly limit: number }) {
       this.pagesRead += 1;
       if (after + 1 < this.first) throw new ExpectedError('OFFSET_TRIMMED');
-      return harness.events.slice(after, after + Math.min(2, limit)).map(StoredEvent.from);
+      return harness.log.slice(after, after + Math.min(2, limit)).map(StoredEvent.from);
     },
   };
 }

@@ -17,6 +17,8 @@ export function problem(fields: Partial<ApiProblem> = {}): ApiProblem {
     Causes: [],
     Paused: '',
     Expected: false,
+    Opened: 1,
+    Suppressed: '',
     Notified: [],
     Withheld: null,
     AcknowledgedBy: '',
@@ -24,4 +26,4 @@ export function problem(fields: Partial<ApiProblem> = {}): ApiProblem {
   };
 }
 
-export const noProblems: ApiProblemList = { Problems: [], Nodes: { Alive: 5, Expected: 5 }, Services: [] };
+export const noProblems: ApiProblemList = { Problems: [], Nodes: { Alive: 5, Expected: 5 }, Services: [], Offset: 0, Log: 'log-1' };

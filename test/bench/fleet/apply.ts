@@ -40,7 +40,7 @@ const waitFor = (what: string, isDone: () => boolean | Promise<boolean>) =>
 const since = (startMs: number) => `${((performance.now() - startMs) / 1_000).toFixed(1)} s`;
 
 async function follow(): Promise<void> {
-  for await (const record of connect(fleet.urls).events({ after: 0 })) {
+  for await (const record of connect(fleet.urls).events({ after: 0, kinds: ['check.*'] })) {
     if (!('Offset' in record)) continue;
     const key = `${record.Check} ${record.To}`;
     seen.set(key, (seen.get(key) ?? new Set<string>()).add(record.Node));

@@ -12,7 +12,7 @@ function timeline({ columns }: EventIndex, node: string, check: string) {
   return runAtOnce(timelinesOf(columns, node, [check])).get(check);
 }
 
-/** A node whose check flaps; its events are 1 (joined), 2 (added) and one for each flap. */
+/** A node whose check flaps; its events are 1 (joined), 2 (added) and two for each flap: the change and its problem event. */
 function flapping(flaps: number): FsmHarness {
   const harness = new FsmHarness();
   harness.alive('web-1');
@@ -32,12 +32,12 @@ test('the index reads each event only once', async () => {
   const log = logOf(harness);
   const index = new EventIndex(log, clock);
   await Promise.all([index.catchUp(), index.catchUp()]);
-  expect(log.pagesRead).toBe(11);
+  expect(log.pagesRead).toBe(21);
   expect(timeline(index, 'web-1', 'http')!.offsets).toHaveLength(21);
   flap(harness, 22, 2);
   await index.catchUp();
-  expect(log.pagesRead).toBe(12);
-  expect(timeline(index, 'web-1', 'http')!.offsets.at(-1)).toBe(24);
+  expect(log.pagesRead).toBe(23);
+  expect(timeline(index, 'web-1', 'http')!.offsets.at(-1)).toBe(45);
 });
 
 test('after a trim the status before the first change is still known', async () => {
@@ -45,9 +45,9 @@ test('after a trim the status before the first change is still known', async () 
   const log = logOf(harness);
   const index = new EventIndex(log, clock);
   await index.catchUp();
-  log.first = 6;
+  log.first = 8;
   await index.catchUp();
-  expect(timeline(index, 'web-1', 'http')).toMatchObject({ before: 'critical', offsets: [6, 7, 8] });
+  expect(timeline(index, 'web-1', 'http')).toMatchObject({ before: 'critical', offsets: [9, 11, 13] });
 });
 
 test('a trim during indexing is not an error', async () => {
@@ -59,14 +59,14 @@ test('a trim during indexing is not an error', async () => {
   };
   const index = new EventIndex(log, clock);
   await index.catchUp();
-  expect(timeline(index, 'web-1', 'http')!.offsets).toEqual([6, 7, 8]);
+  expect(timeline(index, 'web-1', 'http')!.offsets).toEqual([7, 9, 11, 13]);
 });
 
 test('another log or backfilled events rebuild the index', async () => {
   const log = logOf(flapping(6), 5);
   const index = new EventIndex(log, clock);
   await index.catchUp();
-  expect(timeline(index, 'web-1', 'http')!.offsets).toEqual([5, 6, 7, 8]);
+  expect(timeline(index, 'web-1', 'http')!.offsets).toEqual([5, 7, 9, 11, 13]);
   log.first = 1;
   await index.catchUp();
   expect(timeline(index, 'web-1', 'http')!.offsets).toHaveLength(7);

@@ -56,7 +56,7 @@ test("history of a check has the agent's times and no other checks", async () =>
     truncated: false,
     changes: 3,
     statusSinceWallMs: startMs + 9_000,
-    offset: 7,
+    offset: 13,
   });
 });
 
@@ -79,7 +79,7 @@ test('a span that began before the requested time is included', async () => {
     answer.spans.map(({ status, fromWallMs, offset }) => [status, fromWallMs - startMs, offset]),
   ).toEqual([
     ['critical', 5_000, 4],
-    ['passing', 9_000, 7],
+    ['passing', 9_000, 12],
   ]);
   expect(answer.spans[0]!.output).toBe('run 3000');
   expect(answer).toMatchObject({ changes: 1, truncated: false });
@@ -89,7 +89,7 @@ test('the time of the last change is returned also when it is older than the que
   const sinceWallMs = startMs + 100_000;
   const answer = await historyOf(flapping())({ check: 'http', sinceWallMs });
   expect(answer.spans).toMatchObject([
-    { status: 'passing', fromWallMs: sinceWallMs, toWallMs: null, offset: 7 },
+    { status: 'passing', fromWallMs: sinceWallMs, toWallMs: null, offset: 12 },
   ]);
   expect(answer).toMatchObject({ changes: 0, statusSinceWallMs: startMs + 9_000 });
 });
@@ -116,7 +116,7 @@ test.each([
 
 test('after a trim the status before the next change is known', async () => {
   const harness = flapping();
-  const firstKept = harness.events[4]!;
+  const firstKept = harness.events.find(({ Kind }) => Kind === 'node.failed')!;
   const answer = await historyOf(harness, firstKept.Offset)({ check: 'http', sinceWallMs: startMs });
   expect(answer.spans.map((span) => span.status)).toEqual(['unknown', 'critical', 'passing']);
   expect(answer.spans[0]).toMatchObject({ fromWallMs: Date.parse(firstKept.Time), offset: 0 });
@@ -166,7 +166,7 @@ test('a status from a restored snapshot begins at the restore', async () => {
   const harness = flapping();
   const { state } = harness.fsm;
   const restoredMs = startMs + 600_000;
-  const gap = { from: 8, to: 9, reason: 'a snapshot was restored', time: new Date(restoredMs).toISOString() };
+  const gap = { from: 14, to: 15, reason: 'a snapshot was restored', time: new Date(restoredMs).toISOString() };
   state.events.gaps = [gap];
   state.catalog.putCheck({ ...state.catalog.check('web-1', 'http')!, status: 'warning' });
   const answer = await historyOf(harness)({ check: 'http' });

@@ -39,7 +39,7 @@ test('a leader with a wrong wall clock deletes no events and reaps no nodes', as
   cluster.updateGossip();
   await cluster.settle(1_000);
   const { events, fsm } = leader.consensus;
-  expect(leader.events.at(-1)?.Kind).toBe('node.failed');
+  expect(leader.events.at(-2)?.Kind).toBe('node.failed');
 
   leader.process.wallAheadMs = 40 * dayMs;
   await cluster.settle(150_000);

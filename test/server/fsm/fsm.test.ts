@@ -28,10 +28,10 @@ test('events have consecutive offsets, and their times follow the wall clock', (
   harness.journal('web-1', [put(1, checkOf('http')), turned(2, 'http', 'critical')]);
   harness.wallMs += 120_000;
   harness.failed('web-1');
-  expect(harness.events.map((event) => event.Offset)).toEqual([1, 2, 3, 4]);
+  expect(harness.log.map((event) => event.Offset)).toEqual([1, 2, 3, 4, 5, 6, 7]);
   const times = harness.events.map((event) => Date.parse(event.Time) - startMs);
   expect(times).toEqual([1000, -58_000, -58_000, 63_000]);
-  for (const event of harness.events) healthEvent.parse(event);
+  for (const event of harness.log) healthEvent.parse(event);
 });
 
 test('a retried write is applied once and gets the first result', () => {

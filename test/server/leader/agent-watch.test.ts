@@ -49,7 +49,9 @@ test('followers and client agents that do not answer get one critical check, unt
     await system.clock.settleFor(130_000);
     expect(events().filter(([, node]) => node === host.name)).toEqual([
       ['check.added', host.name, 'critical'],
+      ['problem.opened', host.name, 'critical'],
       ['check.removed', host.name, ''],
+      ['problem.resolved', host.name, 'passing'],
     ]);
   }
 });

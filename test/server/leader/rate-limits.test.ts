@@ -1,4 +1,5 @@
 /** The limits for each node, token and cron URL, through the RPC methods of three servers. */
+import { withoutProblems } from '../fsm-harness.ts';
 import { expect, test } from 'vitest';
 import { isExpected } from '../../../proto/errors.ts';
 import type { CallMethod, ParamsOf } from '../../../proto/rpc.ts';
@@ -71,7 +72,7 @@ async function start(nodeLimits: Partial<NodeLimits> = { rowsMax: 100, eventsPer
   const done = <T>(promise: Promise<T>) => until(cluster, promise);
   await done(deliver('web', []));
   const { state } = leader.consensus.fsm;
-  const eventsOf = (node: string) => leader.events.filter(({ Node }) => Node === node);
+  const eventsOf = (node: string) => withoutProblems(leader.events).filter(({ Node }) => Node === node);
   return { cluster, leader, state, call, deliver, compare, register, done, eventsOf };
 }
 

@@ -9,7 +9,7 @@ function problem(node: string, fields: Partial<ListedProblem> = {}): ListedProbl
   const notifications = { notified: [], withheld: null, acknowledgedBy: '' };
   const id = `${node}/${fields.check}`;
   const state = { id, key: id, kind: 'check', status: 'critical', severity: 'critical', sinceWallMs: 0 };
-  return { ...names, ...notifications, ...state, isStarting: false, ...fields } as ListedProblem;
+  return { ...names, ...notifications, ...state, openedOffset: 1, suppressed: '', ...fields } as ListedProblem;
 }
 
 function pageOf(problems: readonly ListedProblem[], query: Partial<ProblemQuery>) {
@@ -57,7 +57,7 @@ test('the same failure on many nodes becomes one entry, also if the checks have 
 });
 
 test('the counts include what is on other pages, or does not match; expected problems are last', () => {
-  const problems = [problem('new', { isStarting: true }), problem('a'), problem('b', { output: 'refused' })];
+  const problems = [problem('new', { openedOffset: 0 }), problem('a'), problem('b', { output: 'refused' })];
   const nodes = (query: Partial<ProblemQuery>) =>
     pageOf(problems, query).entries.map((each) => each.problem.node);
   expect([nodes({}), nodes({ expected: true }), nodes({ text: 'refused' })]).toEqual([

@@ -31,6 +31,6 @@ export function toldOf(
   check: string,
 ): { status: string; hasTie: boolean } {
   const last = (id: string) =>
-    events.findLast((event) => event.Node === node && event.Check === id)?.To ?? '';
+    events.findLast((event) => event.Kind.startsWith('check.') && event.Node === node && event.Check === id)?.To ?? '';
   return { status: last(check), hasTie: last('_agent_disagreement') !== '' };
 }

@@ -1,3 +1,4 @@
+import { withoutProblems } from '../../server/fsm-harness.ts';
 import { expect, test } from 'vitest';
 import { checkEventName } from '../../../agent/gossip-events/check-event.ts';
 import { knownServers } from '../../../agent/server-client/known-servers.ts';
@@ -19,7 +20,7 @@ function failedNodes({ referenceLog }: WholeSystem): string[] {
 test('a host whose gossip works but whose RPC port is blocked has a warning until it syncs, and no other host has one', async () => {
   const system = await WholeSystem.create({ seed: 'blocked', servers: 3, agents: 3 });
   const events = () =>
-    system.referenceLog.events
+    withoutProblems(system.referenceLog.events)
       .filter(({ Check }) => Check === '_agent_sync')
       .map(({ Kind, Node, To }) => [Kind, Node, To]);
   system.start();
@@ -52,7 +53,7 @@ test('a failed check that cannot be sent is a warning within two minutes, and a 
   void blocked.api!.membership.fireEvent({ name: checkEventName, payload, coalesce: false });
   await system.clock.settleFor(130_000);
   expect(system.violations.list).toEqual([]);
-  const warnings = system.referenceLog.events.filter(({ Check }) => Check === '_agent_sync');
+  const warnings = withoutProblems(system.referenceLog.events).filter(({ Check }) => Check === '_agent_sync');
   expect(warnings.map(({ Node }) => Node)).toEqual(['a1']);
 });
 

@@ -1,4 +1,5 @@
 /** Checks from `rollcall apply` on whole agents, in virtual time. */
+import { withoutProblems } from '../../server/fsm-harness.ts';
 import { expect, test } from 'vitest';
 import { isExpected } from '../../../proto/errors.ts';
 import { sourcesOf } from '../../server/fleet/sources.ts';
@@ -62,7 +63,7 @@ test('an agent that restarts while no server runs goes on with its fleet checks,
   await system.clock.settleFor(10_000);
   server.start();
   await system.clock.settleFor(20_000);
-  const events = system.referenceLog.events.filter(({ Check }) => Check === 'gateway');
+  const events = withoutProblems(system.referenceLog.events).filter(({ Check }) => Check === 'gateway');
   expect(events.map(({ To }) => To)).toEqual(['pending', 'passing', 'critical', 'passing']);
 });
 

@@ -1,3 +1,4 @@
+import { withoutProblems } from '../../server/fsm-harness.ts';
 import { describe, expect, test } from 'vitest';
 import { WholeSystem } from './cluster.ts';
 import type { SystemHost } from './host.ts';
@@ -31,7 +32,7 @@ describe.each([0, 3_000, -3_600_000])('with a clock that is wrong by %i ms', (sk
     await clock.settleFor(1_500);
     for (const { host } of paused) host.resume();
     await clock.settleFor(20_000);
-    const seconds = system.referenceLog.events
+    const seconds = withoutProblems(system.referenceLog.events)
       .filter(({ Check, To }) => Check === '_agent_config' && To !== 'pending')
       .map(({ ObservedAt }) => (Date.parse(ObservedAt) - failedMs) / 1_000);
     expect(seconds).toEqual([expect.closeTo(0, 0), expect.closeTo(4, 0)]);
@@ -45,7 +46,7 @@ test('a record that the servers refuse is reported, and does not block those aft
   checks.report('config', 'invalid');
   const reportedMs = system.clock.wallMs();
   await system.clock.settleFor(2_000);
-  const events = system.referenceLog.events.slice(before).filter(({ To }) => To !== 'pending');
+  const events = withoutProblems(system.referenceLog.events.slice(before)).filter(({ To }) => To !== 'pending');
   expect(events).toMatchObject([
     { Kind: 'journal.lost', Evidence: { Count: 1 } },
     { Check: '_agent_config', To: 'critical' },

@@ -1,4 +1,5 @@
 /** What the event log and the catalog say about hosts on a broken network. */
+import { withoutProblems } from '../../server/fsm-harness.ts';
 import { expect, test } from 'vitest';
 import { WholeSystem } from './cluster.ts';
 
@@ -15,7 +16,7 @@ async function start() {
   const eventsAfter = async (ms: number) => {
     await system.clock.settleFor(ms);
     expect(system.violations.list).toEqual([]);
-    return system.referenceLog.events.slice(last).map(({ Kind, Node }) => `${Kind} ${Node}`);
+    return withoutProblems(system.referenceLog.events.slice(last)).map(({ Kind, Node }) => `${Kind} ${Node}`);
   };
   return { system, eventsAfter, a1: system.clients[0]! };
 }
@@ -26,7 +27,7 @@ test.each(['drop', 'reject'] as const)(
     const { system, eventsAfter, a1 } = await start();
     const repair = system.cut(system.clients.slice(1), [a1], { action });
     expect(await eventsAfter(130_000)).toEqual(['check.added a1']);
-    expect(system.referenceLog.events.at(-1)).toMatchObject({
+    expect(withoutProblems(system.referenceLog.events).at(-1)).toMatchObject({
       Check: '_agent_reachability',
       To: 'warning',
       Output: 'zone b (a2, a3, a4) cannot reach a1, but zone a (s1, s2, s3) can. Its agent is running.',
@@ -68,7 +69,7 @@ test('a killed agent is logged as soon as the second for a restart has passed', 
   a1.end('kill');
   expect(await eventsAfter(1_000)).toEqual([]);
   expect(await eventsAfter(100)).toEqual(['node.failed a1']);
-  expect(system.referenceLog.events.at(-1)?.Evidence).toMatchObject({ Reason: 'refused' });
+  expect(withoutProblems(system.referenceLog.events).at(-1)?.Evidence).toMatchObject({ Reason: 'refused' });
 });
 
 test('with UDP blocked everywhere, only a dead host fails, and before the longest suspicion timeout', async () => {

@@ -1,3 +1,4 @@
+import { withoutProblems } from '../../server/fsm-harness.ts';
 import { expect, test } from 'vitest';
 import { WholeSystem } from './cluster.ts';
 
@@ -12,8 +13,9 @@ test('an agent at its rate limit keeps its changes, delivers each once, and gets
   const outputs = Array.from({ length: 600 }, (_, at) => `${at}`);
   for (const [at, output] of outputs.entries())
     local.agentChecks.report('config', output, at % 2 ? 'critical' : 'warning');
-  await system.clock.settleFor(520_000);
-  const events = system.referenceLog.events.slice(last).filter(({ To }) => To !== 'pending');
+  // Each change also writes a `problem.changed`, which counts against the limit.
+  await system.clock.settleFor(1_120_000);
+  const events = withoutProblems(system.referenceLog.events.slice(last)).filter(({ To }) => To !== 'pending');
   expect(events.filter(({ Check }) => Check === '_agent_config').map(({ Output }) => Output)).toEqual(
     outputs,
   );

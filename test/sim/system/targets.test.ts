@@ -1,4 +1,5 @@
 /** Targets without an agent, checked by whole agents in virtual time. `ROLLCALL_SYSTEM_SEEDS` is the number of seeds, 70 in CI. */
+import { withoutProblems } from '../../server/fsm-harness.ts';
 import { expect, test } from 'vitest';
 import { toldOf } from '../checkers/targets.ts';
 import { apply, callLeader, targetIntervalMs, targetOf } from './applying.ts';
@@ -24,7 +25,7 @@ async function withPrinter(more: object, check: object = {}, options: Partial<Wh
   await system.clock.settleFor(10_000);
   const checkers = () => system.devices.checkers('printer', system.hosts, targetIntervalMs);
   const statuses = () =>
-    system.referenceLog.events
+    withoutProblems(system.referenceLog.events)
       .filter(({ Node, Check }) => Node === 'printer' && Check === 'port')
       .map(({ To }) => To);
   const notified = () =>
@@ -41,7 +42,7 @@ test('a failure and its end are one event and one notification each, with what e
   const names = checkers().map(({ name }) => name);
   system.devices.set('printer', false);
   await wait(15_000);
-  const { Evidence, Output } = system.referenceLog.events.findLast(({ Node }) => Node === 'printer')!;
+  const { Evidence, Output } = withoutProblems(system.referenceLog.events).findLast(({ Node }) => Node === 'printer')!;
   const { Agents } = Evidence as { Agents: Array<{ Node: string; Status: string; Output: string }> };
   expect(Agents.map(({ Node }) => Node).sort()).toEqual(names.sort());
   expect(
@@ -63,7 +64,7 @@ test('agents that cannot check are replaced; if none can, the status is unknown 
   expect([checkers().length, statuses()]).toEqual([3, ['pending', 'passing']]);
   for (const host of system.hosts) system.devices.unable.add(host);
   await wait(60_000);
-  expect(system.referenceLog.events.findLast(({ Node }) => Node === 'printer')).toMatchObject({
+  expect(withoutProblems(system.referenceLog.events).findLast(({ Node }) => Node === 'printer')).toMatchObject({
     To: 'stale',
     Output: expect.stringContaining('too many open files'),
   });
@@ -127,7 +128,7 @@ test('one bad result of an agent that has just taken over does not get around fa
 
 test('a tie keeps the status, and is a problem from three intervals on until it ends', async () => {
   const { system, checkers, notified, wait } = await withPrinter(onClients(2));
-  const told = () => toldOf(system.referenceLog.events, 'printer', 'port');
+  const told = () => toldOf(withoutProblems(system.referenceLog.events), 'printer', 'port');
   system.devices.blocked.add(checkers()[0]!);
   await wait(3 * targetIntervalMs - 500);
   expect(told()).toEqual({ status: 'passing', hasTie: false });
@@ -192,7 +193,7 @@ test('a restart of the only possible agent changes nothing; without it the statu
   expect(statuses()).toEqual(['pending', 'passing']);
   host.end('kill');
   await wait(30_000);
-  expect(system.referenceLog.events.findLast(({ Node }) => Node === 'printer')!.Output).toContain(
+  expect(withoutProblems(system.referenceLog.events).findLast(({ Node }) => Node === 'printer')!.Output).toContain(
     'The status is unknown: no agent',
   );
   host.start();

@@ -2,7 +2,6 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { ApiProblemList } from '../../../../agent/http/notify/problems-schemas.ts';
-import { isExpectedProblem } from '../../../../proto/problem-summary.ts';
 import { stoppingMs } from '../../../../proto/schema/constants.ts';
 import type { StatusPage } from '../../../../proto/schema/status-page.ts';
 import { until } from '../../../e2e/agents.ts';
@@ -40,6 +39,20 @@ notify:
   );
   await request('PUT', '/v1/agent/check/fail/http?note=refused');
   await until('ops is notified', async () => (await list()).some(({ Notified }) => Notified.includes('ops')));
+  await until('the check and its service count', async () => (await list()).filter(({ Opened }) => Opened > 0).length >= 2);
+});
+
+test('`rollcall events --open` prints the problems that count, and applies the filters', async () => {
+  const lines = (await run('events --open --format json')).trim().split('\n');
+  const { Problems, Offset } = (await request('GET', '/v1/problems')).json<ApiProblemList>();
+  const counted = Problems.filter(({ Opened }) => Opened > 0).sort((a, b) => a.Opened - b.Opened);
+  expect(lines.map((line) => JSON.parse(line))).toMatchObject(
+    counted.map(({ ID, Opened }) => ({ Kind: 'problem.opened', Offset: Opened, Evidence: { ID } })),
+  );
+  expect(Offset).toBeGreaterThanOrEqual(counted.at(-1)!.Opened);
+  expect(await run('events --open --node web-1')).toMatch(/^[^\n]*problem.opened .*is critical. refused\n$/);
+  expect(await run('events')).not.toContain('problem.opened');
+  expect((await request('GET', '/v1/events/stream?status=down')).status).toBe(400);
 });
 
 test('without a token the list is an error, not "Everything is passing"', async () => {
@@ -124,10 +137,8 @@ test.each([
   cluster.wait(seconds);
   cluster.deregister('web', 'a');
   cluster.wait(10);
-  const listed = cluster
-    .open()
-    .map((problem) => ({ ...problem, notified: [], withheld: null, acknowledgedBy: '' }));
-  expect(listed.map(isExpectedProblem)).toEqual([isExpected, isExpected]);
+  const { countedProblems } = cluster.fsm.state;
+  expect(cluster.open().map(({ id }) => !countedProblems.has(id))).toEqual([isExpected, isExpected]);
 });
 
 test('a service stays a problem after its failed instance is deregistered, until `rollcall retire`', async () => {

@@ -10,7 +10,7 @@ function clusterOf(...nodes: string[]) {
   for (const node of nodes) cluster.alive(node);
   /** The `problem.*` events since the last call, as `opened web-1/disk critical [Suppressed]`. */
   const heard = () =>
-    cluster.events
+    cluster.log
       .splice(0)
       .filter(({ Kind }) => Kind.startsWith('problem.'))
       .map(({ Kind, Node, Check, Service, To, Suppressed }) =>
@@ -22,7 +22,7 @@ function clusterOf(...nodes: string[]) {
 test('a check opens, changes and resolves its problem in the entries of its changes', () => {
   const { cluster } = clusterOf('blog');
   cluster.addCheck('blog', 'home');
-  cluster.events.length = 0;
+  cluster.log.length = 0;
   for (const status of ['warning', 'critical', 'stale', 'passing'] as const)
     cluster.send('blog', {
       kind: 'check.status',
@@ -31,7 +31,7 @@ test('a check opens, changes and resolves its problem in the entries of its chan
       output: 'HTTP\nbody',
       cause: 'check',
     });
-  const events = cluster.events.filter(({ Kind }) => Kind.startsWith('problem.'));
+  const events = cluster.log.filter(({ Kind }) => Kind.startsWith('problem.'));
   const Ref = events[0]!.Offset;
   expect(events.map((event) => healthEvent.parse(event))).toMatchObject([
     { Kind: 'problem.opened', From: '', To: 'warning', Ref: 0, Suppressed: '' },
@@ -148,8 +148,5 @@ test('a filter by label also gets the end of a check that was removed', () => {
   cluster.send('web-1', { kind: 'check.remove', check: 'disk' });
   cluster.wait(30);
   const matches = compileEventFilter({ ...everyEvent, labels: ['team=shop'] }, () => undefined);
-  expect(cluster.events.filter(matches).map(({ Kind }) => Kind)).toEqual([
-    'problem.opened',
-    'problem.resolved',
-  ]);
+  expect(cluster.log.filter(matches).map(({ Kind }) => Kind)).toEqual(['problem.opened', 'problem.resolved']);
 });

@@ -14,6 +14,7 @@ import {
   viewState,
 } from '../../../../server/fsm/snapshot.ts';
 import { emptyState, type State, type TableName, tableIndex, tables } from '../../../../server/fsm/state.ts';
+import { silenceCommand } from '../../../sim/histories/commands.ts';
 import { loginOf, methodOf, roleOf, ruleOf } from '../../acl/fixtures.ts';
 import { applicant, hostOf, joinTokenOf, tokenFields } from '../../enrollment/fixtures.ts';
 import { checkOf, FsmHarness, put, serviceOf, turned } from '../../fsm-harness.ts';
@@ -100,6 +101,7 @@ function filled(): FsmHarness {
     total: 9,
     withinMs: 1,
   });
+  harness.commit(silenceCommand('long', 'x', 3_600_000));
   harness.commit({ kind: 'notify.linkKey', v: 1, key: 'key' });
   const warning = { kind: 'disk', subject: 'id-s1', node: 's1', output: 'full', receivers: ['ops'] } as const;
   harness.commit({ kind: 'warning.begin', v: 1, warning });
@@ -174,8 +176,8 @@ test('every field of every table is saved and loaded', () => {
   const stillEmpty = tables
     .flatMap((table) => Object.entries(table.empty()))
     .filter(([field, empty]) => isDeepStrictEqual(state[field as keyof State], empty));
-  // Private fields of classes cannot be compared; the bytes below cover them.
-  expect(stillEmpty.map(([field]) => field)).toEqual(['catalog', 'idempotencyKeys']);
+  // Private fields of classes cannot be compared; the bytes below cover them. `problemSteps` is empty between commands.
+  expect(stillEmpty.map(([field]) => field)).toEqual(['catalog', 'idempotencyKeys', 'countedProblems', 'problemSteps']);
   const builder = new StateBuilder();
   for (const piece of encodeState(viewState(state))) builder.addPiece(piece);
   expect(builder.finish()).toEqual(state);
@@ -203,7 +205,6 @@ test('a restore brings back the rows of every table that is restored, and raises
   expect(withoutJobTimes(rowsOf(harness.fsm.state))).toBe(withoutJobTimes(rowsOf(state)));
   const omitted = kindsOf(state).filter((kind) => !kindsOf(harness.fsm.state).includes(kind));
   expect(omitted).toEqual([
-    'index',
     'electedTerm',
     'leaderless',
     'banned',
@@ -304,6 +305,7 @@ test('an event that a table emits in reaction reaches earlier tables, within the
   };
   Object.assign(last, { onEvent });
   const { offset } = harness.alive('web-2');
-  expect(harness.events.at(-1)).toMatchObject({ Kind: 'node.reaped', Offset: offset });
+  expect(harness.events.at(-1)).toMatchObject({ Kind: 'node.reaped' });
+  expect(harness.log.at(-1)!.Offset).toBe(offset);
   expect(harness.fsm.state.nodeExits.has('web-1')).toBe(false);
 });
