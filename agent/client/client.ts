@@ -123,15 +123,20 @@ export class Client {
   async openProblems(
     options: EventSelection & { readonly signal?: AbortSignal } = {},
   ): Promise<OpenProblems> {
-    const { lines } = await this.#agents.open('/v1/events/problems', selectionQuery(options), options.signal);
-    try {
-      let body = '';
-      for await (const line of lines) body += line;
-      const { Events, Offset, Log } = JSON.parse(body);
-      return { events: Events, after: Offset, log: Log };
-    } catch (error) {
-      throw new ConnectionError(reasonOf(error), { cause: error });
-    }
+    const position = new ReadPosition({}, '');
+    const records = await this.#page(
+      selectionQuery(options),
+      position,
+      options.signal,
+      '/v1/events/problems',
+    );
+    const last = records.at(-1);
+    if (last === undefined || !('Position' in last)) throw new ConnectionError('the response is incomplete');
+    return {
+      events: records.filter((record) => 'Offset' in record),
+      after: last.Position,
+      log: position.log,
+    };
   }
 
   /** Yields new events that the agent receives by gossip; needs no servers. Yields a gap after a lost connection. */
@@ -173,9 +178,14 @@ export class Client {
    * Fetches one page of `/v1/events`. Its last record is a `Position` record with the offset to continue from. Tries
    * the next agent if a response is incomplete.
    */
-  async #page(query: Query, position: ReadPosition, signal: AbortSignal | undefined): Promise<LogRecord[]> {
+  async #page(
+    query: Query,
+    position: ReadPosition,
+    signal: AbortSignal | undefined,
+    path = '/v1/events',
+  ): Promise<LogRecord[]> {
     for (let attempt = 1; ; attempt++) {
-      const { headers, lines } = await this.#agents.open('/v1/events', query, signal);
+      const { headers, lines } = await this.#agents.open(path, query, signal);
       this.#noteLog(position, headers);
       const records: LogRecord[] = [];
       try {

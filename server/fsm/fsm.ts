@@ -15,7 +15,7 @@ import { hourMs } from './core-state.ts';
 import { EntryFailure } from './entry-failure.ts';
 import { type Gap, repairGapOffsets } from './offset-gaps.ts';
 import { type CommandResult, reject } from './outcome.ts';
-import { type EntryEffects, writeProblemEvents } from './problems/events.ts';
+import { writeProblemEvents } from './problems/events.ts';
 import { restoreSnapshot } from './restore-snapshot.ts';
 import { markOf } from './silences/planned-suppression.ts';
 import { captureState, encodeState, StateBuilder, stateOf } from './snapshot.ts';
@@ -123,7 +123,12 @@ export class Fsm {
         const change = new Change(this.#state, entry.index, this.#state.events.wallMs);
         applyMembership(change, decode(entry.data) as Membership);
         change.markChanged('catalog');
-        informTables(change, { recurringSilences: null, hasNewSilences: false, isExpiry: false });
+        writeProblemEvents(change, {
+          ...informTables(change),
+          recurringSilences: null,
+          hasNewSilences: false,
+          isExpiry: false,
+        });
         return { ...nothing, events: change.events };
       }
       case 'command':
@@ -151,10 +156,16 @@ export class Fsm {
       markOf(state, event, wallMs, recurringSilences),
     );
     const { silences } = state;
+    const changes: CatalogChanges[] = [];
+    change.informTables = () => void changes.push(informTables(change));
     const fields = applyBody(change, body);
     const { restored } = change;
     if (restored !== null) restoreSnapshot(change, { ...stateOf(restored.records), keys: restored.keys });
-    informTables(change, {
+    change.informTables();
+    // The `problem.*` events come last and are not passed to the tables, because they only sum up what the other events have caused.
+    writeProblemEvents(change, {
+      nodes: changes.flatMap(({ nodes }) => nodes),
+      services: changes.flatMap(({ services }) => services),
       recurringSilences,
       // Commands and restores replace the whole map of silences.
       hasNewSilences: state.silences !== silences,
@@ -178,21 +189,20 @@ function markHour({ events, clusterMs }: State, event: HealthEvent | undefined):
   events.hours = [...events.hours, { offset: event.Offset, clusterMs }];
 }
 
-function informTables(change: Change<State>, effects: Omit<EntryEffects, keyof CatalogChanges>): void {
-  passEventsToTables(change, 0);
-  const passed = change.events.length;
+/** Passes the new events and changes of the catalog to the tables, and returns these changes. */
+function informTables(change: Change<State>): CatalogChanges {
+  passEventsToTables(change);
   const changes = change.catalog.takeChanges();
   for (const table of tables) table.onCatalogChange?.(change, changes);
-  passEventsToTables(change, passed);
-  // The `problem.*` events come last and are not passed to the tables, because they only sum up what the other events have caused.
-  writeProblemEvents(change, { ...changes, ...effects });
+  passEventsToTables(change);
+  return changes;
 }
 
-function passEventsToTables(change: Change<State>, first: number): void {
+function passEventsToTables(change: Change<State>): void {
   // Pass each event to all tables. Read `events.length` anew in every iteration, because a table can emit
   // further events while it handles an event.
-  for (let at = first; at < change.events.length; at++) {
-    const event = change.events[at]!;
+  while (change.passedEvents < change.events.length) {
+    const event = change.events[change.passedEvents++]!;
     for (const table of tables) if (table.onEvent?.(change, event)) change.markChanged(table.name);
   }
 }

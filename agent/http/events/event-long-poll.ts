@@ -56,7 +56,6 @@ export async function pollEvents(
     if (cursor !== undefined) {
       throw new ExpectedError('BAD_REQUEST', 'Invalid cursor: only /v1/events/stream reads with a cursor');
     }
-    const isLines = request.header('accept').includes('application/x-ndjson');
     const start = after ?? lastOffset;
     const waitMs = request.waitMs(0);
     const { records, position } = await readPage(context, request.signal, {
@@ -68,18 +67,11 @@ export async function pollEvents(
       // lagging, and only the leader knows whether the offset exists.
       waitMs: start > lastOffset ? Math.max(futureOffsetTimeoutMs, waitMs) : waitMs,
       filter,
-      withGaps: isLines,
+      withGaps: wantsLines(request),
     });
     // Look up the ACL token again, so that the request fails if the token was deleted during the wait.
     if (waitMs > 0) await request.renewAccess();
-    const headers = positionHeaders(logId, position);
-    if (!isLines)
-      return json(
-        records.filter((record) => 'Offset' in record),
-        headers,
-      );
-    const lines = [...records, { Position: position }].map((record) => textOf(record, 'lines'));
-    return text(200, lines.join(''), { 'Content-Type': 'application/x-ndjson', ...headers });
+    return pageResponse(request, records, logId, position);
   } catch (error) {
     // Send no offset with a 403 or 5xx error: the client would continue from that offset and skip events that it never
     // received.
@@ -87,6 +79,22 @@ export async function pollEvents(
     const { first = lastOffset + 1 } = (error.data ?? {}) as { first?: number };
     return text(error.status, error.message, positionHeaders(logId, first - 1));
   }
+}
+
+function wantsLines(request: ApiRequest): boolean {
+  return request.header('accept').includes('application/x-ndjson');
+}
+
+/** Responds with a JSON array of the events, or with JSON lines that end with the position if the client asks for those. */
+export function pageResponse(request: ApiRequest, records: Page['records'], logId: string, position: number): ApiResponse<readonly HealthEvent[]> {
+    const headers = positionHeaders(logId, position);
+    if (!wantsLines(request))
+      return json(
+        records.filter((record) => 'Offset' in record),
+        headers,
+      );
+    const lines = [...records, { Position: position }].map((record) => textOf(record, 'lines'));
+    return text(200, lines.join(''), { 'Content-Type': 'application/x-ndjson', ...headers });
 }
 
 interface Page {

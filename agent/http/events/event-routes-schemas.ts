@@ -69,16 +69,9 @@ export const operations = {
     answer: snapshot,
   },
   'GET /v1/events/problems': {
-    summary: 'The open problems as events, and the offset from which to follow `problem.*`. Needs a leader.',
+    summary:
+      'The `problem.opened` of each open problem, with its current `To`, `Output` and `Suppressed`. `X-Rollcall-Offset` is the `after` from which to follow `problem.*`. Needs a leader.',
     query: eventFilter,
-    answer: z.object({
-      Events: z
-        .array(event)
-        .describe(
-          'The `problem.opened` of each, oldest first, with the current `To`, `Output` and `Suppressed`.',
-        ),
-      Offset: count,
-      Log: text,
-    }),
+    answer: z.array(event),
   },
 } satisfies Operations;

@@ -24,7 +24,7 @@ import { counted, isFailing, newestRows, type ProblemRow, placeOf, rowWithKey } 
 import { inputsChangedBy, Suppressions } from './suppressions.ts';
 
 /** What the Raft entry has done besides changing problems and writing events. */
-export interface EntryEffects {
+interface EntryEffects {
   /** The nodes and services that the entry has changed in the catalog. */
   readonly nodes: readonly string[];
   readonly services: readonly string[];

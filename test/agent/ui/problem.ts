@@ -26,4 +26,10 @@ export function problem(fields: Partial<ApiProblem> = {}): ApiProblem {
   };
 }
 
-export const noProblems: ApiProblemList = { Problems: [], Nodes: { Alive: 5, Expected: 5 }, Services: [], Offset: 0, Log: 'log-1' };
+export const noProblems: ApiProblemList = {
+  Problems: [],
+  Nodes: { Alive: 5, Expected: 5 },
+  Services: [],
+  Offset: 0,
+  Log: 'log-1',
+};

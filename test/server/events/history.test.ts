@@ -125,7 +125,7 @@ test('after a trim the status before the next change is known', async () => {
 
 test('when the last change was trimmed, the catalog has the status', async () => {
   const harness = flapping();
-  const answer = await historyOf(harness, harness.events.length + 1)({ check: 'disk' });
+  const answer = await historyOf(harness, harness.log.length + 1)({ check: 'disk' });
   const { lastChange } = harness.fsm.state.catalog.check('web-1', 'disk')!;
   const fromWallMs = Date.parse(lastChange);
   expect(answer.spans).toMatchObject([{ status: 'passing', fromWallMs, toWallMs: null, offset: 0 }]);
@@ -166,7 +166,12 @@ test('a status from a restored snapshot begins at the restore', async () => {
   const harness = flapping();
   const { state } = harness.fsm;
   const restoredMs = startMs + 600_000;
-  const gap = { from: 14, to: 15, reason: 'a snapshot was restored', time: new Date(restoredMs).toISOString() };
+  const gap = {
+    from: 14,
+    to: 15,
+    reason: 'a snapshot was restored',
+    time: new Date(restoredMs).toISOString(),
+  };
   state.events.gaps = [gap];
   state.catalog.putCheck({ ...state.catalog.check('web-1', 'http')!, status: 'warning' });
   const answer = await historyOf(harness)({ check: 'http' });

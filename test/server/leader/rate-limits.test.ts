@@ -1,5 +1,5 @@
 /** The limits for each node, token and cron URL, through the RPC methods of three servers. */
-import { withoutProblems } from '../fsm-harness.ts';
+
 import { expect, test } from 'vitest';
 import { isExpected } from '../../../proto/errors.ts';
 import type { CallMethod, ParamsOf } from '../../../proto/rpc.ts';
@@ -9,7 +9,7 @@ import type { NodeLimits } from '../../../proto/schema/node-limits.ts';
 import { TestCluster, until } from '../cluster.ts';
 import { cronReport } from '../fleet/cron-report.ts';
 import { sourcesOf } from '../fleet/sources.ts';
-import { checkOf, identityOf, put, serviceOf, turned } from '../fsm-harness.ts';
+import { checkOf, identityOf, put, serviceOf, turned, withoutProblems } from '../fsm-harness.ts';
 import { management, putToken, writeNode } from '../rpc/tokens.ts';
 
 const range = (count: number) => Array.from({ length: count }, (_, at) => at);

@@ -9,7 +9,14 @@ function problem(node: string, fields: Partial<ListedProblem> = {}): ListedProbl
   const notifications = { notified: [], withheld: null, acknowledgedBy: '' };
   const id = `${node}/${fields.check}`;
   const state = { id, key: id, kind: 'check', status: 'critical', severity: 'critical', sinceWallMs: 0 };
-  return { ...names, ...notifications, ...state, openedOffset: 1, suppressed: '', ...fields } as ListedProblem;
+  return {
+    ...names,
+    ...notifications,
+    ...state,
+    openedOffset: 1,
+    suppressed: '',
+    ...fields,
+  } as ListedProblem;
 }
 
 function pageOf(problems: readonly ListedProblem[], query: Partial<ProblemQuery>) {

@@ -1,8 +1,9 @@
 /** Checks from `rollcall apply` on whole agents, in virtual time. */
-import { withoutProblems } from '../../server/fsm-harness.ts';
+
 import { expect, test } from 'vitest';
 import { isExpected } from '../../../proto/errors.ts';
 import { sourcesOf } from '../../server/fleet/sources.ts';
+import { withoutProblems } from '../../server/fsm-harness.ts';
 import { apply, callLeader } from './applying.ts';
 import { WholeSystem } from './cluster.ts';
 import type { SystemHost } from './host.ts';

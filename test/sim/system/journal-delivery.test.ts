@@ -1,5 +1,5 @@
-import { withoutProblems } from '../../server/fsm-harness.ts';
 import { describe, expect, test } from 'vitest';
+import { withoutProblems } from '../../server/fsm-harness.ts';
 import { WholeSystem } from './cluster.ts';
 import type { SystemHost } from './host.ts';
 
@@ -46,7 +46,9 @@ test('a record that the servers refuse is reported, and does not block those aft
   checks.report('config', 'invalid');
   const reportedMs = system.clock.wallMs();
   await system.clock.settleFor(2_000);
-  const events = withoutProblems(system.referenceLog.events.slice(before)).filter(({ To }) => To !== 'pending');
+  const events = withoutProblems(system.referenceLog.events.slice(before)).filter(
+    ({ To }) => To !== 'pending',
+  );
   expect(events).toMatchObject([
     { Kind: 'journal.lost', Evidence: { Count: 1 } },
     { Check: '_agent_config', To: 'critical' },

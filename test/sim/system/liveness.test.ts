@@ -1,6 +1,7 @@
 /** What the event log and the catalog say about hosts on a broken network. */
-import { withoutProblems } from '../../server/fsm-harness.ts';
+
 import { expect, test } from 'vitest';
+import { withoutProblems } from '../../server/fsm-harness.ts';
 import { WholeSystem } from './cluster.ts';
 
 /** Three servers and a1 in zone a, and three agents in zone b. */

@@ -1,5 +1,5 @@
-import { withoutProblems } from '../../server/fsm-harness.ts';
 import { expect, test } from 'vitest';
+import { withoutProblems } from '../../server/fsm-harness.ts';
 import { WholeSystem } from './cluster.ts';
 
 test('an agent at its rate limit keeps its changes, delivers each once, and gets only that warning', async () => {

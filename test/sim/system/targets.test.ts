@@ -1,6 +1,7 @@
 /** Targets without an agent, checked by whole agents in virtual time. `ROLLCALL_SYSTEM_SEEDS` is the number of seeds, 70 in CI. */
-import { withoutProblems } from '../../server/fsm-harness.ts';
+
 import { expect, test } from 'vitest';
+import { withoutProblems } from '../../server/fsm-harness.ts';
 import { toldOf } from '../checkers/targets.ts';
 import { apply, callLeader, targetIntervalMs, targetOf } from './applying.ts';
 import { WholeSystem, type WholeSystemOptions } from './cluster.ts';
@@ -42,7 +43,9 @@ test('a failure and its end are one event and one notification each, with what e
   const names = checkers().map(({ name }) => name);
   system.devices.set('printer', false);
   await wait(15_000);
-  const { Evidence, Output } = withoutProblems(system.referenceLog.events).findLast(({ Node }) => Node === 'printer')!;
+  const { Evidence, Output } = withoutProblems(system.referenceLog.events).findLast(
+    ({ Node }) => Node === 'printer',
+  )!;
   const { Agents } = Evidence as { Agents: Array<{ Node: string; Status: string; Output: string }> };
   expect(Agents.map(({ Node }) => Node).sort()).toEqual(names.sort());
   expect(
@@ -64,7 +67,9 @@ test('agents that cannot check are replaced; if none can, the status is unknown 
   expect([checkers().length, statuses()]).toEqual([3, ['pending', 'passing']]);
   for (const host of system.hosts) system.devices.unable.add(host);
   await wait(60_000);
-  expect(withoutProblems(system.referenceLog.events).findLast(({ Node }) => Node === 'printer')).toMatchObject({
+  expect(
+    withoutProblems(system.referenceLog.events).findLast(({ Node }) => Node === 'printer'),
+  ).toMatchObject({
     To: 'stale',
     Output: expect.stringContaining('too many open files'),
   });
@@ -193,9 +198,9 @@ test('a restart of the only possible agent changes nothing; without it the statu
   expect(statuses()).toEqual(['pending', 'passing']);
   host.end('kill');
   await wait(30_000);
-  expect(withoutProblems(system.referenceLog.events).findLast(({ Node }) => Node === 'printer')!.Output).toContain(
-    'The status is unknown: no agent',
-  );
+  expect(
+    withoutProblems(system.referenceLog.events).findLast(({ Node }) => Node === 'printer')!.Output,
+  ).toContain('The status is unknown: no agent');
   host.start();
   await wait(30_000);
   expect(statuses()).toEqual(['pending', 'passing', 'stale', 'passing']);

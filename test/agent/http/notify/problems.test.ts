@@ -39,7 +39,10 @@ notify:
   );
   await request('PUT', '/v1/agent/check/fail/http?note=refused');
   await until('ops is notified', async () => (await list()).some(({ Notified }) => Notified.includes('ops')));
-  await until('the check and its service count', async () => (await list()).filter(({ Opened }) => Opened > 0).length >= 2);
+  await until(
+    'the check and its service count',
+    async () => (await list()).filter(({ Opened }) => Opened > 0).length >= 2,
+  );
 });
 
 test('`rollcall events --open` prints the problems that count, and applies the filters', async () => {

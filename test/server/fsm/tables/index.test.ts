@@ -177,7 +177,12 @@ test('every field of every table is saved and loaded', () => {
     .flatMap((table) => Object.entries(table.empty()))
     .filter(([field, empty]) => isDeepStrictEqual(state[field as keyof State], empty));
   // Private fields of classes cannot be compared; the bytes below cover them. `problemSteps` is empty between commands.
-  expect(stillEmpty.map(([field]) => field)).toEqual(['catalog', 'idempotencyKeys', 'countedProblems', 'problemSteps']);
+  expect(stillEmpty.map(([field]) => field)).toEqual([
+    'catalog',
+    'idempotencyKeys',
+    'countedProblems',
+    'problemSteps',
+  ]);
   const builder = new StateBuilder();
   for (const piece of encodeState(viewState(state))) builder.addPiece(piece);
   expect(builder.finish()).toEqual(state);
@@ -216,6 +221,7 @@ test('a restore brings back the rows of every table that is restored, and raises
     'earlierProblem',
     'failedStarts',
     'retiringNode',
+    'activeSilence',
     'targetAgents',
     'forgottenTracks',
     'restoring',
