@@ -20,6 +20,15 @@ export interface ReadOptions extends Omit<ListenOptions, 'cursor'> {
   readonly last?: number;
 }
 
+/** The problems that are open at one offset of the event log. */
+export interface OpenProblems {
+  /** The `problem.opened` event of each problem, oldest first, with its current `To`, `Output` and `Suppressed`. */
+  readonly events: readonly HealthEvent[];
+  /** Pass `after` and `log` to `Client.events` to get every later change. */
+  readonly after: number;
+  readonly log: string;
+}
+
 const connectionLost: GapRecord = {
   Gap: { From: 0, To: 0, Reason: 'the connection was lost, events in between are missing' },
 };
@@ -107,6 +116,29 @@ export class Client {
     }
   }
 
+  /**
+   * Returns the open problems that match the selection, and the position from which to follow them. Throws `RequestError` for an invalid
+   * request or if the servers have no leader, and `ConnectionError` if no agent responds.
+   */
+  async openProblems(
+    options: EventSelection & { readonly signal?: AbortSignal } = {},
+  ): Promise<OpenProblems> {
+    const position = new ReadPosition({}, '');
+    const records = await this.#page(
+      selectionQuery(options),
+      position,
+      options.signal,
+      '/v1/events/problems',
+    );
+    const last = records.at(-1);
+    if (last === undefined || !('Position' in last)) throw new ConnectionError('the response is incomplete');
+    return {
+      events: records.filter((record) => 'Offset' in record),
+      after: last.Position,
+      log: position.log,
+    };
+  }
+
   /** Yields new events that the agent receives by gossip; needs no servers. Yields a gap after a lost connection. */
   async *localEvents(
     options: EventSelection & { readonly signal?: AbortSignal } = {},
@@ -146,9 +178,14 @@ export class Client {
    * Fetches one page of `/v1/events`. Its last record is a `Position` record with the offset to continue from. Tries
    * the next agent if a response is incomplete.
    */
-  async #page(query: Query, position: ReadPosition, signal: AbortSignal | undefined): Promise<LogRecord[]> {
+  async #page(
+    query: Query,
+    position: ReadPosition,
+    signal: AbortSignal | undefined,
+    path = '/v1/events',
+  ): Promise<LogRecord[]> {
     for (let attempt = 1; ; attempt++) {
-      const { headers, lines } = await this.#agents.open('/v1/events', query, signal);
+      const { headers, lines } = await this.#agents.open(path, query, signal);
       this.#noteLog(position, headers);
       const records: LogRecord[] = [];
       try {

@@ -7,6 +7,7 @@ import { decode } from '../../proto/codec.ts';
 import { isExpected } from '../../proto/errors.ts';
 import type { Entry, Membership } from '../../proto/raft.ts';
 import type { HealthEvent } from '../../proto/schema/event.ts';
+import type { CatalogChanges } from '../catalog/catalog.ts';
 import { applyMembership } from './catalog/servers.ts';
 import { Change } from './change.ts';
 import { applyBody, decodeCommand } from './command.ts';
@@ -14,6 +15,7 @@ import { hourMs } from './core-state.ts';
 import { EntryFailure } from './entry-failure.ts';
 import { type Gap, repairGapOffsets } from './offset-gaps.ts';
 import { type CommandResult, reject } from './outcome.ts';
+import { writeProblemEvents } from './problems/events.ts';
 import { restoreSnapshot } from './restore-snapshot.ts';
 import { markOf } from './silences/planned-suppression.ts';
 import { captureState, encodeState, StateBuilder, stateOf } from './snapshot.ts';
@@ -121,7 +123,12 @@ export class Fsm {
         const change = new Change(this.#state, entry.index, this.#state.events.wallMs);
         applyMembership(change, decode(entry.data) as Membership);
         change.markChanged('catalog');
-        informTables(change);
+        writeProblemEvents(change, {
+          ...informTables(change),
+          recurringSilences: null,
+          hasNewSilences: false,
+          isExpiry: false,
+        });
         return { ...nothing, events: change.events };
       }
       case 'command':
@@ -148,11 +155,22 @@ export class Fsm {
     const change = new Change(state, entry.index, wallMs, (event) =>
       markOf(state, event, wallMs, recurringSilences),
     );
-    change.informTables = () => informTables(change);
+    const { silences } = state;
+    const changes: CatalogChanges[] = [];
+    change.informTables = () => void changes.push(informTables(change));
     const fields = applyBody(change, body);
     const { restored } = change;
     if (restored !== null) restoreSnapshot(change, { ...stateOf(restored.records), keys: restored.keys });
-    informTables(change);
+    change.informTables();
+    // The `problem.*` events come last and are not passed to the tables, because they only sum up what the other events have caused.
+    writeProblemEvents(change, {
+      nodes: changes.flatMap(({ nodes }) => nodes),
+      services: changes.flatMap(({ services }) => services),
+      recurringSilences,
+      // Commands and restores replace the whole map of silences.
+      hasNewSilences: state.silences !== silences,
+      isExpiry: body.kind === 'problems.expire',
+    });
     const result = { kind: body.kind, index: entry.index, offset: state.events.last, error: null, ...fields };
     if (idempotencyKey !== null) {
       state.idempotencyKeys.add({ idempotencyKey, clusterMs, result });
@@ -171,11 +189,13 @@ function markHour({ events, clusterMs }: State, event: HealthEvent | undefined):
   events.hours = [...events.hours, { offset: event.Offset, clusterMs }];
 }
 
-function informTables(change: Change<State>): void {
+/** Passes the new events and changes of the catalog to the tables, and returns these changes. */
+function informTables(change: Change<State>): CatalogChanges {
   passEventsToTables(change);
   const changes = change.catalog.takeChanges();
   for (const table of tables) table.onCatalogChange?.(change, changes);
   passEventsToTables(change);
+  return changes;
 }
 
 function passEventsToTables(change: Change<State>): void {

@@ -68,4 +68,10 @@ export const operations = {
     summary: 'The catalog at one offset of the event log.',
     answer: snapshot,
   },
+  'GET /v1/events/problems': {
+    summary:
+      'The `problem.opened` of each open problem, with its current `To`, `Output` and `Suppressed`. `X-Rollcall-Offset` is the `after` from which to follow `problem.*`. Needs a leader.',
+    query: eventFilter,
+    answer: z.array(event),
+  },
 } satisfies Operations;

@@ -1,13 +1,14 @@
 /** `/v1/events…`: the event log, and a snapshot of the catalog to start from. */
 
 import { shapeCatalogService, shapeCheck, shapeNode } from '../../../proto/schema/consul-shapes.ts';
+import type { HealthEvent } from '../../../proto/schema/event.ts';
 import { filterSliced, mapSliced } from '../../../proto/slices/lists.ts';
 import { runSliced, type Work } from '../../../proto/slices/scheduler.ts';
 import { readHeaders, readOptions } from '../consul/blocking-query.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, json } from '../response.ts';
 import { defineRoutes, type RouteContext } from '../route.ts';
-import { pageEventsMax, pollEvents } from './event-long-poll.ts';
+import { pageEventsMax, pageResponse, pollEvents } from './event-long-poll.ts';
 import { parseEventFilter, parseOffset } from './event-request.ts';
 import type { ApiFoundEvents, ApiSnapshot } from './event-routes-schemas.ts';
 import { streamEvents } from './event-stream.ts';
@@ -20,6 +21,7 @@ export const eventRoutes = defineRoutes(schemas, {
   'GET /v1/events/stream': { access: { filtered: ['node:read', 'service:read'] }, handler: streamEvents },
   'GET /v1/events/search': { access: { filtered: ['node:read', 'service:read'] }, handler: search },
   'GET /v1/events/snapshot': { access: { filtered: ['node:read', 'service:read'] }, handler: snapshot },
+  'GET /v1/events/problems': { access: { filtered: ['node:read', 'service:read'] }, handler: openProblems },
 });
 
 const searchLimitDefault = 100;
@@ -69,4 +71,13 @@ async function snapshot(
   }
   const body = await catalog.encode(request, rows, () => runSliced(clock, shape()));
   return json<ApiSnapshot>(body, readHeaders(metadata, mode, request));
+}
+
+/** Returns the open problems as events, in the format of `/v1/events`. A subscriber then follows `problem.*` after the returned offset. */
+async function openProblems(
+  request: ApiRequest,
+  { rpc }: RouteContext,
+): Promise<ApiResponse<readonly HealthEvent[]>> {
+  const { events, offset, logId } = await rpc.call('problems.opened', { filter: parseEventFilter(request) });
+  return pageResponse(request, events, logId, offset);
 }

@@ -1,6 +1,6 @@
 /** Events from the whole event log, one page at a time. The newest page gets new events as they happen. */
 import { useState } from 'preact/hooks';
-import { eventKinds } from '../../../proto/schema/constants.ts';
+import { kindsWithoutProblems } from '../../../proto/schema/constants.ts';
 import type { ApiFoundEvents } from '../../http/events/event-routes-schemas.ts';
 import { type Params, requestInTurn, withParams } from '../data/api.ts';
 import { useLive } from '../data/live.ts';
@@ -10,8 +10,6 @@ import { EventList } from './event-list.tsx';
 
 /** Number of events that are loaded for one page. It is far above the number of lines, because one line may combine many events. */
 export const pageEvents = 200;
-/** The kinds of events that lists show by default. Each `problem.*` event repeats a failure that another event reports. */
-export const historyKinds = eventKinds.filter((kind) => !kind.startsWith('problem.'));
 
 /** The newest `limit` events that match these parameters of `/v1/events/search`. */
 export function useEvents(params: Params, limit: number): ApiFoundEvents | undefined {
@@ -34,7 +32,8 @@ export function EventPages({ params, linesMax = 50 }: { params: Params; linesMax
   /** The paging state. `starts` holds the `before` offset of each older page that the user has opened. */
   const [opened, open] = useState({ selection, starts: [] as readonly number[] });
   const starts = opened.selection === selection ? opened.starts : [];
-  const found = useEvents({ kind: historyKinds, ...params, before: starts.at(-1) }, pageEvents);
+  const kind = params.kind || kindsWithoutProblems;
+  const found = useEvents({ ...params, kind, before: starts.at(-1) }, pageEvents);
   if (found === undefined) return <p class="quiet">Loading the events …</p>;
   const { Events, Since } = found;
   const { used } = linesOf(Events, linesMax);

@@ -1,4 +1,4 @@
-import { EventPages, historyKinds } from '../history/recorded-events.tsx';
+import { EventPages } from '../history/recorded-events.tsx';
 import { Choice, SearchBar, searchParams } from '../parts/search.tsx';
 import { query } from '../route.ts';
 
@@ -17,7 +17,7 @@ export function Events() {
           titles={{ 'problem.*': 'Only problems' }}
         />
       </SearchBar>
-      <EventPages params={{ ...searchParams(), kind: query('kind') || historyKinds }} />
+      <EventPages params={{ ...searchParams(), kind: query('kind') }} />
     </>
   );
 }

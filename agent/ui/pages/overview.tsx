@@ -1,11 +1,12 @@
 /** The overview page: the current problems, worst first, the map of the fleet, the services and the newest events. */
 
 import { useState } from 'preact/hooks';
+import { eventKinds } from '../../../proto/schema/constants.ts';
 import { countText, expectedText, headlineOf, nodesText } from '../../text/problems.ts';
 import { problemCounts, useAllProblems, useList } from '../data/lists.ts';
 import { isStale } from '../data/live.ts';
 import { EventList } from '../history/event-list.tsx';
-import { historyKinds, pageEvents, useEvents } from '../history/recorded-events.tsx';
+import { pageEvents, useEvents } from '../history/recorded-events.tsx';
 import { FleetMapSection, MapSummary, useFleetMap } from '../parts/fleet-map.tsx';
 import { LastFailures } from '../parts/last-failures.tsx';
 import { usePager } from '../parts/pager.tsx';
@@ -16,8 +17,8 @@ import { href } from '../route.ts';
 import { BrokenReceivers } from './notifications.tsx';
 
 /** Event kinds that the overview hides, such as registrations, because they are of no interest during an outage. */
-const registrations = /^(check\.(added|removed)|service\.(?!changed)|node\.evidence)/;
-const shownKinds = historyKinds.filter((kind) => !registrations.test(kind));
+const registrations = /^(problem\.|check\.(added|removed)|service\.(?!changed)|node\.evidence)/;
+const shownKinds = eventKinds.filter((kind) => !registrations.test(kind));
 
 export function Overview() {
   const pager = usePager(problemsPerPage);

@@ -34,7 +34,7 @@ export async function sampleMetrics(): Promise<{ agent: Metric[]; cluster: Metri
     'cursor.list': { cursors: [{}] },
     'server.health': { servers: [{}], failureTolerance: 0 },
     'catalog.metrics': { nodes: { alive: ['web-1'], failed: [], left: [] }, checks: [] },
-    'problems.list': { problems: [{}], nodes: { expected: 1 } },
+    'problems.list': { problems: [{ suppressed: '' }], nodes: { expected: 1 } },
     'notify.status': { configured: true, lag: 0, receivers: [{}] },
   };
   const context = {

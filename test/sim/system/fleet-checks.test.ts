@@ -1,7 +1,9 @@
 /** Checks from `rollcall apply` on whole agents, in virtual time. */
+
 import { expect, test } from 'vitest';
 import { isExpected } from '../../../proto/errors.ts';
 import { sourcesOf } from '../../server/fleet/sources.ts';
+import { withoutProblems } from '../../server/fsm-harness.ts';
 import { apply, callLeader } from './applying.ts';
 import { WholeSystem } from './cluster.ts';
 import type { SystemHost } from './host.ts';
@@ -62,7 +64,7 @@ test('an agent that restarts while no server runs goes on with its fleet checks,
   await system.clock.settleFor(10_000);
   server.start();
   await system.clock.settleFor(20_000);
-  const events = system.referenceLog.events.filter(({ Check }) => Check === 'gateway');
+  const events = withoutProblems(system.referenceLog.events).filter(({ Check }) => Check === 'gateway');
   expect(events.map(({ To }) => To)).toEqual(['pending', 'passing', 'critical', 'passing']);
 });
 
