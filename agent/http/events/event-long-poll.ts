@@ -86,15 +86,20 @@ function wantsLines(request: ApiRequest): boolean {
 }
 
 /** Responds with a JSON array of the events, or with JSON lines that end with the position if the client asks for those. */
-export function pageResponse(request: ApiRequest, records: Page['records'], logId: string, position: number): ApiResponse<readonly HealthEvent[]> {
-    const headers = positionHeaders(logId, position);
-    if (!wantsLines(request))
-      return json(
-        records.filter((record) => 'Offset' in record),
-        headers,
-      );
-    const lines = [...records, { Position: position }].map((record) => textOf(record, 'lines'));
-    return text(200, lines.join(''), { 'Content-Type': 'application/x-ndjson', ...headers });
+export function pageResponse(
+  request: ApiRequest,
+  records: Page['records'],
+  logId: string,
+  position: number,
+): ApiResponse<readonly HealthEvent[]> {
+  const headers = positionHeaders(logId, position);
+  if (!wantsLines(request))
+    return json(
+      records.filter((record) => 'Offset' in record),
+      headers,
+    );
+  const lines = [...records, { Position: position }].map((record) => textOf(record, 'lines'));
+  return text(200, lines.join(''), { 'Content-Type': 'application/x-ndjson', ...headers });
 }
 
 interface Page {

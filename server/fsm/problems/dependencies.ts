@@ -103,7 +103,7 @@ export function stoppedParents(state: Readonly<State>, failure: Failure): string
       ([name, { services }]) => services.includes(service) && isStopped(name),
     );
     const hasInstances = catalog.nodesWithService(service).length > 0;
-    const isUp = hasInstances && cachedServiceFailures(state, service, '').length === 0;
+    const isUp = hasInstances && serviceFailures(state, service, '').length === 0;
     return hasStoppedHost && !isUp ? `service ${service}` : [];
   });
   return [...new Set(names)];
