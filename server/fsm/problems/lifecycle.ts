@@ -148,7 +148,7 @@ function continued(row: ProblemRow, { start }: Failure, at: Moment): ProblemRow 
   // period. Being critical during a start is normal, so that time must not be added to a real failure.
   if (breakMs > reopenMs || isInNewStart || isStarting(row)) return undefined;
   const healthyMs = (row.healthyMs ?? 0) + Math.max(0, at.wallMs - row.ended.atWallMs);
-  return { ...row, start: null, healthyMs };
+  return withKeys(row, { start: null, healthyMs, reopenedWallMs: at.wallMs });
 }
 
 /** Whether a problem key belongs to a node. Keys look like `web-1/` for a node, `web-1/disk` for a check and `/shop` for a service. */

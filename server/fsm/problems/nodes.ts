@@ -132,9 +132,11 @@ function withRealStart(problem: ProblemRow, { Evidence }: HealthEvent, returnedW
   const { AbsentMs = 0 } = (Evidence ?? {}) as AbsenceEvidence;
   const goneWallMs = returnedWallMs - AbsentMs;
   const sinceWallMs = Math.min(problem.sinceWallMs, goneWallMs);
-  if (problem.healthyMs === undefined) return { ...problem, sinceWallMs };
-  // The node has failed more than once, and can have been healthy only before its last absence began.
-  return { ...problem, sinceWallMs, healthyMs: Math.min(problem.healthyMs, goneWallMs - sinceWallMs) };
+  const { healthyMs, reopenedWallMs } = problem;
+  if (healthyMs === undefined || reopenedWallMs === undefined) return { ...problem, sinceWallMs };
+  // The node has failed more than once. It was not healthy in the time that the servers needed to notice its last absence.
+  const unnoticedMs = Math.max(0, reopenedWallMs - goneWallMs);
+  return { ...problem, sinceWallMs, healthyMs: Math.max(0, healthyMs - unnoticedMs) };
 }
 
 /** Keeps the problems of a node's checks open while the node is away, because a reboot is no proof that they are repaired. */

@@ -64,7 +64,7 @@ export function batchesOf(
   );
   const combined = byLane.get(combinedLane) ?? [];
   const routed = merged(news.map((each) => batchByRoute(receiver, byLane, each)));
-  const ready = routed.filter((batch) => pass.hasReached(groupReadyClusterMs(batch)));
+  const ready = routed.filter((batch) => pass.hasReached(groupReadyClusterMs(pass, batch)));
   const updates = ready.filter((batch) => batch.news.some(({ known }) => known !== undefined));
   const fresh = ready.filter((batch) => batch.news.every(({ known }) => known === undefined));
   // If the receiver's queue would overflow, combine the new problems into one incident. This is not needed for
@@ -91,23 +91,29 @@ export function batchesOf(
   });
   const outages =
     news.length > 0 ? [] : newOutages(pass, open).map((scope) => combine(pass, combined, [], scope));
-  return merged([...updates, ...mass.due, ...released, ...outages]);
+  const due = [...updates, ...mass.due, ...released, ...outages];
+  // Every update of an incident includes the failures that wait to join it. Otherwise the update would report too few
+  // failures, and would restart their wait.
+  const updated = new Set(due.map(({ incident }) => incident));
+  return merged([...due, ...mass.waiting.filter(({ incident }) => updated.has(incident))]);
 }
 
 /**
  * Takes out the batches that continue a mass failure, and those about nodes that are back already. Returns those of them
- * that must be sent now as `due`, and all remaining batches as `others`.
+ * that must be sent now as `due`, those that wait for the next update of their incident as `waiting`, and all remaining
+ * batches as `others`.
  */
 function ofMassFailure(
   pass: Pass,
   combined: readonly Incident[],
   times: FoundNews['times'],
   batches: readonly Batch[],
-): { due: Batch[]; others: Batch[] } {
+): { due: Batch[]; waiting: Batch[]; others: Batch[] } {
   const due: Batch[] = [];
+  const waiting: Batch[] = [];
   const others: Batch[] = [];
   const returned: Batch[] = [];
-  if (batches.length === 0) return { due, others };
+  if (batches.length === 0) return { due, waiting, others };
   const joiningOf = joiningFinder(pass, combined, times, joinMs);
   for (const batch of batches) {
     const { news } = batch;
@@ -115,8 +121,8 @@ function ofMassFailure(
     if (batch.incident === undefined && news.every(({ problem }) => hasReturned(pass, problem)))
       returned.push(batch);
     else if (joining === undefined) others.push(batch);
-    else if (pass.hasReached(joining.dueClusterMs))
-      due.push({
+    else
+      (pass.hasReached(joining.dueClusterMs) ? due : waiting).push({
         kind: 'combined',
         lane: combinedLane,
         scope: joining.scope,
@@ -129,7 +135,7 @@ function ofMassFailure(
   if (plan === 'separate') due.push(...returned);
   if (plan === 'together')
     due.push({ kind: 'combined', lane: returnedLane, scope: '', news, incident: undefined });
-  return { due, others };
+  return { due, waiting, others };
 }
 
 function canJoin({ staysAcknowledged }: ReceiverInput, { kind, members }: Incident): boolean {
@@ -161,6 +167,11 @@ function isWorse({ severity, known }: News): boolean {
   return severity === 'critical' && known?.member.severity === 'warning';
 }
 
+/** Whether the failure is one of those because of which an outage was declared. */
+function hasStartedOutage({ input }: Pass, { problem }: News): boolean {
+  return problem.sinceWallMs <= (outageOf(input.state, problem)?.startWallMs ?? -never);
+}
+
 function merged(batches: readonly Batch[]): Batch[] {
   const groups = groupBy(batches, ({ incident, lane, scope }) => incident ?? `${lane} ${scope}`);
   return [...groups.values()].map((same) => ({
@@ -169,7 +180,7 @@ function merged(batches: readonly Batch[]): Batch[] {
   }));
 }
 
-function groupReadyClusterMs({ kind, incident, news }: Batch): number {
+function groupReadyClusterMs(pass: Pass, { kind, incident, news }: Batch): number {
   const hasCritical = incident?.members.some(
     ({ severity, current }) => severity === 'critical' && current !== 'warning',
   );
@@ -179,8 +190,9 @@ function groupReadyClusterMs({ kind, incident, news }: Batch): number {
     if (kind === 'single') return atClusterMs;
     if (incident === undefined) return atClusterMs + route.groupWaitMs;
     if (kind !== 'group') return Math.max(atClusterMs, incident.notifiedClusterMs + burstMs);
-    // Do not let a receiver believe for a whole `group_interval` that a critical problem, or its group, is only a warning.
-    if (isWorse(each) || (severity === 'critical' && !hasCritical))
+    // Do not let a receiver believe for a whole `group_interval` that a critical problem, or its group, is only a warning,
+    // or that there is no outage.
+    if (isWorse(each) || (severity === 'critical' && (!hasCritical || hasStartedOutage(pass, each))))
       return atClusterMs + Math.min(route.groupWaitMs, route.groupIntervalMs);
     // Add the problem to the open incident of its group once `group_interval` has passed. Count from the
     // incident's last notification, or from the time when the problem became due if that is earlier.

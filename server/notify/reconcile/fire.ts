@@ -40,7 +40,10 @@ export function fire(pass: Pass, receiver: ReceiverInput, batch: Batch): Inciden
     members.every(({ notifiesEnd }) => notifiesEnd)
   ) {
     const ended = withCurrentState(pass, receiver, incident);
-    const context = 'These nodes were down, and were back before that could be notified';
+    const context =
+      members.length === 1
+        ? 'This node was down, and was back before that could be notified'
+        : 'These nodes were down, and were back before that could be notified';
     notify(pass, ended, { ...contentOf('resolved', ended.members), context });
     return [];
   }

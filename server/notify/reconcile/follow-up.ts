@@ -38,7 +38,7 @@ const recoveryIntervalsMax = 5;
 export function withCurrentState(pass: Pass, receiver: ReceiverInput, incident: Incident): Incident {
   if (incident.hasEnded) return incident;
   const members = incident.members
-    .map((member) => currentMember(pass, incident, member))
+    .map((member) => currentMember(pass, receiver, incident, member))
     .map((member) => (receiver.staysAcknowledged ? withoutEndedAcknowledgement(pass, member) : member));
   return members.every((member, n) => member === incident.members[n]) ? incident : { ...incident, members };
 }
@@ -70,7 +70,12 @@ function hasMoved(pass: Pass, incident: Incident, member: Member, problem: Probl
     );
 }
 
-function currentMember(pass: Pass, incident: Incident, member: Member): Member {
+function currentMember(
+  pass: Pass,
+  { isForPeople }: ReceiverInput,
+  incident: Incident,
+  member: Member,
+): Member {
   const { receiver, kind } = incident;
   const { clusterMs, wallMs } = pass.now;
   const own = pass.problems.get(member.problem);
@@ -84,10 +89,8 @@ function currentMember(pass: Pass, incident: Incident, member: Member): Member {
   const isSelected = (open: Problem) =>
     open.severity === member.severity ||
     pass.recipients(open).some((recipient) => recipient.receiver === receiver);
-  const current =
-    problem?.ended === null && isSelected(problem) && !hasMoved(pass, incident, member, problem)
-      ? problem.severity
-      : null;
+  const isMoved = problem?.ended === null && hasMoved(pass, incident, member, problem);
+  const current = problem?.ended === null && isSelected(problem) && !isMoved ? problem.severity : null;
   if (current === member.current && problem === undefined) return member;
   const status = problem?.ended?.status ?? problem?.status ?? '';
   const isSame =
@@ -113,6 +116,9 @@ function currentMember(pass: Pass, incident: Incident, member: Member): Member {
     current,
     changedClusterMs: current === member.current ? member.changedClusterMs : clusterMs,
     flapping: isSteady ? 'no' : member.flapping,
+    // A program must close the warning that has moved. A person would take that message, which a chat shows in green
+    // right after the critical one, for a recovery. The critical incident reports the real end.
+    notifiesEnd: member.notifiesEnd && !(isMoved && isForPeople),
   };
 }
 

@@ -13,11 +13,14 @@ import { groupBy, type Pass } from './pass.ts';
 /** Minimum time between two notifications that add failures to the incident of a mass failure. */
 const updateMs = 60_000;
 /**
- * How long to collect nodes that were back before their failure was notified. A single node waits `aloneMs` for a second
- * one. Several nodes wait until no further node has returned for `quietMs`, because hosts need different times to boot,
- * but no longer than `maxMs`. The wait ends when all hosts of the cluster have returned.
+ * How long to collect nodes that were back before their failure was notified. A node that went down alone waits
+ * `aloneMs` for a second one. Other nodes wait until no further node has returned for `quietMs`, because hosts need
+ * different times to boot, but no longer than `maxMs`. The wait ends when all hosts of the cluster have returned.
  */
 const returnWait = { aloneMs: 10_000, quietMs: 30_000, maxMs: 120_000 };
+
+/** Nodes count as having gone down together if the starts of their absences differ by at most this time. */
+const togetherMs = 15_000;
 
 /** Whether the problem is the failure of a node that is alive again. */
 export function hasReturned(pass: Pass, problem: Problem): boolean {
@@ -33,7 +36,8 @@ export function planForReturned(pass: Pass, news: readonly News[]): 'wait' | 'se
   const firstClusterMs = earliest(news, ({ atClusterMs }) => atClusterMs);
   const lastClusterMs = -earliest(news, ({ atClusterMs }) => -atClusterMs);
   // Two nodes by default. The number grows with `outage.min`, so that a very large value turns this off too.
-  if (news.length < Math.max(2, Math.floor(pass.input.config.outage.min / 2)))
+  const several = Math.max(2, Math.floor(pass.input.config.outage.min / 2));
+  if (news.length < several && countFailedWith(pass, news[0]!.problem) < several)
     return pass.hasReached(firstClusterMs + returnWait.aloneMs) ? 'separate' : 'wait';
   const dueClusterMs = Math.min(lastClusterMs + returnWait.quietMs, firstClusterMs + returnWait.maxMs);
   const returned = new Set(news.map(({ problem }) => problem.node));
@@ -41,6 +45,17 @@ export function planForReturned(pass: Pass, news: readonly News[]): 'wait' | 'se
     ({ name, state, external }) => external || state !== 'alive' || returned.has(name),
   );
   return isComplete || pass.hasReached(dueClusterMs) ? 'together' : 'wait';
+}
+
+/**
+ * Counts the other nodes that went down at about the same time as the node of `problem`, including nodes that are
+ * notified already. A host that boots later than the others still belongs to their power cut.
+ */
+function countFailedWith({ input }: Pass, { node, sinceWallMs }: Problem): number {
+  return input.problems.filter(
+    (other) =>
+      other.kind === 'node' && other.node !== node && Math.abs(other.sinceWallMs - sinceWallMs) <= togetherMs,
+  ).length;
 }
 
 /** Returns the times of the node failures that are still open and began within `outage.within` before the newest one. */

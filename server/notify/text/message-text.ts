@@ -74,10 +74,13 @@ function sentenceOf({ kind, alerts, total }: Headline): string {
   const hosts = down.filter(({ status }) => status === down[0]!.status);
   if (hosts.length > 0 && new Set(hosts.map(({ node }) => node)).size === hosts.length) {
     // If the notification does not list all its alerts, the number of failed hosts is not known here.
-    const named = alerts.length < total ? hosts.slice(0, titleNamesMax) : hosts;
-    const rest = total - named.length;
+    if (alerts.length < total && hosts.length > titleNamesMax) {
+      const named = hosts.slice(0, titleNamesMax).map(({ node }) => node);
+      return `${named.join(', ')} and other hosts ${plural(phraseOf(hosts[0]!, kind))}, ${total} problems in all`;
+    }
+    const rest = total - hosts.length;
     const more = rest === 1 ? 'there is 1 more problem' : `there are ${rest} more problems`;
-    return `${sentenceOf({ kind, alerts: named, total: named.length })}, and ${more}`;
+    return `${sentenceOf({ kind, alerts: hosts, total: hosts.length })}, and ${more}`;
   }
   const list =
     alerts.length < total && owners.length > 1

@@ -60,9 +60,10 @@ export class NotificationsChecker {
     const last = this.#incidents.get(name);
     this.#check(number === (last?.number ?? 0) + 1, () => `${where()} after ${last?.number ?? 'nothing'}`);
     this.#check(last?.kind !== 'resolved' && last?.kind !== 'steady', () => `${where()} after its end`);
-    // Several nodes that were back before their failure was notified are one message, which is about their recovery.
+    // Nodes that were back before their failure was notified can be one message, which is about their recovery.
     const isAboutReturns =
-      notification.total > 1 && notification.alerts.every(({ status }) => status === 'alive');
+      notification.text.includes('back before that could be notified') &&
+      notification.alerts.every(({ status }) => status === 'alive');
     this.#check(
       last !== undefined || isAboutReturns || ['firing', 'outage', 'flapping'].includes(kind),
       () => `${where()} without its start`,

@@ -86,3 +86,16 @@ test('an outage that includes the leader is not resolved while one host stays of
     open: { alerts: [{ node: 'a1' }] },
   });
 });
+
+test('the time that the servers need to notice a second failure of a host counts as down', async () => {
+  const { system, sent, cutPower, runFor } = await start(5);
+  for (const _ of ['first', 'second']) {
+    cutPower(system.clients[0]!, 20_000);
+    await runFor(45_000);
+  }
+  const [first, both] = sent
+    .filter(({ kind }) => kind === 'resolved')
+    .map(({ title }) => Number(/after (\d+) s/.exec(title)![1]));
+  // The second recovery reports the sum. An agent knows only to some seconds when it lost power.
+  expect(Math.abs(both! - 2 * first!)).toBeLessThanOrEqual(3);
+});

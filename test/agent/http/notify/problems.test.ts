@@ -1,6 +1,7 @@
 /** All views of the list of problems, with a real server and access control. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { problemJson } from '../../../../agent/http/notify/problems.ts';
 import type { ApiProblemList } from '../../../../agent/http/notify/problems-schemas.ts';
 import { stoppingMs } from '../../../../proto/schema/constants.ts';
 import type { StatusPage } from '../../../../proto/schema/status-page.ts';
@@ -157,4 +158,27 @@ test('a service stays a problem after its failed instance is deregistered, until
   expect((await harness.request('PUT', '/v1/problems/retire?service=shop')).status).toBe(403);
   expect(await run('retire shop')).toBe('The removed instances of shop no longer count as failed.\n');
   expect(await ofShop()).toBeUndefined();
+});
+
+test('a problem that has recovered and failed again has the time in between as HealthySeconds', () => {
+  const cluster = new ProblemsHarness();
+  cluster.addCheck('web', 'disk', { status: 'passing' });
+  const healthySeconds = () => {
+    cluster.set('web', 'disk', 'critical');
+    cluster.wait(5);
+    const notifications = { notified: [], withheld: null, acknowledgedBy: '' };
+    return problemJson({ ...cluster.open('check')[0]!, ...notifications }, []).HealthySeconds;
+  };
+  expect(healthySeconds()).toBeUndefined();
+  // After more than a minute, the failure is a new problem.
+  for (const [seconds, expected] of [
+    [48, 48],
+    [10, 58],
+    [70, undefined],
+  ] as const) {
+    cluster.set('web', 'disk', 'passing');
+    cluster.wait(seconds);
+    cluster.loadOwnSnapshot();
+    expect(healthySeconds()).toBe(expected);
+  }
 });

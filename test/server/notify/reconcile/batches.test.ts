@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { outageDefaults, surveyOutages } from '../../../../server/notify/suppression/outage-guard.ts';
-import { Scenario } from '../scenario.ts';
+import { type Route, Scenario } from '../scenario.ts';
 
 function detectOutages(run: Scenario): void {
   const steps = surveyOutages(run.fsm.fsm.state, outageDefaults, run.fsm.wallMs);
@@ -19,14 +19,21 @@ function detectOutages(run: Scenario): void {
   }
 }
 
-function fleetOf(names: readonly string[], kind: string) {
-  const run = new Scenario();
+function fleetOf(names: readonly string[], kind: string, ...routes: Route[]) {
+  const run = new Scenario(...routes);
   for (const node of names) run.check('up', {}, node);
   const fail = (node: string) => {
     if (kind === 'checks') run.check('up', { status: 'critical' }, node);
     else run.write({ kind: 'node.failed', v: 1, node, life: 1, evidence: {} });
   };
   return { run, fail };
+}
+
+/** The agent reports that it was gone until now. The servers had not noticed that. */
+function reportAbsence(run: Scenario, node: string, goneWallMs: number): void {
+  const nodeId = run.fsm.fsm.state.catalog.node(node)!.id;
+  const times = { goneWallMs, returnedWallMs: run.fsm.wallMs };
+  run.write({ kind: 'node.absence', v: 1, node, nodeId, state: 'failed', ...times, evidence: null });
 }
 
 const namesOf = (prefix: string, length: number) => Array.from({ length }, (_, n) => `${prefix}-${n}`);
@@ -105,12 +112,53 @@ test.each([
   const { run } = fleetOf(names, 'nodes');
   run.traits = { needsStart };
   run.restart();
-  for (const node of names) {
-    const { catalog } = run.fsm.fsm.state;
-    const times = { goneWallMs: run.fsm.wallMs - 20_000, returnedWallMs: run.fsm.wallMs };
-    const nodeId = catalog.node(node)!.id;
-    run.write({ kind: 'node.absence', v: 1, node, nodeId, state: 'failed', ...times, evidence: null });
-  }
+  for (const node of names) reportAbsence(run, node, run.fsm.wallMs - 20_000);
   run.seconds(35);
   expect(run.sent).toMatchObject(kinds.map((kind) => ({ kind, total: 3 })));
+});
+
+test('a node that waits to join an outage is in the next update, also if other failures cause that update', () => {
+  const [room, others] = [namesOf('room', 12), namesOf('other', 5)];
+  const { run, fail } = fleetOf([...room, ...others], 'nodes');
+  for (const node of room.slice(1)) fail(node);
+  detectOutages(run);
+  run.seconds(20);
+  fail(room[0]!);
+  run.seconds(20);
+  for (const node of others) run.check('up', { status: 'critical' }, node);
+  run.seconds(15);
+  expect(run.sent).toMatchObject([{ total: 11 }, { kind: 'outage', total: 17 }]);
+});
+
+test('the failures that start an outage do not wait for the group_interval of an open group', () => {
+  const names = namesOf('room', 12);
+  const { run, fail } = fleetOf(names, 'nodes', {
+    receiver: 'ops',
+    group: ['severity'],
+    group_interval: '1h',
+  });
+  fail(names[0]!);
+  run.seconds(20);
+  for (const node of names.slice(1, 8)) fail(node);
+  detectOutages(run);
+  run.seconds(20);
+  expect(run.sent).toMatchObject([{ total: 1 }, { kind: 'outage', total: 8 }]);
+});
+
+test('hosts that boot slowly after a power cut are not reported as failed when they are back', () => {
+  const names = namesOf('room', 6);
+  const { run } = fleetOf(names, 'nodes');
+  const goneWallMs = run.fsm.wallMs;
+  run.seconds(60);
+  for (const node of names.slice(0, 3)) reportAbsence(run, node, goneWallMs);
+  run.seconds(40);
+  for (const node of names.slice(3, 5)) {
+    reportAbsence(run, node, goneWallMs);
+    run.seconds(12);
+  }
+  run.seconds(30);
+  reportAbsence(run, names[5]!, goneWallMs);
+  run.seconds(35);
+  expect(run.sent).toMatchObject([3, 2, 1].map((total) => ({ kind: 'resolved', total })));
+  expect(run.sent[2]!.context).toBe('This node was down, and was back before that could be notified');
 });

@@ -84,3 +84,27 @@ test.each([
   run.disk('passing', 10);
   expect(run.sent.map(({ kind }) => kind)).toEqual(isSame ? ['resolved'] : ['resolved', 'resolved']);
 });
+
+test('a chat gets no message that looks like a recovery when a warning moves to the critical group', () => {
+  const run = new Scenario({ receiver: 'ops', group: ['severity'], group_interval: '1h' });
+  run.traits = { isForPeople: true };
+  run.restart();
+  run.disk('warning', 20);
+  run.disk('critical', 40);
+  run.disk('passing', 10);
+  expect(run.titles()).toEqual([
+    'ops web: disk has a warning',
+    'ops web: disk is critical',
+    'ops web: disk has recovered after 1 min',
+  ]);
+});
+
+test('the title does not make 30 failed hosts look like three when a check fails too', () => {
+  const run = new Scenario({ receiver: 'ops', group: ['severity'] });
+  const nodes = Array.from({ length: 30 }, (_, n) => `s${n}`);
+  for (const node of nodes) run.check('srv', {}, node);
+  run.disk('critical');
+  for (const node of nodes) run.write({ kind: 'node.failed', v: 1, node, life: 1, evidence: {} });
+  run.seconds(30);
+  expect(run.titles()).toEqual(['ops s0, s1, s2 and other hosts have failed, 31 problems in all']);
+});
