@@ -170,7 +170,12 @@ test('a journal reaches the leader through any server and is applied once, and o
   }
   await cluster.settle(500);
   const events = cluster.servers[0]!.events.filter((event) => event.Node === 'web-1');
-  expect(events.map((event) => event.Kind)).toEqual(['node.joined', 'check.added', 'check.changed']);
+  expect(events.map((event) => event.Kind)).toEqual([
+    'node.joined',
+    'check.added',
+    'check.changed',
+    'problem.opened',
+  ]);
 });
 
 test('invalid commands are rejected before they reach the Raft log', async () => {

@@ -43,6 +43,8 @@ test('a nearly full disk gives one warning while it stays near the limit, and ch
   expect(received()[0]!.text).toContain('Only 90 of 1000 MiB are free');
   expect(system.referenceLog.events.slice(length).map(({ Kind }) => Kind)).toEqual([
     'server.warning',
+    'problem.opened',
     'server.warning_ended',
+    'problem.resolved',
   ]);
 });
