@@ -166,8 +166,8 @@ test('a problem that has recovered and failed again has the time in between as H
   const healthySeconds = () => {
     cluster.set('web', 'disk', 'critical');
     cluster.wait(5);
-    const notifications = { notified: [], withheld: null, acknowledgedBy: '' };
-    return problemJson({ ...cluster.open('check')[0]!, ...notifications }, []).HealthySeconds;
+    const rest = { notified: [], withheld: null, acknowledgedBy: '', openedOffset: 0, suppressed: '' };
+    return problemJson({ ...cluster.open('check')[0]!, ...rest }, []).HealthySeconds;
   };
   expect(healthySeconds()).toBeUndefined();
   // After more than a minute, the failure is a new problem.
