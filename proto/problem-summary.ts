@@ -45,12 +45,12 @@ export interface CombinedProblem<Problem> {
 }
 
 /**
- * Combines each failing service with its causes, and keeps the order of the problems. The web page and `rollcall
- * problems` show one entry for each result, and count these entries.
+ * Groups the problems that belong to one failure into one entry, so that the web page and `rollcall problems` show and
+ * count each failure once. The entries keep the order of `problems`.
  *
- * A service with critical checks of its own is one entry with those checks. A service that fails only because of its
- * hosts has no entry, and is listed with each host or host check that is a cause. For example, a failed host with three
- * services is one entry, and so is a service whose check fails on three hosts.
+ * - A service whose check is critical on three hosts is one entry: the service, with the three checks in `related`.
+ * - A failed host that takes three services down is one entry: the host, with the three services in `related`. The same
+ *   applies to a failing check of the host. A service that also has a critical check of its own keeps its own entry.
  */
 export function combineProblems<Problem extends CountedProblem>(
   problems: readonly Problem[],

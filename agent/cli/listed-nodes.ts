@@ -41,7 +41,8 @@ export async function kindColumn(api: Api, names: readonly string[]) {
 
 /** Returns the hosts that were shut down and have not returned, or only the one named `node`. */
 export function readAwayHosts(api: Api, node: string | undefined): Promise<ListedNode[]> {
-  // With a name, also find a failed host, whose checks are no longer in the catalog after `reconnect_timeout`.
+  // If the user asks about one node, also return that node if it has failed. The catalog drops a failed node and its checks
+  // after `reconnect_timeout`, so the command would otherwise show nothing about the node.
   return readNodes(api, { node, status: ['shutdown', 'missing', ...(node === undefined ? [] : ['failed'])] });
 }
 

@@ -31,7 +31,8 @@ export async function requireNode(api: Api, name: string): Promise<boolean> {
   });
   if (nodes?.some(({ Node }) => Node === name)) return true;
   const similar = nodes && (await similarNames(api, ['Node'], name));
-  // A host that is expected back is known to the servers, even if neither gossip nor Consul's catalog lists it.
+  // The servers remember a host that was shut down or has failed, even after gossip and `/v1/catalog/nodes` have dropped
+  // the host. The name of such a host is found only by the search for similar names.
   if (similar?.includes(name)) return true;
   const known = similar ?? (await memberNames(api)) ?? [];
   if (similar === undefined && known.length === 0) return false;

@@ -69,8 +69,10 @@ export class AliasAccess {
   }
 
   /**
-   * Returns the result as far as the token may read it. Returns null if the token could not be resolved, because a lost
-   * connection to the servers says nothing about the health of the service.
+   * Applies the permissions of an alias check's token to the result of that check. If the token may not read the aliased
+   * service or node, the result becomes critical. If the token only lacks `node:read`, the output of a failure is hidden.
+   * Returns null if the token could not be resolved, because a lost connection to the servers says nothing about the
+   * health of the service.
    */
   async #readable({ token, serviceName, result }: AliasUpdate): Promise<CheckResult | null> {
     const { node } = this.#host;

@@ -52,7 +52,10 @@ export async function findUnknownNames(
   return warnings;
 }
 
-/** Logs the unknown names once, as soon as a server responds after the start of the agent. */
+/**
+ * Logs a warning for each node or service that the configuration names but that the cluster does not have. The search
+ * runs in the background after the agent has started, and is repeated every 30 s until a server has answered.
+ */
 export function startNameSearch({ current, host, logger, running }: AgentContext, parts: Parts): void {
   if (namesUsedBy(current.config).length === 0) return;
   const search = async () => {

@@ -133,7 +133,11 @@ async function showEvents(given: Options, io: Io): Promise<void> {
   if (command !== null && command.skipped > 0) throw new Exit(exitFailed);
 }
 
-/** Chooses the kinds if there is no `--kind`. Programs get the whole log, but a person need not read about each failure twice. */
+/**
+ * Chooses which kinds of events to show if the user gave no `--kind`. The log has each failure twice, for example as
+ * `check.changed` and as `problem.opened`. So output for a person leaves out `problem.*`, and `--open` shows only
+ * `problem.*`. With JSON output, `--exec`, `--filter` or `--local`, all kinds are included.
+ */
 function withDefaultKinds(options: Options): Options {
   const { kind, open, format, exec, filter, local } = options;
   if (kind !== undefined) return options;

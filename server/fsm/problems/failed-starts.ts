@@ -15,8 +15,9 @@ const quietMs = 10 * 60_000;
 const checksMax = 10_000;
 
 /**
- * Counts a failed start if the check of this problem is being removed in its start period. Returns the problem, with its start period
- * ended if this was the fourth failed start in a row.
+ * Detects a crash loop. Call this function when a check with the problem `row` is deregistered. If the check belongs to a service and was
+ * still failing in its start period (the time after a start in which failures are not notified), that counts as one failed start.
+ * Returns `row`. At the fourth failed start in a row, returns a copy whose start period has ended, so that the problem is notified.
  */
 export function countFailedStart(
   { state }: ProblemChange,

@@ -233,7 +233,8 @@ export function rowWithKey({ problems }: ProblemsState, key: string): ProblemRow
   const slash = key.indexOf('/');
   const rows = problems.get(key.slice(0, slash).replaceAll('%2F', '/').replaceAll('%25', '%'));
   const row = rows?.get(key.slice(slash + 1));
-  // A check that was restarted with a new id keeps the key of its predecessor.
+  // A key normally ends with the id of the check. But when a scheduler registers a restarted check under a new id, the problem
+  // moves to the new id and keeps its old key. Such a problem is found only by searching all problems of the node.
   return row?.key === key ? row : [...(rows?.values() ?? [])].find((each) => each.key === key);
 }
 

@@ -50,9 +50,11 @@ export function causeLines({ failures, meta, isOutage }: Causes): string[] {
 }
 
 /**
- * Returns the failed dependencies that together explain the failures on at least 80 % of the nodes, or [] if they explain
- * fewer. If several nodes fail, a dependency that affects only one of them is not counted: one agent that restarts does
- * not explain why a check fails on six hosts.
+ * Chooses the failed dependencies that a notification names as the cause, such as a database that the failing checks depend
+ * on. Returns [] unless these dependencies together affect at least 80 % of the failing nodes, for example 4 of 5.
+ *
+ * If several nodes fail, a dependency that affects only one node is ignored: one agent that restarts does not explain why
+ * a check fails on six hosts.
  */
 function explainingParents(
   failures: readonly Dependent[],

@@ -73,7 +73,8 @@ function sentenceOf({ kind, alerts, total }: Headline): string {
   const down = alerts.filter((alert) => isAboutNode(alert) && !hasEnded(alert));
   const hosts = down.filter(({ status }) => status === down[0]!.status);
   if (hosts.length > 0 && new Set(hosts.map(({ node }) => node)).size === hosts.length) {
-    // If the notification does not list all its alerts, the number of failed hosts is not known here.
+    // A large notification includes only some of its alerts, so more hosts may have failed than `hosts` shows. The title then
+    // names only the first hosts, because a count such as "and 7 more hosts" could be too low.
     const named = alerts.length < total ? hosts.slice(0, titleNamesMax) : hosts;
     const rest = total - named.length;
     const more = rest === 1 ? 'there is 1 more problem' : `there are ${rest} more problems`;
