@@ -44,3 +44,31 @@ test.each([
   ];
   expect(wrongReason(history, events) === '').toBe(isRight);
 });
+
+test.each([
+  ['join', null, true],
+  ['join', { Absence: 'agent_killed', AbsentMs: 60_000 }, false],
+  ['reap', { Absence: 'agent_killed', AbsentMs: 60_000 }, true],
+  ['reap', null, false],
+] as const)('after a removal with the cause %s, the evidence %j is right: %s', (Cause, evidence, isRight) => {
+  const history = new NodeHistory('web');
+  history.left('kill', 100_000);
+  history.returned(160_000);
+  const events = [
+    event(108_000, 'node.failed', 'failed'),
+    { ...event(150_000, 'node.reaped', ''), Cause },
+    event(160_200, 'node.joined', 'alive', evidence),
+  ];
+  expect(wrongReason(history, events) === '').toBe(isRight);
+});
+
+test.each([
+  [52_000, true],
+  [20_000, false],
+])('a node that was unreachable for 52 s has the duration %i ms: %s', (AbsentMs, isRight) => {
+  const events = [
+    event(108_000, 'node.failed', 'failed'),
+    event(160_000, 'node.recovered', 'alive', { Absence: 'unreachable', AbsentMs }),
+  ];
+  expect(wrongReason(new NodeHistory('web'), events) === '').toBe(isRight);
+});

@@ -21,7 +21,13 @@ const pauseMsMin = 2_000 + timerMs;
 export function wrongReason(history: NodeHistory, events: readonly HealthEvent[]): string {
   const states = events.filter(({ Node, Kind }) => Node === history.name && isNodeState(Kind));
   for (const [index, event] of states.entries()) {
-    if (event.To !== 'alive' || states[index - 1]?.Kind === 'node.reaped') continue;
+    if (event.To !== 'alive') continue;
+    // A node that was renamed or deregistered joins as a new node, which has not been absent.
+    const before = states[index - 1];
+    if (before === undefined || (before.Kind === 'node.reaped' && before.Cause !== 'reap')) {
+      if (event.Evidence === null) continue;
+      return `event ${event.Offset} says ${JSON.stringify(event.Evidence)} about ${history.name}, which is a new node`;
+    }
     // A failed node that is then logged as left has one absence, which began with the failure.
     const exit = states.slice(0, index).findLast(({ From }) => From === 'alive');
     if (exit === undefined) continue;
@@ -35,7 +41,8 @@ export function wrongReason(history: NodeHistory, events: readonly HealthEvent[]
       evidence.AbsentMs === undefined
         ? evidence.Absence === undefined && !isClear
         : evidence.Absence === 'unreachable'
-          ? absences.every((absence) => absence.untilMs < goneMs || isShortPause(absence))
+          ? Math.abs(evidence.AbsentMs - (returnedMs - goneMs)) <= timerMs &&
+            absences.every((absence) => absence.untilMs < goneMs || isShortPause(absence))
           : absences.some((first, at) => absences.slice(at).some((last) => fits(evidence, first, last)));
     if (!isRight)
       return `event ${event.Offset} says ${JSON.stringify(evidence)} about ${history.name}, but its absences were ${JSON.stringify(absences)}`;

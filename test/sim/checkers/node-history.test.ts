@@ -25,20 +25,21 @@ test('a result that is missing in the event log is reported', () => {
   expect(history.compare([joined, queueAdded], 20_000)).toContain('queue was passing, critical');
 });
 
-test('a check that was removed before the servers had the checks of the host may be missing', () => {
-  const history = startedHost();
-  history.ran('shop', 'passing', 500);
-  expect(history.compare([joined, queueAdded], 20_000)).toContain('shop was passing');
-  history.removed('shop', 900);
-  expect(history.compare([joined, queueAdded], 20_000)).toBe('');
-});
-
-test('a check that was removed later must be in the event log', () => {
-  const history = startedHost();
-  history.ran('shop', 'passing', 500);
-  history.removed('shop', 10_000);
-  expect(history.compare([joined, queueAdded], 20_000)).toContain('shop was passing');
-});
+test.each([
+  [900, true, true],
+  [900, false, false],
+  [10_000, true, false],
+])(
+  'a check that was removed at %i ms, with a saved result: %s, may be missing: %s',
+  (atMs, isSaved, isAllowed) => {
+    const history = startedHost();
+    history.hasSavedResults = isSaved;
+    history.ran('shop', 'passing', 500);
+    expect(history.compare([joined, queueAdded], 20_000)).toContain('shop was passing');
+    history.removed('shop', atMs);
+    expect(history.compare([joined, queueAdded], 20_000) === '').toBe(isAllowed);
+  },
+);
 
 test('a result that was still in the journal when the agent ended may be missing until the host returns', () => {
   const history = startedHost();
@@ -51,12 +52,15 @@ test('a result that was still in the journal when the agent ended may be missing
   expect(history.compare([joined, queueAdded, left], 60_000)).toContain('queue was passing, critical');
 });
 
-test('a result that was replaced before the servers had the checks of the host may be missing', () => {
+test('of the results before the first sync, only one that was saved under another name may be missing', () => {
   const history = startedHost();
   history.ran('queue', 'critical', 1_500);
   const added = event(2_000, 'check.added', ['', 'critical'], 'queue');
+  expect(history.compare([joined, added], 20_000)).toContain('queue was passing, critical');
+  history.hasSavedResults = true;
   expect(history.compare([joined, added], 20_000)).toBe('');
-  expect(history.compare([joined, queueAdded], 20_000)).toContain('queue was passing, critical');
+  history.ran('queue', 'passing', 1_800);
+  expect(history.compare([joined, queueAdded], 20_000)).toContain('queue was passing, critical, passing');
 });
 
 test('an absence that ended before the node joined the catalog may be missing, a later one may not', () => {
@@ -71,11 +75,12 @@ test('an absence that ended before the node joined the catalog may be missing, a
   expect(history.compare([joinedLate, addedLate], 70_000)).toContain('left at 50.000 s');
 });
 
-test('an agent that stopped right after it joined may have sent no checks', () => {
+test('an agent that stopped right after it joined must have its own results in the log or in its journal', () => {
   const history = startedHost();
   history.left('kill', 1_300);
+  expect(history.compare([joined], 10_000)).toContain('queue was passing');
+  history.hasSavedResults = true;
   expect(history.compare([joined], 10_000)).toBe('');
-  expect(startedHost().compare([joined], 10_000)).toContain('queue was passing');
 });
 
 test.each([

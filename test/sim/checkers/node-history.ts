@@ -52,6 +52,8 @@ export class NodeHistory {
   changedMs = 0;
   /** Records that were only in the journal when the agent ended. The servers get them when the host returns. */
   unsentRecords = 0;
+  /** The host was renamed or is a copy, so its agent starts with the results that were saved under another name. */
+  hasSavedResults = false;
   /** First start under this name. */
   #startedMs: number | null = null;
 
@@ -111,10 +113,7 @@ export class NodeHistory {
     if (joined === undefined && firstGoneMs - (this.#startedMs ?? 0) < detectedMs.failed) return '';
     const joinedMs = joined === undefined ? 0 : timeOf(joined);
     const difference = this.#brokenChain(own) || this.#compareAbsences(own, joinedMs, nowMs);
-    // An agent that stops right after it joined has not sent its checks yet.
-    const hasChecks = own.some(({ Kind }) => Kind.startsWith('check.'));
-    if (difference !== '' || (!hasChecks && firstGoneMs - joinedMs < detectedMs.left)) return difference;
-    return this.#compareResults(own);
+    return difference || this.#compareResults(own, firstGoneMs - joinedMs < detectedMs.left);
   }
 
   #brokenChain(events: readonly HealthEvent[]): string {
@@ -182,7 +181,8 @@ export class NodeHistory {
     return cause === 'kill' ? killedMs : detectedMs[kind];
   }
 
-  #compareResults(events: readonly HealthEvent[]): string {
+  /** `hasEndedEarly`: the agent ended so soon after the join that it may not have synced its checks. */
+  #compareResults(events: readonly HealthEvent[], hasEndedEarly: boolean): string {
     const ofChecks = events.filter(({ Kind }) => Kind.startsWith('check.'));
     const [first] = ofChecks;
     const syncedMs = first === undefined ? Number.POSITIVE_INFINITY : timeOf(first);
@@ -192,21 +192,15 @@ export class NodeHistory {
         if (Check !== check || To === 'pending' || To === '') continue;
         if (logged.at(-1) !== To) logged.push(To);
       }
-      // Until a renamed host joins the catalog, the servers do not get its checks. One that was removed before is not in the log.
-      if (logged.length === 0 && (this.#removedMs.get(check) ?? Number.POSITIVE_INFINITY) < syncedMs)
-        continue;
       const statuses = results.map(({ status }) => status);
-      const needed = results.length - this.unsentRecords;
-      // Of the results before that, the servers get only the last one.
-      const latest = results.findLastIndex(({ atMs }) => atMs < syncedMs);
-      const skippedMax = Math.max(0, Math.min(latest, needed + this.unsentRecords - 1));
-      const isLogged = statuses
-        .slice(0, skippedMax + 1)
-        .some(
-          (_, from) =>
-            from + logged.length >= needed &&
-            statuses.slice(from, from + logged.length).join() === logged.join(),
-        );
+      const isLoggedFrom = (from: number) =>
+        from + logged.length >= results.length - this.unsentRecords &&
+        statuses.slice(from, from + logged.length).join() === logged.join();
+      // An agent writes no journal record for a result that it has saved already, even under another name. The servers get that
+      // result only with the first sync, and so not at all if the check has changed or was removed by then, or if there was no sync.
+      const replacedMs = results[1]?.atMs ?? this.#removedMs.get(check) ?? Number.POSITIVE_INFINITY;
+      const mayLackFirst = replacedMs < syncedMs || (first === undefined && hasEndedEarly);
+      const isLogged = isLoggedFrom(0) || (this.hasSavedResults && mayLackFirst && isLoggedFrom(1));
       if (!isLogged)
         return `${this.name}/${check} was ${statuses.join(', ')}, but the event log has ${logged.join(', ')}`;
     }

@@ -3,7 +3,7 @@
  * arrive twice only if the sender did not get the answer or was replaced.
  */
 
-import type { HealthEvent } from '../../../proto/schema/event.ts';
+import type { HealthEvent, ProblemEvidence } from '../../../proto/schema/event.ts';
 import { isSameData } from '../../../server/fsm/plain-data.ts';
 import type { Alert, Notification } from '../../../server/notify/notification.ts';
 import type { Violations } from './violations.ts';
@@ -23,9 +23,17 @@ export class NotificationsChecker {
   /** Newest notification of each incident. */
   readonly #incidents = new Map<string, Notification>();
   readonly #onFirst: (notification: Notification) => void;
+  readonly #combinesReturns: boolean;
 
-  /** `onFirst` gets the first arrival of each key. */
-  constructor(violations: Violations, onFirst: (notification: Notification) => void = () => {}) {
+  /**
+   * `onFirst` gets the first arrival of each key. `combinesReturns` says that `outage.min` is low enough for the servers to report
+   * several nodes that are back already in one message.
+   */
+  constructor(
+    violations: Violations,
+    { onFirst = (_notification: Notification) => {}, combinesReturns = false } = {},
+  ) {
+    this.#combinesReturns = combinesReturns;
     this.#onFirst = onFirst;
     this.#violations = violations;
   }
@@ -62,7 +70,9 @@ export class NotificationsChecker {
     this.#check(last?.kind !== 'resolved' && last?.kind !== 'steady', () => `${where()} after its end`);
     // Several nodes that were back before their failure was notified are one message, which is about their recovery.
     const isAboutReturns =
-      notification.total > 1 && notification.alerts.every(({ status }) => status === 'alive');
+      this.#combinesReturns &&
+      notification.total > 1 &&
+      notification.alerts.every(({ status }) => status === 'alive');
     this.#check(
       last !== undefined || isAboutReturns || ['firing', 'outage', 'flapping'].includes(kind),
       () => `${where()} without its start`,
@@ -86,14 +96,12 @@ export class NotificationsChecker {
    */
   difference(receiver: string, events: readonly HealthEvent[]): string {
     const newest = [...this.#incidents.values()].filter((each) => each.receiver === receiver);
-    const { started, open, optional } = problemsOf(events);
+    const { started, open } = problemsOf(events);
     const alerts = newest.flatMap((each) => each.alerts);
     const missing = started.find((event) => !alerts.some((alert) => covers(alert, event)));
     if (missing !== undefined) return `${receiver} was not notified of event ${missing.Offset}`;
-    const firing = newest
-      .flatMap(({ kind, alerts }) => (kind === 'resolved' ? [] : alerts.map(nameOf)))
-      .filter((name) => !optional.has(name));
-    const expected = [...open].toSorted().join(', ');
+    const firing = newest.flatMap(({ kind, alerts }) => (kind === 'resolved' ? [] : alerts.map(nameOf)));
+    const expected = open.toSorted().join(', ');
     return firing.toSorted().join(', ') === expected
       ? ''
       : `${receiver} believes that these have a problem: ${firing.toSorted().join(', ')}; not: ${expected}`;
@@ -116,33 +124,47 @@ function covers(alert: Alert, { Node, Check, Offset, ObservedAt, Time }: HealthE
 }
 
 /**
- * The events that start a failure, and the nodes and checks that still fail. `optional`: those whose agent has left, or that were
- * removed, since their last failure. Whether they are open depends on the time since then.
+ * Returns the events that start a failure, and the nodes and checks that have an open problem.
+ *
+ * The problem of a check stays open while its node is shut down. If a failing check is removed, or is not registered again when its
+ * node returns, the servers end its problem after a timeout. The log has that moment as `problem.resolved`.
  */
 function problemsOf(events: readonly HealthEvent[]) {
   const started: HealthEvent[] = [];
-  const open = new Set<string>();
-  const optional = new Set<string>();
+  /** Names whose last status is a failure. */
+  const failing = new Set<string>();
+  /** Names without a current status. Their problems are open if they are in `opened`. */
+  const waiting = new Set<string>();
+  /** Names with a `problem.opened` and without its `problem.resolved`. */
+  const opened = new Set<string>();
   const left = new Set<string>();
   for (const event of events) {
     const { Kind, Node: node, Check: check, To } = event;
-    if (!/^(node|check)\./.test(Kind) || check === 'serfHealth') continue;
     const name = nameOf({ node, check });
+    const subject = Kind.startsWith('problem.') ? (event.Evidence as ProblemEvidence).Kind : '';
+    if (subject === 'service' || subject === 'server' || check === 'serfHealth') continue;
+    if (Kind === 'problem.opened') opened.add(name);
+    if (Kind === 'problem.resolved') opened.delete(name);
+    if (!/^(node|check)\./.test(Kind)) continue;
     const isFailure = ['warning', 'critical', 'stale', 'failed', 'missing'].includes(To);
-    if (Kind === 'node.left' || Kind === 'node.reaped') {
+    const ofNode = (names: Set<string>) => [...names].filter((each) => each.startsWith(`${node}/`));
+    if (Kind === 'node.left') {
       left.add(node);
-      for (const each of open) if (each.startsWith(`${node}/`) && open.delete(each)) optional.add(each);
+    } else if (Kind === 'node.retired' || (Kind === 'node.reaped' && event.Cause !== 'reap')) {
+      for (const names of [failing, waiting]) for (const each of ofNode(names)) names.delete(each);
     } else if (Kind === 'check.removed') {
-      if (open.delete(name)) optional.add(name);
+      if (failing.delete(name)) waiting.add(name);
     } else if (isFailure && check !== '' && left.has(node)) {
-      optional.add(name);
+      // A failure during a shutdown begins no problem. But a server keeps its checks, so the problem begins when the server returns.
+      if (!failing.has(name)) waiting.add(name);
     } else if (isFailure) {
-      if (!optional.delete(name) && !open.has(name)) started.push(event);
-      open.add(name);
+      if (!(waiting.delete(name) ? opened : failing).has(name)) started.push(event);
+      failing.add(name);
     } else if (To === 'passing' || To === 'alive') {
-      for (const names of [open, optional]) names.delete(name);
-      if (check === '') left.delete(node);
+      for (const names of [failing, waiting]) names.delete(name);
+      if (check === '' && left.delete(node))
+        for (const each of ofNode(failing)) if (failing.delete(each)) waiting.add(each);
     }
   }
-  return { started, open, optional };
+  return { started, open: [...failing, ...[...waiting].filter((name) => opened.has(name))] };
 }

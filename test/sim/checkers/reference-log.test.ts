@@ -46,18 +46,34 @@ test('the From status of an event differs from the To status of the event before
   expect(rules()).toEqual(['unbroken chain']);
 });
 
-test('a node that left takes its checks with it', () => {
-  const left = event(2, 'alive', 'left', { Kind: 'node.left', Check: '' });
-  referenceLog.applied('a', [event(1, '', 'passing'), left, event(3, '', 'critical')]);
-  expect(rules()).toEqual([]);
-});
+test.each([
+  [false, '', []],
+  [false, 'passing', ['unbroken chain']],
+  [true, 'passing', []],
+  [true, '', ['unbroken chain']],
+])(
+  'only a server keeps its checks when it leaves (server: %s, next From: "%s")',
+  (isServer, From, broken) => {
+    const left = event(2, 'alive', 'left', { Kind: 'node.left', Check: '' });
+    const log = new ReferenceLog(violations, () => isServer);
+    log.applied('a', [event(1, '', 'passing'), left, event(3, From, 'critical')]);
+    expect(rules()).toEqual(broken);
+  },
+);
 
-test('a host with another node id that takes the name over replaces the checks', () => {
-  const Evidence = { Reason: 'replaced' };
-  const failed = event(2, 'alive', 'failed', { Kind: 'node.failed', Check: '', Evidence });
-  referenceLog.applied('a', [event(1, '', 'passing'), failed, event(3, '', 'critical')]);
-  expect(rules()).toEqual([]);
-});
+test.each([
+  ['', []],
+  ['passing', ['unbroken chain']],
+])(
+  'a host with another node id that takes the name over replaces the checks (next From: "%s")',
+  (From, broken) => {
+    const Evidence = { Reason: 'replaced' };
+    const failed = event(2, 'alive', 'failed', { Kind: 'node.failed', Check: '', Evidence });
+    const recovered = event(3, 'failed', 'alive', { Kind: 'node.recovered', Check: '' });
+    referenceLog.applied('a', [event(1, '', 'passing'), failed, recovered, event(4, From, 'critical')]);
+    expect(rules()).toEqual(broken);
+  },
+);
 
 test('a subscriber receives all events and gaps in order', () => {
   referenceLog.applied(

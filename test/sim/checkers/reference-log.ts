@@ -8,10 +8,12 @@ import type { Violations } from './violations.ts';
 export class ReferenceLog {
   readonly #violations: Violations;
   readonly #events: HealthEvent[] = [];
-  readonly #chains = new CheckStatusChains();
+  readonly #chains: CheckStatusChains;
 
-  constructor(violations: Violations) {
+  /** `isServer` says whether the node with this name runs a server. Default: no node does. */
+  constructor(violations: Violations, isServer: (node: string) => boolean = () => false) {
     this.#violations = violations;
+    this.#chains = new CheckStatusChains(isServer);
   }
 
   get last(): number {
@@ -47,46 +49,50 @@ export class ReferenceLog {
   }
 }
 
-interface KnownStatus {
-  readonly status: string;
-  /** The node has left since or before: servers then keep their checks, other nodes lose them. */
-  mayBeGone: boolean;
-}
-
-/** Follows the status of each check from event to event. */
-export class CheckStatusChains {
+/** Follows the status of each check from event to event, and knows when the catalog drops checks without an event. */
+class CheckStatusChains {
+  readonly #isServer: (node: string) => boolean;
   /** By node, then by check. */
-  readonly #statuses = new Map<string, Map<string, KnownStatus>>();
+  readonly #statuses = new Map<string, Map<string, string>>();
   readonly #left = new Set<string>();
+  /** The nodes whose name a host with another node id is about to take over. */
+  readonly #replaced = new Set<string>();
+  /** The servers that were removed from Raft. */
+  readonly #removedServers = new Set<string>();
+
+  constructor(isServer: (node: string) => boolean) {
+    this.#isServer = isServer;
+  }
 
   /** Describes the error if the event does not continue the ones before; else null. */
   follow(event: HealthEvent): string | null {
-    const { Kind, Node, Check, From, To, Offset, Evidence } = event;
-    if (Kind === 'node.reaped') this.#statuses.delete(Node);
-    if (Kind === 'node.joined') this.#left.delete(Node);
-    if (Kind === 'node.left') this.#left.add(Node);
-    // A host with another node id that takes the name over replaces the checks without events.
-    const isReplaced =
-      Kind === 'node.failed' && (Evidence as { Reason?: string } | null)?.Reason === 'replaced';
-    if (Kind === 'node.left' || isReplaced) {
-      for (const known of this.#statuses.get(Node)?.values() ?? []) known.mayBeGone = true;
+    const { Kind, Node, Check, From, To, Offset } = event;
+    if (!Kind.startsWith('check.')) {
+      this.#followNode(event);
+      return null;
     }
-    if (!Kind.startsWith('check.')) return null;
-    let checks = this.#statuses.get(Node);
-    if (checks === undefined) {
-      checks = new Map();
-      this.#statuses.set(Node, checks);
-    }
-    const before = checks.get(Check) ?? { status: '', mayBeGone: false };
+    const checks = this.#statuses.get(Node) ?? new Map<string, string>();
+    this.#statuses.set(Node, checks);
+    const before = checks.get(Check) ?? '';
     if (Kind === 'check.removed') checks.delete(Check);
-    else checks.set(Check, { status: To, mayBeGone: this.#left.has(Node) });
-    if (From === before.status || (before.mayBeGone && From === '')) return null;
-    return `event ${Offset}: ${Node}/${Check} changes from "${From}" to "${To}", but was "${before.status}"`;
+    // The late results of a node that has left are logged, but add no check to the catalog.
+    else if (checks.has(Check) || !this.#left.has(Node)) checks.set(Check, To);
+    if (From === before) return null;
+    return `event ${Offset}: ${Node}/${Check} changes from "${From}" to "${To}", but was "${before}"`;
   }
 
-  /** Starts again, since the next events are missing. */
-  forget(): void {
-    this.#statuses.clear();
+  #followNode({ Kind, Node, Evidence }: HealthEvent): void {
+    const hasReturned = Kind === 'node.joined' || Kind === 'node.recovered';
+    if (Kind === 'server.added') this.#removedServers.delete(Node);
+    if (Kind === 'server.removed') this.#removedServers.add(Node);
+    if (Kind === 'node.left') this.#left.add(Node);
+    if (hasReturned || Kind === 'node.reaped') this.#left.delete(Node);
+    if (Kind === 'node.failed' && (Evidence as { Reason?: string } | null)?.Reason === 'replaced')
+      this.#replaced.add(Node);
+    const isTakenOver = hasReturned && this.#replaced.delete(Node);
+    // A server that has left keeps its checks, because the server remains a voter.
+    const losesChecks = this.#left.has(Node) && (!this.#isServer(Node) || this.#removedServers.has(Node));
+    if (Kind === 'node.reaped' || isTakenOver || losesChecks) this.#statuses.delete(Node);
   }
 }
 

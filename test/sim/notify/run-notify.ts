@@ -55,13 +55,16 @@ class NotifySimulation {
   readonly #timeline: string[] = [];
   readonly #counts: Record<string, number> = {};
   readonly #problems = new NotifiedProblems(this.#violations);
-  readonly #notifications = new NotificationsChecker(this.#violations, (notification) => {
-    const { receiver, kind, number, incident, alerts } = notification;
-    this.#count(
-      kind,
-      `  ${receiver} gets ${kind} ${number} of ${incident}: ${alerts.map(({ node }) => node)}`,
-    );
-    this.#problems.receive(notification);
+  readonly #notifications = new NotificationsChecker(this.#violations, {
+    combinesReturns: true,
+    onFirst: (notification) => {
+      const { receiver, kind, number, incident, alerts } = notification;
+      this.#count(
+        kind,
+        `  ${receiver} gets ${kind} ${number} of ${incident}: ${alerts.map(({ node }) => node)}`,
+      );
+      this.#problems.receive(notification);
+    },
   });
   readonly #fleet = new Fleet(this.#problems, async (body, text) => {
     await this.#onLeader((leader) => leader.consensus.raftNode.propose(body));

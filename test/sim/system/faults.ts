@@ -193,6 +193,7 @@ export class SystemFaults {
     if (source === null || hosts.length >= hostsMax) return null;
     const clone = this.#system.addHost(`clone-${this.#system.newNumber()}`, false);
     clone.host.disk.copyFrom(source.host.disk);
+    clone.history.hasSavedResults = true;
     clone.start();
     return `${clone.name} starts with a copy of the disk of ${source.name}`;
   }

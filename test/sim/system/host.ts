@@ -175,6 +175,7 @@ export class SystemHost {
   /** The next start uses another `node_name`. Like every start, it must continue with the last results of the checks. */
   rename(name: string): void {
     const renamed = new NodeHistory(name);
+    renamed.hasSavedResults = true;
     for (const [check, status] of this.history.statuses())
       if (status !== '') renamed.ran(check, status, this.#ports.clock.nowMs());
     this.histories.push(renamed);
