@@ -1,5 +1,7 @@
 /** Options that most commands have. */
+
 import { readFileSync } from 'node:fs';
+import { userInfo } from 'node:os';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { messageOf } from '../../proto/errors.ts';
 import { parseDuration } from '../../proto/text/duration.ts';
@@ -113,7 +115,12 @@ function isFalse(value: string): boolean {
 
 /** Returns the name of the person who runs the command, even under sudo. */
 export function userName({ env }: Io): string {
-  return env.SUDO_USER || env.USER || env.LOGNAME || 'unknown';
+  try {
+    return env.SUDO_USER || env.USER || env.LOGNAME || userInfo().username;
+  } catch {
+    // A container may run with a user id that has no name.
+    return 'somebody';
+  }
 }
 
 export function printJson(io: Io, value: unknown): Promise<void> {

@@ -81,6 +81,12 @@ export const stoppingMs = 3_000;
 
 /** The top-level keys of a file for `rollcall apply`, which are also the kinds of its definitions. */
 export const fleetKinds = ['fleet_checks', 'targets', 'cron_jobs'] as const;
+/** The words for one definition of each kind in a sentence. */
+export const fleetKindNames = {
+  fleet_checks: 'fleet check',
+  targets: 'target',
+  cron_jobs: 'cron job',
+} as const;
 /**
  * Maximum number of characters that are kept of the output that a cron job sends, or that an agent reports for its
  * check of a target (a node without an agent).

@@ -7,7 +7,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { ExpectedError } from '../../proto/errors.ts';
 import { hostRandom } from '../../proto/host-random.ts';
 import { withLabels } from '../../proto/schema/check-labels.ts';
-import { fleetKinds } from '../../proto/schema/constants.ts';
+import { fleetKindNames, fleetKinds } from '../../proto/schema/constants.ts';
 import {
   type CronJob,
   type FleetDefinitions,
@@ -182,19 +182,21 @@ function eventOf(
   { changed, removed }: Pick<Plan, 'changed' | 'removed'>,
   { by, token }: Author,
 ): Definitions['event'] {
-  const namesOf = (list: readonly Given[]) =>
-    list.map(({ kind, definition }) => `${kind}/${definition.name}`);
+  const namesOf = (list: readonly Given[]) => list.map(({ kind, definition: { name } }) => ({ kind, name }));
   const actions = Object.entries({
     Added: namesOf(changed.filter(({ before }) => before === undefined)),
     Changed: namesOf(changed.filter(({ before }) => before !== undefined)),
-    Removed: removed.map(({ kind, name }) => `${kind}/${name}`),
+    Removed: removed,
   });
   const what = actions
     .filter(([, names]) => names.length > 0)
-    .map(([action, names]) => `${action.toLowerCase()} ${joinNames(names)}`);
+    .map(
+      ([action, names]) =>
+        `${action.toLowerCase()} ${joinNames(names.map(({ kind, name }) => `${fleetKindNames[kind]} ${name}`))}`,
+    );
   const lists = actions.map(([action, names]) => [
     action,
-    { Count: names.length, Names: names.slice(0, namesMax) },
+    { Count: names.length, Names: names.slice(0, namesMax).map(({ kind, name }) => `${kind}/${name}`) },
   ]);
   return {
     Output: `${by || 'An API client'}${token === '' ? '' : ` (token ${token})`} ${what.join('; ')}`,

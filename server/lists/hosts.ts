@@ -8,7 +8,12 @@ import type { ListQuery } from '../../proto/rpc.ts';
 import { isMaintenanceId } from '../../proto/schema/built-in-checks.ts';
 import type { CheckRow, NodeRow, ServiceRow } from '../../proto/schema/catalog.ts';
 import { affectsDiscovery } from '../../proto/schema/check-labels.ts';
-import { nodeMaintenance, serfHealth, serviceMaintenancePrefix } from '../../proto/schema/constants.ts';
+import {
+  consulServiceName,
+  nodeMaintenance,
+  serfHealth,
+  serviceMaintenancePrefix,
+} from '../../proto/schema/constants.ts';
 import { nodeKindOf } from '../../proto/schema/node-kind.ts';
 import { isoTime } from '../../proto/text/iso-time.ts';
 import type { AbsentNode } from '../fsm/problems/state.ts';
@@ -46,7 +51,7 @@ export function hostsOf(
   const { catalog } = state;
   // Return nothing if the token may not read the service, because even the list of nodes would reveal where it runs.
   if (service !== '' && !access.allows('service:read', service)) return [];
-  const names = node !== '' ? [node] : service !== '' ? catalog.nodesWithService(service) : allNames(state);
+  const names = node !== '' ? [node] : service !== '' ? namesWithService(state, service) : allNames(state);
   const hosts: Host[] = [];
   for (const name of names) {
     const row = catalog.node(name);
@@ -76,6 +81,15 @@ export function hostsOf(
 function allNames({ catalog, absentNodes }: Readonly<State>): readonly string[] {
   const reaped = [...absentNodes.keys()].filter((name) => catalog.node(name) === undefined);
   return reaped.length === 0 ? catalog.names() : [...catalog.names(), ...reaped].sort();
+}
+
+/** Returns the sorted names of the nodes that have this service, or that had it and are expected back. */
+function namesWithService({ catalog, absentNodes }: Readonly<State>, service: string): readonly string[] {
+  const present = catalog.nodesWithService(service);
+  const absent = [...absentNodes].flatMap(([name, { services }]) =>
+    services.includes(service) && (catalog.node(name)?.state ?? 'left') === 'left' ? [name] : [],
+  );
+  return absent.length === 0 ? present : [...new Set([...present, ...absent])].sort();
 }
 
 function absenceOf(state: Readonly<State>, { subject, missingClusterMs, services }: AbsentNode): Absence {
@@ -134,6 +148,8 @@ export function nodeStatus(host: Host): string {
 /** Returns the status of a service instance, derived from its own checks and its node's checks, as in Consul. */
 export function instanceStatus(host: Host, id: string): string {
   if (host.node.state !== 'alive') return host.node.state;
+  // This service is shown as "Servers". A server keeps working when a check of its host fails, such as that of a disk.
+  if (id === consulServiceName) return 'passing';
   if (maintenanceOf(host, id) !== null) return 'maintenance';
   return worstOf(host.checks, (check) => ['', id].includes(check.serviceId) && affectsDiscovery(check));
 }

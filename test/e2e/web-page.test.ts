@@ -128,6 +128,10 @@ describeWithPeers('the web page', ['chromium'], () => {
     await page.getByRole('link', { name: 'web: critical' }).waitFor();
     // The output is text, not markup.
     await page.getByText(markup).first().waitFor();
+    // Both lines of the output are visible.
+    const hiddenPixels =
+      'const { scrollHeight, clientHeight } = document.querySelector(".related .output"); scrollHeight - clientHeight';
+    expect(await page.evaluate(`{ ${hiddenPixels} }`)).toBe(0);
     await setCheck('passing', '200 OK');
     await waitForHeading('Everything is passing');
     await setCheck('critical', '503 Service Unavailable');
@@ -163,12 +167,19 @@ describeWithPeers('the web page', ['chromium'], () => {
     await open('/ui/checks', 'Checks');
     await page.getByLabel('Label', { exact: true }).selectOption('team=mail');
     await page.reload();
-    await page.getByText('1 of 2').waitFor();
+    await page.getByText('1 of 2 checks match').waitFor();
     expect(await page.locator('tbody a').allTextContents()).toEqual(['mail queue']);
     await open('/ui/checks?tag=http&group=team', 'Checks');
     await page.locator('summary', { hasText: 'No team' }).press('Enter');
     await page.getByRole('link', { name: 'shop answers' }).waitFor();
     expect(await page.locator('.group').count()).toBe(1);
+  });
+
+  test('the events drop a selected status that no problem can have', async () => {
+    await open('/ui/events?status=failed', 'Events');
+    await page.getByLabel('Kind').selectOption('problem.*');
+    await page.waitForURL((url) => !url.searchParams.has('status'));
+    await page.getByText('A problem of').first().waitFor();
   });
 
   test('runs a check, silences it and starts maintenance, with the keyboard', async () => {
@@ -277,12 +288,14 @@ notify: {page_url: "${pageUrl}", receivers: [{name: ops, type: exec, args: [tee,
     );
     await Promise.all(Array.from({ length: 120 }, (_, n) => register(n)));
     await page.goto(`${agent.url}/ui`);
-    await waitForHeading('120 problems');
+    await waitForHeading('120 problems on 1 card');
+    expect(await page.locator('.problems .badge').allTextContents()).toEqual(['120 problems']);
+    expect(await page.locator('.problems .output').textContent()).toMatch(/^host-\d+: x/);
     await page.getByText('All have zone=b').waitFor();
     await page.getByLabel('Group by').selectOption('zone');
-    await page.getByRole('heading', { name: 'zone b (120 of 120)' }).waitFor();
+    await page.getByRole('heading', { name: 'zone b 120 of 120' }).waitFor();
     await page.getByLabel('Group by').selectOption('rack');
-    await page.getByRole('heading', { name: 'rack r2 (40 of 40)' }).waitFor();
+    await page.getByRole('heading', { name: 'rack r2 40 of 40' }).waitFor();
     const focusAfter = async (key: string) => {
       await page.keyboard.press(key);
       return page.evaluate('document.activeElement.ariaLabel');
@@ -294,7 +307,7 @@ notify: {page_url: "${pageUrl}", receivers: [{name: ops, type: exec, args: [tee,
     await page.keyboard.press('Tab');
     expect(await page.locator('.map :focus').count()).toBe(0);
     expect(await findBarriers('light')).toEqual([]);
-    await page.getByText('120 problems: host-0, host-1').click();
+    await page.getByText('host-0, host-1').click();
     await page.getByRole('button', { name: 'Next' }).click();
     await page.getByText('101 to 120 of 120 are shown').waitFor();
     await page.getByRole('link', { name: 'host-119' }).first().waitFor();
@@ -309,7 +322,7 @@ notify: {page_url: "${pageUrl}", receivers: [{name: ops, type: exec, args: [tee,
     await page.getByRole('link', { name: 'Checks', exact: true }).click();
     await page.getByText('1 to 100 of 120 are shown').waitFor();
     await page.getByRole('searchbox').fill('host-99');
-    await page.getByText('1 of 120', { exact: true }).waitFor();
+    await page.getByText('1 of 120 checks match').waitFor();
     expect(errors).toEqual([]);
     await agent.process.kill();
   });
@@ -330,11 +343,14 @@ notify: {page_url: "${pageUrl}", receivers: [{name: ops, type: exec, args: [tee,
     await fleet.until('the agent has stopped', async () => !web.process.running);
     await page.goto(`${server.url}/ui`);
     await page.getByText('The agent was shut down. Last output: 503').waitFor();
-    await page.getByText('1 of 2 hosts alive').waitFor();
+    await page.getByText('1 of 2 hosts alive, 1 expected back').waitFor();
     await page.getByRole('link', { name: 'web: shut down' }).waitFor();
     await page.getByRole('link', { name: /shop 0 of 1/ }).waitFor();
     await photograph('shut-down');
+    await page.goto(`${server.url}/ui/services/shop`);
+    await page.getByText('Its host web was shut down, and is expected back.').waitFor();
     await page.goto(`${server.url}/ui/nodes`);
+    await page.getByText('1 of 2 hosts alive, 1 expected back').waitFor();
     await page
       .locator('tr', { hasText: /shut down.*web.*expected back.*Host/ })
       .getByRole('link')
@@ -365,8 +381,11 @@ notify: {page_url: "${pageUrl}", receivers: [{name: ops, type: exec, args: [tee,
     await page.locator('tr', { hasText: /failed.*3$/ }).waitFor();
     await page.locator('tr', { hasText: 'succeeded' }).waitFor();
     expect(await page.locator('.facts').textContent()).toMatch(/every 2h,.*Next deadline.*in 2 h/);
+    await page.locator('.events').getByText('backup was added.').waitFor();
     await photograph('job');
     expect(await findBarriers('light')).toEqual([]);
+    await page.getByRole('link', { name: 'Events', exact: true }).click();
+    await page.getByText(/^(?!unknown)\S+ added cron job backup\./).waitFor();
     await agent.process.kill();
   });
 
@@ -400,6 +419,12 @@ notify: {page_url: "${pageUrl}", receivers: [{name: ops, type: exec, args: [tee,
     await page.getByText('you may only look').waitFor();
     await page.getByRole('heading', { level: 1, name: /locked/ }).waitFor();
     expect(await silence.count()).toBe(0);
+    await writeFile(`${file}.jobs.yaml`, 'cron_jobs: [{name: backup, every: 2h}]');
+    await rollcall(['apply', `${file}.jobs.yaml`, '--http-addr', locked.url, '--token', secret]);
+    await page.goto(`${locked.url}/ui/nodes/backup`);
+    await page.getByText('you may only look').waitFor();
+    await page.getByText('Next deadline').waitFor();
+    expect(await page.getByText('Show the secret URL').count()).toBe(0);
     const opened = page.waitForEvent('popup');
     await page.evaluate('void window.open("/ui", "_blank", "noopener")');
     const tab = await opened;

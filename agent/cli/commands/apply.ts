@@ -4,6 +4,7 @@
  */
 
 import { Command } from 'commander';
+import { fleetKindNames } from '../../../proto/schema/constants.ts';
 import { redactor } from '../../../proto/text/redact.ts';
 import { credentialsIn } from '../../../proto/text/secrets.ts';
 import { isRecord } from '../../../proto/type-guards.ts';
@@ -56,10 +57,9 @@ export function command(io: Io): Command {
 }
 
 const signs = { add: '+', change: '~', remove: '-' };
-const kindNames = { fleet_checks: 'fleet check', targets: 'target', cron_jobs: 'cron job' };
 
 function linesOf({ Action, Kind, Name, Before, After, Hosts }: Change): string[] {
-  const title = `${signs[Action]} ${kindNames[Kind]} ${Name}${Hosts === null ? '' : `, on ${hostsText(Hosts)}`}`;
+  const title = `${signs[Action]} ${fleetKindNames[Kind]} ${Name}${Hosts === null ? '' : `, on ${hostsText(Hosts)}`}`;
   if (Action !== 'change') return [title];
   // Hide credentials, because this command's output often ends up in the log of a CI pipeline.
   const redact = redactor(credentialsIn(namedValues([Before, After], '')));

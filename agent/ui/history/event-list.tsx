@@ -134,6 +134,8 @@ function sentenceOf({ Event: event, CheckName }: FoundEvent): ComponentChild[] {
     case 'node.enrolled':
       return [node, ` was ${output}.`];
     case 'node.joined':
+      // Targets, cron jobs and nodes from Consul's catalog API have no agent that could join.
+      if (Cause === 'operator') return [node, ' was added.'];
       return [node, `${From === '' ? ' joined the cluster' : ' came back'}. ${output}`];
     case 'node.recovered':
       return [node, ` recovered. ${output}`];
@@ -158,7 +160,7 @@ function sentenceOf({ Event: event, CheckName }: FoundEvent): ComponentChild[] {
     case 'incident.acknowledged':
       return ['The problem of ', subject, ` was ${output}.`];
     case 'definitions.applied':
-      return [output];
+      return [`${output}.`];
     case 'session.ended':
       return [node, `: ${output}`];
     case 'journal.lost':

@@ -40,7 +40,7 @@ function toneOfDay(day: Day): string {
 
 function describeDay(day: Day): string {
   const lengths = {
-    'failed for': day.DownSeconds,
+    'down for': day.DownSeconds,
     maintenance: day.MaintenanceSeconds,
     unknown: day.UnknownSeconds,
   };

@@ -1,10 +1,19 @@
+import { useEffect } from 'preact/hooks';
 import { EventPages } from '../history/recorded-events.tsx';
 import { Choice, SearchBar, searchParams } from '../parts/search.tsx';
-import { query } from '../route.ts';
+import { query, setQuery } from '../route.ts';
 
-const statuses = ['failed', 'critical', 'stale', 'warning', 'passing', 'alive', 'left', 'maintenance'];
+const allStatuses = ['failed', 'critical', 'stale', 'warning', 'passing', 'alive', 'left', 'maintenance'];
+const problemStatuses = ['critical', 'warning', 'passing'];
 
 export function Events() {
+  const kind = query('kind');
+  const statuses = kind === 'problem.*' ? problemStatuses : allStatuses;
+  // The API refuses a status that the selected events never have, so such a status is dropped from the selection.
+  const status = statuses.includes(query('status')) ? query('status') : '';
+  useEffect(() => {
+    if (query('status') !== status) setQuery('status', status);
+  });
   return (
     <>
       <h1 tabIndex={-1}>Events</h1>
@@ -17,7 +26,7 @@ export function Events() {
           titles={{ 'problem.*': 'Only problems' }}
         />
       </SearchBar>
-      <EventPages params={{ ...searchParams(), kind: query('kind') }} />
+      <EventPages params={{ ...searchParams(), kind, status }} />
     </>
   );
 }

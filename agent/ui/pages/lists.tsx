@@ -1,7 +1,9 @@
 /** The lists of all services, nodes and checks. */
 import { kindTitles } from '../../text/report.ts';
 import { FilteredList } from '../parts/filtered-list.tsx';
-import { At, Since } from '../parts/since.tsx';
+import { FleetCounts } from '../parts/fleet-counts.tsx';
+import { useFleetMap } from '../parts/fleet-map.tsx';
+import { Since, When } from '../parts/since.tsx';
 import { Status } from '../parts/status.tsx';
 import { checkHref, nodeHref, serviceHref } from '../route.ts';
 import { listText, serviceTitle } from '../text/names.ts';
@@ -23,6 +25,7 @@ export function Services() {
 }
 
 export function Nodes() {
+  const map = useFleetMap();
   return (
     <FilteredList
       title="Nodes"
@@ -38,7 +41,7 @@ export function Nodes() {
                 {' '}
                 {since !== '' && (
                   <>
-                    since <At ms={Date.parse(since)} />,{' '}
+                    since <When ms={Date.parse(since)} />,{' '}
                   </>
                 )}
                 expected back
@@ -50,7 +53,9 @@ export function Nodes() {
         Address: ({ Address }) => Address,
         Services: (node) => listText(node.Services.map(serviceTitle), node.ServiceCount),
       }}
-    />
+    >
+      <FleetCounts map={map} />
+    </FilteredList>
   );
 }
 

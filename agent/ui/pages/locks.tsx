@@ -5,7 +5,7 @@ import { deniesByDefault, isReadOnly, withParams } from '../data/api.ts';
 import { useLive } from '../data/live.ts';
 import { usePager } from '../parts/pager.tsx';
 import { SearchBar, searchParams } from '../parts/search.tsx';
-import { At } from '../parts/since.tsx';
+import { When } from '../parts/since.tsx';
 import { Status } from '../parts/status.tsx';
 import { type Columns, Table } from '../parts/table.tsx';
 import { nodeHref } from '../route.ts';
@@ -29,7 +29,7 @@ const columns: Columns<ListedLock> = {
       </>
     ),
   Node: ({ Session }) => Session && <a href={nodeHref(Session.Node)}>{Session.Node}</a>,
-  'Session since': ({ Session }) => Session && <At ms={Date.parse(Session.Created)} />,
+  'Session since': ({ Session }) => Session && <When ms={Date.parse(Session.Created)} />,
   TTL: ({ Session }) => Session && (Session.TTL || 'none'),
   Checks: ({ Session }) => Session && (Session.Checks.join(', ') || 'none'),
 };

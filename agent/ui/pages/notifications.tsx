@@ -7,7 +7,7 @@ import { usePolled } from '../data/polled.ts';
 import { silences } from '../data/silences.ts';
 import { ChangeButton } from '../parts/actions.tsx';
 import { EndSilence } from '../parts/silence-note.tsx';
-import { At } from '../parts/since.tsx';
+import { When } from '../parts/since.tsx';
 import { Status } from '../parts/status.tsx';
 import { href } from '../route.ts';
 
@@ -71,17 +71,18 @@ function Sent({ status, reload }: { status: NotifyStatus; reload: () => void }) 
       <section>
         <h2>Latest notifications</h2>
         {Recent.length === 0 && <p class="quiet">Nothing was sent yet.</p>}
-        <ol class="changes">
+        <ol class="changes events">
           {Recent.map((each) => (
             <li key={`${each.Time} ${each.Receiver} ${each.Number} ${each.Title}`}>
               <Status status={each.Result === 'delivered' ? 'passing' : 'failed'} short />
               <span>
-                <At ms={Date.parse(each.Time)} /> {each.Title}{' '}
+                {each.Title}{' '}
                 <span class="quiet">
-                  to {each.Receiver}
+                  · to {each.Receiver}
                   {each.Result === 'delivered' ? '' : `: ${each.Result}, ${each.Detail}`}
                 </span>
               </span>
+              <When ms={Date.parse(each.Time)} />
             </li>
           ))}
         </ol>
@@ -106,11 +107,11 @@ function Silences() {
               <b>{describe(silence)}</b>{' '}
               {silence.ActiveUntil === '' ? (
                 <>
-                  from <At ms={Date.parse(silence.Next)} /> for {silence.For}
+                  from <When ms={Date.parse(silence.Next)} isAhead />, for {silence.For}
                 </>
               ) : (
                 <>
-                  until <At ms={Date.parse(silence.ActiveUntil)} />
+                  until <When ms={Date.parse(silence.ActiveUntil)} isAhead />
                 </>
               )}{' '}
               <span class="quiet">

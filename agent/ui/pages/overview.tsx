@@ -2,11 +2,12 @@
 
 import { useState } from 'preact/hooks';
 import { eventKinds } from '../../../proto/schema/constants.ts';
-import { countText, expectedText, headlineOf, nodesText } from '../../text/problems.ts';
+import { countText, expectedText, headlineOf } from '../../text/problems.ts';
 import { problemCounts, useAllProblems, useList } from '../data/lists.ts';
 import { isStale } from '../data/live.ts';
 import { EventList } from '../history/event-list.tsx';
 import { pageEvents, useEvents } from '../history/recorded-events.tsx';
+import { FleetCounts } from '../parts/fleet-counts.tsx';
 import { FleetMapSection, MapSummary, useFleetMap } from '../parts/fleet-map.tsx';
 import { LastFailures } from '../parts/last-failures.tsx';
 import { usePager } from '../parts/pager.tsx';
@@ -23,7 +24,6 @@ const shownKinds = eventKinds.filter((kind) => !registrations.test(kind));
 export function Overview() {
   const pager = usePager(problemsPerPage);
   const problems = useAllProblems({ expected: false, grouped: true, ...pager.page });
-  const checks = useList('checks', { limit: 0 })?.Total;
   const services = useList('services', { limit: 24 });
   const events = useEvents({ kind: shownKinds }, pageEvents);
   const [showsExpected, showExpected] = useState(false);
@@ -34,19 +34,12 @@ export function Overview() {
     <>
       <h1 tabIndex={-1} class={tone}>
         {text}
+        {/* A card can hold many problems. It says how many, so the reader can add them up to the headline. */}
+        {problems !== undefined && problems.Matching !== problems.Counts.Open && (
+          <span class="quiet"> on {countText(problems.Matching, 'card')}</span>
+        )}
       </h1>
-      {counts !== null && (
-        <p class="summary quiet">
-          {[
-            nodesText(counts),
-            map?.Targets && countText(map.Targets, 'target'),
-            map?.Jobs && countText(map.Jobs, 'cron job'),
-            checks && countText(checks, 'check'),
-          ]
-            .filter(Boolean)
-            .join(', ')}
-        </p>
-      )}
+      <FleetCounts map={map} />
       {map !== undefined && <MapSummary map={map} />}
       <BrokenReceivers />
       <div class="overview">

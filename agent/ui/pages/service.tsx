@@ -9,6 +9,7 @@ import { CheckList } from '../parts/check-list.tsx';
 import { usePager } from '../parts/pager.tsx';
 import { ProblemList } from '../parts/problem-list.tsx';
 import { SearchBar, searchParams } from '../parts/search.tsx';
+import { Since } from '../parts/since.tsx';
 import { Status } from '../parts/status.tsx';
 import { href, nodeHref } from '../route.ts';
 import { listText, serviceTitle } from '../text/names.ts';
@@ -45,6 +46,7 @@ export function ServicePage({ name }: { name: string }) {
           <a href={href('cluster')}>Cluster</a> shows their leader.
         </p>
       )}
+      <AbsentHosts service={name} />
       {service !== undefined && <Actions service={name} />}
       <ProblemList selection={{ service: name }} />
       <AvailabilityHistory kind="service" name={name} version={service?.Status} />
@@ -61,6 +63,26 @@ export function ServicePage({ name }: { name: string }) {
       <Values checks={checks} />
       <RecordedEvents params={{ service: name }} />
     </>
+  );
+}
+
+/** Names the hosts of a service that were shut down. Their instances count as unhealthy, but are not in the catalog. */
+function AbsentHosts({ service }: { service: string }) {
+  const found = useList('nodes', { service, status: ['shutdown', 'missing'], limit: instancesPerPage });
+  if (found === undefined || found.Matching === 0) return null;
+  return (
+    <ul class="banner">
+      {found.Rows.map(({ Name, Status: status, Since: since }) => (
+        <li key={Name}>
+          Its host <a href={nodeHref(Name)}>{Name}</a> was shut down, and{' '}
+          {status === 'missing' ? 'has not returned' : 'is expected back'}.{' '}
+          <Since ms={Date.parse(since)} word="Away for" />
+        </li>
+      ))}
+      {found.Matching > found.Rows.length && (
+        <li>{found.Matching - found.Rows.length} more are shut down.</li>
+      )}
+    </ul>
   );
 }
 

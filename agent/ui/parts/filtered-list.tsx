@@ -1,7 +1,9 @@
 /** A list with search, filters and groups. The worst rows are first. */
+import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import type { ListPage } from '../../../proto/schema/lists.ts';
 import { nodeKinds } from '../../../proto/schema/node-kind.ts';
+import { countText } from '../../text/problems.ts';
 import { kindTitles } from '../../text/report.ts';
 import { type Params, withParams } from '../data/api.ts';
 import { type Rows, useList } from '../data/lists.ts';
@@ -19,7 +21,11 @@ interface Props<Name extends keyof Rows> extends Omit<TableProps<Rows[Name]>, 'r
   readonly list: Name;
 }
 
-export function FilteredList<Name extends keyof Rows>({ title, ...props }: Props<Name> & { title: string }) {
+export function FilteredList<Name extends keyof Rows>({
+  title,
+  children,
+  ...props
+}: Props<Name> & { title: string; children?: ComponentChildren }) {
   const params = {
     ...searchParams(),
     kind: query('kind'),
@@ -37,6 +43,7 @@ export function FilteredList<Name extends keyof Rows>({ title, ...props }: Props
   return (
     <>
       <h1 tabIndex={-1}>{title}</h1>
+      {children}
       <SearchBar what={title.toLowerCase()} statuses={found?.Statuses.map((each) => each.Status) ?? []}>
         {props.list !== 'services' && (
           <Choice name="kind" label="Kind" none="Any kind" options={nodeKinds} titles={kindTitles} />
@@ -59,9 +66,7 @@ export function FilteredList<Name extends keyof Rows>({ title, ...props }: Props
         />
       </SearchBar>
       <p class="quiet" role="status">
-        {found === undefined
-          ? 'Loading …'
-          : `${found.Matching.toLocaleString()} of ${found.Total.toLocaleString()}`}
+        {found === undefined ? 'Loading …' : matchingText(found, props.list.slice(0, -1))}
       </p>
       {found !== undefined && found.Rows.length > 0 && <Table rows={found.Rows} {...props} />}
       {found?.Groups.map((group) => (
@@ -70,6 +75,12 @@ export function FilteredList<Name extends keyof Rows>({ title, ...props }: Props
       {pager.buttons(params.group === '' ? found?.Matching : found?.GroupCount)}
     </>
   );
+}
+
+/** Returns `9 nodes` or `2 of 9 nodes match`. A bare `9 of 9` would be read as the number of healthy nodes. */
+function matchingText({ Matching, Total }: ListPage<unknown>, noun: string): string {
+  const all = countText(Total, noun);
+  return Matching === Total ? all : `${Matching.toLocaleString('en')} of ${all} match`;
 }
 
 function Group<Name extends keyof Rows>({

@@ -130,7 +130,10 @@ function Group({ metaKey, group, isFirst, isNamed }: GroupProps) {
           )}{' '}
           {share !== '' && (
             <strong class={toneOf(group.Statuses[0]!.Status)}>
-              ({share})<span class="hidden-text"> hosts have problems</span>
+              {/* Without the symbol, "3 of 12" could be read as the number of healthy hosts. */}
+              <span aria-hidden="true">{symbolOf(group.Statuses[0]!.Status)} </span>
+              {share}
+              <span class="hidden-text"> hosts have problems</span>
             </strong>
           )}
         </h3>

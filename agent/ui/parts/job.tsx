@@ -1,8 +1,9 @@
 /** The schedule, the next deadline and the last runs of a cron job. */
 import { useState } from 'preact/hooks';
 import type { ApiCronJob } from '../../http/fleet/cron-jobs-schemas.ts';
-import { isReadOnly, request, withParams } from '../data/api.ts';
+import { request, withParams } from '../data/api.ts';
 import { usePolled } from '../data/polled.ts';
+import { mayOperate } from '../data/rights.ts';
 import { root } from '../data/root.ts';
 import { agentNowWallMs } from '../data/status.ts';
 import { formatAge } from '../text/time.ts';
@@ -41,7 +42,7 @@ export function Job({ name }: { name: string }) {
                 <When ms={Date.parse(time)} isAhead />
               </dd>,
             ])}
-          {!isReadOnly.value && <ReportUrl name={name} />}
+          {mayOperate.value && <ReportUrl name={name} />}
         </dl>
       </section>
       <section>
@@ -70,7 +71,7 @@ function Runs({ runs }: { runs: ApiCronJob['Runs'] }) {
           />
         ),
         Time: ({ Time }) => <When ms={Date.parse(Time)} />,
-        Took: ({ Seconds }) => (Seconds === null ? null : formatAge(Seconds * 1_000)),
+        Took: ({ Seconds }) => (Seconds === null ? null : formatAge(Math.round(Seconds) * 1_000)),
         'Exit code': ({ ExitCode }) => ExitCode,
       }}
     />

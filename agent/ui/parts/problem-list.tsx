@@ -9,7 +9,7 @@ import { countText, outputOf } from '../../text/problems.ts';
 import type { Params } from '../data/api.ts';
 import { useProblems } from '../data/lists.ts';
 import { checkHref, href, nodeHref, serviceHref } from '../route.ts';
-import { listText } from '../text/names.ts';
+import { listText, serviceTitle } from '../text/names.ts';
 import { Acknowledge, AcknowledgeGroup } from './acknowledge.tsx';
 import { Output } from './output.tsx';
 import { usePager } from './pager.tsx';
@@ -91,14 +91,14 @@ function Card({ row, selection }: { row: Row; selection: Params }) {
         <>
           {group.SharedMeta.length > 0 && <div class="where">All have {group.SharedMeta.join(', ')}</div>}
           {problem.ServiceName === '' && group.ServiceCount > RelatedCount && (
-            <div class="where">Services there: {listText(group.Services, group.ServiceCount)}</div>
+            <div class="where">
+              Services there: {listText(group.Services.map(serviceTitle), group.ServiceCount)}
+            </div>
           )}
           <details onToggle={(event) => setOpen(event.currentTarget.open)}>
             <summary>
-              {isService
-                ? `Checks fail on ${countText(group.Nodes, noun)}`
-                : countText(group.Count, 'problem')}
-              : {listText(group.FirstNodes, group.Nodes)}
+              {isService && `Checks fail on ${countText(group.Nodes, noun)}: `}
+              {listText(group.FirstNodes, group.Nodes)}
             </summary>
             {isOpen && <GroupNodes members={members} />}
           </details>
@@ -122,7 +122,8 @@ function Title({ row: { Problem: problem, NodeKind, Group: group } }: { row: Row
   if (group !== null && Kind !== 'service') {
     return (
       <>
-        <span class="name">{countText(group.Nodes, noun)}</span> {partOf(names)}
+        <span class="name">{countText(group.Nodes, noun)}</span> {NodeKind !== 'job' && partOf(names)}{' '}
+        <span class="badge">{countText(group.Count, 'problem')}</span>
       </>
     );
   }
@@ -140,9 +141,15 @@ function Title({ row: { Problem: problem, NodeKind, Group: group } }: { row: Row
   );
 }
 
-/** Returns the output of a card, without the lines of a service's output that name the checks listed below it. */
+/**
+ * Returns the output of a card. A card for many nodes shows the output of only one of them, so it names that node. The
+ * output of a service loses the lines that name the checks listed below it.
+ */
 function cardOutput({ Problem: problem, Related, Group: group }: Row): string {
-  if (problem.Kind !== 'service') return outputOf(problem);
+  if (problem.Kind !== 'service') {
+    const output = outputOf(problem);
+    return group === null || output === '' ? output : `${problem.Node}: ${output}`;
+  }
   const [summary, ...causes] = outputOf(problem).split('\n');
   if (group !== null) return summary!;
   const isListed = (line: string) =>

@@ -6,7 +6,7 @@ import { request } from '../data/api.ts';
 import { findSilence } from '../data/silence-match.ts';
 import { reloadSilences, silences } from '../data/silences.ts';
 import { ChangeButton } from './actions.tsx';
-import { At } from './since.tsx';
+import { When } from './since.tsx';
 
 export function EndSilence({ id, children }: { id: string; children: ComponentChildren }) {
   const path = `/v1/silences/${encodeURIComponent(id)}`;
@@ -22,7 +22,7 @@ export function SilenceNote({ node, check }: { node: string; check: ListedCheck 
   if (silence === undefined) return null;
   return (
     <p class="banner">
-      Silenced until <At ms={Date.parse(silence.ActiveUntil)} /> by {silence.By}: {silence.Reason}{' '}
+      Silenced until <When ms={Date.parse(silence.ActiveUntil)} isAhead />, by {silence.By}: {silence.Reason}{' '}
       <EndSilence id={silence.ID}>End the silence</EndSilence>
     </p>
   );

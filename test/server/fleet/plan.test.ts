@@ -49,7 +49,7 @@ test('a changed target keeps the status of its checks, and results for its old d
 test('pruning a target removes its node and ends its problem, and the event says who did it', () => {
   const harness = withFailingBlog();
   harness.define({ fleet_checks: [{ id: 'disk', disk: '/', interval: '1m' }] }, true);
-  expect(harness.events[0]!.Output).toBe('ann added fleet_checks/disk; removed targets/blog');
+  expect(harness.events[0]!.Output).toBe('ann added fleet check disk; removed target blog');
   expect(harness.fsm.state.catalog.node('blog')).toBeUndefined();
   expect(harness.fsm.state.problems.get('blog')!.get('home')!.ended).not.toBeNull();
 });

@@ -181,3 +181,50 @@ test('a host that was shut down is listed with its metadata until it is retired,
   harness.commit({ kind: 'node.retire', v: 1, node: 'db-1', isLeaving: false });
   expect(rows()).toEqual([]);
 });
+
+/** Adds a host with an agent and one service. Its function `shutDown` stops the agent. */
+function addHost(
+  { harness }: ReturnType<typeof cluster>,
+  name: string,
+  service: string,
+  ...checks: OwnCheck[]
+) {
+  harness.commit({ kind: 'node.alive', v: 1, identity: identityOf(name), incarnation: 1 });
+  harness.commit({
+    kind: 'catalog.register',
+    v: 1,
+    node: {
+      name,
+      id: '',
+      address: '',
+      datacenter: 'dc1',
+      taggedAddresses: null,
+      meta: null,
+      skipUpdate: true,
+    },
+    service: serviceOf(service),
+    checks: checks.map((check) => ({ ...check, node: name, serviceName: '', serviceTags: [] })),
+  });
+  return { shutDown: () => harness.commit({ kind: 'node.left', v: 1, node: name, life: 1, cause: 'leave' }) };
+}
+
+test('the nodes of a service include its hosts that were shut down', () => {
+  const fleet = cluster();
+  addHost(fleet, 'db-1', 'postgres').shutDown();
+  addHost(fleet, 'db-2', 'postgres');
+  addHost(fleet, 'mail-1', 'smtp').shutDown();
+  expect(fleet.read(listNodes, { service: 'postgres' }).Rows).toMatchObject([
+    { Name: 'db-1', Status: 'shutdown' },
+    { Name: 'db-2', Status: 'passing' },
+  ]);
+});
+
+test('a server with a critical check counts as a healthy server, and one that was shut down does not', () => {
+  const fleet = cluster();
+  const servers = () => fleet.read(servicesWithoutCounts, { service: 'consul' }).Rows;
+  addHost(fleet, 's1', 'consul', checkOf('disk', { status: 'critical' }));
+  const second = addHost(fleet, 's2', 'consul');
+  expect(servers()).toMatchObject([{ Healthy: 2, Expected: 2, Status: 'passing' }]);
+  second.shutDown();
+  expect(servers()).toMatchObject([{ Healthy: 1, Expected: 2, Status: 'degraded' }]);
+});

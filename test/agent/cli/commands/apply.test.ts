@@ -70,7 +70,7 @@ fleet_checks:
   expect(dry.error).toContain('warning: fleet_checks site: no host matches its selector');
   expect((await apply((await run('export')).out)).out).toBe('No differences (1 unchanged).\n');
   await outputOf('events', '--kind', 'definitions.applied').toMatch(
-    /ann \(token [\da-f-]{36}\) added fleet_checks\/site/,
+    /ann \(token [\da-f-]{36}\) added fleet check site/,
   );
 });
 

@@ -1,0 +1,20 @@
+import type { FleetMap } from '../../../proto/schema/lists.ts';
+import { countText, nodesText } from '../../text/problems.ts';
+import { problemCounts } from '../data/lists.ts';
+
+/**
+ * Counts the hosts, targets and cron jobs, such as `4 of 5 hosts alive, 1 expected back; 2 targets, 1 cron job`. The
+ * overview and the list of nodes both show this line, so that their numbers agree.
+ */
+export function FleetCounts({ map }: { map: FleetMap | undefined }) {
+  const counts = problemCounts.value;
+  if (counts === null) return null;
+  const shutDown = map?.Statuses.find(({ Status }) => Status === 'shutdown')?.Count;
+  const hosts = [nodesText(counts), shutDown && `${shutDown.toLocaleString('en')} expected back`];
+  const others = [
+    map?.Targets && countText(map.Targets, 'target'),
+    map?.Jobs && countText(map.Jobs, 'cron job'),
+  ];
+  const parts = [hosts, others].map((texts) => texts.filter(Boolean).join(', '));
+  return <p class="summary quiet">{parts.filter(Boolean).join('; ')}</p>;
+}
