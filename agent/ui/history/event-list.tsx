@@ -27,9 +27,11 @@ export function EventList({ events, linesMax }: { events: readonly FoundEvent[];
   if (events.length === 0) return <p class="quiet">No events.</p>;
   return (
     <ol class="changes events">
-      {linesOf(events, linesMax).lines.map((line) => (
-        <Line key={line.events.at(-1)!.Event.Offset} line={line} />
-      ))}
+      {linesOf(events)
+        .lines.slice(0, linesMax)
+        .map((line) => (
+          <Line key={line.events.at(-1)!.Event.Offset} line={line} />
+        ))}
     </ol>
   );
 }
@@ -100,19 +102,20 @@ function sentenceOf({ Event: event, CheckName }: FoundEvent): ComponentChild[] {
   const to = <b>{To}</b>;
   const maintained = Service === '' ? node : [service, ' on ', node];
   const subject = Check !== '' ? [node, ': ', check] : Node !== '' ? node : service || 'the servers';
+  const heldBack = event.Suppressed ? ` Notifications were held back (${event.Suppressed}).` : '';
   // The switch has no default, so that the compiler asks for a sentence when a kind of event is added.
-  if (isProblemKind(Kind)) {
-    const states = { opened: ['began as ', to], changed: ['changed and was then ', to], resolved: ['ended'] };
-    const suppressed = event.Suppressed ? ` It was not notified (${event.Suppressed}).` : '';
-    return [
-      'A problem of ',
-      subject,
-      ' ',
-      states[event.Kind.slice('problem.'.length) as keyof typeof states],
-      `.${suppressed}`,
-    ];
-  }
   switch (Kind) {
+    case 'problem.opened':
+      return ['A problem of ', subject, ' began as ', to, `.${heldBack}`];
+    case 'problem.changed':
+      if (From !== To) return ['A problem of ', subject, ` went from ${From} to `, to, `.${heldBack}`];
+      return [
+        'A problem of ',
+        subject,
+        ` continued.${heldBack || ' Notifications were no longer held back.'}`,
+      ];
+    case 'problem.resolved':
+      return ['A problem of ', subject, ' ended.'];
     case 'check.changed':
       return [node, ': ', check, ` went from ${From} to `, to, '.'];
     case 'check.added':
@@ -184,10 +187,6 @@ function sentenceOf({ Event: event, CheckName }: FoundEvent): ComponentChild[] {
     case 'agent.clock_jumped':
       return ['The agent on ', node, ` reported: ${output}`];
   }
-}
-
-function isProblemKind(kind: string): kind is `problem.${string}` {
-  return kind.startsWith('problem.');
 }
 
 /** Returns why a host failed. The output of the event says in the present tense that a port refuses connections. */

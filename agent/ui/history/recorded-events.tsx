@@ -41,7 +41,7 @@ export function EventPages({ params, linesMax = 50 }: { params: Params; linesMax
   const hasOlder = Before !== 0 && Before < (starts.at(-1) ?? Number.POSITIVE_INFINITY);
   return (
     <>
-      <EventList events={Events} linesMax={linesMax} />
+      <EventList events={Events.slice(0, used)} />
       <p class="more">
         {(Before !== 0 || starts.length > 0) && (
           <>

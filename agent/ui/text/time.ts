@@ -36,11 +36,11 @@ export function formatTime(wallMs: number, nowWallMs: number): string {
 }
 
 /**
- * Converts the UTC times in the first line of a cron job's output, which the servers write, to local time. The line may
- * begin with the job's name, as in `backup: The job …`. Any other output is returned as it is.
+ * Converts the UTC times in the first line of a cron job's output, which the servers write, to local time. Other text may
+ * come first, as in `backup: The job …`. Any other output is returned as it is.
  */
 export function withLocalTimes(output: string, nowWallMs: number): string {
-  return output.replace(/^(?:\S+: )?The (?:job|run) .*/, (line) =>
+  return output.replace(/^.*?\bThe (?:job|run) .*/, (line) =>
     line.replaceAll(/\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ/g, (time) =>
       Number.isNaN(Date.parse(time)) ? time : formatTime(Date.parse(time), nowWallMs),
     ),
