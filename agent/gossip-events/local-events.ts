@@ -121,6 +121,13 @@ const memberEvents: Readonly<
   updated: undefined,
 };
 
+/** The kinds of events that an agent can learn from gossip. */
+export const localKinds: readonly string[] = [
+  ...Object.values(memberEvents).flatMap((event) => event?.Kind ?? []),
+  'check.changed',
+  'agent.stalled',
+];
+
 function fromMembershipChange({ kind, member, evidence }: MembershipChange): EventDraft | undefined {
   const event = memberEvents[kind];
   if (event === undefined) return undefined;

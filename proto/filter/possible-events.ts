@@ -4,7 +4,7 @@
  */
 import { ExpectedError } from '../errors.ts';
 import type { EventFilter } from '../rpc.ts';
-import { checkStatuses, eventKinds } from '../schema/constants.ts';
+import { checkStatuses, eventCauses, eventKinds } from '../schema/constants.ts';
 import type { EventKind } from '../schema/event.ts';
 import { eventFields, kindsOf } from './event-filter.ts';
 import { type Expression, parseFilter } from './filter.ts';
@@ -29,45 +29,115 @@ const statusesOfKind: Partial<Record<EventKind, readonly string[]>> = {
 const kindsWithService = /^(problem|check|service|maintenance|incident)\./;
 const kindsWithCheck = /^(problem|check|maintenance|incident)\./;
 
+const everyStatus = ['', ...new Set(Object.values(statusesOfKind).flat())];
+
+/** The values that the fields can have in the events of one kind with one `To`. A field that is not listed can have any value. */
+type Possible = Readonly<Record<string, readonly string[]>>;
+
+const possibleEvents = eventKinds.flatMap((kind) =>
+  (statusesOfKind[kind] ?? ['']).map((status): Possible => {
+    const isProblem = kind.startsWith('problem.');
+    const fromOfProblem = kind === 'problem.opened' ? [''] : ['warning', 'critical'];
+    return {
+      Kind: [kind],
+      To: [status],
+      From: isProblem ? fromOfProblem : everyStatus,
+      Cause: isProblem ? [''] : eventCauses,
+      ...(!kindsWithService.test(kind) && { Service: [''], ServiceName: [''] }),
+      ...(!kindsWithCheck.test(kind) && { Check: [''] }),
+    };
+  }),
+);
+
 const advice = "To hear of every failure and its end, select the kind 'problem.*' without a status";
 
-/** Throws BAD_REQUEST, with the values that are possible, if a part of the filter can never match. The filter must compile. */
+/**
+ * Throws BAD_REQUEST, with the values that are possible, if one value of the filter can never match, or if its parts exclude each other.
+ * The filter must compile. Names of nodes, services and checks are not looked up, because these may be added later.
+ */
 export function requirePossibleMatch(filter: EventFilter): void {
-  const kinds = filter.kinds.length === 0 ? eventKinds : (filter.kinds.flatMap(kindsOf) as EventKind[]);
+  const kinds = new Set(filter.kinds.length === 0 ? eventKinds : filter.kinds.flatMap(kindsOf));
   const noEvent =
     filter.kinds.length === 0 ? 'no event' : `no event of the kind ${filter.kinds.join(' or ')}`;
-  const statuses = new Set(kinds.flatMap((kind) => statusesOfKind[kind] ?? []));
-  const requireStatus = (status: string) => {
-    if (status === '' || statuses.has(status)) return;
-    const possible = statuses.size === 0 ? '' : `; possible are ${[...statuses].join(', ')}`;
-    refuse(`Invalid status: ${noEvent} changes to "${status.slice(0, 100)}"${possible}. ${advice}`);
-  };
-  filter.statuses.forEach(requireStatus);
+  const ofKinds = possibleEvents.filter((event) => kinds.has(event.Kind![0]!));
+  for (const status of filter.statuses) {
+    if (!ofKinds.some((event) => event.To!.includes(status)))
+      refuse(
+        `Invalid status: ${noEvent} changes to ${quoted(status)}${valuesText(ofKinds, 'To')}. ${advice}`,
+      );
+  }
 
+  let selected = ofKinds.filter(
+    (event) => filter.statuses.length === 0 || filter.statuses.includes(event.To![0]!),
+  );
   const lists = [
-    ['service', filter.services, kindsWithService],
-    ['tag', filter.tags, kindsWithService],
-    ['check', filter.checks, kindsWithCheck],
-    ['label', filter.labels, kindsWithCheck],
+    ['service', filter.services, 'Service'],
+    ['tag', filter.tags, 'Service'],
+    // The check '' selects the events without a check.
+    ['check', filter.checks.includes('') ? [] : filter.checks, 'Check'],
+    ['label', filter.labels, 'Check'],
   ] as const;
-  for (const [name, values, having] of lists) {
-    if (values.length > 0 && !kinds.some((kind) => having.test(kind)))
-      refuse(`Invalid ${name}: ${noEvent} has a ${name}. Leave out the ${name}, or select other kinds`);
+  for (const [name, values, field] of lists) {
+    if (values.length === 0) continue;
+    if (values.includes('')) refuse(`Invalid ${name}: it is empty`);
+    selected = selected.filter((event) => event[field] === undefined);
+    const withStatus = filter.statuses.length === 0 ? '' : ` with the status ${filter.statuses.join(' or ')}`;
+    if (selected.length === 0)
+      refuse(
+        `Invalid ${name}: ${noEvent}${withStatus} has a ${name}. Leave out the ${name}, or select other kinds`,
+      );
   }
+  const labels = [...new Set(filter.labels)];
+  if (new Set(labels.map((label) => label.split('=', 1)[0])).size < labels.length)
+    refuse('Invalid label: a check must have all the labels, and one label cannot have two values');
 
-  for (const [field, value] of equalities(parseFilter(filter.expression, eventFields))) {
-    if (field === 'To') requireStatus(value);
-    if (field === 'Kind' && !kinds.includes(value as EventKind))
-      refuse(`Invalid filter: Kind is never "${value.slice(0, 100)}"; possible are ${kinds.join(', ')}`);
+  const expression = parseFilter(filter.expression, eventFields);
+  for (const part of conditionsOf(expression)) {
+    const { field, operator, isNegated, value } = part.condition;
+    const name = field.path.join('.');
+    const isEquality = operator === '==' && !isNegated;
+    if (name === 'Suppressed' && isEquality && !/^$|^(maintenance|silence|parent): /.test(value)) {
+      refuse(
+        `Invalid filter: Suppressed is never ${quoted(value)}. Use Suppressed == "" for what is not suppressed, or Suppressed matches "^maintenance"`,
+      );
+    }
+    if (selected.some((event) => canMatch(part, event))) continue;
+    const never = isEquality ? 'is never' : 'never meets its condition with';
+    refuse(
+      `Invalid filter: ${name} ${never} ${quoted(value)} in the selected events${valuesText(selected, name)}`,
+    );
   }
+  if (!selected.some((event) => canMatch(expression, event)))
+    refuse('Invalid filter: no event meets all its conditions at once. Use "or" for alternatives');
 }
 
-/** Returns the field and the value of each `FIELD == VALUE` in an expression, except those under `not`. */
-function equalities(expression: Expression): Array<readonly [field: string, value: string]> {
+/** Returns false only if no such event can match. A part under `not` is assumed to match. */
+function canMatch(expression: Expression, event: Possible): boolean {
+  if (expression.kind === 'not') return true;
+  if (expression.kind === 'condition') {
+    const name = expression.condition.field.path.join('.');
+    return event[name]?.some((value) => expression.matches({ [name]: value })) ?? true;
+  }
+  const canPartMatch = (part: Expression) => canMatch(part, event);
+  return expression.kind === 'and'
+    ? expression.parts.every(canPartMatch)
+    : expression.parts.some(canPartMatch);
+}
+
+/** Returns the comparisons in an expression, except those under `not`. */
+function conditionsOf(expression: Expression): Array<Extract<Expression, { kind: 'condition' }>> {
   if (expression.kind === 'not') return [];
-  if (expression.kind !== 'condition') return expression.parts.flatMap(equalities);
-  const { field, operator, isNegated, value } = expression.condition;
-  return operator === '==' && !isNegated ? [[field.path.join('.'), value]] : [];
+  return expression.kind === 'condition' ? [expression] : expression.parts.flatMap(conditionsOf);
+}
+
+/** Returns the end of an error message that lists the values of a field, or '' if the field is always empty. */
+function valuesText(events: readonly Possible[], field: string): string {
+  const values = new Set(events.flatMap((event) => event[field] ?? []).filter((value) => value !== ''));
+  return values.size === 0 ? '' : `; possible are ${[...values].join(', ')}`;
+}
+
+function quoted(value: string): string {
+  return `"${value.slice(0, 100)}"`;
 }
 
 function refuse(message: string): never {

@@ -56,6 +56,30 @@ export const kindsWithoutProblems = [...new Set(eventKinds.map((kind) => kind.re
   (pattern) => pattern !== 'problem.*',
 );
 
+/** The values of `Cause` in an event: why the status or state changed. */
+export const eventCauses = [
+  '',
+  'probe',
+  'check',
+  'ttl',
+  'join',
+  'leave',
+  'operator',
+  'maintenance',
+  'sync',
+  'reap',
+  'stale',
+  'overflow',
+  'limit',
+  'security',
+  'raft',
+  /**
+   * The change happened while there was no leader. Agents detected it by gossip and reported it later. `ObservedAt` is
+   * the time when it happened.
+   */
+  'late',
+] as const;
+
 /** Check id of the row with the gossip status of a node, as in Consul. */
 export const serfHealth = 'serfHealth';
 /** Name and id of the service that represents a server. */
@@ -78,6 +102,12 @@ export const availabilityDays = 400;
  * restarted service then gets a new start period, in which its failures are not notified.
  */
 export const stoppingMs = 3_000;
+
+/**
+ * Time that a check or node with `depends_on` is given to recover after its dependency has recovered. Its problem stays suppressed
+ * for this time, in notifications and in the `problem.*` events.
+ */
+export const afterParentMs = 30_000;
 
 /** The top-level keys of a file for `rollcall apply`, which are also the kinds of its definitions. */
 export const fleetKinds = ['fleet_checks', 'targets', 'cron_jobs'] as const;

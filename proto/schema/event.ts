@@ -4,35 +4,13 @@
  */
 import { z } from 'zod';
 import { type AbsenceEvidence, absenceReasons } from './absence.ts';
-import { eventKinds } from './constants.ts';
+import { eventCauses, eventKinds } from './constants.ts';
 import { failureEvidence } from './failure.ts';
 
 export const eventKind = z.enum(eventKinds);
 export type EventKind = z.infer<typeof eventKind>;
 
-/** Why the status or state changed. */
-export const eventCause = z.enum([
-  '',
-  'probe',
-  'check',
-  'ttl',
-  'join',
-  'leave',
-  'operator',
-  'maintenance',
-  'sync',
-  'reap',
-  'stale',
-  'overflow',
-  'limit',
-  'security',
-  'raft',
-  /**
-   * The change happened while there was no leader. Agents detected it by gossip and reported it later. `ObservedAt` is
-   * the time when it happened.
-   */
-  'late',
-]);
+export const eventCause = z.enum(eventCauses);
 export type EventCause = z.infer<typeof eventCause>;
 
 /** RFC 3339 in UTC with milliseconds: `2026-11-22T03:12:00.000Z`; `""` if it does not apply. */

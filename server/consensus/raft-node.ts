@@ -384,7 +384,8 @@ export class RaftNode {
     if (firstKept != null) events.trim(firstKept).catch((error: unknown) => this.#halt(error));
     for (const [i, entry] of committed.entries()) {
       const { result, events: caused } = applied[i]!;
-      this.#proposals.applied(entry, result && withKeys(result, { eventCount: caused.length }));
+      const eventCount = caused.filter(({ Kind }) => !Kind.startsWith('problem.')).length;
+      this.#proposals.applied(entry, result && withKeys(result, { eventCount }));
     }
     this.#barriers.applied(last.index);
     snapshotter.applied(committed);

@@ -19,7 +19,11 @@ export interface CommandResult {
   readonly index: number;
   /** Offset of the last event after the command. */
   readonly offset: number;
-  /** Number of events that the command has emitted. Set only in the result that is returned to the proposer. */
+  /**
+   * Number of events that count against the rate limit of the writer. Set only in the result that is returned to the proposer.
+   * The `problem.*` events do not count, because they can be about other hosts: one failed database can suppress the problems of
+   * thousands of checks, and that must not delay the next failure on the database's host.
+   */
   readonly eventCount?: number;
   /** Why the command was rejected; null when it was applied. */
   readonly error: CommandError | null;

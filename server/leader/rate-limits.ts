@@ -53,7 +53,7 @@ const cronBurstSeconds = 300;
 /**
  * Maximum events and bytes per second for one writer, even while its token buckets are full. Without this cap, one host
  * could keep the leader so busy that other hosts' events are delayed. At this rate, 2,000 failed checks with short
- * outputs are written within a second, with their `problem.opened` events.
+ * outputs are written within half a second.
  */
 const topSpeed: Cost = { events: 4_000, bytes: 2 * 1024 * 1024 };
 /**

@@ -2,6 +2,7 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import type { HealthEvent } from '../../proto/schema/event.ts';
 import { type TestAgent, TestFleet, until } from '../e2e/agents.ts';
 import { CountingWebhook } from '../e2e/counting-webhook.ts';
 import { describeWithPeers } from '../peers.ts';
@@ -107,6 +108,9 @@ describeWithPeers('Nomad', ['nomad'], () => {
     await nomad.run(shopJob(0));
     await deployment(0, ({ Status }) => Status === 'successful');
     await instances('shop?passing', 2);
+    // rollcall waits 3 s for the checks of instances with this key, because they may fail while Nomad stops them.
+    const [instance] = (await agent.get<object[]>('/v1/catalog/service/shop'))!;
+    expect(instance).toMatchObject({ ServiceMeta: { 'external-source': 'nomad' } });
 
     await nomad.run(shopJob(1));
     const { ID } = await deployment(1, ({ TaskGroups }) => TaskGroups.app.HealthyAllocs === 1);
@@ -152,5 +156,7 @@ describeWithPeers('Nomad', ['nomad'], () => {
       'default firing server-1: ready (broken) is critical',
       'delayed firing server-1: ready (broken) is critical',
     ]);
+    const opened = await agent.get<HealthEvent[]>('/v1/events?after=0&kind=problem.opened');
+    expect(new Set(opened?.map(({ ServiceName }) => ServiceName))).toEqual(new Set(['broken']));
   });
 });

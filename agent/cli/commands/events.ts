@@ -16,7 +16,7 @@ import {
   withExitErrors,
 } from '../events/event-client.ts';
 import { EventCommand } from '../events/exec-retry.ts';
-import type { Api } from '../http-api.ts';
+import { type Api, HttpError, pathSegment } from '../http-api.ts';
 import {
   anyEquals,
   type CheckNames,
@@ -66,12 +66,10 @@ export function command(io: Io): Command {
       ).conflicts('after'),
     )
     .addOption(
-      new Option('--open', 'begin with the problems that are open now; implies --kind problem.*').conflicts([
-        'after',
-        'cursor',
-        'last',
-        'local',
-      ]),
+      new Option(
+        '--open',
+        'begin with the open problems, unless the cursor exists; implies --kind problem.*',
+      ).conflicts(['after', 'last', 'local']),
     )
     .option('--after <offset>', 'events after this offset; 0: from the oldest', wholeNumber)
     .option('--last <n>', 'number of newest events to print', wholeNumber, lastDefault)
@@ -104,7 +102,7 @@ export function command(io: Io): Command {
     )
     .addHelpText(
       'after',
-      "\nTo hear of every failure and its end: rollcall events --follow --kind 'problem.*'\nThese events repeat others, so the text output has them only with --kind, --filter or --exec.\nA failed command is retried after 1 s, 2 s, … up to 1 m; later events wait.\nWith --format json each record is one line.",
+      "\nTo hear of every failure and its end: rollcall events --follow --kind 'problem.*'\nThese events repeat others, so the text output has them only with --kind, --status, --filter or --exec.\nA failed command is retried after 1 s, 2 s, … up to 1 m; later events wait.\nWith --format json each record is one line.",
     )
     .action((options: Options) => showEvents(options, io));
 }
@@ -116,7 +114,7 @@ async function showEvents(given: Options, io: Io): Promise<void> {
   if (cursor !== undefined && !follow) throw new Exit(exitUsage, '--cursor needs --follow');
   const signal = io.stopSignal();
   const command = commandOf(options, signal, io);
-  if (follow) await warnOfUnknownNodes(api, options, io);
+  if (follow) await warnOfUnknownNames(api, options, io);
   let isEmpty = true;
   const records = options.local ? fromGossip(api, options, signal, io) : fromLog(api, options, signal, io);
   for await (const record of withExitErrors(api, records)) {
@@ -135,10 +133,11 @@ async function showEvents(given: Options, io: Io): Promise<void> {
 
 /** Chooses the kinds if there is no `--kind`. Programs get the whole log, but a person need not read about each failure twice. */
 function withDefaultKinds(options: Options): Options {
-  const { kind, open, format, exec, filter, local } = options;
+  const { kind, open, format, exec, status, filter, local } = options;
   if (kind !== undefined) return options;
   if (open) return { ...options, kind: ['problem.*'] };
-  const isForPerson = format !== 'json' && exec === undefined && filter === undefined && !local;
+  // With --status the problems stay in, because only they have a status for a host that stays off.
+  const isForPerson = format !== 'json' && (exec ?? status ?? filter) === undefined && !local;
   return isForPerson ? { ...options, kind: kindsWithoutProblems } : options;
 }
 
@@ -159,9 +158,13 @@ async function withChecksOfServices(api: Api, options: Options): Promise<Options
 }
 
 async function explainNoEvents(api: Api, options: Options, io: Io): Promise<void> {
-  const { node = [], service = [], check = [], local } = options;
   await warnIfHidden(api, io);
-  for (const name of node) await requireNode(api, name);
+  for (const name of options.node ?? []) await requireNode(api, name);
+  await warnOfUnknownServices(api, options, io);
+}
+
+async function warnOfUnknownServices(api: Api, options: Options, io: Io): Promise<void> {
+  const { service = [], check = [], local } = options;
   for (const name of local ? [] : [...service, ...check]) {
     const known = await similarNames(api, checkNameFields, name);
     // Only warn, because a removed service may still have events.
@@ -170,11 +173,12 @@ async function explainNoEvents(api: Api, options: Options, io: Io): Promise<void
   }
 }
 
-/** Warns about unknown `--node` names. They are no error with `--follow`, because the node may be added later. */
-async function warnOfUnknownNodes(api: Api, { node = [] }: Options, io: Io): Promise<void> {
-  for (const name of node) {
+/** Warns about unknown nodes, services and checks. They are no error with `--follow`, because they may be added later. */
+async function warnOfUnknownNames(api: Api, options: Options, io: Io): Promise<void> {
+  for (const name of options.node ?? []) {
     await requireNode(api, name).catch((error) => io.printError(`rollcall: ${messageOf(error)}\n`));
   }
+  await warnOfUnknownServices(api, options, io);
 }
 
 function commandOf(options: Options, signal: AbortSignal, io: Io): EventCommand | null {
@@ -192,11 +196,8 @@ async function* fromLog(api: Api, options: Options, signal: AbortSignal, io: Io)
     ...(after === undefined ? {} : { after }),
     signal,
   };
-  if (options.open) {
-    const { events, ...position } = await makeClient(api).openProblems(start);
-    yield* events;
-    if (follow) yield* makeFollowingClient(api, io).records({ ...start, ...position });
-  } else if (follow) {
+  if (options.open) yield* fromOpenProblems(api, options, signal, io);
+  else if (follow) {
     // Make one plain request first, so that the command fails at once if the agent is unreachable. The client for
     // `--follow` would keep reconnecting instead.
     await api.get('/v1/events', { limit: '1' });
@@ -204,6 +205,43 @@ async function* fromLog(api: Api, options: Options, signal: AbortSignal, io: Io)
   } else if (after !== undefined) yield* makeClient(api).read(start);
   else if (Object.keys(selection).length === 0) yield* makeClient(api).read({ ...start, last });
   else if (last > 0) yield* await newestMatching(api, options, signal);
+}
+
+/**
+ * Yields the open problems, and with `--follow` the later events. A cursor that exists has had its open problems and just continues.
+ * A new cursor is created only after the last open problem was handled, so a command that is stopped before that begins again.
+ */
+async function* fromOpenProblems(
+  api: Api,
+  options: Options,
+  signal: AbortSignal,
+  io: Io,
+): AsyncGenerator<Shown> {
+  const { cursor, follow } = options;
+  const selection = { ...selectionOf(options), signal };
+  const readOpen = () => makeClient(api).openProblems(selection);
+  const isResumed = cursor !== undefined && (await hasCursor(api, cursor));
+  const { events, ...position } = isResumed ? { events: [] } : await readOpen();
+  yield* events;
+  if (!follow) return;
+  const start = { ...selection, ...position, ...(cursor !== undefined && { cursor }) };
+  for await (const record of makeFollowingClient(api, io).records(start)) {
+    yield record;
+    if (!('Gap' in record)) continue;
+    // The log no longer has the first event of a problem that began in the gap, so nothing else would tell of that problem.
+    const { From, To } = record.Gap;
+    yield* (await readOpen()).events.filter(({ Offset }) => Offset >= From && Offset <= To);
+  }
+}
+
+async function hasCursor(api: Api, name: string): Promise<boolean> {
+  try {
+    await api.get(`/v1/events/cursors/${pathSegment(name)}`);
+    return true;
+  } catch (error) {
+    if (error instanceof HttpError && error.status === 404) return false;
+    throw error;
+  }
 }
 
 /**

@@ -137,7 +137,7 @@ async function printFromGossip(
   options: SharedOptions,
   io: Io,
 ): Promise<void> {
-  const events = await readLocal(api, { node: [node], kind: kinds }, localEventsMax);
+  const events = await readLocal(api, { node: [node], kind: ['node.*'] }, localEventsMax);
   const at = events.findLastIndex((event) => event.Kind === 'node.failed');
   const failed = events[at];
   if (failed === undefined) {

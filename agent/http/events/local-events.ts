@@ -5,9 +5,9 @@
  */
 import { canReadEvent, requireEventRead } from '../../../proto/acl/event-access.ts';
 import { ExpectedError, isExpected } from '../../../proto/errors.ts';
-import { compileEventFilter } from '../../../proto/filter/event-filter.ts';
+import { compileEventFilter, kindsOf } from '../../../proto/filter/event-filter.ts';
 import type { LocalEvent, LocalRecord } from '../../../proto/schema/local-event.ts';
-import { localEventsKept } from '../../gossip-events/local-events.ts';
+import { localEventsKept, localKinds } from '../../gossip-events/local-events.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, json, stream } from '../response.ts';
 import { defineRoutes, type RouteContext } from '../route.ts';
@@ -87,10 +87,11 @@ function compileFilter(request: ApiRequest): (event: LocalEvent) => boolean {
   if (filter.labels?.length) {
     throw new ExpectedError('BAD_REQUEST', 'Invalid label: local events cannot be filtered by labels');
   }
-  if (filter.kinds.some((kind) => kind.startsWith('problem.'))) {
+  const unknown = filter.kinds.find((pattern) => !kindsOf(pattern).some((kind) => localKinds.includes(kind)));
+  if (unknown !== undefined) {
     throw new ExpectedError(
       'BAD_REQUEST',
-      'Invalid kind: only the servers know the problems, so they are not among the local events. Use node.* and check.changed',
+      `Invalid kind: only the servers write ${unknown}. The local events are ${localKinds.join(', ')}`,
     );
   }
   const matches = compileEventFilter(filter, () => undefined);

@@ -12,6 +12,8 @@ export const countedProblem = z.object({
   event: healthEvent,
   /** The names of the nodes and services whose state decided `Suppressed`. Only a change of these, or of a silence, can change it. */
   inputs: z.object({ nodes: z.array(z.string()), services: z.array(z.string()) }),
+  /** Set while `Suppressed` still names a parent that has recovered: the time at which that suppression ends. */
+  releaseClusterMs: z.number().nullable(),
 });
 export type CountedProblem = Readonly<z.infer<typeof countedProblem>>;
 

@@ -102,9 +102,10 @@ export function stoppedParents(state: Readonly<State>, failure: Failure): string
     const hasStoppedHost = [...absentNodes].some(
       ([name, { services }]) => services.includes(service) && isStopped(name),
     );
+    if (!hasStoppedHost) return [];
     const hasInstances = catalog.nodesWithService(service).length > 0;
     const isUp = hasInstances && serviceFailures(state, service, '').length === 0;
-    return hasStoppedHost && !isUp ? `service ${service}` : [];
+    return isUp ? [] : `service ${service}`;
   });
   return [...new Set(names)];
 }

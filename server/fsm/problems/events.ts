@@ -5,9 +5,10 @@
  * A problem starts to count when it is past its start period, and then counts until it ends. So a subscriber never hears of a recovery
  * only because a failing check was restarted. `GET /v1/problems` counts by the same table, and therefore agrees with the events.
  */
-import { stoppingMs } from '../../../proto/schema/constants.ts';
+import { afterParentMs, stoppingMs } from '../../../proto/schema/constants.ts';
 import type { EventDraft, HealthEvent, ProblemEvidence } from '../../../proto/schema/event.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
+import { durationText } from '../../../proto/text/duration.ts';
 import { isoTime } from '../../../proto/text/iso-time.ts';
 import { problemSentence } from '../../../proto/text/problem-sentence.ts';
 import { withoutMiddle } from '../../../proto/text/shorten.ts';
@@ -66,12 +67,14 @@ export function writeProblemEvents(change: Change<State>, effects: EntryEffects)
 
   const affected = haveSilencesChanged ? countedProblems.values() : countedProblems.affectedBy(inputs);
   const ended = hasServerChanged ? countedProblems.values().filter(({ place }) => place === null) : [];
-  for (const known of new Set([...ended, ...affected])) writer.review(known);
+  const released = effects.isExpiry ? releasedProblems(state, state.clusterMs) : [];
+  for (const known of new Set([...ended, ...affected, ...released])) writer.review(known);
 }
 
 /**
- * Whether the passing of time has made a `problem.*` event due: a problem has outlasted its start period, or a silence has begun or
- * ended. The leader then proposes `problems.expire`. `recurringSilences` are the ids of the recurring silences that are active now.
+ * Whether the passing of time has made a `problem.*` event due: a problem has outlasted its start period or the recovery of its
+ * parent, or a silence has begun or ended. The leader then proposes `problems.expire`.
+ * `recurringSilences` are the ids of the recurring silences that are active now.
  */
 export function isProblemEventDue(
   state: Readonly<State>,
@@ -80,11 +83,19 @@ export function isProblemEventDue(
 ): boolean {
   if (dueRows(state, now.clusterMs).length > 0) return true;
   if (state.countedProblems.size === 0) return false;
+  if (releasedProblems(state, now.clusterMs).length > 0) return true;
   return !isActiveList(state, activeSilenceIds(state, now.wallMs, recurringSilences));
 }
 
 function isActiveList({ activeSilences }: Readonly<State>, ids: readonly string[]): boolean {
   return ids.length === activeSilences.length && ids.every((id, at) => id === activeSilences[at]);
+}
+
+/** The problems whose time to recover after their parent is over. */
+function releasedProblems({ countedProblems }: Readonly<State>, clusterMs: number): CountedProblem[] {
+  return countedProblems
+    .values()
+    .filter(({ releaseClusterMs }) => (releaseClusterMs ?? Infinity) <= clusterMs);
 }
 
 /** The failing problems that do not count yet, but have lasted long enough at this time. */
@@ -98,8 +109,7 @@ function dueRows(state: Readonly<State>, clusterMs: number): ProblemRow[] {
 /** Whether a problem that does not count yet is more than a normal deployment or reboot would cause. */
 function startsToCount(state: Readonly<State>, row: ProblemRow): boolean {
   if (isStarting(row)) return false;
-  // The check of a service often fails for a moment while a scheduler stops the instance, just before the deregistration.
-  if (row.subject.service !== '' && row.failingMs - row.earlierMs < stoppingMs) return false;
+  if (mayFailInDeployment(row.subject) && row.failingMs - row.earlierMs < stoppingMs) return false;
   if (row.subject.node !== '') return true;
   // The times of a whole service are those at which the servers learned of its changes. After an election, a service that is
   // no longer failing may therefore seem to have failed for much longer than it did. Its checks have the real times.
@@ -111,6 +121,15 @@ function startsToCount(state: Readonly<State>, row: ProblemRow): boolean {
     return !state.countedProblems.has(cause.id) && isStarting(counted(cause, row.countedClusterMs));
   };
   return row.causes.length === 0 || !row.causes.every(isFirstStart);
+}
+
+/**
+ * Whether a normal deployment can make this check or service fail for a moment outside a start period. Nomad stops an instance just before
+ * it deregisters the instance, and marks its instances with the metadata key `external-source`, as is the convention in Consul. A whole
+ * service can lack instances for a moment, because the agents of an old and a new instance report independently of each other.
+ */
+function mayFailInDeployment({ node, service, meta }: ProblemRow['subject']): boolean {
+  return node === '' || (service !== '' && meta['external-source'] !== undefined);
 }
 
 function serverProblems(state: Readonly<State>): Problem[] {
@@ -137,8 +156,7 @@ class EventWriter {
       known = undefined;
     }
     if (problem.ended === null || known === undefined) known = this.#put(problem, place, known, observedAt);
-    if (problem.ended !== null && known !== undefined)
-      this.#resolve(known, outputOf(problem, problem.ended), observedAt);
+    if (problem.ended !== null && known !== undefined) this.#resolve(known, outputOf(problem), observedAt);
   }
 
   /** Looks at a problem again because something that can suppress it has changed, or because a warning of the servers has ended. */
@@ -167,10 +185,11 @@ class EventWriter {
     const { ended, paused, kind } = problem;
     const isGone = ended !== null || paused === 'deregistered' || (kind === 'service' && paused !== '');
     if (known === undefined && isGone && problem.isMarked && text === '') return undefined;
-    const Suppressed = text || (isGone ? (known?.event.Suppressed ?? '') : '');
+    const releaseClusterMs = text === '' && !isGone ? this.#releaseClusterMsOf(known) : null;
+    const Suppressed = text || (isGone || releaseClusterMs !== null ? (known?.event.Suppressed ?? '') : '');
     let event = known?.event;
     if (event === undefined || event.To !== problem.severity || event.Suppressed !== Suppressed) {
-      const now = { To: problem.severity, Output: outputOf(problem, problem), Suppressed };
+      const now = { To: problem.severity, Output: outputOf({ ...problem, ended: null }), Suppressed };
       if (event === undefined) {
         const ObservedAt = ended === null ? observedAt : isoTime(problem.sinceWallMs);
         event = this.#emit({ ...namesOf(problem), ...now, Kind: 'problem.opened', ObservedAt });
@@ -179,9 +198,20 @@ class EventWriter {
         event = { ...event, ...now };
       }
     }
-    const row = { id: problem.id, place, event, inputs };
+    const row = { id: problem.id, place, event, inputs, releaseClusterMs };
     this.#change.state.countedProblems.set(row);
     return row;
+  }
+
+  /**
+   * Returns until when a problem that nothing suppresses any more keeps the `Suppressed` text of its parent, or null. Hosts behind a router
+   * always recover later than the router. Without this wait, a script would page somebody for each of them as the outage ends.
+   */
+  #releaseClusterMsOf(known: CountedProblem | undefined): number | null {
+    if (!known?.event.Suppressed?.startsWith('parent:')) return null;
+    const { clusterMs } = this.#change.state;
+    const releaseClusterMs = known.releaseClusterMs ?? clusterMs + afterParentMs;
+    return clusterMs < releaseClusterMs ? releaseClusterMs : null;
   }
 
   #resolve({ id, event }: CountedProblem, Output: string, ObservedAt: string): void {
@@ -201,13 +231,17 @@ class EventWriter {
 const detailLengthMax = 400;
 
 /** Returns the title of a notification and the first line of the output, such as `blog: home is critical. HTTP 503`. */
-function outputOf(problem: Problem, { status, output }: Pick<Problem, 'status' | 'output'>): string {
+function outputOf(problem: Problem): string {
+  const { ended, sinceWallMs, healthyMs = 0 } = problem;
+  const { status, output } = ended ?? problem;
   // The other lines are long, and for a whole service they name nodes that the reader may not be allowed to see.
   const [detail = ''] = output.trim().split('\n', 1);
   // Some warnings of the servers are about the whole cluster and have no node.
   const names = problem.kind === 'server' && problem.node === '' ? { ...problem, node: 'servers' } : problem;
   const sentence = problemSentence({ ...names, checkName: problem.checkName || problem.check }, status);
-  return `${sentence}. ${withoutMiddle(detail, detailLengthMax)}`.trimEnd();
+  const downMs = ended === null ? 0 : ended.atWallMs - sinceWallMs - healthyMs;
+  const after = downMs > 0 ? ` after ${durationText(downMs)}` : '';
+  return `${sentence}${after}. ${withoutMiddle(detail, detailLengthMax)}`.trimEnd();
 }
 
 /** The fields that say what a problem is about. */

@@ -2,6 +2,7 @@
  * Finds the problems that a receiver must be notified of now: problems that have lasted for the route's delay and that
  * the receiver has not been told about yet. The code calls such a problem "due".
  */
+import { afterParentMs } from '../../../proto/schema/constants.ts';
 import type { Severity } from '../../../proto/schema/notify/settings.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import { hasParent } from '../../fsm/problems/dependencies.ts';
@@ -15,11 +16,6 @@ import type { Due, Progress } from './types.ts';
  * would suppress the notification, but may be detected some seconds later.
  */
 export const beforeParentMs = 10_000;
-/**
- * Time that a check or node with `depends_on` is given to recover after its dependency has recovered. Its problem is
- * notified only if it is still failing after this time.
- */
-const afterParentMs = 30_000;
 
 /** A failure that the receiver must now be told about. */
 export interface News {

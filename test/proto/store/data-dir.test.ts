@@ -30,7 +30,7 @@ async function put(disk: SimDisk, name: string, text = ''): Promise<void> {
 test('the node id and the cluster id are kept in the directory', async () => {
   const disk = newDisk();
   const folder = await open(disk);
-  expect(folder.meta).toMatchObject({ format: 3, clusterId: null, createdAt: '2026-01-01T00:00:00.000Z' });
+  expect(folder.meta).toMatchObject({ format: 4, clusterId: null, createdAt: '2026-01-01T00:00:00.000Z' });
   await folder.update({ clusterId });
   disk.crash('all');
   const again = await open(disk);
@@ -133,14 +133,17 @@ describe('an unusable directory is reported with advice', () => {
     expect([error.code, error.message]).toEqual(['CANNOT_WRITE', expect.stringContaining('no permission')]);
   });
 
-  test('of a newer format', async () => {
+  test.each([
+    [5, 'newer version'],
+    [3, 'early development version'],
+  ])('of the format %i', async (format, advice) => {
     const disk = newDisk();
-    await put(disk, 'meta.json', '{"format":4}');
+    await put(disk, 'meta.json', JSON.stringify({ format }));
     const error = await failure(disk);
-    expect([error.code, error.message]).toEqual(['DISK_FOREIGN', expect.stringContaining('newer version')]);
+    expect([error.code, error.message]).toEqual(['DISK_FOREIGN', expect.stringContaining(advice)]);
   });
 
-  test.each(['', '{', '[]', '{"format":3}', '{"format":3,"nodeId":"x","clusterId":null,"createdAt":""}'])(
+  test.each(['', '{', '[]', '{"format":4}', '{"format":4,"nodeId":"x","clusterId":null,"createdAt":""}'])(
     'with the meta.json %j',
     async (text) => {
       const disk = newDisk();

@@ -39,14 +39,16 @@ export class ProblemSubscriber {
     const unmatched = new Map([...this.open.values()].map((event) => [idOf(event), event]));
     for (const problem of listOpenProblems(state, { clusterMs: 0 })) {
       if (problem.ended !== null) continue;
-      const { id, key, severity, service, isStarting } = problem;
+      const { id, key, severity, kind, isStarting } = problem;
       const event = unmatched.get(id);
       unmatched.delete(id);
       if ((event !== undefined) !== state.countedProblems.has(id))
         return `the subscriber and the servers disagree on whether ${key} counts`;
       if (event === undefined) {
-        if (service === '' && !isStarting) return `${key} was not opened`;
+        if (kind !== 'service' && !isStarting) return `${key} was not opened`;
       } else if (event.To !== severity) return `${key} is ${severity}, not ${event.To}`;
+      // A problem keeps the text of its parent for a while after the parent has recovered.
+      else if (state.countedProblems.get(id)?.releaseClusterMs !== null) continue;
       else if (isSuppressed(problem) === (event.Suppressed === ''))
         return `${key} has Suppressed "${event.Suppressed}", unlike its notifications`;
     }

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { startApi } from '../../http/harness.ts';
-import { fakeAgent, rollcall, Terminal } from '../harness.ts';
+import { fakeAgent, type Reply, rollcall, Terminal } from '../harness.ts';
 
 const polling = { timeout: 60_000 };
 
@@ -171,6 +171,41 @@ test('an event whose command fails, and all later ones, are not acknowledged unt
   await expect.poll(() => on.server.cursors.get('p')?.offset, polling).toBe(4);
   second.stop.abort();
   expect([await skipping, second.error]).toEqual([1, expect.stringContaining('error: skipped event 3')]);
+});
+
+test('after a gap, --open prints the open problems that began in the gap', async () => {
+  const opened = (Offset: number) => ({ Offset, Kind: 'problem.opened' });
+  const lines = (...records: object[]) => records.map((record) => `${JSON.stringify(record)}\n`).join('');
+  const gap = { Gap: { From: 5, To: 20, Reason: 'trimmed' } };
+  const replies: Record<string, Reply> = {
+    '/v1/events/cursors/pager': { body: { Name: 'pager', Offset: 4 } },
+    '/v1/events/problems': { body: lines(opened(3), opened(9), opened(21), { Position: 21 }) },
+    '/v1/events/stream': { stream: (response) => response.write(lines(gap, opened(21))) },
+  };
+  const agent = await fakeAgent(({ path }) => replies[path]);
+  const terminal = new Terminal();
+  const { run } = await import('../../../../agent/cli/program.ts');
+  const argv = ['events', '--follow', '--open', '--cursor', 'pager', ...json, '--http-addr', agent.address];
+  const ended = run(argv, terminal);
+  await expect.poll(() => offsets(terminal.out), polling).toEqual(['5-20', 9, 21]);
+  terminal.stop.abort();
+  await ended;
+});
+
+test('--follow warns about a check that does not exist', async () => {
+  const { at } = await log(2);
+  const terminal = new Terminal();
+  const { run } = await import('../../../../agent/cli/program.ts');
+  const ended = run(['events', '--follow', '--check', 'falp', ...at], terminal);
+  await expect.poll(() => terminal.error, polling).toContain('unknown service or check "falp"');
+  terminal.stop.abort();
+  await ended;
+});
+
+test('--status does not hide the problems, whose events alone have a status for a missing host', async () => {
+  const agent = await fakeAgent(() => ({ body: { Events: [], Gaps: [], Before: 0 } }));
+  await rollcall(['events', '--status', 'critical', '--http-addr', agent.address]);
+  expect([...agent.requests[0]!.query.keys()]).toEqual(['status', 'limit', 'before']);
 });
 
 test('events rejects options that exclude each other', async () => {

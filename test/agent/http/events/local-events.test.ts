@@ -61,6 +61,10 @@ test('local events can be filtered and limited', async () => {
 
 test.each([
   ['kind=nope', '"nope" is not an event kind'],
+  [
+    'kind=node.failed&kind=node.missing',
+    'Invalid kind: only the servers write node.missing. The local events are node.joined, node.failed, node.recovered, node.left, node.reaped, check.changed, agent.stalled',
+  ],
   ['tag=v1', 'Invalid tag: local events cannot be filtered by tags of services'],
   ['limit=0', 'Invalid limit'],
   ['filter=Node+is', 'column 6'],

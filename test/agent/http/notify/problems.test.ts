@@ -1,13 +1,14 @@
 /** All views of the list of problems, with a real server and access control. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { run as runProgram } from '../../../../agent/cli/program.ts';
 import type { ApiProblemList } from '../../../../agent/http/notify/problems-schemas.ts';
 import { stoppingMs } from '../../../../proto/schema/constants.ts';
 import type { StatusPage } from '../../../../proto/schema/status-page.ts';
 import { until } from '../../../e2e/agents.ts';
 import { ProblemsHarness } from '../../../server/fsm/problems/harness.ts';
 import { AgentHarness } from '../../agent-harness.ts';
-import { rollcall } from '../../cli/harness.ts';
+import { rollcall, Terminal } from '../../cli/harness.ts';
 
 const secret = '11111111-2222-3333-4444-555555555555';
 const harness = new AgentHarness(afterAll);
@@ -56,6 +57,25 @@ test('`rollcall events --open` prints the problems that count, and applies the f
   expect(await run('events --open --node web-1')).toMatch(/^[^\n]*problem.opened .*is critical. refused\n$/);
   expect(await run('events')).not.toContain('problem.opened');
   expect((await request('GET', '/v1/events/stream?status=down')).status).toBe(400);
+});
+
+test('with `--open`, a new cursor gets the open problems until it has handled all of them, and then never again', async () => {
+  const cursor = async () => (await request('GET', '/v1/events/cursors/pager')).json<{ Taken: boolean }>();
+  const hasCursor = async () => (await request('GET', '/v1/events/cursors/pager')).status === 200;
+  const follow = async (exec: string, isOver: (terminal: Terminal) => boolean | Promise<boolean>) => {
+    const terminal = new Terminal();
+    const options = ['--node', 'web-1', '--exec', exec, '--http-addr', harness.url, '--token', secret];
+    const ended = runProgram(['events', '--follow', '--open', '--cursor', 'pager', ...options], terminal);
+    await until('the subscriber has come far enough', () => isOver(terminal));
+    terminal.stop.abort();
+    await ended;
+    return terminal.out.match(/problem\.\w+/g) ?? [];
+  };
+  expect(await follow('false', ({ error }) => error.includes('retrying'))).toEqual(['problem.opened']);
+  expect(await hasCursor()).toBe(false);
+  expect(await follow('true', hasCursor)).toEqual(['problem.opened']);
+  await until('the cursor is free', async () => !(await cursor()).Taken);
+  expect(await follow('true', async () => (await cursor()).Taken)).toEqual([]);
 });
 
 test('without a token the list is an error, not "Everything is passing"', async () => {
@@ -137,7 +157,7 @@ test.each([
   [15, false],
 ])('a failure of %i s before a deregistration is expected: %s', (seconds, isExpected) => {
   const cluster = new ProblemsHarness();
-  cluster.register('web', 'a', 'passing');
+  cluster.register('web', 'a', 'passing', { meta: { 'external-source': 'nomad' } });
   cluster.set('web', 'a', 'critical');
   cluster.wait(seconds);
   cluster.deregister('web', 'a');

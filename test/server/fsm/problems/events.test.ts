@@ -41,14 +41,70 @@ test('a check opens, changes and resolves its problem in the entries of its chan
   expect(events[1]!.Output).toMatch(/^blog: home is critical.*HTTP$/);
 });
 
-test('a deployment is not heard, even if the old instance fails while it stops', () => {
+test('the check of a service is heard in the entry of its failure, and the service after 3 s', () => {
   const { cluster, heard } = clusterOf('web-1');
   cluster.register('web-1', 'v1', 'passing');
+  cluster.set('web-1', 'v1', 'critical');
+  expect(heard()).toEqual(['opened web-1/v1 critical']);
+  cluster.wait(3);
+  expect(heard()).toEqual(['opened /shop critical']);
+});
+
+const ofNomad = { meta: { 'external-source': 'nomad' } };
+
+test('the check of an instance of Nomad is heard after 3 s', () => {
+  const { cluster, heard } = clusterOf('web-1');
+  cluster.register('web-1', 'v1', 'passing', ofNomad);
+  cluster.set('web-1', 'v1', 'critical');
+  cluster.wait(2);
+  expect(heard()).toEqual([]);
+  cluster.wait(1);
+  expect(heard()).toEqual(['opened web-1/v1 critical', 'opened /shop critical']);
+});
+
+test('the end of a problem says for how long it was failing, as the title of its notification does', () => {
+  const { cluster } = clusterOf('blog');
+  cluster.addCheck('blog', 'home');
+  for (const seconds of [1, 7]) {
+    cluster.wait(48);
+    cluster.set('blog', 'home', 'critical');
+    cluster.wait(seconds);
+    cluster.set('blog', 'home', 'passing');
+  }
+  expect(cluster.log.filter(({ Kind }) => Kind.startsWith('problem.')).map(({ Output }) => Output)).toEqual([
+    'blog: home is critical.',
+    'blog: home has recovered after 1 s.',
+    'blog: home is critical.',
+    'blog: home has recovered after 8 s.',
+  ]);
+});
+
+test('what depends on a parent has 30 s to recover after it, also on a server that loads a snapshot', () => {
+  const { cluster, heard } = clusterOf('web-1', 'web-2', 'db-1');
+  for (const node of ['web-1', 'web-2'])
+    cluster.addCheck(node, 'app', { definition: { DependsOn: [{ Node: 'db-1' }] } });
+  cluster.failed('db-1');
+  for (const node of ['web-1', 'web-2']) cluster.set(node, 'app', 'critical');
+  heard();
+  cluster.alive('db-1');
+  cluster.wait(10);
+  cluster.set('web-1', 'app', 'passing');
+  cluster.loadOwnSnapshot();
+  cluster.addCheck('web-2', 'other');
+  cluster.wait(19);
+  expect(heard()).toEqual(['resolved db-1/ passing', 'resolved web-1/app passing parent: node db-1']);
+  cluster.wait(1);
+  expect(heard()).toEqual(['changed web-2/app critical']);
+});
+
+test('a deployment of Nomad is not heard, even if the old instance fails while it stops', () => {
+  const { cluster, heard } = clusterOf('web-1');
+  cluster.register('web-1', 'v1', 'passing', ofNomad);
   cluster.set('web-1', 'v1', 'critical');
   cluster.wait(2);
   cluster.deregister('web-1', 'v1');
   cluster.wait(5);
-  cluster.register('web-1', 'v2', 'critical');
+  cluster.register('web-1', 'v2', 'critical', ofNomad);
   cluster.wait(50);
   cluster.set('web-1', 'v2', 'passing');
   cluster.wait(120);
@@ -108,6 +164,7 @@ test('Suppressed follows silences, maintenance and parents, also after a snapsho
   cluster.loadOwnSnapshot();
   cluster.failed('db-1');
   cluster.alive('db-1');
+  cluster.wait(30);
   expect(heard()).toEqual([
     'opened web-1/app critical',
     'changed web-1/app critical silence: upgrade (ann)',
