@@ -16,6 +16,7 @@ import { ClusterClock } from '../fsm/cluster-clock.ts';
 import type { Command, CommandBody, CommandResultOf } from '../fsm/command.ts';
 import { levelOf } from '../fsm/command.ts';
 import type { Applied, Fsm } from '../fsm/fsm.ts';
+import { rateLimitedCount } from '../fsm/outcome.ts';
 import { RecurringSilences } from '../fsm/silences/match.ts';
 import type { MembershipTarget, Raft } from '../raft/raft.ts';
 import type { RaftStatus, Ready, SoftState, Write } from '../raft/ready.ts';
@@ -384,8 +385,7 @@ export class RaftNode {
     if (firstKept != null) events.trim(firstKept).catch((error: unknown) => this.#halt(error));
     for (const [i, entry] of committed.entries()) {
       const { result, events: caused } = applied[i]!;
-      const eventCount = caused.filter(({ Kind }) => !Kind.startsWith('problem.')).length;
-      this.#proposals.applied(entry, result && withKeys(result, { eventCount }));
+      this.#proposals.applied(entry, result && withKeys(result, { eventCount: rateLimitedCount(caused) }));
     }
     this.#barriers.applied(last.index);
     snapshotter.applied(committed);

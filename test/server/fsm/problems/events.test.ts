@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { compileEventFilter, everyEvent } from '../../../../proto/filter/event-filter.ts';
 import { nodeMaintenance } from '../../../../proto/schema/constants.ts';
 import { healthEvent } from '../../../../proto/schema/event.ts';
+import { rateLimitedCount } from '../../../../server/fsm/outcome.ts';
 import { silenceCommand } from '../../../sim/histories/commands.ts';
 import { ProblemsHarness } from './harness.ts';
 
@@ -176,6 +177,26 @@ test('Suppressed follows silences, maintenance and parents, also after a snapsho
     'resolved db-1/ passing',
     'changed web-1/app critical',
   ]);
+});
+
+test("a host's rate limit counts a failure once, and of many problem events only those of that host", () => {
+  const { cluster } = clusterOf('web-1', 'db-1');
+  const costOf = (act: () => void) => {
+    cluster.log.length = 0;
+    act();
+    return { written: cluster.log.length, counted: rateLimitedCount(cluster.log) };
+  };
+  cluster.addCheck('db-1', 'db');
+  for (const check of ['a', 'b', 'c']) {
+    cluster.addCheck('web-1', check, { definition: { DependsOn: [{ Node: 'db-1', Check: 'db' }] } });
+    expect(costOf(() => cluster.set('web-1', check, 'critical'))).toEqual({ written: 2, counted: 1 });
+  }
+  expect(costOf(() => cluster.set('db-1', 'db', 'critical'))).toEqual({ written: 5, counted: 1 });
+  const maintenance = { status: 'critical', type: 'maintenance' } as const;
+  expect(costOf(() => cluster.addCheck('web-1', nodeMaintenance, maintenance))).toEqual({
+    written: 4,
+    counted: 3,
+  });
 });
 
 test('a service is suppressed while all of its causes are', () => {
