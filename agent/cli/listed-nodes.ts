@@ -5,9 +5,9 @@
 import type { ListedNode } from '../../proto/schema/lists.ts';
 import { type NodeKind, nodeKindNames } from '../../proto/schema/node-kind.ts';
 import type { Api, Query } from './http-api.ts';
-import { unlessFailed } from './names.ts';
+import { unknownName, unlessFailed } from './names.ts';
 import { ago, clockTime, relativeTime } from './output/age.ts';
-import { stripControlChars } from './terminal.ts';
+import { Exit, exitFailed, stripControlChars } from './terminal.ts';
 
 async function readNodes(api: Api, query: Query): Promise<ListedNode[]> {
   const nodes: ListedNode[] = [];
@@ -39,14 +39,51 @@ export async function kindColumn(api: Api, names: readonly string[]) {
   };
 }
 
+const commandOfKind: Readonly<Record<NodeKind, string>> = {
+  host: 'checks',
+  target: 'targets',
+  job: 'cron-jobs',
+};
+
+/**
+ * Returns the error for a name that is not a node of the kind `wanted`. If a node of another kind has the name, the
+ * error names the command for that kind. Otherwise it suggests a similar name.
+ */
+export async function notOfKind(api: Api, wanted: NodeKind, name: string): Promise<Exit> {
+  const other = (await readNodes(api, { node: name })).find(
+    ({ Name, Kind }) => Name === name && Kind !== wanted,
+  );
+  if (other === undefined) {
+    const known = (await readNodes(api, { kind: wanted })).map(({ Name }) => Name);
+    return unknownName(nodeKindNames[wanted], name, known);
+  }
+  const text = `${name} is a ${nodeKindNames[other.Kind]}, not a ${nodeKindNames[wanted]}: run \`rollcall ${commandOfKind[other.Kind]} ${name}\``;
+  return new Exit(exitFailed, stripControlChars(text));
+}
+
 /** Returns the hosts that were shut down and have not returned, or only the one named `node`. */
 export function readAwayHosts(api: Api, node: string | undefined): Promise<ListedNode[]> {
   // With a name, also find a failed host, whose checks are no longer in the catalog after `reconnect_timeout`.
   return readNodes(api, { node, status: ['shutdown', 'missing', ...(node === undefined ? [] : ['failed'])] });
 }
 
+/** Maximum number of hosts that are named because they were shut down. */
+const awayHostsMax = 10;
+
+/** Returns a sentence about each of the first 10 hosts, and one that counts the others. */
+export function awaySentences(hosts: readonly ListedNode[]): string[] {
+  const others = hosts.length - awayHostsMax;
+  const more = others > 0 ? [`Other hosts that were shut down: ${others}.`] : [];
+  return [...hosts.slice(0, awayHostsMax).map(awaySentence), ...more];
+}
+
+/** Returns the hosts that were shut down and are not yet reported as missing. */
+export function readExpectedHosts(api: Api): Promise<ListedNode[]> {
+  return readNodes(api, { status: 'shutdown' });
+}
+
 /** For example: `web-1 was shut down at 08:51:07 (3m ago) and is expected back. It is reported as missing in 6m.` */
-export function awaySentence({ Name, Status, Since, ExpectedBy }: ListedNode): string {
+function awaySentence({ Name, Status, Since, ExpectedBy }: ListedNode): string {
   const name = stripControlChars(Name);
   const when = Since === '' ? '' : ` at ${clockTime(Since)} (${ago(Since)})`;
   if (Status === 'failed') return `${name} failed${when}. Its checks have had no results since then.`;

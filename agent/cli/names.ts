@@ -10,7 +10,7 @@ import { type Api, parseJson, type Query } from './http-api.ts';
 import { Exit, exitFailed, type Io, stripControlChars } from './terminal.ts';
 
 export const nodesHidden =
-  'Access control hides all nodes: set --token or ROLLCALL_HTTP_TOKEN to a token with node:read. On a server, `sudo rollcall acl token create --viewer` creates one.';
+  'Access control hides all nodes: on an enrolled host, use sudo. Otherwise set --token or ROLLCALL_HTTP_TOKEN to a token with node:read. On a server, `sudo rollcall acl token create --viewer` creates one.';
 
 export type CheckNames = Pick<ApiCheck, 'Node' | 'CheckID'> & Partial<ApiCheck>;
 export type NameField = NameQuery['fields'][number];

@@ -3,6 +3,7 @@
  * node on the status page. Only the servers know the names, so `rollcall validate` cannot find these mistakes.
  */
 import { isExpected } from '../../proto/errors.ts';
+import type { NameQuery } from '../../proto/rpc.ts';
 import { retryUntilDone, startTask } from '../../proto/tasks.ts';
 import { spellingAdvice } from '../../proto/text/suggest.ts';
 import type { AgentConfig } from '../config/agent-config.ts';
@@ -11,13 +12,14 @@ import type { LocalParts } from './local.ts';
 import type { ServerConnection } from './server-connection.ts';
 
 type Parts = Pick<ServerConnection, 'rpc' | 'acl'> & Pick<LocalParts, 'agentTokens'>;
-type UsedName = readonly [key: string, kind: 'node' | 'service', name: string];
+type UsedName = readonly [key: string, kind: 'node' | 'service' | 'check', name: string];
 
 const timeoutMs = 2_000;
 /** Time from the start of the agent to the search. Other hosts that start at the same time have registered by then. */
 const startDelayMs = 30_000;
 /** Maximum number of names that are looked up, because each is a call to a server. */
 const namesMax = 200;
+const routesKey = 'notify.routes';
 
 /** Returns one warning for each unknown name, or null if no server responds. */
 export async function findUnknownNames(
@@ -28,7 +30,7 @@ export async function findUnknownNames(
   try {
     for (const [key, kind, name] of namesUsedBy(config)) {
       const access = config.server ? undefined : await acl?.accessOf(agentTokens?.current().agent ?? '');
-      if (access?.allows(`${kind}:read`, name) === false) {
+      if (kind !== 'check' && access?.allows(`${kind}:read`, name) === false) {
         // The agent cannot tell whether this name exists. Only the status page needs the right to read it.
         if (key === 'status_page')
           warnings.push(
@@ -36,10 +38,9 @@ export async function findUnknownNames(
           );
         continue;
       }
-      const fields = kind === 'node' ? (['Node'] as const) : (['ServiceName'] as const);
       const { names } = await rpc.call(
         'lists.names',
-        { fields: [...fields], prefix: '', near: name },
+        { fields: fieldsOf(key, kind), prefix: '', near: name },
         { timeoutMs },
       );
       if (!names.includes(name))
@@ -50,6 +51,13 @@ export async function findUnknownNames(
     throw error;
   }
   return warnings;
+}
+
+/** Returns the fields of the catalog in which a name may occur. Only a route can also name a service by its id. */
+function fieldsOf(key: string, kind: UsedName[1]): NameQuery['fields'] {
+  if (kind === 'node') return ['Node'];
+  if (kind === 'check') return ['CheckID', 'Name'];
+  return key === routesKey ? ['ServiceName', 'ServiceID'] : ['ServiceName'];
 }
 
 /** Logs the unknown names once, as soon as a server responds after the start of the agent. */
@@ -65,19 +73,31 @@ export function startNameSearch({ current, host, logger, running }: AgentContext
   );
 }
 
-function namesUsedBy({ statusPage, checks, services, nodeMeta, nodeName }: AgentConfig): UsedName[] {
+function namesUsedBy({ statusPage, checks, services, nodeMeta, nodeName, notify }: AgentConfig): UsedName[] {
   const used: UsedName[] = [];
   for (const { kind, subject } of statusPage?.groups.flatMap((group) => group.services) ?? [])
     used.push(['status_page', kind, subject]);
-  for (const { dependsOn = [] } of [...checks, ...services.flatMap((service) => service.checks)]) {
+  const allChecks = [...checks, ...services.flatMap((service) => service.checks)];
+  for (const { dependsOn = [] } of allChecks) {
     for (const { node, service } of dependsOn)
       used.push(['depends_on', 'node', node], ['depends_on', 'service', service]);
   }
   for (const name of (nodeMeta.depends_on ?? '').split(','))
     used.push(['node_meta.depends_on', 'node', name.trim()]);
+  for (const { match } of notify?.routes ?? []) {
+    for (const kind of ['node', 'service', 'check'] as const) {
+      // A wildcard may be meant for later names. Built-in checks, which begin with `_`, exist only during their problem.
+      const names = (match[kind] ?? []).map((pattern) => pattern.replace(/^!/, ''));
+      for (const name of names.filter((each) => !/^_|[*?]/.test(each))) used.push([routesKey, kind, name]);
+    }
+  }
   // The agent's own names are left out, because right after a reload the servers may not have them yet.
-  const isOwn = ([, kind, name]: UsedName) =>
-    kind === 'node' ? name === nodeName : services.some((service) => service.name === name);
+  const own = {
+    node: [nodeName],
+    service: services.map(({ name }) => name),
+    check: allChecks.flatMap(({ id, name }) => [id, name]),
+  };
+  const isOwn = ([, kind, name]: UsedName) => own[kind].includes(name);
   const others = used.filter((each) => each[2] !== '' && !isOwn(each));
   return [...new Map(others.map((each) => [JSON.stringify(each), each])).values()].slice(0, namesMax);
 }

@@ -151,7 +151,7 @@ export function kindsOf(pattern: string): string[] {
   if (known.length === 0) {
     throw new ExpectedError(
       'BAD_REQUEST',
-      `"${pattern.slice(0, 100)}" is not an event kind; valid kinds are ${eventKinds.join(', ')}`,
+      `"${pattern.slice(0, 100)}" is not an event kind; valid kinds are ${eventKinds.join(', ')}. 'problem.*' selects every failure and its end`,
     );
   }
   return known;

@@ -4,7 +4,7 @@
  */
 import { ExpectedError } from '../errors.ts';
 import type { EventFilter } from '../rpc.ts';
-import { checkStatuses, eventKinds } from '../schema/constants.ts';
+import { checkStatuses, eventKinds, kindsWithoutProblems } from '../schema/constants.ts';
 import type { EventKind } from '../schema/event.ts';
 import { eventFields, kindsOf } from './event-filter.ts';
 import { type Expression, parseFilter } from './filter.ts';
@@ -34,8 +34,10 @@ const advice = "To hear of every failure and its end, select the kind 'problem.*
 /** Throws BAD_REQUEST, with the values that are possible, if a part of the filter can never match. The filter must compile. */
 export function requirePossibleMatch(filter: EventFilter): void {
   const kinds = filter.kinds.length === 0 ? eventKinds : (filter.kinds.flatMap(kindsOf) as EventKind[]);
-  const noEvent =
-    filter.kinds.length === 0 ? 'no event' : `no event of the kind ${filter.kinds.join(' or ')}`;
+  // `rollcall events` selects all of these kinds by itself, so a list of them would only confuse its user.
+  const isAnyKind =
+    filter.kinds.length === 0 || kindsWithoutProblems.every((kind) => filter.kinds.includes(kind));
+  const noEvent = isAnyKind ? 'no event' : `no event of the kind ${filter.kinds.join(' or ')}`;
   const statuses = new Set(kinds.flatMap((kind) => statusesOfKind[kind] ?? []));
   const requireStatus = (status: string) => {
     if (status === '' || statuses.has(status)) return;

@@ -36,6 +36,7 @@ export function parseAddress(text: string, defaultPort: number): Endpoint {
 }
 
 function split(text: string): { host: string; port: string | null } {
+  if (/^\w+:\/\//.test(text)) throw bad(text, 'it is a URL, so leave out the scheme and the path');
   if (text.startsWith('[')) {
     const end = text.indexOf(']');
     if (end === -1) throw bad(text, 'the closing bracket is missing');

@@ -22,7 +22,8 @@ const replacements: ReadonlyArray<readonly [foreign: string, own: string, advice
   // Cron jobs
   ['schedule crontab', 'cron'],
   ['tz', 'timezone'],
-  ['timeout period interval ttl heartbeat_interval', 'every'],
+  ['timeout period interval heartbeat_interval', 'every'],
+  ['ttl', 'every', 'write either every: 1d or cron, and grace: 1h for the time by which a run may be late'],
   ['grace_time grace_period', 'grace'],
   ['methods', 'post_only', 'write post_only: true to accept only POST'],
   [

@@ -87,7 +87,7 @@ describeWithPeers('commands of the documents', ['python3', 'curl', 'dig', 'check
       'remove ID': `remove "$(rollcall silence list | awk 'NR == 2 { print $1 }')"`,
     });
     const { text: configuration } = blocksOf(user.localized(read('docs/notifications.md')))[0]!;
-    user.save('etc/rollcall/server.yaml', configuration);
+    user.save('etc/rollcall.d/notify.yaml', configuration);
     await startServer(`${configuration}checks: [{name: disk, ttl: 1s, start_period: 0s}]`);
     await fleet.until('the failure is notified', async () => slack.messages.length > 0);
     await user.follow('docs/notifications.md');

@@ -13,6 +13,8 @@ import { Exit, exitFailed, type Io, stripControlChars } from '../terminal.ts';
 
 /** The request needs no timeout: the agent responds when the run has ended, and the check has its own timeout. */
 const noTimeout = 0;
+const otherNodesAdvice =
+  'Only the checks in `rollcall checks --local` can be run here. For another host, run the command there. For a target, `rollcall targets NAME` shows the newest results.';
 
 export function command(io: Io): Command {
   return withAgent(new Command('run'))
@@ -60,7 +62,8 @@ async function checksOfService(api: Api, name: string, unknownCheck: HttpError):
   if (found.length > 0) return found;
   if (own.length > 0) throw new Exit(exitFailed, 'the service has only TTL checks, which cannot be run');
   const known = checks.flatMap(({ CheckID, ServiceID, ServiceName }) => [CheckID, ServiceID, ServiceName]);
-  throw unknownName('check or service', name, new Set(known.filter((each) => each !== '')));
+  const { message } = unknownName('check or service', name, new Set(known.filter((each) => each !== '')));
+  throw new Exit(exitFailed, `${message}\n${otherNodesAdvice}`);
 }
 
 function resultOf(run: ApiCheckRun): ShownResult {

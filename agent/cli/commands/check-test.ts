@@ -15,6 +15,7 @@ import { type SharedOptions, withFormat } from '../common-options.ts';
 import { isAllPassing } from '../output/format-check-result.ts';
 import { Exit, exitFailed, exitUsage, type Io, stripControlChars } from '../terminal.ts';
 import { formatTestRun, type TestRun, testCheck } from '../test-check.ts';
+import { hostForFiles } from '../validate/as-service.ts';
 import { command as runCommand } from './check-run.ts';
 
 interface Options extends SharedOptions {
@@ -44,7 +45,10 @@ export function command(io: Io): Command {
 
 async function test(target: string, options: Options, io: Io): Promise<void> {
   const [, path = '', id = ''] = /^(.*?)(?:#([^#]*))?$/s.exec(target)!;
-  const loaded = await loadConfig({ paths: [path], flags: {}, partial: true });
+  const loaded = await loadConfig(
+    { paths: [path], flags: {}, partial: true },
+    await hostForFiles([path], io),
+  );
   const errors = loaded.problems.filter(({ level }) => level === 'error');
   for (const problem of errors) await io.printError(`${stripControlChars(formatProblem(problem))}\n`);
   const definition = findCheck(loaded, id);

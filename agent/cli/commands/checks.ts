@@ -7,7 +7,7 @@ import { joinNames } from '../../../proto/text/join-names.ts';
 import type { ApiLocalCheck, ApiCheck as CatalogCheck } from '../../http/consul/row-schemas.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import type { Api } from '../http-api.ts';
-import { awaySentence, kindColumn, readAwayHosts } from '../listed-nodes.ts';
+import { awaySentences, kindColumn, readAwayHosts } from '../listed-nodes.ts';
 import { anyEquals, requireNode, similarNames, unknownName, warnIfHidden } from '../names.ts';
 import { shortDuration, timeOrAge } from '../output/age.ts';
 import { firstLine, printTable } from '../output/table.ts';
@@ -30,8 +30,6 @@ interface Options extends SharedOptions, WatchOptions {
   readonly status?: string;
 }
 
-/** Maximum number of hosts that are named below the table because they were shut down. */
-const awayHostsMax = 10;
 /** An output that is older than this is shown with its age. */
 const freshMs = 60_000;
 const nameFields = ['Node', 'ServiceID', 'ServiceName', 'CheckID', 'Name'] as const;
@@ -72,8 +70,7 @@ async function show(name: string | undefined, options: Options, io: Io): Promise
     .filter((check) => options.node === undefined || check.Node === options.node)
     .filter((check) => options.status === undefined || statusOf(check) === options.status)
     .toSorted(byWorst);
-  const notes = away.slice(0, awayHostsMax).map((host) => `${awaySentence(host)}\n`);
-  if (away.length > awayHostsMax) notes.push(`${away.length - awayHostsMax} more hosts were shut down.\n`);
+  const notes = awaySentences(away).map((sentence) => `${sentence}\n`);
   if (options.format === 'json') {
     await printJson(io, checks);
     return io.printError(notes.join(''));

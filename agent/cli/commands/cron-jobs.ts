@@ -2,7 +2,7 @@
 import { Command } from 'commander';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { type Api, HttpError } from '../http-api.ts';
-import { unknownName } from '../names.ts';
+import { notOfKind } from '../listed-nodes.ts';
 import { relativeTime } from '../output/age.ts';
 import { printTable } from '../output/table.ts';
 import { type Io, isTerminal } from '../terminal.ts';
@@ -39,12 +39,16 @@ async function list(options: SharedOptions, io: Io): Promise<void> {
   await printTable(io, ['Job', 'Status', 'Schedule', 'Last run', 'Late after', 'URL'], rows, {
     optional: ['Schedule', 'Late after', 'Last run'],
   });
+  if (urls.size === 0)
+    await io.printError(
+      'The URLs need a token with operator:write. On a server, run the command with sudo.\n',
+    );
 }
 
 async function printUrl(name: string, options: SharedOptions, io: Io): Promise<void> {
-  const urls = await readUrls(apiOf(options, io));
-  const url = urls.get(name);
-  if (url === undefined) throw unknownName('cron job', name, [...urls.keys()]);
+  const api = apiOf(options, io);
+  const url = (await readUrls(api)).get(name);
+  if (url === undefined) throw await notOfKind(api, 'job', name);
   await (options.format === 'json' ? printJson(io, { Name: name, URL: url }) : io.print(`${url}\n`));
 }
 

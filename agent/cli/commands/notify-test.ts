@@ -23,6 +23,7 @@ import { realReceiverHost } from '../../daemon/receiver-host.ts';
 import { collect, printJson, type SharedOptions, userName, withFormat } from '../common-options.ts';
 import { defaultConfigDir } from '../enrollment/local-tokens.ts';
 import { Exit, exitFailed, exitUsage, type Io, stripControlChars } from '../terminal.ts';
+import { hostForFiles } from '../validate/as-service.ts';
 
 interface Options extends SharedOptions {
   readonly config?: readonly string[];
@@ -66,7 +67,7 @@ export function testCommand(io: Io): Command {
     .option('--resolve', 'also send that the problem is over')
     .addHelpText(
       'after',
-      '\nNeeds no running agent. Environment variables in the configuration are those of this command. The exit code is 1 if the sample was not accepted.',
+      '\nNeeds no running agent. Environment variables in the configuration are those of this command and, for its files, those of the systemd service. The exit code is 1 if the sample was not accepted.',
     )
     .action((name: string, options: Options) => test(name, options, io));
 }
@@ -103,13 +104,18 @@ async function findReceiver(
   paths: readonly string[],
   io: Io,
 ): Promise<{ receiver: ReceiverConfig; settings: NotifySettings; secrets: readonly string[] }> {
-  const { tree, problems } = await loadConfig({ paths, flags: {}, partial: true });
+  const { tree, problems } = await loadConfig(
+    { paths, flags: {}, partial: true },
+    await hostForFiles(paths, io),
+  );
   const print = (problem: Problem) => io.printError(`${stripControlChars(formatProblem(problem))}\n`);
   const printAll = async (found: readonly Problem[]) => {
     for (const problem of found) await print(problem);
     if (found.length > 0) throw new Exit(exitFailed, 'nothing was sent');
   };
-  await printAll(problems.filter(({ key, level }) => level === 'error' && /^(notify|$)/.test(key)));
+  const errors = problems.filter(({ key, level }) => level === 'error' && /^(notify|$)/.test(key));
+  // A warning about the same key often has the reason for an error, such as a variable that is not replaced.
+  await printAll(problems.filter((each) => errors.some(({ key }) => key === each.key)));
   const found = valueAt(tree, ['notify']);
   const settings = (found === undefined ? {} : toPlain(found)) as NotifySettings;
   const { receivers = [] } = settings;

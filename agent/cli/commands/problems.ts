@@ -6,7 +6,7 @@ import { type NodeKind, nodeKindNames } from '../../../proto/schema/node-kind.ts
 import type { ApiProblem } from '../../http/notify/problems-schemas.ts';
 import { expectedText, headlineOf, nodesText, outputOf } from '../../text/problems.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
-import { readKinds } from '../listed-nodes.ts';
+import { awaySentences, readExpectedHosts, readKinds } from '../listed-nodes.ts';
 import { timeOrAge } from '../output/age.ts';
 import { paintStatus } from '../output/colors.ts';
 import { cutEnd, wrap } from '../output/width.ts';
@@ -38,7 +38,10 @@ async function show(options: SharedOptions, io: Io): Promise<void> {
       kinds,
     ),
   );
-  await io.print(`${[summaryOf(countProblems(list)), ...entries].join('\n\n')}\n`);
+  // These hosts are no problem yet, but they explain a summary such as "No open problems; 4 of 5 hosts alive".
+  const away = list.Nodes.Alive < list.Nodes.Expected ? await readExpectedHosts(api) : [];
+  const notes = awaySentences(away).map((text) => wrap(text, io.display.columns).join('\n'));
+  await io.print(`${[summaryOf(countProblems(list)), ...entries, ...notes].join('\n\n')}\n`);
 }
 
 export function summaryOf(counts: ProblemCounts): string {

@@ -13,7 +13,7 @@ import {
 } from '../../text/report.ts';
 import { type AgentOptions, apiOf, printJson, withConnection } from '../common-options.ts';
 import { HttpError } from '../http-api.ts';
-import { warnIfHidden } from '../names.ts';
+import { similarNames, warnIfHidden } from '../names.ts';
 import { formatTable } from '../output/table.ts';
 import { Exit, exitFailed, exitUsage, type Io, stripControlChars } from '../terminal.ts';
 
@@ -65,9 +65,11 @@ async function show(names: readonly string[], options: Options, io: Io): Promise
   }
   if (missing.length === 0) return;
   const list = missing.map((name) => `"${stripControlChars(name)}"`).join(', ');
+  const [near = missing[0]!] = (await similarNames(api, ['Node', 'ServiceName'], missing[0]!)) ?? [];
+  const hint = near === missing[0] ? '' : `: did you mean "${stripControlChars(near)}"?`;
   throw new Exit(
     exitFailed,
-    `nothing is recorded in this period for a ${kind ?? 'service or node'} named ${list}`,
+    `nothing is recorded in this period for a ${kind ?? 'service or node'} named ${list}${hint}`,
   );
 }
 

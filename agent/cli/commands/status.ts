@@ -6,14 +6,14 @@ import type { ListPage } from '../../../proto/schema/lists.ts';
 import type { ClusterStatus } from '../../http/ui/cluster-status-schemas.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import type { Api } from '../http-api.ts';
-import { awaySentence, readKinds } from '../listed-nodes.ts';
+import { awaySentences, readKinds } from '../listed-nodes.ts';
 import { warnIfHidden } from '../names.ts';
 import { wrap } from '../output/width.ts';
 import { Exit, exitFailed, type Io, stripControlChars } from '../terminal.ts';
 import { type WatchOptions, watch, withWatch } from '../watch.ts';
 import { formatEntries, summaryOf } from './problems.ts';
 
-/** Maximum number of problems, and of hosts that are expected back, that the overview shows. */
+/** Maximum number of problems that the overview shows. */
 const shownMax = 5;
 const labelWidth = 10;
 
@@ -76,10 +76,7 @@ async function show(options: SharedOptions, io: Io): Promise<void> {
   const entries = formatEntries(open, io.display, kinds);
   const wrapped = (text: string) => wrap(text, io.display.columns).join('\n');
   const blocks = [
-    ...away.Rows.slice(0, shownMax).map((host) => wrapped(awaySentence(host))),
-    ...(away.Matching > shownMax
-      ? [`${away.Matching - shownMax} more hosts are expected back: see \`rollcall checks\`.`]
-      : []),
+    ...awaySentences(away.Rows).map(wrapped),
     ...entries.slice(0, shownMax),
     ...(entries.length > shownMax ? ['`rollcall problems` lists the others.'] : []),
   ];

@@ -5,7 +5,8 @@
 import { Command } from 'commander';
 import type { ApiTarget } from '../../http/fleet/targets-schemas.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
-import { parseJson, pathSegment } from '../http-api.ts';
+import { HttpError, parseJson, pathSegment } from '../http-api.ts';
+import { notOfKind } from '../listed-nodes.ts';
 import { printTable } from '../output/table.ts';
 import type { Io } from '../terminal.ts';
 import { type WatchOptions, watch, withWatch } from '../watch.ts';
@@ -40,7 +41,10 @@ async function list(options: SharedOptions, io: Io): Promise<void> {
 
 async function show(name: string, options: SharedOptions, io: Io): Promise<void> {
   const api = apiOf(options, io);
-  const target = parseJson<ApiTarget>(await api.get(`/v1/targets/${pathSegment(name)}`), api.base);
+  const body = await api.get(`/v1/targets/${pathSegment(name)}`).catch(async (error: unknown) => {
+    throw error instanceof HttpError && error.status === 404 ? await notOfKind(api, 'target', name) : error;
+  });
+  const target = parseJson<ApiTarget>(body, api.base);
   if (options.format === 'json') return printJson(io, target);
   const rows = target.Checks.flatMap(({ CheckID, Status, Agents }) => [
     [CheckID, '(majority)', Status, Agents.length === 0 ? 'No agent checks it.' : ''],

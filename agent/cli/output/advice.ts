@@ -5,9 +5,18 @@ import { createTokenCommand, tokenOptionsFor } from '../../../proto/acl/refusal-
 const advice: ReadonlyArray<readonly [RegExp, string]> = [
   [
     /anonymous token is used/,
-    'Set a token with --token, --token-file or ROLLCALL_HTTP_TOKEN.\nOn an enrolled host, run the command as the user who enrolled it, usually with sudo.',
+    'On an enrolled host, run the command as the user who enrolled it, usually with sudo.\nOtherwise set a token with --token, --token-file or ROLLCALL_HTTP_TOKEN.',
   ],
   [/^ACL not found/, 'The token is unknown or has expired. Use its SecretID, not its AccessorID.'],
+  [/^--token-file: EACCES/, 'Run the command with sudo, or as the owner of the file.'],
+  [
+    /^ExpirationTime cannot be more/,
+    'For a longer time, leave out --expires-ttl, and delete the token later with `rollcall acl token delete`.',
+  ],
+  [
+    /^no server has a connection to the agent of/,
+    'Start that agent first. To stop the notifications about a host that is off, use `rollcall silence add`.',
+  ],
   [
     /^No (cluster leader|known Consul servers)/,
     '`rollcall doctor` shows the cause. Without a leader, use `rollcall top`,\n`members`, `checks --local`, `events --local`, or --stale where it exists.',
@@ -24,6 +33,6 @@ export function adviceFor(message: string, tokenOptions = tokenOptionsFor(messag
   // A token that may create tokens has all rights in effect, so do not suggest creating one.
   const rights = tokenOptions.startsWith('--allow acl:')
     ? 'Run the command on a server with sudo, or pass a management token with --token-file.'
-    : `On a server, sudo gives all rights. For other hosts and users, create a token there:\n  ${createTokenCommand} ${tokenOptions}\nSave its SecretID in a file, and pass that with --token-file.`;
+    : `On a server, sudo gives all rights. For other hosts and users, create a token there, and pass its file with --token-file:\n  ${createTokenCommand} ${tokenOptions} --secret-file FILE`;
   return general === '' ? rights : `${general}\n${rights}`;
 }

@@ -100,6 +100,18 @@ export function hostOfService(unit: ServiceUnit): HostFacts {
 }
 
 /**
+ * Returns the facts with which to load `paths` for a test. Files of the systemd service get its variables and
+ * credentials, so that `${env:NAME}` has the value that the agent would use. Other files get those of this process.
+ */
+export async function hostForFiles(paths: readonly string[], io: Pick<Io, 'env'>): Promise<HostFacts> {
+  const service = await serviceWith(paths, io);
+  if (service === null) return thisHost();
+  // Keep the working directory of this process, to which `paths` may be relative.
+  const host = thisHost();
+  return { ...host, env: { ...host.env, ...service.unit.env }, read: readingCredentials(service.unit) };
+}
+
+/**
  * Returns a file reader that sees systemd credentials as the service would at its next start, when systemd copies them
  * again.
  */

@@ -83,7 +83,12 @@ type Found = { readonly value: string } | { readonly wrong: string };
 
 function fromEnvironment(name: string, env: ReferenceOptions['env']): Found {
   const value = env[name];
-  return value === undefined ? { wrong: "is not set in the agent's environment" } : { value };
+  return value === undefined
+    ? {
+        wrong:
+          "is not set in the agent's environment: for the systemd service, set it in /etc/default/rollcall and restart",
+      }
+    : { value };
 }
 
 /** Content of the file without the newline at its end. */

@@ -29,7 +29,7 @@ export function describeForeignFile(file: SourceObject, known: ReadonlySet<strin
   const applied = fleetKinds.find((kind) => keys.includes(kind));
   if (applied !== undefined) {
     return {
-      message: `${applied} are not configuration of an agent: put them into a file for \`rollcall apply\``,
+      message: `${applied} are not configuration of an agent: put them into a file for \`rollcall apply\`, outside the agent's folder. \`rollcall apply --dry-run FILE\` checks such a file`,
       isUnrelated: false,
     };
   }

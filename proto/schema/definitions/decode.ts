@@ -10,6 +10,7 @@ import type { z } from 'zod';
 import { explainUnknownKey } from '../../text/unknown-key.ts';
 import { parseUntrusted } from '../parse-untrusted.ts';
 import { duration } from './fields.ts';
+import { argsAdvice } from './likely-mistakes.ts';
 import { type DefinitionProblem, jsonTypeName, type Path, problem } from './problem.ts';
 
 export interface DecodeOptions {
@@ -213,9 +214,13 @@ function fromIssue(issue: z.core.$ZodIssue, { path, field }: InputPlace, value: 
   }
   switch (issue.code) {
     case 'invalid_type':
-      return problem(path, messageOfIssue(issue, value), {
-        consul: `Request decode failed: json: cannot unmarshal ${jsonTypeName(value)} into Go struct field .${goFieldName(field)} of type ${goTypes[issue.expected] ?? issue.expected}`,
-      });
+      return problem(
+        path,
+        messageOfIssue(issue, value) + (issue.expected === 'array' ? listAdvice(field) : ''),
+        {
+          consul: `Request decode failed: json: cannot unmarshal ${jsonTypeName(value)} into Go struct field .${goFieldName(field)} of type ${goTypes[issue.expected] ?? issue.expected}`,
+        },
+      );
     case 'custom':
       return problem(
         path,
@@ -225,6 +230,12 @@ function fromIssue(issue: z.core.$ZodIssue, { path, field }: InputPlace, value: 
     default:
       return problem(path, messageOfIssue(issue, value));
   }
+}
+
+/** Returns an example for a list whose items are not obvious, such as `: write depends_on: [{node: NAME}]`, or ''. */
+function listAdvice(field: string): string {
+  if (field === 'args') return `: ${argsAdvice}`;
+  return field === 'depends_on' ? ': write depends_on: [{node: NAME}]' : '';
 }
 
 const goTypes: Readonly<Record<string, string>> = {

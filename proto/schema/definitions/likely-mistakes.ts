@@ -29,7 +29,8 @@ export function likelyMistake(spec: CheckSpec): readonly [key: string, message: 
   return ['args', `looks like a command line, but no shell reads it: ${argsAdvice}`];
 }
 
-const argsAdvice = 'write one item for each word, as in [check_load, -w, "5"], or [sh, -c, "COMMAND"]';
+/** How to write `args`, for someone who has written a whole command line. */
+export const argsAdvice = 'write one item for each word, as in [check_load, -w, "5"], or [sh, -c, "COMMAND"]';
 
 /** Whether a program's name includes its arguments. A space in a folder, as in `/opt/My App/check`, does not count. */
 function isCommandLine(program: string): boolean {

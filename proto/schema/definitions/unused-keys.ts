@@ -45,7 +45,10 @@ export function unusedKeys(spec: CheckSpec, hasCron: boolean): ReadonlyMap<strin
     for (const key of keys) unused.set(key, `has no effect ${reason}`);
   };
   if (spec.type === 'ttl')
-    add(scheduleKeys, 'with ttl: a report is due within ttl after the previous one, at any time of day');
+    add(
+      scheduleKeys,
+      'with ttl: a report is due within ttl after the previous one, at any time of day. For a schedule, define the job in cron_jobs with `rollcall apply`',
+    );
   else if (spec.type === 'alias' && spec.node === '')
     add(scheduleKeys, 'for an alias of this node, which follows each change at once');
   else if (hasCron) add(intervalKeys, 'with cron: the check runs only at those times');

@@ -68,6 +68,10 @@ test.each([
   [fleetCheck('memory: true, critical: 500MB'), 'Thresholds are percent used'],
   [`notify: {${receivers}}`, 'into a file in /etc/rollcall.d on every server, and run `rollcall reload`'],
   ['services: [{name: shop}]', 'into a file in /etc/rollcall.d on the host'],
+  [target('', 'tls: "https://example.com/"'), 'leave out the scheme and the path'],
+  [fleetCheck('args: check_load -w 5'), 'write one item for each word'],
+  [target('depends_on: router'), 'write depends_on: [{node: NAME}]'],
+  [job('cron: "0 3 * * *", ttl: 1h'), 'grace: 1h for the time by which a run may be late'],
   ['monitors: []', 'did you mean "targets"?'],
 ])('apply refuses %s with one error', async (text, advice) => {
   const { code, error } = await dryRun(text);
@@ -120,6 +124,7 @@ test.each([
 
 test.each([
   [fleetCheck('disk: /'), 1, 'put them into a file for `rollcall apply`'],
+  [job('every: 1d'), 1, '`rollcall apply --dry-run FILE` checks such a file'],
   ['checks: [{id: a, ttl: 10m, cron: "0 3 * * *"}]', 1, 'has no effect with ttl'],
   ['checks: [{id: a, args: [/bin/true], interval: 1m}]', 1, 'set enable_local_script_checks: true'],
   [
@@ -159,6 +164,12 @@ test.each([
   ['events --kind node.down', 'node.failed'],
   ['checks wbe-1', 'did you mean "web-1"?'],
   ['report --month november', 'such as 2026-11'],
+  ['events --kind problem', "'problem.*' selects every failure"],
+  ['events --status down', 'no event changes to "down"'],
+  ['report wbe-1', 'did you mean "web-1"?'],
+  ['targets web-1', 'web-1 is a host, not a target: run `rollcall checks web-1`'],
+  ['cron-jobs web-1', 'web-1 is a host, not a cron job'],
+  ['check run web-2/disk', 'For another host, run the command there'],
   ['nodes', 'did you mean "members"?'],
   ['downtime', 'did you mean "silence"?'],
 ])('rollcall %s says what to type', async (line, advice) => {
@@ -201,4 +212,46 @@ status_page: {groups: [{name: All, services: [{node: wbe-1}, {node: web-1}, {ser
     'warning: depends_on: there is no service "shpo": did you mean "shop"?',
     '',
   ]);
+});
+
+test('reload names the nodes, services and checks in routes that do not exist', async () => {
+  const matches = [
+    '{node: [wbe-1, web-1, "db-*"]}',
+    '{service: [shpo, shop]}',
+    '{check: [disk, "!dsik", serfHealth]}',
+  ];
+  const list = matches.map((match) => `{receiver: ops, match: ${match}}`).join(', ');
+  harness.write(`${agentConfig}notify: {${receivers}, routes: [${list}]}`);
+  expect((await run('reload')).error.split('\n')).toEqual([
+    'warning: notify.routes: there is no node "wbe-1": did you mean "web-1"?',
+    'warning: notify.routes: there is no service "shpo": did you mean "shop"?',
+    'warning: notify.routes: there is no check "dsik": did you mean "disk"?',
+    '',
+  ]);
+});
+
+test('the commands for targets and cron jobs suggest a name, or the command for the other kind', async () => {
+  await run('apply', folderWith(`${target('', 'tcp: "127.0.0.1:1"')}\n${job('every: 1d')}`));
+  expect((await run('targets', 'nsa')).error).toContain('unknown target "nsa": did you mean "nas"?');
+  expect((await run('cron-jobs', 'bakcup')).error).toContain('did you mean "backup"?');
+  expect((await run('targets', 'backup')).error).toContain('run `rollcall cron-jobs backup`');
+  expect((await run('cron-jobs', 'nas')).error).toContain('run `rollcall targets nas`');
+});
+
+test('notify test explains a value that is invalid because its variable is not replaced', async () => {
+  const folder = folderWith('notify: {receivers: [{name: a, type: pagerduty, routing_key: "${PD_KEY}"}]}');
+  expect((await rollcall(['notify', 'test', 'a', '-c', folder])).error).toContain('write ${env:PD_KEY}');
+});
+
+test('notify test and check test give the files of the systemd service its variables', async () => {
+  const hook = await fakeAgent(() => ({}));
+  const config = folderWith(`notify: {receivers: [{name: a, type: webhook, url: "\${env:HOOK_URL}"}]}
+checks: [{id: a, http: "\${env:HOOK_URL}", interval: 1m}]`);
+  const variables = join(folderWith(`HOOK_URL=http://${hook.address}/`, 'default'), 'default');
+  const unit = `[Service]\nEnvironmentFile=${variables}\nExecStart=/usr/bin/rollcall agent --config ${config}`;
+  const env = { SYSTEMD_UNIT_PATH: folderWith(unit, 'rollcall.service') };
+  expect((await rollcall(['notify', 'test', 'a', '-c', config])).error).toContain('/etc/default/rollcall');
+  expect(await rollcall(['notify', 'test', 'a', '-c', config], env)).toMatchObject({ code: 0 });
+  expect(await rollcall(['check', 'test', config], env)).toMatchObject({ code: 0 });
+  expect(hook.requests.map(({ method }) => method)).toEqual(['POST', 'GET']);
 });

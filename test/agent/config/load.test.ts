@@ -261,8 +261,8 @@ test('validating some files does not report missing settings', async () => {
 test('validating on another host does not report values that are only known where the agent runs', async () => {
   const text = 'encrypt: ${env:GOSSIP_KEY}\nports: {http: "${env:HTTP_PORT}"}\n';
   expect((await load({ 'a.yaml': text }, {}, { partial: true })).problems).toEqual([
-    "a.yaml:1:10: warning: encrypt: ${env:GOSSIP_KEY} is not set in the agent's environment",
-    "a.yaml:2:15: warning: ports.http: ${env:HTTP_PORT} is not set in the agent's environment",
+    "a.yaml:1:10: warning: encrypt: ${env:GOSSIP_KEY} is not set in the agent's environment: for the systemd service, set it in /etc/default/rollcall and restart",
+    "a.yaml:2:15: warning: ports.http: ${env:HTTP_PORT} is not set in the agent's environment: for the systemd service, set it in /etc/default/rollcall and restart",
   ]);
 });
 

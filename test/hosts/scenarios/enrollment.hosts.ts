@@ -11,6 +11,12 @@ const server = scenario.host('server-1', { interfaces: { eth0: '10.20.0.11' } })
 const web = scenario.host('web-1', { interfaces: { eth0: '10.20.0.21' } });
 let tokens: JoinTokens;
 
+/** Reports `pass` or `fail` for the TTL check `queue` of web-1. */
+const report = (result: string) =>
+  web.run(
+    `curl -fsS -X PUT -H "X-Consul-Token: $(cat /etc/rollcall.d/admin.token)" http://127.0.0.1:8500/v1/agent/check/${result}/queue`,
+  );
+
 step('a service that was started before enroll logs that it is alone', async () => {
   await Promise.all([install(server), install(web)]);
   ({ tokens } = await init(server));
@@ -45,11 +51,11 @@ step('after the three commands of the guide, a script gets a failure and its rec
 
   const secret = await server.run('cat /etc/rollcall/subscribers/pager.token');
   const processes = await server.run('ps -e -ww -o args e');
-  expect(processes).toMatch(/ events --follow .* USER=rollcall-pager\b/);
+  expect(processes).toMatch(/ events --follow .* USER=rollcall-subscriber\b/);
   expect(processes).not.toContain(secret);
 
   const heard = async () =>
-    (await server.run('cat /var/lib/rollcall-subscribers/pager/events.ndjson || true'))
+    (await server.run('cat /var/lib/rollcall-subscribers/events.ndjson || true'))
       .split('\n')
       .filter((line) => line.includes('"queue"'))
       .map((line) => JSON.parse(line).Kind);
@@ -58,10 +64,6 @@ step('after the three commands of the guide, a script gets a failure and its rec
     'checks: [{id: queue, name: queue, ttl: 1h, status: passing}]\n',
   );
   await web.run('rollcall reload');
-  const report = (result: string) =>
-    web.run(
-      `curl -fsS -X PUT -H "X-Consul-Token: $(cat /etc/rollcall.d/admin.token)" http://127.0.0.1:8500/v1/agent/check/${result}/queue`,
-    );
   await report('pass');
   await report('fail');
   await expect.poll(heard).toEqual(['problem.opened']);
@@ -77,6 +79,43 @@ step('after the three commands of the guide, a script gets a failure and its rec
 
   await follow(server, guide, 'Remove it');
   expect(await get(server, '/v1/events/cursors')).toEqual([]);
+});
+
+step('a subscriber without a token names the command that creates one', async () => {
+  expect((await web.attempt('systemctl start rollcall-subscriber@pager')).exitCode).toBe(1);
+  await web.run('systemctl stop rollcall-subscriber@pager; systemctl reset-failed');
+  await expect
+    .poll(() => web.journal('--unit=rollcall-subscriber@pager'))
+    .toContain('sudo rollcall acl token create --subscriber pager');
+});
+
+step('on a client, a script can do what ordinary scripts do, and gets no secret of the agent', async () => {
+  const token = await server.run('rollcall acl token create --subscriber tools --secret-file -');
+  await web.write('/etc/rollcall/subscribers/tools.token', token, '600');
+  await web.write('/etc/rollcall/subscribers/tools.env', 'PAGER_KEY=own\n', '600');
+  await web.run('echo AGENT_KEY=secret >>/etc/default/rollcall');
+  // These hosts have no mail server. Like its sendmail, this copy of tee is setgid and writes to /var/spool.
+  await web.run(
+    'install -d -m 770 -g mail /var/spool/outbox; install -m 2755 -g mail /usr/bin/tee /usr/local/bin/send',
+  );
+  const script = `#!/bin/sh -e
+    send /var/spool/outbox/message >/dev/null
+    curl -fsS http://127.0.0.1:8500/v1/status/leader >/dev/null
+    ssh -G server-1 >/dev/null
+    rollcall problems >"$HOME/problems"
+    test ! -r /etc/rollcall.d/admin.token
+    logger "finished as $(whoami) with the keys [$PAGER_KEY] [$AGENT_KEY]"`;
+  await web.write('/etc/rollcall/subscribers/tools', script, '755');
+  await web.run('systemctl start rollcall-subscriber@tools');
+  await expect.poll(() => get(server, '/v1/events/cursors')).toMatchObject([{ Name: 'tools', Taken: true }]);
+
+  await report('fail');
+  await expect
+    .poll(() => web.journal('--lines=100'))
+    .toContain('finished as rollcall-subscriber with the keys [own] []');
+  expect(await web.run('cat /var/spool/outbox/message')).toContain('problem.opened');
+  await web.run('systemctl stop rollcall-subscriber@tools');
+  await report('pass');
 });
 
 step('a host that was off during keyring rotate comes back by itself, with the new key', async () => {

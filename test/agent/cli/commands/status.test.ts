@@ -51,7 +51,7 @@ test('without a leader, status shows the servers and no counts, and fails', asyn
   expect([code, error]).toEqual([1, expect.stringContaining('`rollcall doctor` shows the cause')]);
 });
 
-test('status names a host that is expected back', async () => {
+test('status and problems name a host that is expected back', async () => {
   const Rows = [{ Name: 'web-2', Status: 'shutdown', Since: '', ExpectedBy: '' }];
   const answers = {
     ...cluster('s1', 'alive'),
@@ -64,4 +64,5 @@ test('status names a host that is expected back', async () => {
   const { out } = await ask(answers, ['status']);
   expect(out).toMatch(/^Hosts +1: 1 shut down$/m);
   expect(out).toContain('web-2 was shut down and is expected back');
+  expect((await ask(answers, ['problems'])).out).toContain('web-2 was shut down and is expected back');
 });

@@ -50,7 +50,7 @@ test('an unresolved reference is an error, or a warning when only files are vali
   const value = { a: '${env:NONE}', b: '${file:relative}', c: `\${file:${folder}/none}` };
   const { problems } = await fill(value);
   expect(problems).toEqual([
-    "f:1:1: error: a: ${env:NONE} is not set in the agent's environment",
+    "f:1:1: error: a: ${env:NONE} is not set in the agent's environment: for the systemd service, set it in /etc/default/rollcall and restart",
     'f:1:1: error: b: ${file:relative} must name a file by its absolute path',
     expect.stringMatching(/^f:1:1: error: c: \$\{file:.*\} cannot be read: ENOENT/),
   ]);
