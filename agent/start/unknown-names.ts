@@ -73,7 +73,8 @@ export function startNameSearch({ current, host, logger, running }: AgentContext
   );
 }
 
-function namesUsedBy({ statusPage, checks, services, nodeMeta, nodeName, notify }: AgentConfig): UsedName[] {
+function namesUsedBy(config: AgentConfig): UsedName[] {
+  const { statusPage, checks, services, nodeMeta, nodeName } = config;
   const used: UsedName[] = [];
   for (const { kind, subject } of statusPage?.groups.flatMap((group) => group.services) ?? [])
     used.push(['status_page', kind, subject]);
@@ -84,11 +85,13 @@ function namesUsedBy({ statusPage, checks, services, nodeMeta, nodeName, notify 
   }
   for (const name of (nodeMeta.depends_on ?? '').split(','))
     used.push(['node_meta.depends_on', 'node', name.trim()]);
-  for (const { match } of notify?.routes ?? []) {
+  // Only servers use routes, and only they may read all names.
+  for (const { match } of (config.server && config.notify?.routes) || []) {
     for (const kind of ['node', 'service', 'check'] as const) {
-      // A wildcard may be meant for later names. Built-in checks, which begin with `_`, exist only during their problem.
+      // A wildcard may be meant for later names. Some checks exist only during their problem: the built-in ones, which
+      // begin with `_`, and those of single items, such as `disks:/var`.
       const names = (match[kind] ?? []).map((pattern) => pattern.replace(/^!/, ''));
-      for (const name of names.filter((each) => !/^_|[*?]/.test(each))) used.push([routesKey, kind, name]);
+      for (const name of names.filter((each) => !/^_|[*?:]/.test(each))) used.push([routesKey, kind, name]);
     }
   }
   // The agent's own names are left out, because right after a reload the servers may not have them yet.

@@ -218,7 +218,7 @@ test('reload names the nodes, services and checks in routes that do not exist', 
   const matches = [
     '{node: [wbe-1, web-1, "db-*"]}',
     '{service: [shpo, shop]}',
-    '{check: [disk, "!dsik", serfHealth]}',
+    '{check: [disk, "!dsik", serfHealth, "disks:/var", _reachability]}',
   ];
   const list = matches.map((match) => `{receiver: ops, match: ${match}}`).join(', ');
   harness.write(`${agentConfig}notify: {${receivers}, routes: [${list}]}`);

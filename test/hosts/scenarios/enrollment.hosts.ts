@@ -114,8 +114,26 @@ step('on a client, a script can do what ordinary scripts do, and gets no secret 
     .poll(() => web.journal('--lines=100'))
     .toContain('finished as rollcall-subscriber with the keys [own] []');
   expect(await web.run('cat /var/spool/outbox/message')).toContain('problem.opened');
-  await web.run('systemctl stop rollcall-subscriber@tools');
+});
+
+step('a subscriber that runs as root begins with the open problem, and does not disturb the other one', async () => {
+  const token = await server.run('rollcall acl token create --subscriber repair --secret-file -');
+  await web.write('/etc/rollcall/subscribers/repair.token', token, '600');
+  await web.write('/etc/rollcall/subscribers/repair', '#!/bin/sh\ncat >>/etc/repaired\n', '755');
+  await web.write(
+    '/etc/systemd/system/rollcall-subscriber@repair.service.d/override.conf',
+    documentedBlock('docs/scripts.md', 'What to expect', 'ini'),
+  );
+  await web.run('systemctl daemon-reload; systemctl start rollcall-subscriber@repair');
+  await expect.poll(() => web.run('cat /etc/repaired || true')).toContain('problem.opened');
+
+  await web.run('rm /var/lib/rollcall-subscribers/problems');
   await report('pass');
+  await expect.poll(() => web.run('cat /var/spool/outbox/message')).toContain('problem.resolved');
+  await expect
+    .poll(() => web.run('cat /var/lib/rollcall-subscribers/problems || true'))
+    .toContain('hosts alive');
+  await web.run('systemctl stop rollcall-subscriber@tools rollcall-subscriber@repair');
 });
 
 step('a host that was off during keyring rotate comes back by itself, with the new key', async () => {
@@ -137,4 +155,13 @@ step('it still has the new key after a loss of power', async () => {
   await waitUntilHealthy([server], []);
   await web.boot();
   await waitUntilHealthy([server], [web]);
+});
+
+step('a purge deletes the user of the subscribers only when its files are gone', async () => {
+  await server.run('dpkg --purge rollcall');
+  expect(await server.run('stat -c %U /var/lib/rollcall-subscribers/events.ndjson')).toContain(
+    'rollcall-subscriber',
+  );
+  await web.run('find /var/lib/rollcall-subscribers -mindepth 1 -delete; dpkg --purge rollcall');
+  expect(await web.run('cat /etc/passwd; ls /var/lib')).not.toContain('rollcall');
 });
