@@ -4,7 +4,7 @@ import { mkdtempSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { AgentHarness } from '../agent-harness.ts';
-import { fakeAgent, rollcall } from './harness.ts';
+import { ask, fakeAgent, rollcall } from './harness.ts';
 
 const agentConfig = `
 node_meta: {role: web}
@@ -236,6 +236,20 @@ test('the commands for targets and cron jobs suggest a name, or the command for 
   expect((await run('cron-jobs', 'bakcup')).error).toContain('did you mean "backup"?');
   expect((await run('targets', 'backup')).error).toContain('run `rollcall cron-jobs backup`');
   expect((await run('cron-jobs', 'nas')).error).toContain('run `rollcall targets nas`');
+});
+
+test('cron-jobs says why the URLs are missing, and only then', async () => {
+  await run('apply', folderWith(job('every: 1d')));
+  expect(await run('cron-jobs')).toMatchObject({ out: expect.stringContaining('http://'), error: '' });
+  const answers = {
+    'GET /v1/cron-jobs': { body: (await harness.request('GET', '/v1/cron-jobs')).json() },
+    'GET /v1/cron-jobs/paths': { status: 403 },
+  };
+  expect(await ask(answers, ['cron-jobs'])).toMatchObject({
+    code: 0,
+    out: expect.stringContaining('backup'),
+    error: expect.stringContaining('The URLs need a token with operator:write'),
+  });
 });
 
 test('notify test explains a value that is invalid because its variable is not replaced', async () => {

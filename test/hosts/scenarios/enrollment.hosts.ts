@@ -49,6 +49,11 @@ step('after the three commands of the guide, a script gets a failure and its rec
   await follow(server, guide, 'Start it on a server');
   await expect.poll(() => get(server, '/v1/events/cursors')).toMatchObject([{ Name: 'pager', Taken: true }]);
 
+  const withoutSudo = 'rollcall problems --token-file /etc/rollcall/subscribers/pager.token';
+  expect((await server.attempt(withoutSudo, { user: 'admin' })).output).toContain(
+    'Run the command with sudo',
+  );
+
   const secret = await server.run('cat /etc/rollcall/subscribers/pager.token');
   const processes = await server.run('ps -e -ww -o args e');
   expect(processes).toMatch(/ events --follow .* USER=rollcall-subscriber\b/);
@@ -116,25 +121,28 @@ step('on a client, a script can do what ordinary scripts do, and gets no secret 
   expect(await web.run('cat /var/spool/outbox/message')).toContain('problem.opened');
 });
 
-step('a subscriber that runs as root begins with the open problem, and does not disturb the other one', async () => {
-  const token = await server.run('rollcall acl token create --subscriber repair --secret-file -');
-  await web.write('/etc/rollcall/subscribers/repair.token', token, '600');
-  await web.write('/etc/rollcall/subscribers/repair', '#!/bin/sh\ncat >>/etc/repaired\n', '755');
-  await web.write(
-    '/etc/systemd/system/rollcall-subscriber@repair.service.d/override.conf',
-    documentedBlock('docs/scripts.md', 'What to expect', 'ini'),
-  );
-  await web.run('systemctl daemon-reload; systemctl start rollcall-subscriber@repair');
-  await expect.poll(() => web.run('cat /etc/repaired || true')).toContain('problem.opened');
+step(
+  'a subscriber that runs as root begins with the open problem, and does not disturb the other one',
+  async () => {
+    const token = await server.run('rollcall acl token create --subscriber repair --secret-file -');
+    await web.write('/etc/rollcall/subscribers/repair.token', token, '600');
+    await web.write('/etc/rollcall/subscribers/repair', '#!/bin/sh\ncat >>/etc/repaired\n', '755');
+    await web.write(
+      '/etc/systemd/system/rollcall-subscriber@repair.service.d/override.conf',
+      documentedBlock('docs/scripts.md', 'What to expect', 'ini'),
+    );
+    await web.run('systemctl daemon-reload; systemctl start rollcall-subscriber@repair');
+    await expect.poll(() => web.run('cat /etc/repaired || true')).toContain('problem.opened');
 
-  await web.run('rm /var/lib/rollcall-subscribers/problems');
-  await report('pass');
-  await expect.poll(() => web.run('cat /var/spool/outbox/message')).toContain('problem.resolved');
-  await expect
-    .poll(() => web.run('cat /var/lib/rollcall-subscribers/problems || true'))
-    .toContain('hosts alive');
-  await web.run('systemctl stop rollcall-subscriber@tools rollcall-subscriber@repair');
-});
+    await web.run('rm /var/lib/rollcall-subscribers/problems');
+    await report('pass');
+    await expect.poll(() => web.run('cat /var/spool/outbox/message')).toContain('problem.resolved');
+    await expect
+      .poll(() => web.run('cat /var/lib/rollcall-subscribers/problems || true'))
+      .toContain('hosts alive');
+    await web.run('systemctl stop rollcall-subscriber@tools rollcall-subscriber@repair');
+  },
+);
 
 step('a host that was off during keyring rotate comes back by itself, with the new key', async () => {
   const keysOf = async (host: typeof web) =>

@@ -104,7 +104,7 @@ test('a refused command succeeds with the token that its advice names', async ()
   const advisedOptions = async (words: string[]) => {
     const { error } = await run(words, weak);
     expect(error).toMatch(/^rollcall: Permission denied: token with AccessorID/);
-    return /sudo rollcall acl token create (.*)/.exec(error)![1]!.split(' ');
+    return /sudo rollcall acl token create (.*) --secret-file FILE/.exec(error)![1]!.split(' ');
   };
   for (const words of commands) {
     const token = await secretFor(...(await advisedOptions(words)));
@@ -114,6 +114,13 @@ test('a refused command succeeds with the token that its advice names', async ()
     '--subscriber',
     'pager',
   ]);
+});
+
+test('a token that should expire after more than a day is refused with advice', async () => {
+  const { acl } = await start();
+  expect((await acl('token', 'create', '--viewer', '--expires-ttl', '30d')).error).toContain(
+    'leave out --expires-ttl',
+  );
 });
 
 test('a generated policy is shared by tokens, unless somebody has changed its rules', async () => {
