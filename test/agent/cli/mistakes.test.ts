@@ -252,6 +252,12 @@ test('cron-jobs says why the URLs are missing, and only then', async () => {
   });
 });
 
+test('maint suggests a silence for a host whose agent is not connected', async () => {
+  const node = { Node: 'db-1', ID: '5d1c8f0e-7a42-4c1b-9e55-0b6f3a2d7c10', Address: '192.0.2.7' };
+  await fetch(`${harness.url}/v1/catalog/register`, { method: 'PUT', body: JSON.stringify(node) });
+  expect((await run('maint', '--enable', '--node', 'db-1')).error).toContain('use `rollcall silence add`');
+});
+
 test('notify test explains a value that is invalid because its variable is not replaced', async () => {
   const folder = folderWith('notify: {receivers: [{name: a, type: pagerduty, routing_key: "${PD_KEY}"}]}');
   expect((await rollcall(['notify', 'test', 'a', '-c', folder])).error).toContain('write ${env:PD_KEY}');

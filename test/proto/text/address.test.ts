@@ -36,7 +36,7 @@ test.each([
   ['10.0.0.1:80a', 'the port must be'],
   ['300.1.1.1', 'neither an IP address nor a host name'],
   ['a b', 'neither an IP address nor a host name'],
-  ['http://10.0.0.1', 'the port must be'],
+  ['http://10.0.0.1', 'leave out the scheme and the path'],
   ['[::1', 'the closing bracket is missing'],
   ['[10.0.0.1]:80', 'is not an IPv6 address'],
   ['[::1]8301', 'after the bracket is not a port'],
