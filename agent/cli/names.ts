@@ -10,7 +10,7 @@ import { type Api, parseJson, type Query } from './http-api.ts';
 import { Exit, exitFailed, type Io, stripControlChars } from './terminal.ts';
 
 export const nodesHidden =
-  'Access control hides all nodes: set --token or ROLLCALL_HTTP_TOKEN to a token with node:read. On a server, `sudo rollcall acl token create --viewer` creates one.';
+  'Access control hides all nodes: on an enrolled host, use sudo. Otherwise set --token or ROLLCALL_HTTP_TOKEN to a token with node:read. On a server, `sudo rollcall acl token create --viewer` creates one.';
 
 export type CheckNames = Pick<ApiCheck, 'Node' | 'CheckID'> & Partial<ApiCheck>;
 export type NameField = NameQuery['fields'][number];
@@ -31,7 +31,8 @@ export async function requireNode(api: Api, name: string): Promise<boolean> {
   });
   if (nodes?.some(({ Node }) => Node === name)) return true;
   const similar = nodes && (await similarNames(api, ['Node'], name));
-  // A host that is expected back is known to the servers, even if neither gossip nor Consul's catalog lists it.
+  // The servers remember a host that was shut down or has failed, even after gossip and `/v1/catalog/nodes` have dropped
+  // the host. The name of such a host is found only by the search for similar names.
   if (similar?.includes(name)) return true;
   const known = similar ?? (await memberNames(api)) ?? [];
   if (similar === undefined && known.length === 0) return false;

@@ -11,6 +11,12 @@ const server = scenario.host('server-1', { interfaces: { eth0: '10.20.0.11' } })
 const web = scenario.host('web-1', { interfaces: { eth0: '10.20.0.21' } });
 let tokens: JoinTokens;
 
+/** Reports `pass` or `fail` for the TTL check `queue` of web-1. */
+const report = (result: string) =>
+  web.run(
+    `curl -fsS -X PUT -H "X-Consul-Token: $(cat /etc/rollcall.d/admin.token)" http://127.0.0.1:8500/v1/agent/check/${result}/queue`,
+  );
+
 step('a service that was started before enroll logs that it is alone', async () => {
   await Promise.all([install(server), install(web)]);
   ({ tokens } = await init(server));
@@ -43,13 +49,18 @@ step('after the three commands of the guide, a script gets a failure and its rec
   await follow(server, guide, 'Start it on a server');
   await expect.poll(() => get(server, '/v1/events/cursors')).toMatchObject([{ Name: 'pager', Taken: true }]);
 
+  const withoutSudo = 'rollcall problems --token-file /etc/rollcall/subscribers/pager.token';
+  expect((await server.attempt(withoutSudo, { user: 'admin' })).output).toContain(
+    'Run the command with sudo',
+  );
+
   const secret = await server.run('cat /etc/rollcall/subscribers/pager.token');
   const processes = await server.run('ps -e -ww -o args e');
-  expect(processes).toMatch(/ events --follow .* USER=rollcall-pager\b/);
+  expect(processes).toMatch(/ events --follow .* USER=rollcall-subscriber\b/);
   expect(processes).not.toContain(secret);
 
   const heard = async () =>
-    (await server.run('cat /var/lib/rollcall-subscribers/pager/events.ndjson || true'))
+    (await server.run('cat /var/lib/rollcall-subscribers/events.ndjson || true'))
       .split('\n')
       .filter((line) => line.includes('"queue"'))
       .map((line) => JSON.parse(line).Kind);
@@ -58,10 +69,6 @@ step('after the three commands of the guide, a script gets a failure and its rec
     'checks: [{id: queue, name: queue, ttl: 1h, status: passing}]\n',
   );
   await web.run('rollcall reload');
-  const report = (result: string) =>
-    web.run(
-      `curl -fsS -X PUT -H "X-Consul-Token: $(cat /etc/rollcall.d/admin.token)" http://127.0.0.1:8500/v1/agent/check/${result}/queue`,
-    );
   await report('pass');
   await report('fail');
   await expect.poll(heard).toEqual(['problem.opened']);
@@ -78,6 +85,64 @@ step('after the three commands of the guide, a script gets a failure and its rec
   await follow(server, guide, 'Remove it');
   expect(await get(server, '/v1/events/cursors')).toEqual([]);
 });
+
+step('a subscriber without a token names the command that creates one', async () => {
+  expect((await web.attempt('systemctl start rollcall-subscriber@pager')).exitCode).toBe(1);
+  await web.run('systemctl stop rollcall-subscriber@pager; systemctl reset-failed');
+  await expect
+    .poll(() => web.journal('--unit=rollcall-subscriber@pager'))
+    .toContain('sudo rollcall acl token create --subscriber pager');
+});
+
+step('on a client, a script can do what ordinary scripts do, and gets no secret of the agent', async () => {
+  const token = await server.run('rollcall acl token create --subscriber tools --secret-file -');
+  await web.write('/etc/rollcall/subscribers/tools.token', token, '600');
+  await web.write('/etc/rollcall/subscribers/tools.env', 'PAGER_KEY=own\n', '600');
+  await web.run('echo AGENT_KEY=secret >>/etc/default/rollcall');
+  // These hosts have no mail server. Like its sendmail, this copy of tee is setgid and writes to /var/spool.
+  await web.run(
+    'install -d -m 770 -g mail /var/spool/outbox; install -m 2755 -g mail /usr/bin/tee /usr/local/bin/send',
+  );
+  const script = `#!/bin/sh -e
+    send /var/spool/outbox/message >/dev/null
+    curl -fsS http://127.0.0.1:8500/v1/status/leader >/dev/null
+    ssh -G server-1 >/dev/null
+    rollcall problems >"$HOME/problems"
+    test ! -r /etc/rollcall.d/admin.token
+    logger "finished as $(whoami) with the keys [$PAGER_KEY] [$AGENT_KEY]"`;
+  await web.write('/etc/rollcall/subscribers/tools', script, '755');
+  await web.run('systemctl start rollcall-subscriber@tools');
+  await expect.poll(() => get(server, '/v1/events/cursors')).toMatchObject([{ Name: 'tools', Taken: true }]);
+
+  await report('fail');
+  await expect
+    .poll(() => web.journal('--lines=100'))
+    .toContain('finished as rollcall-subscriber with the keys [own] []');
+  expect(await web.run('cat /var/spool/outbox/message')).toContain('problem.opened');
+});
+
+step(
+  'a subscriber that runs as root begins with the open problem, and does not disturb the other one',
+  async () => {
+    const token = await server.run('rollcall acl token create --subscriber repair --secret-file -');
+    await web.write('/etc/rollcall/subscribers/repair.token', token, '600');
+    await web.write('/etc/rollcall/subscribers/repair', '#!/bin/sh\ncat >>/etc/repaired\n', '755');
+    await web.write(
+      '/etc/systemd/system/rollcall-subscriber@repair.service.d/override.conf',
+      documentedBlock('docs/scripts.md', 'What to expect', 'ini'),
+    );
+    await web.run('systemctl daemon-reload; systemctl start rollcall-subscriber@repair');
+    await expect.poll(() => web.run('cat /etc/repaired || true')).toContain('problem.opened');
+
+    await web.run('rm /var/lib/rollcall-subscribers/problems');
+    await report('pass');
+    await expect.poll(() => web.run('cat /var/spool/outbox/message')).toContain('problem.resolved');
+    await expect
+      .poll(() => web.run('cat /var/lib/rollcall-subscribers/problems || true'))
+      .toContain('hosts alive');
+    await web.run('systemctl stop rollcall-subscriber@tools rollcall-subscriber@repair');
+  },
+);
 
 step('a host that was off during keyring rotate comes back by itself, with the new key', async () => {
   const keysOf = async (host: typeof web) =>
@@ -98,4 +163,13 @@ step('it still has the new key after a loss of power', async () => {
   await waitUntilHealthy([server], []);
   await web.boot();
   await waitUntilHealthy([server], [web]);
+});
+
+step('a purge deletes the user of the subscribers only when its files are gone', async () => {
+  await server.run('dpkg --purge rollcall');
+  expect(await server.run('stat -c %U /var/lib/rollcall-subscribers/events.ndjson')).toContain(
+    'rollcall-subscriber',
+  );
+  await web.run('find /var/lib/rollcall-subscribers -mindepth 1 -delete; dpkg --purge rollcall');
+  expect(await web.run('cat /etc/passwd; ls /var/lib')).not.toContain('rollcall');
 });
