@@ -149,7 +149,7 @@ export function nodeStatus(host: Host): string {
 export function instanceStatus(host: Host, id: string): string {
   if (host.node.state !== 'alive') return host.node.state;
   // This service is shown as "Servers". A server keeps working when a check of its host fails, such as that of a disk.
-  if (id === consulServiceName) return 'passing';
+  if (id === consulServiceName) return worstOf(host.checks, (check) => check.serviceId === id);
   if (maintenanceOf(host, id) !== null) return 'maintenance';
   return worstOf(host.checks, (check) => ['', id].includes(check.serviceId) && affectsDiscovery(check));
 }

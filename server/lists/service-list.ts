@@ -1,9 +1,8 @@
 /** The list of services, with the numbers of their healthy instances. */
 import type { ListQuery } from '../../proto/rpc.ts';
-import { consulServiceName } from '../../proto/schema/constants.ts';
 import type { ListedService, ListPage } from '../../proto/schema/lists.ts';
 import type { ProblemList } from '../../proto/schema/rpc/problems.ts';
-import { forEachSliced, mapSliced, sortSliced } from '../../proto/slices/lists.ts';
+import { forEachSliced, sortSliced } from '../../proto/slices/lists.ts';
 import type { Work } from '../../proto/slices/scheduler.ts';
 import { instancesIn, labelsOfInstance } from './catalog-lists.ts';
 import { type Host, instanceStatus } from './hosts.ts';
@@ -36,7 +35,9 @@ class Service {
    */
   get status(): string {
     const worst = worstStatus([...this.statuses]);
-    const isAbsent = this.healthy < this.expected && this.instances < this.expected;
+    // A client agent that was shut down loses its instances. A server keeps them, with the status `left`.
+    const isAbsent =
+      this.healthy < this.expected && (this.instances < this.expected || this.statuses.has('left'));
     if (!isAbsent && !['failed', 'critical', 'stale'].includes(worst)) return worst;
     return this.healthy > 0 ? 'degraded' : 'critical';
   }
@@ -55,8 +56,7 @@ export function* listServices(
   const services = new Map<string, Service>();
   const serviceOf = (name: string) => services.get(name) ?? services.set(name, new Service(name)).get(name)!;
   const needsLabels = query.withChoices || query.text + query.label + query.group !== '';
-  const all = yield* mapSliced(hosts, (host) => host);
-  yield* forEachSliced(instancesIn(all, query.service), (instance) => {
+  yield* forEachSliced(instancesIn(hosts, query.service), (instance) => {
     const service = serviceOf(instance.row.name);
     const status = instanceStatus(instance.host, instance.row.id);
     service.statuses.add(status);
@@ -67,12 +67,7 @@ export function* listServices(
     if (needsLabels) for (const label of labelsOfInstance(instance)) service.labels.add(label);
   });
   // Prefer the instance counts that the list of problems provides, because they include instances on hosts that were
-  // shut down. That list has no counts for the servers' `consul` service, so the servers that were shut down are added
-  // here.
-  if (query.service === '' || query.service === consulServiceName) {
-    const absent = all.filter(({ absence }) => absence?.services.includes(consulServiceName));
-    if (absent.length > 0) serviceOf(consulServiceName).expected += absent.length;
-  }
+  // shut down.
   yield* forEachSliced(counts, ({ name, healthy, expected }) => {
     if (query.service === '' || name === query.service) Object.assign(serviceOf(name), { healthy, expected });
   });

@@ -117,8 +117,9 @@ function currentMember(
     changedClusterMs: current === member.current ? member.changedClusterMs : clusterMs,
     flapping: isSteady ? 'no' : member.flapping,
     // A program must close the warning that has moved. A person would take that message, which a chat shows in green
-    // right after the critical one, for a recovery. The critical incident reports the real end.
-    notifiesEnd: member.notifiesEnd && !(isMoved && isForPeople),
+    // right after the critical one, for a recovery. The critical incident reports the real end. The member loses its
+    // link to the check, so that the next warning of that check is notified as a new one.
+    ...(isMoved && isForPeople && { notifiesEnd: false, key: '', problem: '' }),
   };
 }
 

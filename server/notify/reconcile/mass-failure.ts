@@ -37,7 +37,7 @@ export function planForReturned(pass: Pass, news: readonly News[]): 'wait' | 'se
   const lastClusterMs = -earliest(news, ({ atClusterMs }) => -atClusterMs);
   // Two nodes by default. The number grows with `outage.min`, so that a very large value turns this off too.
   const several = Math.max(2, Math.floor(pass.input.config.outage.min / 2));
-  if (news.length < several && countFailedWith(pass, news[0]!.problem) < several)
+  if (news.length < several && countFailedWith(pass, news[0]!.problem) + 1 < several)
     return pass.hasReached(firstClusterMs + returnWait.aloneMs) ? 'separate' : 'wait';
   const dueClusterMs = Math.min(lastClusterMs + returnWait.quietMs, firstClusterMs + returnWait.maxMs);
   const returned = new Set(news.map(({ problem }) => problem.node));

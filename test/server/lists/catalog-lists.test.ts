@@ -6,7 +6,7 @@ import { runAtOnce, type Work } from '../../../proto/slices/scheduler.ts';
 import { listChecks, listInstances, listNames, listNodes } from '../../../server/lists/catalog-lists.ts';
 import { type Host, hostsOf } from '../../../server/lists/hosts.ts';
 import { listServices } from '../../../server/lists/service-list.ts';
-import { checkOf, FsmHarness, identityOf, put, serviceOf } from '../fsm-harness.ts';
+import { checkOf, FsmHarness, identityOf, membershipOf, put, serviceOf } from '../fsm-harness.ts';
 import { listQuery } from './queries.ts';
 
 /** The nodes `web-0` to `web-9` in the racks `r0` and `r1`, each with `shop`, its check `http`, and the check `disk`. */
@@ -222,9 +222,18 @@ test('the nodes of a service include its hosts that were shut down', () => {
 test('a server with a critical check counts as a healthy server, and one that was shut down does not', () => {
   const fleet = cluster();
   const servers = () => fleet.read(servicesWithoutCounts, { service: 'consul' }).Rows;
+  fleet.harness.commitMembership(membershipOf(['id-s1', 'id-s2']));
   addHost(fleet, 's1', 'consul', checkOf('disk', { status: 'critical' }));
   const second = addHost(fleet, 's2', 'consul');
   expect(servers()).toMatchObject([{ Healthy: 2, Expected: 2, Status: 'passing' }]);
   second.shutDown();
   expect(servers()).toMatchObject([{ Healthy: 1, Expected: 2, Status: 'degraded' }]);
+});
+
+test('a service with the id of the servers is critical if its own check is', () => {
+  const fleet = cluster();
+  addHost(fleet, 'other', 'consul', checkOf('port', { serviceId: 'consul', status: 'critical' }));
+  expect(fleet.read(servicesWithoutCounts, { service: 'consul' }).Rows).toMatchObject([
+    { Status: 'critical' },
+  ]);
 });

@@ -162,3 +162,14 @@ test('hosts that boot slowly after a power cut are not reported as failed when t
   expect(run.sent).toMatchObject([3, 2, 1].map((total) => ({ kind: 'resolved', total })));
   expect(run.sent[2]!.context).toBe('This node was down, and was back before that could be notified');
 });
+
+test('the second of two hosts that went down together is not reported as failed when it is back', () => {
+  const { run } = fleetOf(namesOf('room', 6), 'nodes');
+  const goneWallMs = run.fsm.wallMs;
+  run.seconds(60);
+  reportAbsence(run, 'room-0', goneWallMs);
+  run.seconds(15);
+  reportAbsence(run, 'room-1', goneWallMs);
+  run.seconds(35);
+  expect(run.sent.filter(({ alerts }) => alerts[0]!.node === 'room-1')).toMatchObject([{ kind: 'resolved' }]);
+});

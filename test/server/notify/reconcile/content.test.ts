@@ -108,3 +108,21 @@ test('the title does not make 30 failed hosts look like three when a check fails
   run.seconds(30);
   expect(run.titles()).toEqual(['ops s0, s1, s2 and other hosts have failed, 31 problems in all']);
 });
+
+test('a chat hears of the end of a new warning after an earlier warning of that check moved to the critical group', () => {
+  const run = new Scenario({ receiver: 'ops', group: ['severity'], group_interval: '10m' });
+  run.traits = { isForPeople: true };
+  run.restart();
+  run.check('load', { status: 'passing' });
+  run.check('load', { status: 'warning' });
+  run.disk('warning', 20);
+  run.disk('critical', 40);
+  run.disk('passing', 90);
+  const { length } = run.sent;
+  run.disk('warning', 700);
+  expect(run.sent[length]).toMatchObject({ kind: 'firing', total: 2 });
+  run.check('load', { status: 'passing' });
+  run.seconds(700);
+  run.disk('passing', 700);
+  expect(run.titles().at(-1)).toMatch(/^ops web: disk has recovered/);
+});
