@@ -9,6 +9,7 @@ import { fileURLToPath } from 'node:url';
 import axe, { type AxeResults } from 'axe-core';
 import { type Browser, chromium, type Page } from 'playwright-core';
 import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test } from 'vitest';
+import type { ApiProblemList } from '../../agent/http/notify/problems-schemas.ts';
 import { rollcall } from '../agent/cli/harness.ts';
 import { describeWithPeers, findProgram } from '../peers.ts';
 import { type TestAgent, TestFleet } from './agents.ts';
@@ -74,7 +75,9 @@ describeWithPeers('the web page', ['chromium'], () => {
     for (const agent of [server, web]) if (!agent.process.running) agent.restart();
     await fleet.until('the failure is recorded', async () => {
       await setCheck('critical', `503 Service Unavailable\n${markup}`).catch(() => {});
-      return (await web.get<unknown[]>('/v1/health/state/critical'))?.length === 1;
+      // The problem of the service counts 3 s after that of its check.
+      const list = await web.get<ApiProblemList>('/v1/problems');
+      return list?.Problems.some(({ Kind, Expected }) => Kind === 'service' && !Expected);
     });
   });
 
