@@ -81,14 +81,16 @@ export class ClusterData {
       }
     };
     const pageOf = (tab: TabName) =>
-      tab === this.#tab
-        ? { kind: kindsWithoutProblems, q: this.#filter, limit: `${rowsMax}`, output: `${outputMax}` }
-        : { limit: '0' };
+      tab === this.#tab ? { q: this.#filter, limit: `${rowsMax}`, output: `${outputMax}` } : { limit: '0' };
     const readMembers = async () => (await api.json('/v1/agent/members')) ?? [];
     const readEvents = async () =>
-      (await api.json('/v1/events/search', { q: this.#filter, limit: `${rowsMax}` })).Events.map(
-        ({ Event }) => Event,
-      );
+      (
+        await api.json('/v1/events/search', {
+          kind: kindsWithoutProblems,
+          q: this.#filter,
+          limit: `${rowsMax}`,
+        })
+      ).Events.map(({ Event }) => Event);
     await Promise.all([
       repeat(this.status, () => api.json('/v1/status/cluster'), false),
       repeat(this.gossip, () => api.json('/v1/status/gossip'), false),
