@@ -2,6 +2,7 @@
  * Services and checks of this host. Combines the definitions from files and from the API, the runner of the checks, the catalog
  * entries that anti-entropy sends to the servers, and maintenance mode.
  */
+
 import type { RunReport, StatusChange } from '../../checks/reports.ts';
 import type { CheckRunner } from '../../checks/runner.ts';
 import type { CheckResult } from '../../checks/types/check-type.ts';
@@ -12,6 +13,7 @@ import type { OwnCheck, OwnService } from '../../proto/schema/catalog.ts';
 import { withLabels } from '../../proto/schema/check-labels.ts';
 import { isRestrictedInApi } from '../../proto/schema/definitions/runs-programs.ts';
 import type { CheckDefinition, ServiceDefinition } from '../../proto/schema/definitions.ts';
+import type { CatalogStatus } from '../../proto/schema/rpc/journal.ts';
 import type { AgentConfig } from '../config/agent-config.ts';
 import { type DefinitionChange, diffDefinitions, type Registered } from '../config/reload/config-diff.ts';
 import { AgentChecks } from './agent-checks.ts';
@@ -317,6 +319,20 @@ export class LocalServices {
     if (definition.spec.type !== 'ttl') return 'not a TTL check';
     this.#runner.setStatus(id, status, output, 'ttl');
     return 'updated';
+  }
+
+  /**
+   * Takes the catalog's status for a check whose own status may be outdated. A full or hanging disk does not keep a
+   * result from reaching the servers, so after a restart the saved status can be older than the catalog's. Sending the
+   * saved status would report a recovery or a failure that never happened. A result of this run takes precedence.
+   */
+  takeCatalogStatus({ id, status, output }: CatalogStatus): void {
+    const view = this.#runner.view(id);
+    if (view === undefined || view.status === status) return;
+    if (status !== 'passing' && status !== 'warning' && status !== 'critical') return;
+    // With `failures_before_critical`, a result can agree with the catalog before it changes the saved status.
+    if (view.result === status) this.#runner.setStatus(id, status, view.output, 'check');
+    else if (view.restored || view.resultWallMs === null) this.#runner.setStatus(id, status, output, 'check');
   }
 
   /**

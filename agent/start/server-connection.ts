@@ -70,6 +70,7 @@ export function connectToServers(context: AgentContext, parts: LocalParts & Clus
     journal: local.journal,
     state: local.state,
     setAside: (refused) => local.setAside(refused),
+    onCatalogStatus: (check) => local.services.takeCatalogStatus(check),
     clusterSize: () => gossip.members().length,
     onConnected: (listener) => pool?.onConnected(listener) ?? (() => {}),
   });

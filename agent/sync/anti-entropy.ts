@@ -21,6 +21,7 @@ import type { OwnCheck, OwnService } from '../../proto/schema/catalog.ts';
 import type { AgentIdentity, JournalRecord } from '../../proto/schema/journal.ts';
 import { revisionBefore } from '../../proto/schema/journal-revision.ts';
 import { hashRows } from '../../proto/schema/rows-digest.ts';
+import type { CatalogStatus } from '../../proto/schema/rpc/journal.ts';
 import { compareIntervalMs, scaleFactor } from '../../proto/sync-interval.ts';
 import { Backoff } from '../../proto/tasks.ts';
 import { BatchSender, isInvalid, type RefusedRecord } from './batch-sender.ts';
@@ -70,6 +71,11 @@ export interface AntiEntropyPorts {
    * sent again.
    */
   setAside?(refused: readonly RefusedRecord[]): void;
+  /**
+   * Called for each check before a comparison overwrites a catalog that may be newer than this agent's saved state, so
+   * that the agent can take the catalog's status instead.
+   */
+  onCatalogStatus?(check: CatalogStatus): void;
   /** Returns the number of gossip members. Agents in a larger cluster compare less often. */
   clusterSize(): number;
   /** Calls `listener` after each new connection to a server. Returns a function that unsubscribes. */
@@ -262,7 +268,15 @@ export class AntiEntropy {
     this.#compareDue = false;
     try {
       const digest = hashRows(identity, state.ownServices(), state.ownChecks());
-      const { same } = await rpc.call('journal.digest', { identity, journalId, revision, digest });
+      const { same, statuses = [] } = await rpc.call('journal.digest', {
+        identity,
+        journalId,
+        revision,
+        digest,
+      });
+      if (this.#stopped) return;
+      if (journal.lastRevision === revision)
+        for (const check of statuses) this.#ports.onCatalogStatus?.(check);
       if (same) {
         this.#comparedAtWallMs = clock.wallMs();
         this.#differences = 0;

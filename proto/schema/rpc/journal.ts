@@ -33,6 +33,12 @@ const compareParams = z.object({
   checks: z.array(ownCheck),
 });
 
+export interface CatalogStatus {
+  readonly id: string;
+  readonly status: string;
+  readonly output: string;
+}
+
 export const journalRpc = {
   /**
    * Delivers an agent's recorded changes (journal records) to the leader. Returns the revision, that is, the sequence
@@ -45,7 +51,14 @@ export const journalRpc = {
    * Asks whether the catalog matches the agent's own services and checks. The agent sends only a digest of its rows
    * (`rows-digest.ts`) and the revision of its journal.
    */
-  'journal.digest': call(digestParams).returns<{ same: boolean }>(),
+  'journal.digest': call(digestParams).returns<{
+    same: boolean;
+    /**
+     * The catalog's status and shortened output for each check of the node. Only set if there is a difference although the catalog
+     * has applied the journal up to this revision, which means that the catalog may be newer than the agent's disk.
+     */
+    statuses?: readonly CatalogStatus[];
+  }>(),
   /**
    * Sends all of the agent's services and checks, after `journal.digest` has found a difference. The leader corrects
    * the catalog with one Raft entry.

@@ -26,6 +26,8 @@ type Delivery = ParamsOf<'journal.deliver'>;
  * send it again with fresh ages.
  */
 const lateMsMax = 500;
+/** Length to which outputs are cut in the response to a digest, so that the response stays small with thousands of checks. */
+const outputLengthMax = 200;
 /**
  * Maximum size of one batch of changes from an agent, which keeps the resulting Raft entries small. An agent splits a
  * larger batch. The limit leaves room for the largest check output, which is 1 MiB.
@@ -68,7 +70,12 @@ export const journalMethods = defineMethods(journalRpc, {
         row?.state === 'alive' && row.journalId === journalId && row.revision === revision && !row.external;
       const same = isCurrent && digest === digestOf(catalog, row);
       if (same) synced(context, identity);
-      return { same };
+      const isOwnRow = row?.id === identity.nodeId && row.journalId === journalId;
+      if (same || !isOwnRow || row.revision < revision) return { same };
+      const statuses = catalog
+        .checksOf(row.name)
+        .map(({ id, status, output }) => ({ id, status, output: output.slice(0, outputLengthMax) }));
+      return { same, statuses };
     },
   },
   'journal.compare': {

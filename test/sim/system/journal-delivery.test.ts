@@ -57,3 +57,33 @@ test('a record that the servers refuse is reported, and does not block those aft
   expect(agent.api!.journalLength()).toBe(0);
   expect(agent.api!.syncStatus().comparedAtWallMs).toBeGreaterThan(reportedMs);
 });
+
+test.each([
+  ['fails', true],
+  ['recovers', false],
+])('a check that %s while the disk is full has no further change after a restart', async (_, wasUp) => {
+  const system = await WholeSystem.create({ seed: 'full disk', servers: 3, agents: 6 });
+  const { clock, clients } = system;
+  const setPrograms = (isUp: boolean) => {
+    for (const program of clients.flatMap(({ programs }) => programs)) program.isUp = isUp;
+  };
+  setPrograms(wasUp);
+  system.start();
+  await clock.settleFor(30_000);
+  for (const { host } of clients) host.disk.isFull = true;
+  setPrograms(!wasUp);
+  await clock.settleFor(10_000);
+  const changes = () =>
+    system.referenceLog.events.filter(
+      ({ Kind, Check }) => Kind === 'check.changed' && !Check.startsWith('_'),
+    );
+  const before = changes();
+  expect(before.filter(({ From }) => From === (wasUp ? 'passing' : 'critical'))).toHaveLength(12);
+  for (const client of clients) {
+    client.end('kill');
+    client.host.disk.isFull = false;
+    client.start();
+  }
+  await clock.settleFor(30_000);
+  expect(changes()).toEqual(before);
+});
