@@ -109,6 +109,9 @@ describeWithPeers('in a terminal', ['tmux', 'zsh', 'fish'], () => {
       Output: '9%s ^r full\nsecond line',
     });
     await screen().toMatch(/critical.*9%s \^r full/);
+    await type('4');
+    await screen().toContain('check.changed');
+    await screen().not.toContain('problem.opened');
     await type('2');
     await screen().toMatch(/> critical .*9%s \^r full/);
     await type('Enter');
