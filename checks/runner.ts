@@ -133,6 +133,14 @@ export class CheckRunner {
   }
 
   /**
+   * Replaces the status that a check has restored from disk with one that may be newer. A result since the restart takes
+   * precedence, and the start period goes on. Does nothing for an unknown check.
+   */
+  correctSavedStatus(id: string, status: ResultStatus, output: string): void {
+    this.#checks.get(id)?.correctSavedStatus(status, output);
+  }
+
+  /**
    * Records a result for the check of a single mount, unit or container. Such a check never runs by itself;
    * its result comes from a run of the check whose pattern found it.
    */

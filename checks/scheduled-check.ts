@@ -19,6 +19,7 @@ import type { SharedTimers } from './shared-timers.ts';
 import {
   applyResult,
   type CheckState,
+  correctStatus,
   immediate,
   initialState,
   markStale,
@@ -154,6 +155,17 @@ export class ScheduledCheck {
   setStatus(status: ResultStatus, output: string, cause: ChangeCause): void {
     this.#apply(immediate, status, truncateTtlOutput(output, this.#outputBytesMax()), cause);
     this.#scheduleExpiry();
+  }
+
+  /** See `correctSavedStatus` of the runner. */
+  correctSavedStatus(status: ResultStatus, output: string): void {
+    const state = this.#state;
+    // An alias is computed from other checks, so its status is never outdated.
+    if (state.status === status || this.definition.spec.type === 'alias') return;
+    if (this.#restored || state.resultWallMs === null)
+      this.#setState(correctStatus(state, status, output, this.#now()), 'check');
+    // With `failures_before_critical`, a new result can agree with `status` before that result changes the saved status.
+    else if (state.result === status) this.setStatus(status, state.output, 'check');
   }
 
   view(): CheckView {

@@ -110,6 +110,14 @@ export function markStale(state: CheckState, now: Now): CheckState {
   return withStatus({ ...state, successes: 0, failures: 0 }, 'stale', now);
 }
 
+/**
+ * Replaces a saved status with a newer one that was known elsewhere. The next result counts at once. The time of the
+ * newest result stays, so that the check becomes stale no later than it would have.
+ */
+export function correctStatus(state: CheckState, status: ResultStatus, output: string, now: Now): CheckState {
+  return withStatus({ ...state, result: null, successes: 0, failures: 0, output }, status, now);
+}
+
 function withStatus(state: CheckState, status: CheckStatus, now: Now): CheckState {
   if (status === state.status) return state;
   const { nowMs: changedAtMs, wallMs: changedWallMs } = now;

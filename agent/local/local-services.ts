@@ -326,13 +326,10 @@ export class LocalServices {
    * result from reaching the servers, so after a restart the saved status can be older than the catalog's. Sending the
    * saved status would report a recovery or a failure that never happened. A result of this run takes precedence.
    */
-  takeCatalogStatus({ id, status, output }: CatalogStatus): void {
-    const view = this.#runner.view(id);
-    if (view === undefined || view.status === status) return;
-    if (status !== 'passing' && status !== 'warning' && status !== 'critical') return;
-    // With `failures_before_critical`, a result can agree with the catalog before it changes the saved status.
-    if (view.result === status) this.#runner.setStatus(id, status, view.output, 'check');
-    else if (view.restored || view.resultWallMs === null) this.#runner.setStatus(id, status, output, 'check');
+  takeCatalogStatus({ id, serviceId, status, output }: CatalogStatus): void {
+    if (this.#ports.state.check(id)?.serviceId !== serviceId) return;
+    if (status === 'passing' || status === 'warning' || status === 'critical')
+      this.#runner.correctSavedStatus(id, status, output);
   }
 
   /**

@@ -72,7 +72,7 @@ export interface AntiEntropyPorts {
    */
   setAside?(refused: readonly RefusedRecord[]): void;
   /**
-   * Called for each check before a comparison overwrites a catalog that may be newer than this agent's saved state, so
+   * Called for each check before the first comparison overwrites a catalog that may be newer than this agent's saved state, so
    * that the agent can take the catalog's status instead.
    */
   onCatalogStatus?(check: CatalogStatus): void;
@@ -275,7 +275,8 @@ export class AntiEntropy {
         digest,
       });
       if (this.#stopped) return;
-      if (journal.lastRevision === revision)
+      // After the first comparison, a difference can only come from an API client that wrote to the catalog.
+      if (this.#comparedAtWallMs === null && journal.lastRevision === revision)
         for (const check of statuses) this.#ports.onCatalogStatus?.(check);
       if (same) {
         this.#comparedAtWallMs = clock.wallMs();

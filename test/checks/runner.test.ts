@@ -483,3 +483,44 @@ test('after a restart, changes have the time since then until the check passes',
     runner.setStatus('web', status, '', 'ttl');
   expect(changes.map(({ sinceRestartMs }) => sinceRestartMs)).toEqual([5_000, undefined, undefined]);
 });
+
+/** A runner that has restored the check `web` with this status. */
+function restarted(source: Parameters<typeof define>[0], status: 'passing' | 'critical') {
+  const before = host();
+  before.runner.put(define(source));
+  before.runner.setStatus('web', status, '', 'ttl');
+  const after = host();
+  after.runner.restore(before.runner.save());
+  after.runner.put(define(source));
+  return after;
+}
+
+test('a corrected status does not end the start period, and does not replace a result from after the restart', async () => {
+  const { runner, clock, changes } = restarted({ ttl: '1m' }, 'critical');
+  runner.correctSavedStatus('web', 'passing', 'ok');
+  await clock.settleFor(5_000);
+  runner.setStatus('web', 'critical', '', 'ttl');
+  runner.correctSavedStatus('web', 'passing', 'ok');
+  expect(changes).toMatchObject([{ to: 'passing' }, { to: 'critical', sinceRestartMs: 5_000 }]);
+});
+
+test('the saved status of an alias is not corrected', () => {
+  const { runner } = restarted({ alias_service: 'shop' }, 'critical');
+  runner.correctSavedStatus('web', 'passing', 'ok');
+  expect(runner.view('web')!.status).toBe('critical');
+});
+
+test('a first failure that has not reached failures_before_critical confirms a corrected status', async () => {
+  const source = {
+    tcp: 'localhost:80',
+    interval: '10s',
+    failures_before_critical: 3,
+    failures_before_warning: 3,
+  };
+  const { runner, checkTypes, clock } = restarted(source, 'passing');
+  checkTypes.status = 'critical';
+  await clock.settleFor(12_000);
+  expect(runner.view('web')).toMatchObject({ status: 'passing', result: 'critical' });
+  runner.correctSavedStatus('web', 'critical', 'refused');
+  expect(runner.view('web')!.status).toBe('critical');
+});

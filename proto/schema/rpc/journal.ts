@@ -35,6 +35,7 @@ const compareParams = z.object({
 
 export interface CatalogStatus {
   readonly id: string;
+  readonly serviceId: string;
   readonly status: string;
   readonly output: string;
 }

@@ -74,7 +74,12 @@ export const journalMethods = defineMethods(journalRpc, {
       if (same || !isOwnRow || row.revision < revision) return { same };
       const statuses = catalog
         .checksOf(row.name)
-        .map(({ id, status, output }) => ({ id, status, output: output.slice(0, outputLengthMax) }));
+        .map(({ id, serviceId, status, output }) => ({
+          id,
+          serviceId,
+          status,
+          output: output.slice(0, outputLengthMax),
+        }));
       return { same, statuses };
     },
   },

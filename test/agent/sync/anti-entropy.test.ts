@@ -13,6 +13,8 @@ class Harness {
   readonly lines: string[] = [];
   readonly delivered: number[] = [];
   readonly batches: number[] = [];
+  /** The checks whose status in the catalog was offered to the agent. */
+  readonly offered: string[] = [];
   /** Comparisons of digests. */
   compared: Array<{ atMs: number; revision: number }> = [];
   /** Revisions of full comparisons. */
@@ -73,6 +75,7 @@ class Harness {
         taggedAddresses: {},
         meta: {},
       },
+      onCatalogStatus: ({ id }) => this.offered.push(id),
       clusterSize: () => this.members,
       onConnected: (listener) => {
         this.#connected.push(listener);
@@ -119,7 +122,8 @@ class Harness {
   #digest({ revision }: RpcCalls['journal.digest']['params']) {
     this.compared.push({ atMs: this.clock.nowMs(), revision });
     this.onDigest();
-    return { same: this.repairs === 0 && this.held === revision };
+    const statuses = [{ id: 'web', serviceId: '', status: 'passing', output: '' }];
+    return this.repairs === 0 && this.held === revision ? { same: true } : { same: false, statuses };
   }
 
   #apply({ records }: RpcCalls['journal.deliver']['params']) {
@@ -393,4 +397,14 @@ test.each([
   Object.assign(harness.records[before]!, { kind: 'service.put' });
   await harness.clock.settleFor(1);
   expect(harness.batches).toEqual(batches);
+});
+
+test('only the first comparison offers the statuses of the catalog, so later writes of API clients are reverted', async () => {
+  const harness = new Harness();
+  harness.repairs = 1;
+  harness.sync.start();
+  harness.sync.compareSoon();
+  await harness.clock.settleFor(60_000);
+  expect(harness.sent.length).toBeGreaterThan(1);
+  expect(harness.offered).toEqual(['web']);
 });
