@@ -41,17 +41,17 @@ export async function runScript(fleet: Fleet): Promise<void> {
 }
 
 async function failService(fleet: Fleet, subscriber: Subscriber): Promise<void> {
+  const beforeKill = subscriber.events.length;
   await step('the service is killed: one critical event', async () => {
-    const from = subscriber.events.length;
     await fleet.kill('service');
-    const event = await subscriber.next('critical event', from, 10_000, changed(shop, 'critical'));
+    const event = await subscriber.next('critical event', beforeKill, 10_000, changed(shop, 'critical'));
     return describe(event);
   });
   await step('the service is started again: one passing event', async () => {
     const from = subscriber.events.length;
     await fleet.startService();
     const event = await subscriber.next('passing event', from, 10_000, changed(shop, 'passing'));
-    expectChanges(subscriber.events.slice(from - 1), ['critical', 'passing']);
+    expectChanges(subscriber.events.slice(beforeKill), ['critical', 'passing']);
     return describe(event);
   });
 }

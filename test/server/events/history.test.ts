@@ -56,7 +56,7 @@ test("history of a check has the agent's times and no other checks", async () =>
     truncated: false,
     changes: 3,
     statusSinceWallMs: startMs + 9_000,
-    offset: 13,
+    offset: 12,
   });
 });
 
@@ -79,7 +79,7 @@ test('a span that began before the requested time is included', async () => {
     answer.spans.map(({ status, fromWallMs, offset }) => [status, fromWallMs - startMs, offset]),
   ).toEqual([
     ['critical', 5_000, 4],
-    ['passing', 9_000, 12],
+    ['passing', 9_000, 11],
   ]);
   expect(answer.spans[0]!.output).toBe('run 3000');
   expect(answer).toMatchObject({ changes: 1, truncated: false });
@@ -89,7 +89,7 @@ test('the time of the last change is returned also when it is older than the que
   const sinceWallMs = startMs + 100_000;
   const answer = await historyOf(flapping())({ check: 'http', sinceWallMs });
   expect(answer.spans).toMatchObject([
-    { status: 'passing', fromWallMs: sinceWallMs, toWallMs: null, offset: 12 },
+    { status: 'passing', fromWallMs: sinceWallMs, toWallMs: null, offset: 11 },
   ]);
   expect(answer).toMatchObject({ changes: 0, statusSinceWallMs: startMs + 9_000 });
 });
