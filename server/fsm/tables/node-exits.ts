@@ -34,6 +34,8 @@ const nodeExit = z.object({
   offset: count,
   /** The time of that event on the clock of the cluster, in milliseconds. */
   clusterMs: z.number(),
+  /** The Raft term in which that event was logged; 0 if that was in another cluster. */
+  term: count,
   /** How and when the present absence began; null while the node is alive. */
   current: z.object({ state: z.enum(['failed', 'left']), goneWallMs: z.number() }).nullable(),
   /** The absences that have ended, the last one to be logged first. */
@@ -66,7 +68,13 @@ export const nodeExitsTable = defineTable({
       if (isKept(node)) continue;
       const offset = isSameLog ? exit.offset : 0;
       const past = isSameLog ? exit.past : exit.past.map((absence) => ({ ...absence, term: 0 }));
-      state.nodeExits.set(node, { ...exit, offset, past, clusterMs: exit.clusterMs + shiftMs });
+      state.nodeExits.set(node, {
+        ...exit,
+        offset,
+        past,
+        term: isSameLog ? exit.term : 0,
+        clusterMs: exit.clusterMs + shiftMs,
+      });
     }
   },
   commands: {
@@ -93,8 +101,14 @@ const pastMax = 32;
 
 function withReturn(exit: NodeExit, returnedWallMs: number, now: LeaderTime): NodeExit {
   const clockOffsetMs = now.wallMs - now.clusterMs;
-  // If the wall clock was set back during the absence, the stored start is too late, and may even be after the return.
-  const goneWallMs = Math.min(exit.current!.goneWallMs, exit.clusterMs + clockOffsetMs);
+  // If the wall clock was set back during the absence, the stored start is too late, and the cluster time gives the right one. But
+  // a new leader can move the cluster time forward, which would make the absence cover earlier ones that are not logged yet. So
+  // after an election, the cluster time is used only if the stored start is after the return.
+  const storedWallMs = exit.current!.goneWallMs;
+  const goneWallMs =
+    exit.term === now.term || storedWallMs > returnedWallMs
+      ? Math.min(storedWallMs, exit.clusterMs + clockOffsetMs)
+      : storedWallMs;
   const absence = { goneWallMs, returnedWallMs, term: now.term, clockOffsetMs };
   return { ...exit, current: null, past: [absence, ...exit.past].slice(0, pastMax) };
 }
@@ -139,10 +153,10 @@ export function recordExit(
   offset: number,
   absence: NonNullable<NodeExit['current']>,
 ): void {
-  const { nodeExits, clusterMs } = change.state;
+  const { nodeExits, clusterMs, term } = change.state;
   const earlier = nodeExits.get(name);
   const current = (stateBefore === 'failed' && earlier?.current) || absence;
-  nodeExits.set(name, { life, offset, clusterMs, current, past: earlier?.past ?? [] });
+  nodeExits.set(name, { life, offset, clusterMs, term, current, past: earlier?.past ?? [] });
   change.markChanged(nodeExitsTable.name);
 }
 

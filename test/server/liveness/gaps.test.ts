@@ -106,6 +106,18 @@ test('a power cut of all servers just after a return is not taken for a step of 
   expect(report(gapOf(hourMs, 10_000))).toHaveLength(2);
 });
 
+test('a gap is logged although a new leader has moved the cluster time forward during a later absence', () => {
+  // The first leader has not counted the 20 s without a leader, in which the node was gone. The second leader counts them.
+  harness.wallMs += 20_000;
+  electAfter(20_000);
+  pass(10_000);
+  harness.failed('web');
+  harness.beginTerm();
+  harness.clusterMs += 20_000;
+  harness.alive('web');
+  expect(report(gapOf(33_000, 13_000, { ranForMs: 10_000 }))).toHaveLength(2);
+});
+
 test('a data directory from an old backup does not make a host absent since the backup', () => {
   expect(report(gapOf(20 * hourMs, 10_000))).toEqual([]);
   electAfter(60_000);
