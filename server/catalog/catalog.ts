@@ -5,6 +5,7 @@
 
 import { assert } from '../../proto/assert.ts';
 import type { ServiceName } from '../../proto/rpc.ts';
+import { isMaintenanceId } from '../../proto/schema/built-in-checks.ts';
 import type { CheckRow, NodeRow, ServiceRow } from '../../proto/schema/catalog.ts';
 import { withKeys } from '../../proto/with-keys.ts';
 import { Discovery } from './discovery.ts';
@@ -17,6 +18,8 @@ import { ServiceNames } from './service-names.ts';
 export interface CatalogChanges {
   /** The nodes whose own row, or one of whose services or checks, was written. */
   readonly nodes: readonly string[];
+  /** Those of `nodes` whose own row, services or maintenance mode was written, and not only ordinary checks. */
+  readonly nodeSettings: readonly string[];
   /**
    * The services in which something has changed that matters to service discovery: an instance, or a failing check that
    * excludes an instance.
@@ -28,6 +31,7 @@ export class Catalog {
   /** Which instances are in service discovery, as of the last call of `takeChanges`. */
   readonly discovery = new Discovery();
   readonly #changedNodes = new Set<string>();
+  readonly #changedSettings = new Set<string>();
   readonly indexes = new Indexes();
   readonly #nodes = new Map<string, NodeRow>();
   readonly #nameOfId = new Map<string, string>();
@@ -122,11 +126,13 @@ export class Catalog {
   /** Updates `discovery`, and returns what has changed since the last call. */
   takeChanges(): CatalogChanges {
     const nodes = [...this.#changedNodes].sort();
+    const nodeSettings = nodes.filter((node) => this.#changedSettings.has(node));
     this.#changedNodes.clear();
+    this.#changedSettings.clear();
     const services = nodes.flatMap((name) =>
       this.discovery.update(name, this.node(name), this.servicesOf(name), this.#checks.unsorted(name)),
     );
-    return { nodes, services: [...new Set(services)].sort() };
+    return { nodes, nodeSettings, services: [...new Set(services)].sort() };
   }
 
   putNode(row: NodeRow): void {
@@ -222,6 +228,7 @@ export class Catalog {
 
   #nodeChanged(name: string, index: number): void {
     this.#changedNodes.add(name);
+    this.#changedSettings.add(name);
     this.indexes.change('nodes', index, true, name);
     this.indexes.change(topicOf('node', name), index, this.#nodes.has(name));
   }
@@ -237,6 +244,7 @@ export class Catalog {
   #serviceChanged({ node, name }: ServiceRow, index: number): void {
     const exists = this.#hasService(name);
     this.#changedNodes.add(node);
+    this.#changedSettings.add(node);
     this.indexes.change('services', index, true, name);
     this.indexes.change(topicOf('node', node), index, this.#nodes.has(node));
     // If the service runs on other nodes too, report that only this node's rows have changed. If this is the service's
@@ -248,9 +256,10 @@ export class Catalog {
     if (!exists) this.indexes.change(topicOf('serviceChecks', name), index, false);
   }
 
-  #checkChanged({ node, serviceName, status }: CheckRow, index: number): void {
+  #checkChanged({ id, node, serviceName, status }: CheckRow, index: number): void {
     const row = this.#nodes.get(node);
     this.#changedNodes.add(node);
+    if (isMaintenanceId(id)) this.#changedSettings.add(node);
     this.indexes.change('checks', index, true, node);
     this.indexes.change(statusTopic(status), index, true, node);
     this.indexes.change(topicOf('nodeChecks', node), index, row !== undefined);

@@ -165,6 +165,7 @@ export class Fsm {
     // The `problem.*` events come last and are not passed to the tables, because they only sum up what the other events have caused.
     writeProblemEvents(change, {
       nodes: changes.flatMap(({ nodes }) => nodes),
+      nodeSettings: changes.flatMap(({ nodeSettings }) => nodeSettings),
       services: changes.flatMap(({ services }) => services),
       recurringSilences,
       // Commands and restores replace the whole map of silences.

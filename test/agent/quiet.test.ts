@@ -84,6 +84,6 @@ test('5,000 passing checks with changing outputs cause no Raft entry in ten minu
   expect(leader.raft!.lastIndex - lastIndex).toBe(0);
 
   kinds.status = 'critical';
-  await clock.settleFor(130_000);
+  await clock.settleFor(10_000);
   expect(leader.raft!.lastIndex).toBeGreaterThan(lastIndex);
 });

@@ -11,7 +11,11 @@ export const countedProblem = z.object({
   /** The `problem.opened` event, with `To`, `Output` and `Suppressed` replaced by those of the newest `problem.changed`. */
   event: healthEvent,
   /** The names of the nodes and services whose state decided `Suppressed`. Only a change of these, or of a silence, can change it. */
-  inputs: z.object({ nodes: z.array(z.string()), services: z.array(z.string()) }),
+  inputs: z.object({
+    nodes: z.array(z.string()),
+    nodeSettings: z.array(z.string()),
+    services: z.array(z.string()),
+  }),
   /** Set while `Suppressed` still names a parent that has recovered: the time at which that suppression ends. */
   releaseClusterMs: z.number().nullable(),
 });
@@ -20,15 +24,24 @@ export type CountedProblem = Readonly<z.infer<typeof countedProblem>>;
 /** Names of nodes and of services. */
 export interface Inputs {
   readonly nodes: Set<string>;
+  /**
+   * Nodes whose own row, services and maintenance mode matter, but not their ordinary checks. A check without `depends_on` has only this
+   * input, so that the 2,000th failure on a host does not review the 1,999 earlier problems.
+   */
+  readonly nodeSettings: Set<string>;
   readonly services: Set<string>;
 }
 
-const inputKinds = ['nodes', 'services'] as const;
+const inputKinds = ['nodes', 'nodeSettings', 'services'] as const;
 
 /** The problems that count, by id, with an index that finds those that a change of a node or service can affect. */
 export class CountedProblems {
   readonly #byId = new Map<string, CountedProblem>();
-  readonly #idsByInput = { nodes: new Map<string, Set<string>>(), services: new Map<string, Set<string>>() };
+  readonly #idsByInput = {
+    nodes: new Map<string, Set<string>>(),
+    nodeSettings: new Map<string, Set<string>>(),
+    services: new Map<string, Set<string>>(),
+  };
 
   get size(): number {
     return this.#byId.size;

@@ -12,6 +12,7 @@ import { durationText } from '../../../proto/text/duration.ts';
 import { isoTime } from '../../../proto/text/iso-time.ts';
 import { problemSentence } from '../../../proto/text/problem-sentence.ts';
 import { withoutMiddle } from '../../../proto/text/shorten.ts';
+import type { CatalogChanges } from '../../catalog/catalog.ts';
 import type { Change } from '../change.ts';
 import { activeSilenceIds } from '../silences/planned-suppression.ts';
 import type { State } from '../state.ts';
@@ -25,10 +26,7 @@ import { counted, isFailing, newestRows, type ProblemRow, placeOf, rowWithKey } 
 import { inputsChangedBy, Suppressions } from './suppressions.ts';
 
 /** What the Raft entry has done besides changing problems and writing events. */
-interface EntryEffects {
-  /** The nodes and services that the entry has changed in the catalog. */
-  readonly nodes: readonly string[];
-  readonly services: readonly string[];
+interface EntryEffects extends CatalogChanges {
   /** The ids of the recurring silences that are active, according to the leader. Null if the entry is not a command and does not say. */
   readonly recurringSilences: readonly string[] | null;
   /** True if a silence was added, replaced or removed, or a snapshot was restored. */

@@ -17,12 +17,14 @@ import { rowWithKey } from './state.ts';
 export function inputsChangedBy({ state, events }: Change<State>, changes: CatalogChanges): Inputs {
   // A node that was shut down can change without a change of the catalog, for example when it is retired.
   const nodes = new Set([...changes.nodes, ...events.map(({ Node }) => Node)]);
+  const ofNodes = events.filter(({ Kind }) => !Kind.startsWith('check.'));
+  const nodeSettings = new Set([...changes.nodeSettings, ...ofNodes.map(({ Node }) => Node)]);
   const services = new Set(changes.services);
   for (const node of nodes) {
     for (const { name } of state.catalog.servicesOf(node)) services.add(name);
     for (const name of state.absentNodes.get(node)?.services ?? []) services.add(name);
   }
-  return { nodes, services };
+  return { nodes, nodeSettings, services };
 }
 
 /** Finds the suppressions for one Raft entry. The catalog must not change while this object is in use. */
@@ -39,9 +41,10 @@ export class Suppressions {
     text: string;
     inputs: CountedProblem['inputs'];
   } {
-    const inputs = { nodes: new Set<string>(), services: new Set<string>() };
+    const inputs = { nodes: new Set<string>(), nodeSettings: new Set<string>(), services: new Set<string>() };
     const text = this.#own(problem, inputs) || this.#ofCauses(problem.causes, inputs);
-    return { text, inputs: { nodes: [...inputs.nodes], services: [...inputs.services] } };
+    const { nodes, nodeSettings, services } = inputs;
+    return { text, inputs: { nodes: [...nodes], nodeSettings: [...nodeSettings], services: [...services] } };
   }
 
   #own(subject: ProblemSubject, inputs: Inputs): string {
@@ -50,7 +53,7 @@ export class Suppressions {
     const named = { node, service, serviceName, tags, check, name, labels, datacenter };
     const planned = suppressedText(state, named, state.activeSilences);
     if (node === '') return planned;
-    inputs.nodes.add(node);
+    inputs.nodeSettings.add(node);
     if (planned !== '') return planned;
     const found = searchCause(state, subject, { serviceFailures: this.#serviceFailures, inputs });
     // Name the entry of `depends_on` and not the root cause behind it, which the reader of the event may not be allowed to see.
@@ -63,6 +66,7 @@ export class Suppressions {
     for (const key of keys) {
       const cause = rowWithKey(this.#state, key);
       if (cause === undefined) continue;
+      inputs.nodes.add(cause.subject.node);
       const known = this.#state.countedProblems.get(cause.id);
       const kept = cause.paused === 'deregistered' ? (known?.event.Suppressed ?? '') : '';
       const text = this.#own(cause.subject, inputs) || kept;

@@ -228,3 +228,23 @@ test('a filter by label also gets the end of a check that was removed', () => {
   const matches = compileEventFilter({ ...everyEvent, labels: ['team=shop'] }, () => undefined);
   expect(cluster.log.filter(matches).map(({ Kind }) => Kind)).toEqual(['problem.opened', 'problem.resolved']);
 });
+
+test('a check without a parent follows its maintenance mode and a new depends_on, but not the other checks of its host', () => {
+  const { cluster, heard } = clusterOf('web-1', 'db-1');
+  cluster.addCheck('web-1', 'app');
+  cluster.set('web-1', 'app', 'critical');
+  cluster.failed('db-1');
+  heard();
+  const [before] = cluster.fsm.state.countedProblems.values();
+  cluster.addCheck('web-1', 'other');
+  // A review would have stored a new row.
+  expect(cluster.fsm.state.countedProblems.values()[0]).toBe(before);
+  cluster.addCheck('web-1', nodeMaintenance, { status: 'critical', type: 'maintenance', notes: 'new disk' });
+  cluster.send('web-1', { kind: 'check.remove', check: nodeMaintenance });
+  cluster.addCheck('web-1', 'app', { status: 'critical', definition: { DependsOn: [{ Node: 'db-1' }] } });
+  expect(heard()).toEqual([
+    'changed web-1/app critical maintenance: new disk',
+    'changed web-1/app critical',
+    'changed web-1/app critical parent: node db-1',
+  ]);
+});
