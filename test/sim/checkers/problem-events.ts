@@ -45,7 +45,9 @@ export class ProblemSubscriber {
       if ((event !== undefined) !== state.countedProblems.has(id))
         return `the subscriber and the servers disagree on whether ${key} counts`;
       if (event === undefined) {
-        if (kind !== 'service' && !isStarting) return `${key} was not opened`;
+        // A restored snapshot can hold a check that was deregistered during a silence. Like its notification, it waits until it fails again.
+        const wasRemovedSilenced = problem.paused === 'deregistered' && problem.isMarked;
+        if (kind !== 'service' && !isStarting && !wasRemovedSilenced) return `${key} was not opened`;
       } else if (event.To !== severity) return `${key} is ${severity}, not ${event.To}`;
       // A problem keeps the text of its parent for a while after the parent has recovered.
       else if (state.countedProblems.get(id)?.releaseClusterMs !== null) continue;
