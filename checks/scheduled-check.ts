@@ -160,8 +160,9 @@ export class ScheduledCheck {
   /** See `correctSavedStatus` of the runner. */
   correctSavedStatus(status: ResultStatus, output: string): void {
     const state = this.#state;
-    // An alias is computed from other checks, so its status is never outdated.
-    if (state.status === status || this.definition.spec.type === 'alias') return;
+    // An alias of this host's checks is computed from these checks at the start, so its status is never outdated.
+    const isLocalAlias = this.definition.spec.type === 'alias' && this.#loop === null;
+    if (state.status === status || isLocalAlias) return;
     if (this.#restored || state.resultWallMs === null)
       this.#setState(correctStatus(state, status, output, this.#now()), 'check');
     // With `failures_before_critical`, a new result can agree with `status` before that result changes the saved status.

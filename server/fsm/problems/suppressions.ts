@@ -3,7 +3,7 @@
  * which nodes and services decided that, so that a later Raft entry needs to look only at the problems that it can have affected.
  */
 import type { Dependency } from '../../../proto/schema/check-labels.ts';
-import type { ProblemSubject } from '../../../proto/schema/rpc/problems.ts';
+import type { Problem, ProblemSubject } from '../../../proto/schema/rpc/problems.ts';
 import type { CatalogChanges } from '../../catalog/catalog.ts';
 import type { Change } from '../change.ts';
 import { suppressedText } from '../silences/planned-suppression.ts';
@@ -37,11 +37,13 @@ export class Suppressions {
   }
 
   /** Returns a text such as `maintenance: new disk` or `parent: node router-1`, or '' if nothing suppresses the problem. */
-  of(problem: ProblemSubject & { readonly causes: readonly string[] }): {
+  of(problem: ProblemSubject & Pick<Problem, 'causes' | 'paused'>): {
     text: string;
     inputs: CountedProblem['inputs'];
   } {
     const inputs = { nodes: new Set<string>(), nodeSettings: new Set<string>(), services: new Set<string>() };
+    // A failing check updates its problem when its `depends_on` changes. A check that has no result yet does not.
+    if (problem.paused === 'pending' && problem.node !== '') inputs.nodes.add(problem.node);
     const text = this.#own(problem, inputs) || this.#ofCauses(problem.causes, inputs);
     const { nodes, nodeSettings, services } = inputs;
     return { text, inputs: { nodes: [...nodes], nodeSettings: [...nodeSettings], services: [...services] } };

@@ -72,14 +72,12 @@ export const journalMethods = defineMethods(journalRpc, {
       if (same) synced(context, identity);
       const isOwnRow = row?.id === identity.nodeId && row.journalId === journalId;
       if (same || !isOwnRow || row.revision < revision) return { same };
-      const statuses = catalog
-        .checksOf(row.name)
-        .map(({ id, serviceId, status, output }) => ({
-          id,
-          serviceId,
-          status,
-          output: output.slice(0, outputLengthMax),
-        }));
+      const statuses = catalog.checksOf(row.name).map(({ id, serviceId, status, output }) => ({
+        id,
+        serviceId,
+        status,
+        output: output.slice(0, outputLengthMax),
+      }));
       return { same, statuses };
     },
   },

@@ -248,3 +248,14 @@ test('a check without a parent follows its maintenance mode and a new depends_on
     'changed web-1/app critical parent: node db-1',
   ]);
 });
+
+test('the problem of a check that waits for its next result follows a new depends_on', () => {
+  const { cluster, heard } = clusterOf('web-1', 'db-1');
+  cluster.addCheck('web-1', 'app');
+  cluster.set('web-1', 'app', 'critical');
+  cluster.addCheck('web-1', 'app', { status: 'pending' });
+  cluster.failed('db-1');
+  heard();
+  cluster.addCheck('web-1', 'app', { status: 'pending', definition: { DependsOn: [{ Node: 'db-1' }] } });
+  expect(heard()).toEqual(['changed web-1/app critical parent: node db-1']);
+});
