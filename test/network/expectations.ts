@@ -33,9 +33,9 @@ export class Expectations {
     this.#context = context;
   }
 
-  /** In the catalog, in DNS, at the webhook, and with evidence in the event log. */
+  /** In the catalog, in DNS, at the webhook, as a problem, and with evidence in the event log. */
   async nodeFailed(host: string): Promise<void> {
-    const { observer, truth } = this.#context;
+    const { observer } = this.#context;
     await this.#until(
       `${host} is failed in the catalog`,
       () => observer.status(host, 'serfHealth') === 'critical',
@@ -45,15 +45,16 @@ export class Expectations {
       this.#notified(`${host} failed`, (it) =>
         it.Alerts.some((alert) => alert.Node === host && isNodeAlert(alert)),
       ),
+      this.#problemOpened(`${host} failed`, (it) => it.Node === host && isNodeAlert(it)),
       this.#untilRollcall(`the failure of ${host} has evidence`, async () => {
-        const events = await this.events(servers.find((server) => !truth.wasEverAbsent(server)) ?? 's1');
+        const events = await this.#currentEvents();
         const failed = events.findLast(({ Kind, Node }) => Kind === 'node.failed' && Node === host);
         return events.some((it) => (it === failed || it.Ref === failed?.Offset) && it.Evidence !== null);
       }),
     ]);
   }
 
-  /** In the catalog, in DNS and at the webhook. */
+  /** In the catalog, in DNS, at the webhook and as a problem. */
   async serviceFailed(host: string): Promise<void> {
     const { observer } = this.#context;
     await Promise.all([
@@ -65,6 +66,7 @@ export class Expectations {
       this.#notified(`the service on ${host} failed`, (it) =>
         it.Alerts.some(({ Node, Check }) => Node === host && Check === webCheck),
       ),
+      this.#problemOpened(`the service on ${host} failed`, (it) => it.Node === host && it.Check === webCheck),
     ]);
   }
 
@@ -134,6 +136,17 @@ export class Expectations {
 
   events(server: string): Promise<LoggedEvent[]> {
     return this.#context.cluster.get(server, '/v1/events?after=0&limit=1000');
+  }
+
+  /** The log of a server that was never stopped or cut off. */
+  #currentEvents(): Promise<LoggedEvent[]> {
+    return this.events(servers.find((server) => !this.#context.truth.wasEverAbsent(server)) ?? 's1');
+  }
+
+  #problemOpened(what: string, matches: (event: LoggedEvent) => boolean): Promise<void> {
+    return this.#untilRollcall(`a subscriber to problem.* is told: ${what}`, async () =>
+      (await this.#currentEvents()).some((it) => it.Kind === 'problem.opened' && matches(it)),
+    );
   }
 
   #notified(

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { checkFailures, checkTransitions, type LoggedEvent, webCheck } from './rules.ts';
+import { checkFailures, checkProblemEvents, checkTransitions, type LoggedEvent, webCheck } from './rules.ts';
 import { Truth } from './truth.ts';
 
 function event(atMs: number, fields: Partial<LoggedEvent> = {}): LoggedEvent {
@@ -37,4 +37,18 @@ test('a lost, repeated or wrongly dated change of a check is a problem', () => {
     (events) => checkTransitions(events, truth).length,
   );
   expect(problems).toEqual([0, 1, 1, 1]);
+});
+
+test('a problem must be about a host that was absent, and must be resolved once', () => {
+  const truth = new Truth();
+  truth.setRunning('a1', false, 0);
+  const opened = event(9_000, { Kind: 'problem.opened', To: 'critical' });
+  const resolved = event(20_000, { Kind: 'problem.resolved', To: 'passing', Offset: 2, Ref: 1 });
+  const logs = [
+    [opened, resolved],
+    [opened],
+    [opened, resolved, resolved],
+    [{ ...opened, Node: 'a2' }, resolved],
+  ];
+  expect(logs.map((events) => checkProblemEvents(events, truth).length)).toEqual([0, 1, 1, 1]);
 });

@@ -64,12 +64,28 @@ export function checkOffsets(events: readonly LoggedEvent[]): string[] {
 export function checkNotifications(notifications: readonly Notification[], truth: Truth): string[] {
   return notifications
     .flatMap(({ Alerts }) => Alerts)
-    .filter(({ Node, Check }) =>
-      Check === webCheck
-        ? truth.wasAlwaysHealthy(Node)
-        : isNodeAlert({ Node, Check }) && !truth.wasEverAbsent(Node),
-    )
+    .filter((alert) => blamesHealthyHost(alert, truth))
     .map(({ Node }) => `the healthy host ${Node} was notified as failed`);
+}
+
+/** A subscriber to `problem.*` hears of no failure of a healthy host, and after the recovery every problem has exactly one end. */
+export function checkProblemEvents(events: readonly LoggedEvent[], truth: Truth): string[] {
+  return events
+    .filter(({ Kind }) => Kind === 'problem.opened')
+    .flatMap((opened) => {
+      if (opened.To === 'critical' && blamesHealthyHost(opened, truth)) {
+        return [`event ${opened.Offset} opens a problem of the healthy host ${opened.Node}`];
+      }
+      const ends = events.filter(({ Kind, Ref }) => Kind === 'problem.resolved' && Ref === opened.Offset);
+      // The warning about a damaged file stays for an hour.
+      if (ends.length === 1 || opened.Check === '_agent_data') return [];
+      return [`the problem of event ${opened.Offset} was resolved ${ends.length} times`];
+    });
+}
+
+function blamesHealthyHost({ Node, Check }: Pick<LoggedEvent, 'Node' | 'Check'>, truth: Truth): boolean {
+  if (Check === webCheck) return truth.wasAlwaysHealthy(Node);
+  return isNodeAlert({ Node, Check }) && !truth.wasEverAbsent(Node);
 }
 
 export function isNodeAlert({ Node, Check }: { readonly Node: string; readonly Check: string }): boolean {

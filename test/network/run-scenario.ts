@@ -9,7 +9,13 @@ import { prepareNamespaces } from './namespaces.ts';
 import { Observer } from './observer.ts';
 import { Receivers } from './receivers.ts';
 import { Report } from './report.ts';
-import { checkFailures, checkNotifications, checkOffsets, checkTransitions } from './rules.ts';
+import {
+  checkFailures,
+  checkNotifications,
+  checkOffsets,
+  checkProblemEvents,
+  checkTransitions,
+} from './rules.ts';
 import { scenarios } from './scenarios/index.ts';
 import { Truth } from './truth.ts';
 
@@ -60,6 +66,7 @@ if (product === 'rollcall') {
     ...checkOffsets(events),
     ...checkFailures(events, truth),
     ...checkTransitions(events, truth),
+    ...checkProblemEvents(events, truth),
     ...checkNotifications(receivers.notifications, truth),
   ];
   for (const problem of problems) report.problem(problem);
