@@ -41,6 +41,8 @@ export async function runScript(fleet: Fleet): Promise<void> {
 }
 
 async function failService(fleet: Fleet, subscriber: Subscriber): Promise<void> {
+  // The subscriber reads the log from its beginning. The first result of the shop is not part of this failure.
+  await subscriber.next('first result', 0, 10_000, ({ Check, To }) => Check === shop && To === 'passing');
   const beforeKill = subscriber.events.length;
   await step('the service is killed: one critical event', async () => {
     await fleet.kill('service');
