@@ -19,8 +19,8 @@ export interface LoggedEvent {
 
 export const webCheck = 'service:web';
 const observedWithinMs = 2_000;
-/** An agent dates its own crash by its last save, which can be this long before the crash. */
-const saveIntervalMs = 5_000;
+/** An agent dates its own crash by its last complete save. It saves every 5 s, and the crash can interrupt a save. */
+const saveIntervalMs = 6_000;
 
 function observedMs(event: LoggedEvent): number {
   return Date.parse(event.ObservedAt || event.Time);

@@ -55,10 +55,10 @@ test.each([
   expect(history.compare(events, 300_000)).toContain(difference);
 });
 
-test('a clean stop may be logged as a failure only if no other agent ran', () => {
-  const compare = (isAlone: boolean) => {
+test('a clean stop may be logged as a failure only if the servers could not hear of it', () => {
+  const compare = (isUnheard: boolean) => {
     const history = new NodeHistory('web');
-    history.alone.set(isAlone, 10_000);
+    history.unheard.set(isUnheard, 10_000);
     history.left('stop', 30_000);
     return history.compare([joined, failed(90_000)], 100_000);
   };

@@ -40,8 +40,8 @@ export class NodeHistory {
   readonly gone = new Periods();
   /** The network had a fault somewhere, or a disk was full. The reason of an absence may then be unknown. */
   readonly disturbed = new Periods();
-  /** No agent ran on any other host, so nobody could hear that this agent left. */
-  readonly alone = new Periods();
+  /** No running server could hear that this agent left, and neither could all of the other agents, if any ran. */
+  readonly unheard = new Periods();
   /** Rises with each change of `statuses`. */
   changes = 0;
   /** Results of each check in order, without repetitions. */
@@ -135,7 +135,7 @@ export class NodeHistory {
       if (Kind !== 'node.failed' && Kind !== 'node.left') continue;
       const begun = [...missing].filter(
         ({ kind, fromMs }) =>
-          (kind === To || (To === 'failed' && this.alone.covers(fromMs, fromMs))) &&
+          (kind === To || (To === 'failed' && this.unheard.covers(fromMs, fromMs))) &&
           fromMs <= timeOf(event) + 1,
       );
       const absence = absenceOf(event, begun, events);

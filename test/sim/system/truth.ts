@@ -56,15 +56,29 @@ export class Truth {
     for (const host of hosts) {
       const linked = servers.filter((server) => allTraffic.some((kind) => this.#isOpen(host, server, kind)));
       const isCutOff = linked.length < servers.length && !this.#isMajority(linked.filter(runs));
-      const isAlone = !hosts.some((other) => other !== host && runs(other));
+      const isUnheard = this.#isUnheard(host);
       for (const history of host.histories) {
         const isCurrent = history === host.history;
         history.cutOff.set(isCurrent && isCutOff, clock.nowMs());
-        history.alone.set(isAlone, clock.nowMs());
+        history.unheard.set(isUnheard, clock.nowMs());
         history.disturbed.set(isDisturbed, clock.nowMs());
         history.gone.set(quorum.length > 0 && !(isCurrent && connected.has(host)), clock.nowMs());
       }
     }
+  }
+
+  /**
+   * True if the servers may never learn of a leave of this host in time. That is so if its gossip reaches no running server, and
+   * servers that start later may get their member list from an agent that has not heard it either.
+   */
+  #isUnheard(host: SystemHost): boolean {
+    const others = this.#system.hosts.filter((other) => other !== host && runs(other));
+    const reached = new Set([host]);
+    for (const near of reached)
+      for (const far of others) if (this.#isOpen(near, far, 'gossip-udp')) reached.add(far);
+    const hearing = others.filter((other) => reached.has(other));
+    if (hearing.some(({ isServer }) => isServer)) return false;
+    return hearing.length === 0 || hearing.length < others.length;
   }
 
   #recordOwnFailures(): void {
