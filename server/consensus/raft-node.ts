@@ -59,7 +59,7 @@ export interface RaftNodeLimits {
   readonly tickMs: number;
   /**
    * After applying a batch with at least this many entries, the server lets the event loop run before it applies the
-   * next batch. Default 1,000.
+   * next batch. Default 100, which is the largest batch (`RaftConfig.applyEntriesMax`).
    */
   readonly appliedPerTurnMax: number;
   /**
@@ -69,7 +69,7 @@ export interface RaftNodeLimits {
   readonly earlyBatch: number;
 }
 
-const defaults: RaftNodeLimits = { tickMs: 100, appliedPerTurnMax: 1_000, earlyBatch: 128 };
+const defaults: RaftNodeLimits = { tickMs: 100, appliedPerTurnMax: 100, earlyBatch: 128 };
 
 /**
  * While this many disk writes are pending, queued commands are never appended early (see `earlyBatch`). The disk is
