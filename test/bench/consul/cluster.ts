@@ -14,7 +14,10 @@ import { machineLine, median } from '../support/figures.ts';
 import { Program, until } from '../support/program.ts';
 import type { LoadResult } from '../support/raw-client.ts';
 
-const ownTree = fileURLToPath(new URL('../../../..', import.meta.url));
+/** This file runs from `test/bench` and, compiled, from `dist/test/bench`. */
+const ownTree = fileURLToPath(
+  new URL(import.meta.url.endsWith('.ts') ? '../../..' : '../../../..', import.meta.url),
+);
 const consul = process.env.CONSUL ?? 'consul';
 const checkout = process.env.CHECKOUT;
 const peerName = checkout ?? 'consul';
@@ -37,6 +40,8 @@ export interface ClusterOptions {
   readonly tree?: string | undefined;
   /** More flags for Node.js. Default: none. */
   readonly nodeFlags?: readonly string[];
+  /** More keys of the configuration of each server. Default: none. */
+  readonly serverSettings?: object;
 }
 
 export class Cluster {
@@ -68,7 +73,7 @@ export class Cluster {
 
   /** Starts three servers and the client agents. */
   async start(): Promise<void> {
-    for (let count = 0; count < servers; count++) this.#spawn(true);
+    for (let count = 0; count < servers; count++) this.#spawn(true, this.#options.serverSettings);
     for (let count = 0; count < (this.#options.clients ?? 3); count++) await this.addClient();
   }
 

@@ -6,6 +6,13 @@
 import { host } from '../consul/cluster.ts';
 import { send } from '../support/http-request.ts';
 
+/** The check `s${slot}:${at}` of the node `node-${node}`. `slot` (the instance) and `at` are 0, 1 or 2. */
+export interface CheckPlace {
+  readonly node: number;
+  readonly slot: number;
+  readonly at: number;
+}
+
 export class Catalog {
   readonly nodes: number;
   readonly smallServices: number;
@@ -39,7 +46,12 @@ export class Catalog {
     const instance = node * 3 + slot;
     const wasFailing = this.#failing.delete(instance);
     if (!wasFailing) this.#failing.add(instance);
-    const check = this.#check(slot, 0, !wasFailing);
+    return this.setStatus(port, { node, slot, at: 0 }, !wasFailing);
+  }
+
+  /** Makes a check of an instance critical or passing. Resolves with false if the write failed. */
+  setStatus(port: number, { node, slot, at }: CheckPlace, isCritical: boolean): Promise<boolean> {
+    const check = this.#check(slot, at, isCritical);
     return register(port, { ...nodeFields(node), SkipNodeUpdate: true, Check: check });
   }
 
