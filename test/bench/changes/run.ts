@@ -10,7 +10,8 @@
  *         separate     the same without the outage guard, so that each change is a notification of its own
  *         crowded      the same as `steady`, with one open problem for each node and 100 routes
  *         rate         the highest rate at which 99 % of the events reach the subscriber within 1 s
- *     --products A,B   `rollcall`, `consul`, or the path of another built checkout; default: rollcall,consul
+ *     --products A,B   `rollcall`, `consul`, `bare` (see bare-server.ts), or the path of another built checkout;
+ *                      default: rollcall,consul
  *     --nodes 5000  --changes 50 (a second)  --warm-up 20 (seconds)  --seconds 30  --port 19000
  *     --subscriber leader   or `follower`: the server to which the subscriber connects
  *     --profile FOLDER      writes a CPU profile of each server there, which makes the figures worse
@@ -18,14 +19,16 @@
 import { mkdirSync, mkdtempSync, readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
+import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { CountingWebhook } from '../../e2e/counting-webhook.ts';
 import { type Agent, Cluster, host } from '../consul/cluster.ts';
 import { Catalog } from '../large-catalog/catalog.ts';
+import { nodeFlagsOfService } from '../service-flags.ts';
 import type { Block } from '../support/block-meter.ts';
 import { cpuMs, machineLine, median, quantile, rssMiB } from '../support/figures.ts';
-import { temporaryFolder, until } from '../support/program.ts';
-import { healAfterMs, Workload } from './workload.ts';
+import { Program, temporaryFolder, until } from '../support/program.ts';
+import { healAfterMs, type Result, Workload } from './workload.ts';
 
 const { values } = parseArgs({
   options: {
@@ -42,6 +45,8 @@ const { values } = parseArgs({
 });
 const perSecond = Number(values.changes);
 const durationMs = Number(values.seconds) * 1_000;
+/** `.js`, or `.ts` if Node.js runs the sources. */
+const extension = import.meta.url.slice(-3);
 const folder = temporaryFolder();
 process.env.BENCH_FOLDER = folder;
 if (values.profile !== undefined) {
@@ -77,22 +82,38 @@ const rows: Record<string, Row> = {
   rate: { measure: measureHighestRate },
 };
 
+/** `servers` begins with the leader. */
+async function measureCpu(
+  workload: Workload,
+  servers: readonly Program[],
+  report: Run['report'],
+): Promise<Result> {
+  const beforeMs = servers.map(({ pid }) => cpuMs(pid));
+  const result = await workload.run(perSecond, durationMs);
+  const perChangeMs = servers.map(({ pid }, at) => (cpuMs(pid) - beforeMs[at]!) / result.changes);
+  report('CPU of the leader per change, ms', perChangeMs[0]!);
+  report(
+    'CPU of all servers per change, ms',
+    perChangeMs.reduce((sum, ms) => sum + ms),
+  );
+  report('failed writes', result.failedWrites);
+  return result;
+}
+
 async function measureCost({ cluster, leader, workload, webhook, report }: Run): Promise<void> {
   const isRollcall = cluster.name === 'rollcall';
-  const usedMs = () => cluster.servers.map(({ program }) => cpuMs(program.pid));
+  const servers = [leader, ...cluster.servers.filter((each) => each !== leader)].map(
+    ({ program }) => program,
+  );
   const toggleProfiles = () => {
     if (!isRollcall || values.profile === undefined) return;
-    for (const { program } of cluster.servers) program.signal('SIGUSR1');
+    for (const server of servers) server.signal('SIGUSR1');
   };
+  const notifiedBefore = webhook.accepted.size;
   toggleProfiles();
-  const [beforeMs, notifiedBefore] = [usedMs(), webhook.accepted.size];
-  const { changes, failedWrites, delaysMs } = await workload.run(perSecond, durationMs);
-  const perChangeMs = usedMs().map((ms, at) => (ms - beforeMs[at]!) / changes);
+  const { changes, delaysMs } = await measureCpu(workload, servers, report);
   toggleProfiles();
-  report('CPU of the leader per change, ms', perChangeMs[cluster.servers.indexOf(leader)]!);
-  report('CPU of all servers per change, ms', perChangeMs[0]! + perChangeMs[1]! + perChangeMs[2]!);
-  report('failed writes', failedWrites);
-  report('largest server, MiB', Math.max(...cluster.servers.map(({ program }) => rssMiB(program.pid))));
+  report('largest server, MiB', Math.max(...servers.map(({ pid }) => rssMiB(pid))));
   if (!isRollcall) return;
   report('notifications per change', (webhook.accepted.size - notifiedBefore) / changes);
   report('time to the subscriber, median, ms', median(delaysMs));
@@ -145,7 +166,6 @@ async function measure(product: string, row: Row, report: Run['report']): Promis
   const webhook = new CountingWebhook();
   const receivers = [{ name: 'counter', type: 'webhook', url: await webhook.start() }];
   const preloads = ['../large-catalog/preload', ...(values.profile === undefined ? [] : ['./profiler'])];
-  const extension = import.meta.url.slice(-3);
   const cluster = new Cluster(
     isConsul ? product : 'rollcall',
     mkdtempSync(`${folder}/`),
@@ -180,6 +200,29 @@ async function measure(product: string, row: Row, report: Run['report']): Promis
   }
 }
 
+/** The floor: only CPU time, and no webhook. */
+async function measureBare(report: Run['report']): Promise<void> {
+  const [logs, port] = [mkdtempSync(`${folder}/`), Number(values.port)];
+  const file = fileURLToPath(new URL(`./bare-server${extension}`, import.meta.url));
+  const start = (...ports: number[]) =>
+    new Program(process.execPath, [
+      ...nodeFlagsOfService(),
+      file,
+      `${logs}/${ports[0]}`,
+      ...ports.map(String),
+    ]);
+  const programs = [start(port + 1), start(port + 2)];
+  await pause(2_000);
+  programs.unshift(start(port, port + 1, port + 2));
+  const subscriber = await until('the bare leader listens', () => fetch(`http://${host}:${port}/`));
+  // The stream ends with an error when the leader is killed.
+  subscriber.body?.pipeTo(new WritableStream()).catch(() => {});
+  const workload = new Workload(new Catalog(Number(values.nodes), 100), port);
+  await workload.run(perSecond, Number(values['warm-up']) * 1_000);
+  await measureCpu(workload, programs, report);
+  await Promise.all(programs.map((program) => program.stop()));
+}
+
 const chosen = values.rows.split(',');
 if (chosen.some((name) => !(name in rows))) throw new Error(`--rows: choose from ${Object.keys(rows)}`);
 console.log(machineLine());
@@ -187,11 +230,12 @@ for (const name of chosen) {
   /** The figures of the first product. */
   const first = new Map<string, number>();
   for (const product of values.products.split(',')) {
-    await measure(product, rows[name]!, (what, value) => {
+    const report: Run['report'] = (what, value) => {
       const own = first.get(what);
       if (own === undefined) first.set(what, value);
       const ratio = own === undefined || value === 0 ? '' : ` (ratio ${(own / value).toPrecision(2)})`;
       console.log(`${product}: ${name}: ${what}: ${Number(value.toPrecision(3))}${ratio}`);
-    });
+    };
+    await (product === 'bare' ? measureBare(report) : measure(product, rows[name]!, report));
   }
 }
