@@ -9,17 +9,23 @@ import type { LeaderContext } from './context.ts';
  * Delay before the first run, so that a new leader can first record the nodes that returned while there was no leader.
  */
 const firstMs = 5_000;
+/** Maximum number of commands in one run. One command handles only some deadlines; see `deadlinesPerCommandMax`. */
+const commandsMax = 50;
 
 export function expireProblems(
   { clock, state, clusterMs, propose }: Pick<LeaderContext, 'clock' | 'state' | 'clusterMs' | 'propose'>,
   signal: AbortSignal,
 ): Promise<void> {
   const recurring = new RecurringSilences();
-  return every({ clock, signal, firstMs, intervalMs: 1_000 }, async () => {
+  const isDue = () => {
     const now = { clusterMs: clusterMs(), wallMs: clock.wallMs() };
-    const isDue =
+    return (
       dueCommand(state(), now) !== null ||
-      isProblemEventDue(state(), now, recurring.at(state().silences, now.wallMs));
-    if (isDue) await propose({ kind: 'problems.expire', v: 1 });
+      isProblemEventDue(state(), now, recurring.at(state().silences, now.wallMs))
+    );
+  };
+  return every({ clock, signal, firstMs, intervalMs: 1_000 }, async () => {
+    for (let commands = 0; commands < commandsMax && !signal.aborted && isDue(); commands++)
+      await propose({ kind: 'problems.expire', v: 1 });
   });
 }

@@ -12,7 +12,16 @@ import type { ProblemSubject } from '../../../proto/schema/rpc/problems.ts';
 import { countFailedStart, forgetFailedStarts } from './failed-starts.ts';
 import { end, fail, type Moment, momentOf, pause, put, storedOutput } from './lifecycle.ts';
 import { afterShutdown, isStarting, startOf } from './start-period.ts';
-import { counted, deleteIn, isFailing, type ProblemChange, type ProblemRow, rowsOf, setIn } from './state.ts';
+import {
+  counted,
+  deleteIn,
+  deleteRow,
+  isFailing,
+  type ProblemChange,
+  type ProblemRow,
+  rowsOf,
+  setIn,
+} from './state.ts';
 import { subjectOf } from './subject.ts';
 
 const badStatuses: ReadonlySet<string> = new Set(['warning', 'critical', 'stale']);
@@ -107,7 +116,7 @@ function inheritProblem(change: ProblemChange, subject: ProblemSubject, at: Mome
       )
       .sort((a, b) => b.countedClusterMs - a.countedClusterMs)[0];
   if (row === undefined) return;
-  if (row.subject.check !== check) deleteIn(state.problems, node, row.subject.check);
+  if (row.subject.check !== check) deleteRow(state, row);
   put(change, { ...afterShutdown(row, at.clusterMs), subject });
 }
 

@@ -42,6 +42,8 @@ export class CountedProblems {
     nodeSettings: new Map<string, Set<string>>(),
     services: new Map<string, Set<string>>(),
   };
+  /** The ids of the problems that have a `releaseClusterMs`. */
+  readonly #releasing = new Set<string>();
 
   get size(): number {
     return this.#byId.size;
@@ -65,13 +67,20 @@ export class CountedProblems {
     const ids = new Set<string>();
     for (const kind of inputKinds)
       for (const name of changed[kind]) for (const id of this.#idsByInput[kind].get(name) ?? []) ids.add(id);
-    // The order of the index differs on a server that has loaded a snapshot.
-    return [...ids].map((id) => this.#byId.get(id)!).sort((a, b) => a.event.Offset - b.event.Offset);
+    return this.#inOrder(ids);
+  }
+
+  /** Returns the problems whose `releaseClusterMs` has been reached, in the order in which they were opened. */
+  releasedAt(clusterMs: number): CountedProblem[] {
+    return this.#inOrder(
+      [...this.#releasing].filter((id) => this.#byId.get(id)!.releaseClusterMs! <= clusterMs),
+    );
   }
 
   set(problem: CountedProblem): void {
     this.#removeFromIndex(problem.id);
     this.#byId.set(problem.id, problem);
+    if (problem.releaseClusterMs !== null) this.#releasing.add(problem.id);
     for (const kind of inputKinds) {
       const index = this.#idsByInput[kind];
       for (const name of problem.inputs[kind])
@@ -84,7 +93,13 @@ export class CountedProblems {
     this.#byId.delete(id);
   }
 
+  /** Sorts the result of an index, whose order differs on a server that has loaded a snapshot. */
+  #inOrder(ids: Iterable<string>): CountedProblem[] {
+    return [...ids].map((id) => this.#byId.get(id)!).sort((a, b) => a.event.Offset - b.event.Offset);
+  }
+
   #removeFromIndex(id: string): void {
+    this.#releasing.delete(id);
     for (const kind of inputKinds) {
       const index = this.#idsByInput[kind];
       for (const name of this.#byId.get(id)?.inputs[kind] ?? []) {

@@ -6,17 +6,22 @@
 import type { ApplyResult } from '../outcome.ts';
 import { end, momentOf } from './lifecycle.ts';
 import { reportMissing } from './nodes.ts';
+import { byBeginning } from './problem-index.ts';
 import { isWaitingForChecks, updateService } from './services.ts';
 import {
   type AbsentNode,
-  allRows,
-  deleteIn,
-  newestRows,
+  deleteRow,
   type ProblemChange,
   type ProblemRow,
   type ProblemsState,
-  placeOf,
+  rowWithKey,
 } from './state.ts';
+
+/**
+ * Maximum number of nodes or problems for which one `problems.expire` handles each kind of deadline that writes events. If the start
+ * periods of 5,000 checks end in the same second, the leader proposes 25 commands, and other work can run between them.
+ */
+export const deadlinesPerCommandMax = 200;
 
 /**
  * How long the leader may postpone deleting an expired problem. Waiting lets one Raft command delete many
@@ -34,18 +39,17 @@ export function dueCommand(state: ProblemsState, { clusterMs }: { readonly clust
   return isDue ? ({ kind: 'problems.expire', v: 1 } as const) : null;
 }
 
-/** Applies the command `problems.expire`: handles every deadline that has passed. */
+/** Applies the command `problems.expire`: handles the deadlines that have passed, up to `deadlinesPerCommandMax`. */
 export function applyExpire(change: ProblemChange, _body: object): ApplyResult {
   const { state } = change;
   const { clusterMs } = state;
-  for (const absent of missingNodes(state, clusterMs)) reportMissing(change, absent);
-  for (const row of removedRows(state, clusterMs)) {
+  for (const absent of missingNodes(state, clusterMs).slice(0, deadlinesPerCommandMax))
+    reportMissing(change, absent);
+  for (const row of removedRows(state, clusterMs).sort(byBeginning).slice(0, deadlinesPerCommandMax)) {
     if (isWaitingForChecks(row)) updateService(change, row.subject.serviceName);
     else end(change, row, momentOf(change), '');
   }
-  for (const row of oldRows(state, clusterMs)) {
-    if (!state.earlierProblems.delete(row.id)) deleteIn(state.problems, ...placeOf(row.subject));
-  }
+  for (const row of oldRows(state, clusterMs)) deleteRow(state, row);
   for (const [node, untilMs] of state.retiringNodes)
     if (untilMs <= clusterMs) state.retiringNodes.delete(node);
   return {};
@@ -64,15 +68,13 @@ function missingNodes({ absentNodes }: ProblemsState, clusterMs: number): Absent
  * failing instance does not repair the service.
  */
 function removedRows(state: ProblemsState, clusterMs: number): ProblemRow[] {
-  const open = newestRows(state).filter(({ ended }) => ended === null);
-  const expired = open.filter((row) => isExpired(row, clusterMs));
-  if (expired.length === 0) return [];
-  const staying = new Set(
-    open
-      .filter((row) => row.paused === 'left' || state.absentNodes.has(row.subject.node))
-      .map(({ key }) => key),
-  );
-  return expired.filter((row) => isWaitingForChecks(row) || !row.causes.some((key) => staying.has(key)));
+  const isExpectedBack = (key: string) => {
+    const cause = rowWithKey(state, key);
+    return cause?.ended === null && (cause.paused === 'left' || state.absentNodes.has(cause.subject.node));
+  };
+  return state.problemIndex.paused
+    .dueAt(clusterMs)
+    .filter((row) => isWaitingForChecks(row) || !row.causes.some(isExpectedBack));
 }
 
 /**
@@ -80,11 +82,8 @@ function removedRows(state: ProblemsState, clusterMs: number): ProblemRow[] {
  * deregistered are kept, because they explain why their service is still down.
  */
 function oldRows(state: ProblemsState, clusterMs: number): ProblemRow[] {
+  const expired = state.problemIndex.ended.dueAt(clusterMs);
+  if (expired.length === 0) return [];
   const needed = new Set([...state.removedInstances.values()].flatMap(({ causes }) => causes));
-  const isNeeded = ({ id, key }: ProblemRow) => needed.has(key) && !state.earlierProblems.has(id);
-  return allRows(state).filter((row) => row.ended !== null && isExpired(row, clusterMs) && !isNeeded(row));
-}
-
-function isExpired({ expiresClusterMs }: ProblemRow, clusterMs: number): boolean {
-  return expiresClusterMs !== null && expiresClusterMs <= clusterMs;
+  return expired.filter(({ id, key }) => !needed.has(key) || state.earlierProblems.has(id));
 }

@@ -18,11 +18,13 @@ import { activeSilenceIds } from '../silences/planned-suppression.ts';
 import type { State } from '../state.ts';
 import { openWarnings } from '../tables/server-warnings.ts';
 import type { CountedProblem } from './counted-problems.ts';
+import { deadlinesPerCommandMax } from './deadlines.ts';
 import { hasFailedToStart } from './failed-starts.ts';
 import { problemOf } from './list.ts';
+import { byBeginning, countsFromClusterMs } from './problem-index.ts';
 import { serverProblem } from './servers.ts';
 import { isStarting } from './start-period.ts';
-import { counted, isFailing, newestRows, type ProblemRow, placeOf, rowWithKey } from './state.ts';
+import { counted, isFailing, type ProblemRow, placeOf, rowWithKey } from './state.ts';
 import { inputsChangedBy, Suppressions } from './suppressions.ts';
 
 /** What the Raft entry has done besides changing problems and writing events. */
@@ -60,12 +62,15 @@ export function writeProblemEvents(change: Change<State>, effects: EntryEffects)
     if (row.subject.node !== '') inputs.nodes.add(row.subject.node);
   };
   for (const { rows, observedAt } of steps) for (const row of rows.values()) updateRow(row, observedAt);
-  if (effects.isExpiry) for (const row of dueRows(state, state.clusterMs)) updateRow(row, '');
+  if (effects.isExpiry)
+    for (const row of dueRows(state, state.problemIndex.open, state.clusterMs)) updateRow(row, '');
   if (hasServerChanged) for (const problem of serverProblems(state)) writer.update(problem, null, '');
 
   const affected = haveSilencesChanged ? countedProblems.values() : countedProblems.affectedBy(inputs);
   const ended = hasServerChanged ? countedProblems.values().filter(({ place }) => place === null) : [];
-  const released = effects.isExpiry ? releasedProblems(state, state.clusterMs) : [];
+  const released = effects.isExpiry
+    ? countedProblems.releasedAt(state.clusterMs).slice(0, deadlinesPerCommandMax)
+    : [];
   for (const known of new Set([...ended, ...affected, ...released])) writer.review(known);
 }
 
@@ -79,9 +84,13 @@ export function isProblemEventDue(
   now: { readonly clusterMs: number; readonly wallMs: number },
   recurringSilences: readonly string[],
 ): boolean {
-  if (dueRows(state, now.clusterMs).length > 0) return true;
+  const { uncounted } = state.problemIndex;
+  const pastStart = uncounted.dueAt(now.clusterMs);
+  // A problem counts until it ends, so the next call need not look at it again.
+  for (const row of pastStart) if (state.countedProblems.has(row.id)) uncounted.delete(row);
+  if (dueRows(state, pastStart, now.clusterMs).length > 0) return true;
   if (state.countedProblems.size === 0) return false;
-  if (releasedProblems(state, now.clusterMs).length > 0) return true;
+  if (state.countedProblems.releasedAt(now.clusterMs).length > 0) return true;
   return !isActiveList(state, activeSilenceIds(state, now.wallMs, recurringSilences));
 }
 
@@ -89,19 +98,17 @@ function isActiveList({ activeSilences }: Readonly<State>, ids: readonly string[
   return ids.length === activeSilences.length && ids.every((id, at) => id === activeSilences[at]);
 }
 
-/** The problems whose time to recover after their parent is over. */
-function releasedProblems({ countedProblems }: Readonly<State>, clusterMs: number): CountedProblem[] {
-  return countedProblems
-    .values()
-    .filter(({ releaseClusterMs }) => (releaseClusterMs ?? Infinity) <= clusterMs);
-}
-
-/** The failing problems that do not count yet, but have lasted long enough at this time. */
-function dueRows(state: Readonly<State>, clusterMs: number): ProblemRow[] {
-  return newestRows(state)
-    .filter((row) => isFailing(row) && !state.countedProblems.has(row.id))
-    .map((row) => counted(row, clusterMs))
-    .filter((row) => startsToCount(state, row));
+/** Returns those of these open problems that do not count yet, but have lasted long enough: the oldest `deadlinesPerCommandMax`. */
+function dueRows(state: Readonly<State>, open: Iterable<ProblemRow>, clusterMs: number): ProblemRow[] {
+  const candidates = [...open].filter(
+    (row) => isFailing(row) && countsFromClusterMs(row) <= clusterMs && !state.countedProblems.has(row.id),
+  );
+  const due: ProblemRow[] = [];
+  for (const stored of candidates.sort(byBeginning)) {
+    const row = counted(stored, clusterMs);
+    if (startsToCount(state, row) && due.push(row) === deadlinesPerCommandMax) break;
+  }
+  return due;
 }
 
 /** Whether a problem that does not count yet is more than a normal deployment or reboot would cause. */

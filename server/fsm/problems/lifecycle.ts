@@ -16,12 +16,14 @@ import { afterSlowRestart, endClusterMsOf, isStarting } from './start-period.ts'
 import {
   addToStep,
   counted,
+  deleteRow,
   isFailing,
   type ProblemChange,
   type ProblemRow,
   placeOf,
   rowsOf,
-  setIn,
+  storeEarlierRow,
+  storeRow,
 } from './state.ts';
 
 /**
@@ -93,7 +95,6 @@ export function fail(change: ProblemChange, failure: Failure, at: Moment): Probl
   const [node, place] = placeOf(failure.subject);
   const known = change.state.problems.get(node)?.get(place);
   const before = known && continued(counted(known, at.clusterMs), failure, at);
-  if (known !== undefined && before === undefined) keepEarlier(change, known);
   const output = storedOutput(failure.output);
   // The status is unchanged, so only details such as the output are updated.
   if (known !== undefined && isFailing(known) && known.status === failure.status) {
@@ -105,7 +106,7 @@ export function fail(change: ProblemChange, failure: Failure, at: Moment): Probl
   // `criticalMs` adds up separate critical phases only if they are close together. After more than a minute
   // with the status `warning`, `criticalMs` starts again at zero.
   const wasLongWarning = known?.status === 'warning' && at.clusterMs - known.countedClusterMs > reopenMs;
-  return put(change, {
+  const stored = put(change, {
     ...row,
     ...failure,
     output,
@@ -123,6 +124,8 @@ export function fail(change: ProblemChange, failure: Failure, at: Moment): Probl
     ended: null,
     expiresClusterMs: null,
   });
+  if (known !== undefined && before === undefined) keepEarlier(change, known);
+  return stored;
 }
 
 /**
@@ -226,7 +229,7 @@ export function end(
 
 /** Stores `row` as the newest problem of its check, node or service, and returns `row`. */
 export function put(change: ProblemChange, row: ProblemRow): ProblemRow {
-  setIn(change.state.problems, ...placeOf(row.subject), row);
+  storeRow(change.state, row);
   // An ended problem can be stored again under a new name. Subscribers have heard of its end already, through `end`.
   if (row.ended === null) addToStep(change.state, row);
   change.markChanged('problems');
@@ -234,11 +237,12 @@ export function put(change: ProblemChange, row: ProblemRow): ProblemRow {
 }
 
 /**
- * Saves an ended problem in `earlierProblems` before a new problem of the same check, node or service
- * replaces it. The leader may still have to send a notification about the ended problem.
+ * Saves an ended problem in `earlierProblems` after a new problem of the same check, node or service
+ * has replaced it. The leader may still have to send a notification about the ended problem.
  */
-function keepEarlier({ state: { earlierProblems } }: ProblemChange, row: ProblemRow): void {
-  earlierProblems.set(row.id, row);
-  const [oldest] = earlierProblems.keys();
-  if (earlierProblems.size > earlierMax) earlierProblems.delete(oldest!);
+function keepEarlier({ state }: ProblemChange, row: ProblemRow): void {
+  storeEarlierRow(state, row);
+  if (state.earlierProblems.size <= earlierMax) return;
+  const [oldest] = state.earlierProblems.values();
+  deleteRow(state, oldest!);
 }

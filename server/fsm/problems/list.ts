@@ -5,9 +5,10 @@
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import type { State } from '../state.ts';
 import { openWarnings } from '../tables/server-warnings.ts';
+import { byBeginning } from './problem-index.ts';
 import { serverProblem } from './servers.ts';
 import { isStarting } from './start-period.ts';
-import { allRows, counted, isFailing, type ProblemRow, rowsOf } from './state.ts';
+import { allRows, counted, isFailing, type ProblemRow, rowsOf, rowWithKey } from './state.ts';
 
 /**
  * Caches the list entries of problems that are paused or have ended. Most problems are in these states, and
@@ -28,10 +29,11 @@ export function listProblems(state: Readonly<State>, now: Now): Problem[] {
  * that problem as a cause, or the problem ended because its check or node was removed.
  */
 export function listOpenProblems(state: Readonly<State>, now: Now): Problem[] {
-  const causes = new Set(rowsOf(state, '').flatMap((row) => (row.ended === null ? row.causes : [])));
-  const isNeeded = ({ ended, key }: ProblemRow) =>
-    ended === null || (causes.size > 0 && (ended.status === '' || causes.has(key)));
-  return problemsOf(state, allRows(state).filter(isNeeded), now);
+  const { open, removed } = state.problemIndex;
+  const causes = rowsOf(state, '').flatMap((row) => (row.ended === null ? row.causes : []));
+  const explaining =
+    causes.length === 0 ? [] : [...removed, ...causes.flatMap((key) => rowWithKey(state, key) ?? [])];
+  return problemsOf(state, [...new Set([...open, ...explaining])].sort(byBeginning), now);
 }
 
 function problemsOf(state: Readonly<State>, rows: readonly ProblemRow[], { clusterMs }: Now): Problem[] {

@@ -7,7 +7,7 @@ import { isFleetNodeIn } from '../fleet/state.ts';
 import type { RestoreContext } from '../table.ts';
 import { end, momentOf, put } from './lifecycle.ts';
 import { updateService } from './services.ts';
-import { newestRows, type ProblemChange, type ProblemsState, rowsOf, setIn } from './state.ts';
+import { deleteRow, newestRows, type ProblemChange, type ProblemsState, rowsOf, setIn } from './state.ts';
 
 /** Merges the problems of the snapshot (`saved`) into the current state. The catalog must have been restored before. */
 export function restoreProblems(
@@ -37,7 +37,8 @@ export function restoreProblems(
     const { node, serviceName } = row.subject;
     if (node === '' ? state.problems.get('')?.has(serviceName) : !isTaken(node)) continue;
     if (row.ended !== null) continue;
-    state.earlierProblems.delete(row.id);
+    const earlier = state.earlierProblems.get(row.id);
+    if (earlier !== undefined) deleteRow(state, earlier);
     put(change, {
       ...row,
       offset: isSameLog ? row.offset : 0,

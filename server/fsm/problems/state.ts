@@ -6,6 +6,7 @@ import { z } from 'zod';
 import type { Change } from '../change.ts';
 import { count } from '../table.ts';
 import type { CountedProblems } from './counted-problems.ts';
+import type { ProblemIndex } from './problem-index.ts';
 
 const texts = z.record(z.string(), z.string());
 const names = z.array(z.string()).readonly();
@@ -154,6 +155,8 @@ export interface ProblemsState {
    * are kept because the leader may still have to send notifications about them.
    */
   earlierProblems: Map<string, ProblemRow>;
+  /** The indexes of the two maps above. Change these maps only with `storeRow`, `storeEarlierRow` and `deleteRow`. */
+  problemIndex: ProblemIndex<ProblemRow>;
   /** The cluster time at which each check was registered or its agent started. The entry is deleted when the check passes. */
   checkStarts: ByNode<number>;
   /** The failed starts of service checks, by service name and check name. The check that failed to start last comes last. */
@@ -223,6 +226,28 @@ export function setIn<Value>(map: ByNode<Value>, node: string, key: string, valu
 export function deleteIn<Value>(map: ByNode<Value>, node: string, key: string): void {
   const inner = map.get(node);
   if (inner?.delete(key) && inner.size === 0) map.delete(node);
+}
+
+/** Stores `row` as the newest problem of its check, node or service. */
+export function storeRow({ problems, problemIndex }: ProblemsState, row: ProblemRow): void {
+  const [node, place] = placeOf(row.subject);
+  problemIndex.delete(problems.get(node)?.get(place));
+  setIn(problems, node, place, row);
+  problemIndex.add(row);
+}
+
+/** Stores an ended problem that a newer problem has replaced. */
+export function storeEarlierRow({ earlierProblems, problemIndex }: ProblemsState, row: ProblemRow): void {
+  problemIndex.delete(earlierProblems.get(row.id));
+  earlierProblems.set(row.id, row);
+  problemIndex.add(row);
+}
+
+/** Deletes a stored problem, whether it is the newest of its check, node or service or an earlier one. */
+export function deleteRow({ problems, earlierProblems, problemIndex }: ProblemsState, row: ProblemRow): void {
+  if (earlierProblems.get(row.id) === row) earlierProblems.delete(row.id);
+  else deleteIn(problems, ...placeOf(row.subject));
+  problemIndex.delete(row);
 }
 
 /** The newest problems of a node and its checks. For the node name '', the newest problems of whole services. */

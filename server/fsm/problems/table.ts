@@ -15,6 +15,7 @@ import { CountedProblems, countedProblem } from './counted-problems.ts';
 import { applyExpire } from './deadlines.ts';
 import { servicesOfMissingNodes } from './missing-instances.ts';
 import { onNodeEvent, retireAbsent } from './nodes.ts';
+import { ProblemIndex } from './problem-index.ts';
 import { onInstanceRemoved } from './removed-instances.ts';
 import { restoreProblems } from './restore.ts';
 import { retireService, updateService } from './services.ts';
@@ -24,10 +25,11 @@ import {
   failedStarts,
   newestRows,
   type ProblemsState,
-  placeOf,
   problemRow,
   removedInstances,
   setIn,
+  storeEarlierRow,
+  storeRow,
 } from './state.ts';
 
 export const problemsTable = defineTable({
@@ -35,6 +37,7 @@ export const problemsTable = defineTable({
   empty: (): ProblemsState => ({
     problems: new Map(),
     earlierProblems: new Map(),
+    problemIndex: new ProblemIndex(),
     checkStarts: new Map(),
     failedStarts: new Map(),
     absentNodes: new Map(),
@@ -48,12 +51,12 @@ export const problemsTable = defineTable({
     problem: {
       schema: problemRow,
       save: (state) => newestRows(state),
-      load: ({ problems }, row) => setIn(problems, ...placeOf(row.subject), row),
+      load: storeRow,
     },
     earlierProblem: {
       schema: problemRow,
       save: ({ earlierProblems }) => earlierProblems.values(),
-      load: ({ earlierProblems }, row) => earlierProblems.set(row.id, row),
+      load: storeEarlierRow,
       isRestored: false,
     },
     checkStart: {
