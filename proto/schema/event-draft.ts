@@ -1,24 +1,25 @@
 /** Builds events without loading the schema library. */
 import type { EventDraft } from './event.ts';
 
-const emptyDraft: EventDraft = {
-  ObservedAt: '',
-  Kind: 'check.changed',
-  Node: '',
-  Service: '',
-  ServiceName: '',
-  Check: '',
-  From: '',
-  To: '',
-  Output: '',
-  Cause: '',
-  Evidence: null,
-  Ref: 0,
-  Life: 0,
-  Revision: 0,
-};
-
 /** Builds an event that has no offset and time yet; the event log adds those. Fields that are not given are empty. */
 export function draftEvent(fields: Partial<EventDraft> & Pick<EventDraft, 'Kind'>): EventDraft {
-  return { ...emptyDraft, ...fields };
+  // Naming each field is several times faster than spreading `fields`, whose keys differ from caller to caller.
+  const draft: EventDraft = {
+    ObservedAt: fields.ObservedAt ?? '',
+    Kind: fields.Kind,
+    Node: fields.Node ?? '',
+    Service: fields.Service ?? '',
+    ServiceName: fields.ServiceName ?? '',
+    Check: fields.Check ?? '',
+    From: fields.From ?? '',
+    To: fields.To ?? '',
+    Output: fields.Output ?? '',
+    Cause: fields.Cause ?? '',
+    Evidence: fields.Evidence ?? null,
+    Ref: fields.Ref ?? 0,
+    Life: fields.Life ?? 0,
+    Revision: fields.Revision ?? 0,
+  };
+  if (fields.Suppressed !== undefined) draft.Suppressed = fields.Suppressed;
+  return draft;
 }

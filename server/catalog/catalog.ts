@@ -11,12 +11,16 @@ import { withKeys } from '../../proto/with-keys.ts';
 import { Discovery } from './discovery.ts';
 import { Indexes, statusTopic, topicOf } from './indexes.ts';
 import { Lookups } from './lookups.ts';
+import { NodeHealth } from './node-health.ts';
 import { NodeRows } from './node-rows.ts';
 import { ServiceNames } from './service-names.ts';
 
 /** The nodes and services that have changed in the catalog, as sorted names. */
 export interface CatalogChanges {
-  /** The nodes whose own row, or one of whose services or checks, was written. */
+  /**
+   * The nodes whose own row, or one of whose services or checks, was written. A passing check that stays passing counts
+   * only if its service or its effect on service discovery has changed, because no table reads anything else of it.
+   */
   readonly nodes: readonly string[];
   /** Those of `nodes` whose own row, services or maintenance mode was written, and not only ordinary checks. */
   readonly nodeSettings: readonly string[];
@@ -26,6 +30,8 @@ export interface CatalogChanges {
    */
   readonly services: readonly string[];
 }
+
+const noChanges: CatalogChanges = { nodes: [], nodeSettings: [], services: [] };
 
 export class Catalog {
   /** Which instances are in service discovery, as of the last call of `takeChanges`. */
@@ -37,6 +43,7 @@ export class Catalog {
   readonly #nameOfId = new Map<string, string>();
   readonly #services = new NodeRows<ServiceRow>();
   readonly #checks = new NodeRows<CheckRow>();
+  readonly nodeHealth = new NodeHealth();
   readonly lookups = new Lookups();
   readonly #serviceNames = new ServiceNames((name) => this.#tagsOf(name));
   #sortedNames: readonly string[] | null = null;
@@ -90,8 +97,8 @@ export class Catalog {
   }
 
   /**
-   * Returns the checks of one node unsorted, which is faster than `checksOf` after a change. The order differs between
-   * servers.
+   * Returns the checks of one node unsorted, which is faster than `checksOf` after a check was added or removed. The
+   * order differs between servers.
    */
   unsortedChecksOf(node: string): Iterable<CheckRow> {
     return this.#checks.unsorted(node);
@@ -125,14 +132,21 @@ export class Catalog {
 
   /** Updates `discovery`, and returns what has changed since the last call. */
   takeChanges(): CatalogChanges {
+    if (this.#changedNodes.size === 0) return noChanges;
     const nodes = [...this.#changedNodes].sort();
-    const nodeSettings = nodes.filter((node) => this.#changedSettings.has(node));
+    const nodeSettings = [...this.#changedSettings].sort();
     this.#changedNodes.clear();
-    this.#changedSettings.clear();
-    const services = nodes.flatMap((name) =>
-      this.discovery.update(name, this.node(name), this.servicesOf(name), this.#checks.unsorted(name)),
-    );
-    return { nodes, nodeSettings, services: [...new Set(services)].sort() };
+    if (nodeSettings.length > 0) this.#changedSettings.clear();
+    const services = new Set<string>();
+    for (const name of nodes)
+      this.discovery.update(
+        name,
+        this.node(name),
+        this.servicesOf(name),
+        this.nodeHealth.notPassing(name),
+        services,
+      );
+    return { nodes, nodeSettings, services: [...services].sort() };
   }
 
   putNode(row: NodeRow): void {
@@ -166,7 +180,10 @@ export class Catalog {
   ): void {
     const row = this.#nodes.get(name);
     assert(row !== undefined, () => `the journal of an unknown node ${name}`);
-    this.#nodes.set(name, withKeys(row, { journalId, revision, ...(journalRuns && { journalRuns }) }));
+    this.#nodes.set(
+      name,
+      withKeys(row, journalRuns ? { journalId, revision, journalRuns } : { journalId, revision }),
+    );
   }
 
   /** Stores the incarnation that the leader last saw in gossip. This raises no index, so it wakes no blocking query. */
@@ -196,8 +213,7 @@ export class Catalog {
   }
 
   putService(row: ServiceRow): void {
-    const before = this.#services.get(row.node, row.id);
-    this.#services.put(row);
+    const before = this.#services.put(row);
     this.lookups.updateService(row.node, before, row);
     if (before !== undefined && before.name !== row.name) this.#removeInstance(before, row.modifyIndex);
     if (before?.name !== row.name || !hasSameTags(before, row)) this.#serviceNames.update(row.name, true);
@@ -211,19 +227,29 @@ export class Catalog {
   }
 
   putCheck(row: CheckRow): void {
-    const before = this.#checks.get(row.node, row.id);
-    this.#checks.put(row);
-    this.lookups.updateCheck(row.node, before, row);
-    const hadOtherTopics =
-      before !== undefined && (before.status !== row.status || before.serviceName !== row.serviceName);
-    if (hadOtherTopics) this.#checkChanged(before, row.modifyIndex);
-    this.#checkChanged(row, row.modifyIndex);
+    const { node, modifyIndex } = row;
+    const before = this.#checks.put(row);
+    this.lookups.updateCheck(node, before, row);
+    if (before !== undefined && before.serviceName !== row.serviceName)
+      this.#checkChanged(before, modifyIndex);
+    else if (before !== undefined && before.status !== row.status)
+      this.indexes.change(statusTopic(before.status), modifyIndex, true, node);
+    this.#checkChanged(row, modifyIndex);
+    if (this.nodeHealth.replace(node, before, row)) this.#healthChanged(row);
   }
 
   removeCheck(node: string, id: string, index: number): void {
     const row = this.#checks.remove(node, id);
+    if (row === undefined) return;
     this.lookups.updateCheck(node, row, undefined);
-    if (row !== undefined) this.#checkChanged(row, index);
+    this.#checkChanged(row, index);
+    this.nodeHealth.replace(node, row, undefined);
+    this.#healthChanged(row);
+  }
+
+  #healthChanged({ node, id }: CheckRow): void {
+    this.#changedNodes.add(node);
+    if (isMaintenanceId(id)) this.#changedSettings.add(node);
   }
 
   #nodeChanged(name: string, index: number): void {
@@ -256,10 +282,9 @@ export class Catalog {
     if (!exists) this.indexes.change(topicOf('serviceChecks', name), index, false);
   }
 
-  #checkChanged({ id, node, serviceName, status }: CheckRow, index: number): void {
+  /** Raises the indexes of the queries that read this check. */
+  #checkChanged({ node, serviceName, status }: CheckRow, index: number): void {
     const row = this.#nodes.get(node);
-    this.#changedNodes.add(node);
-    if (isMaintenanceId(id)) this.#changedSettings.add(node);
     this.indexes.change('checks', index, true, node);
     this.indexes.change(statusTopic(status), index, true, node);
     this.indexes.change(topicOf('nodeChecks', node), index, row !== undefined);

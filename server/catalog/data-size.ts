@@ -19,3 +19,28 @@ export function dataSize(value: unknown): number {
   }
   return bytes;
 }
+
+/**
+ * Returns by how many bytes `dataSize` of a row grows when `fields` replace its fields with the same keys. Only the
+ * values that differ are measured, so a new status of a check costs less than measuring the row twice.
+ */
+export function sizeChange<Row extends object>(row: Row, fields: Partial<Row>): number {
+  let bytes = 0;
+  for (const key in fields) {
+    const before = row[key];
+    const after = fields[key];
+    if (before !== after) bytes += fieldSize(key, after) - fieldSize(key, before);
+  }
+  return bytes;
+}
+
+/** Returns `dataSize(after) - dataSize(before)` for two versions of a row. */
+export function sizeDifference<Row extends object>(before: Row, after: Row): number {
+  let bytes = sizeChange(before, after);
+  for (const key in before) if (!Object.hasOwn(after, key)) bytes -= fieldSize(key, before[key]);
+  return bytes;
+}
+
+function fieldSize(key: string, value: unknown): number {
+  return value === undefined ? 0 : key.length + dataSize(value);
+}

@@ -32,37 +32,37 @@ export class Discovery {
     return this.#ofService;
   }
 
-  /** Replaces the instances of a node. Returns the names of the services that may have changed. */
+  /**
+   * Replaces the instances of a node, and adds the names of the services that may have changed to `changed`. `checks`
+   * may leave out the passing checks.
+   */
   update(
     name: string,
     node: NodeRow | undefined,
     services: readonly ServiceRow[],
     checks: Iterable<CheckRow>,
-  ): string[] {
-    const before = new Map(this.#ofNode.get(name)?.map((instance) => [instance.row, instance]));
-    const found = node === undefined || node.state === 'left' ? [] : instancesOf(node, services, checks);
-    const changed: string[] = [];
-    const instances = found.map((instance) => {
-      const known = before.get(instance.row);
-      if (known !== undefined && hasSameBlockers(known, instance)) {
-        before.delete(instance.row);
-        return known;
-      }
-      this.#count(instance, 1);
-      changed.push(instance.row.name);
-      return instance;
-    });
-    for (const instance of before.values()) {
-      this.#count(instance, -1);
-      changed.push(instance.row.name);
+    changed: Set<string>,
+  ): void {
+    const before = this.#ofNode.get(name) ?? [];
+    const instances = node === undefined || node.state === 'left' ? [] : instancesOf(node, services, checks);
+    // Both lists are sorted by service id, so one pass finds the earlier version of each instance.
+    let next = 0;
+    for (let at = 0; at < instances.length; at++) {
+      const instance = instances[at]!;
+      while (next < before.length && before[next]!.row.id < instance.row.id)
+        this.#count(before[next++]!, -1, changed);
+      const known = before[next];
+      if (known?.row === instance.row && hasSameBlockers(known, instance)) instances[at] = before[next++]!;
+      else this.#count(instance, 1, changed);
     }
+    while (next < before.length) this.#count(before[next++]!, -1, changed);
     if (instances.length === 0) this.#ofNode.delete(name);
     else this.#ofNode.set(name, instances);
-    return changed;
   }
 
-  #count(instance: Instance, step: 1 | -1): void {
+  #count(instance: Instance, step: 1 | -1, changed: Set<string>): void {
     const { name, minPassing } = instance.row;
+    changed.add(name);
     const all: ServiceInstances = this.of(name) ?? {
       up: new Set(),
       down: new Set(),
@@ -85,20 +85,23 @@ function hasSameBlockers({ blockers: a }: Instance, { blockers: b }: Instance): 
   return a.length === b.length && a.every((check, at) => check === b[at]);
 }
 
+const noBlockers: readonly CheckRow[] = [];
+
 function instancesOf(node: NodeRow, services: readonly ServiceRow[], checks: Iterable<CheckRow>): Instance[] {
   const rows = services.filter(({ id }) => !isReservedServiceId(id));
   if (rows.length === 0) return [];
   const pending = node.settings?.pendingStatus ?? 'critical';
-  const critical = [...checks].filter(
-    (check) => check.status !== 'passing' && discoveryStatus(check, pending) === 'critical',
-  );
+  const critical = [...checks].filter((check) => discoveryStatus(check, pending) === 'critical');
+  if (critical.length === 0) return rows.map((row) => ({ row, blockers: noBlockers, state: 'up' }));
   const byService = new Map<string, CheckRow[]>();
   for (const check of critical.sort((a, b) => (a.id < b.id ? -1 : 1))) {
     if (!byService.has(check.serviceId)) byService.set(check.serviceId, []);
     byService.get(check.serviceId)!.push(check);
   }
+  const ofNode = byService.get('') ?? noBlockers;
   return rows.map((row) => {
-    const blockers = [...(byService.get('') ?? []), ...(byService.get(row.id) ?? [])];
+    const own = byService.get(row.id);
+    const blockers = own === undefined ? ofNode : ofNode.concat(own);
     if (blockers.some(({ id }) => isMaintenanceId(id))) return { row, blockers, state: 'maintenance' };
     return { row, blockers, state: blockers.length === 0 ? 'up' : 'down' };
   });

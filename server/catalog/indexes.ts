@@ -4,7 +4,7 @@
  * its rows were removed, so that a blocking query for them returns.
  */
 
-import { RecentChanges } from './recent-changes.ts';
+import { RecentChanges, unknownChange } from './recent-changes.ts';
 
 /**
  * A topic (the data that one kind of query reads) keeps its own index even after all its rows were removed. This is the
@@ -13,10 +13,18 @@ import { RecentChanges } from './recent-changes.ts';
  */
 const removedMax = 10_000;
 
+interface Topic {
+  readonly name: string;
+  /** Raft index of the last change. */
+  index: number;
+  /** Sequence number of the last change in `RecentChanges`; `unknownChange` if any row may have changed. */
+  lastChange: number;
+}
+
 export class Indexes {
-  readonly #indexes = new Map<string, number>();
+  readonly #topics = new Map<string, Topic>();
   /** The topics (sets of rows that queries read) whose rows were all removed, oldest first. */
-  readonly #removed = new Set<string>();
+  readonly #removed = new Set<Topic>();
   /** The index that is reported for data that has no index of its own, such as an unknown service. */
   #floor = 0;
   #changed = new Set<string>();
@@ -29,7 +37,7 @@ export class Indexes {
 
   /** Returns the Raft index of the last change to a topic, that is, to the data that one kind of query reads. */
   of(topic: string): number {
-    return this.#indexes.get(topic) ?? this.#floor;
+    return this.#topics.get(topic)?.index ?? this.#floor;
   }
 
   /**
@@ -39,7 +47,8 @@ export class Indexes {
   keysChangedAfter(topics: readonly string[], index: number): string[] | null {
     const keys = new Set<string>();
     for (const topic of topics) {
-      const changed = this.of(topic) > index ? this.#recent.keysAfter(topic, index) : [];
+      const last = this.#topics.get(topic)?.lastChange ?? unknownChange;
+      const changed = this.of(topic) > index ? this.#recent.keysAfter(last, index) : [];
       if (changed === null) return null;
       for (const key of changed) keys.add(key);
     }
@@ -51,21 +60,28 @@ export class Indexes {
    * topic still has rows. If `key` is given, only the rows of that key have changed. The key is a node name, or a
    * service name for the topic `services`.
    */
-  change(topic: string, index: number, exists = true, key?: string): void {
-    this.#recent.add(topic, this.of(topic), exists ? key : undefined);
-    this.#changed.add(topic);
-    this.#removed.delete(topic);
-    // If the topic has no rows left, move its entry to the end of the map, by deleting the entry before
-    // setting it. A snapshot then lists the empty topics in the order in which they became empty.
-    if (!exists) this.#indexes.delete(topic);
-    this.#indexes.set(topic, index);
+  change(name: string, index: number, exists = true, key?: string): void {
+    let topic = this.#topics.get(name);
+    if (topic === undefined) {
+      topic = { name, index: this.#floor, lastChange: unknownChange };
+      this.#topics.set(name, topic);
+    }
+    topic.lastChange =
+      exists && key !== undefined ? this.#recent.add(key, topic.lastChange, topic.index) : unknownChange;
+    topic.index = index;
+    this.#changed.add(topic.name);
+    if (this.#removed.size > 0) this.#removed.delete(topic);
     if (exists) return;
+    // The topic has no rows left, so move its entry to the end of the map. A snapshot then lists the empty topics in
+    // the order in which they became empty.
+    this.#topics.delete(name);
+    this.#topics.set(name, topic);
     this.#removed.add(topic);
     if (this.#removed.size <= removedMax) return;
-    const [oldest = ''] = this.#removed;
-    this.#floor = Math.max(this.#floor, this.of(oldest));
+    const [oldest = topic] = this.#removed;
+    this.#floor = Math.max(this.#floor, oldest.index);
     this.#removed.delete(oldest);
-    this.#indexes.delete(oldest);
+    this.#topics.delete(oldest.name);
   }
 
   /**
@@ -84,9 +100,8 @@ export class Indexes {
 
   /** Sets all topics to this index, because the Raft entry has replaced the whole catalog. */
   changeAll(index: number): void {
-    this.#indexes.clear();
+    this.#topics.clear();
     this.#removed.clear();
-    this.#recent.clear();
     this.#floor = index;
     this.#allChanged = true;
   }
@@ -104,18 +119,20 @@ export class Indexes {
    * return the same list.
    */
   save(): Array<[topic: string, index: number, exists: boolean]> {
-    return Array.from(this.#indexes, ([topic, index]) => [topic, index, !this.#removed.has(topic)]);
+    return Array.from(this.#topics.values(), (topic) => [topic.name, topic.index, !this.#removed.has(topic)]);
   }
 }
 
-const statuses: ReadonlySet<string> = new Set(['passing', 'warning', 'critical', 'pending', 'stale']);
+const statusTopics: ReadonlyMap<string, string> = new Map(
+  ['passing', 'warning', 'critical', 'pending', 'stale'].map((status) => [status, `checks ${status}`]),
+);
 
 /**
  * Returns the key (topic) under which changes to the checks with this status are tracked for blocking queries.
  * Nonstandard statuses, which only external checks can have, share one key.
  */
 export function statusTopic(status: string): string {
-  return `checks ${statuses.has(status) ? status : 'other'}`;
+  return statusTopics.get(status) ?? 'checks other';
 }
 
 /**

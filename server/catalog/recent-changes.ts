@@ -5,60 +5,51 @@
  */
 
 /**
- * Number of changes that are remembered. They take about 1 MB, and cover a minute at 50 check changes per second. An
+ * Number of changes that are remembered. They take less than 1 MB, and cover a minute at 50 check changes per second. An
  * agent whose cached query result is further behind is sent the whole result.
  */
 export const changesMax = 16_384;
 
-interface KeyChange {
-  readonly topic: string;
-  readonly key: string;
-  /** Raft index at which the same data (`topic`) had last changed before this change. */
-  readonly indexBefore: number;
-  /** Sequence number of the previous change of this topic; -1 if it is unknown. */
-  readonly previous: number;
-}
+/** The sequence number that stands for a change that is not remembered. */
+export const unknownChange = -1;
 
+/**
+ * A ring buffer in which each change links to the previous change of its topic. It has one array for each field,
+ * because an object for each change would live long enough to fill the old generation of the heap.
+ */
 export class RecentChanges {
-  readonly #ring: KeyChange[] = [];
-  /** Sequence number of the last change of each topic. */
-  readonly #last = new Map<string, number>();
+  readonly #keys: string[] = [];
+  /** Raft index at which the same topic had last changed before this change. */
+  readonly #indexesBefore: number[] = [];
+  /** Sequence number of the previous change of the same topic, or `unknownChange`. */
+  readonly #previous: number[] = [];
   #count = 0;
 
   /**
-   * Records that the rows of one node or service (`key`) have changed in the data that `topic` names. If `key` is
-   * undefined, any row of that data may have changed.
+   * Records that the rows of one node or service (`key`) have changed in a topic. `previous` and `indexBefore` are the
+   * sequence number and the Raft index of the topic's previous change. Returns the sequence number of the new change.
    */
-  add(topic: string, indexBefore: number, key: string | undefined): void {
-    if (key === undefined) {
-      this.#last.delete(topic);
-      return;
-    }
+  add(key: string, previous: number, indexBefore: number): number {
     const at = this.#count % changesMax;
-    const oldest = this.#ring[at];
-    if (oldest !== undefined && this.#last.get(oldest.topic) === this.#count - changesMax) {
-      this.#last.delete(oldest.topic);
-    }
-    this.#ring[at] = { topic, key, indexBefore, previous: this.#last.get(topic) ?? -1 };
-    this.#last.set(topic, this.#count++);
-  }
-
-  clear(): void {
-    this.#last.clear();
+    this.#keys[at] = key;
+    this.#indexesBefore[at] = indexBefore;
+    this.#previous[at] = previous;
+    return this.#count++;
   }
 
   /**
-   * Returns the names of the nodes or services whose rows in `topic` have changed after the Raft index `index`, or null
-   * if some of those changes are unknown. Call it only for a topic that has changed after `index`.
+   * Returns the names of the nodes or services whose rows in a topic have changed after the Raft index `index`, or null
+   * if some of those changes are unknown. `last` is the sequence number of the topic's last change, which must have
+   * happened after `index`.
    */
-  keysAfter(topic: string, index: number): string[] | null {
+  keysAfter(last: number, index: number): string[] | null {
     const keys: string[] = [];
-    let number = this.#last.get(topic) ?? -1;
+    let number = last;
     while (number >= Math.max(0, this.#count - changesMax)) {
-      const change = this.#ring[number % changesMax]!;
-      keys.push(change.key);
-      if (change.indexBefore <= index) return keys;
-      number = change.previous;
+      const at = number % changesMax;
+      keys.push(this.#keys[at]!);
+      if (this.#indexesBefore[at]! <= index) return keys;
+      number = this.#previous[at]!;
     }
     return null;
   }

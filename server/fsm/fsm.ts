@@ -43,6 +43,9 @@ export interface InitialState {
 
 const nothing: Applied = { result: null, events: [], trimmedTo: null, gap: null };
 
+const eventFollowers = tables.filter(({ onEvent }) => onEvent !== undefined);
+const catalogFollowers = tables.filter(({ onCatalogChange }) => onCatalogChange !== undefined);
+
 export class Fsm {
   #state: State;
   readonly #origin: InitialState;
@@ -124,7 +127,7 @@ export class Fsm {
         applyMembership(change, decode(entry.data) as Membership);
         change.markChanged('catalog');
         writeProblemEvents(change, {
-          ...informTables(change),
+          changes: [informTables(change)],
           recurringSilences: null,
           hasNewSilences: false,
           isExpiry: false,
@@ -138,13 +141,8 @@ export class Fsm {
 
   #applyCommand(entry: Entry): Applied {
     const state = this.#state;
-    const {
-      wallMs,
-      idempotencyKey,
-      body,
-      recurringSilences = [],
-      ...command
-    } = decodeCommand(entry.data, entry.index);
+    const command = decodeCommand(entry.data, entry.index);
+    const { wallMs, idempotencyKey, body, recurringSilences = [] } = command;
     const clusterMs = Math.max(state.clusterMs, command.clusterMs);
     state.clusterMs = clusterMs;
     state.events.wallMs = wallMs;
@@ -164,9 +162,7 @@ export class Fsm {
     change.informTables();
     // The `problem.*` events come last and are not passed to the tables, because they only sum up what the other events have caused.
     writeProblemEvents(change, {
-      nodes: changes.flatMap(({ nodes }) => nodes),
-      nodeSettings: changes.flatMap(({ nodeSettings }) => nodeSettings),
-      services: changes.flatMap(({ services }) => services),
+      changes,
       recurringSilences,
       // Commands and restores replace the whole map of silences.
       hasNewSilences: state.silences !== silences,
@@ -194,7 +190,7 @@ function markHour({ events, clusterMs }: State, event: HealthEvent | undefined):
 function informTables(change: Change<State>): CatalogChanges {
   passEventsToTables(change);
   const changes = change.catalog.takeChanges();
-  for (const table of tables) table.onCatalogChange?.(change, changes);
+  for (const table of catalogFollowers) table.onCatalogChange!(change, changes);
   passEventsToTables(change);
   return changes;
 }
@@ -204,7 +200,7 @@ function passEventsToTables(change: Change<State>): void {
   // further events while it handles an event.
   while (change.passedEvents < change.events.length) {
     const event = change.events[change.passedEvents++]!;
-    for (const table of tables) if (table.onEvent?.(change, event)) change.markChanged(table.name);
+    for (const table of eventFollowers) if (table.onEvent!(change, event)) change.markChanged(table.name);
   }
 }
 

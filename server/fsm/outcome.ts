@@ -34,6 +34,7 @@ export interface CommandResult {
  * enters maintenance, its 100 `problem.changed` events count. Otherwise that host could replace the whole event log in minutes.
  */
 export function rateLimitedCount(events: readonly HealthEvent[]): number {
+  if (events.length === 0) return 0;
   const isOfProblem = ({ Kind }: HealthEvent) => Kind.startsWith('problem.');
   const changes = events.filter((event) => !isOfProblem(event));
   const nodes = new Set(changes.map(({ Node }) => Node));

@@ -39,10 +39,9 @@ export function isSameData(one: unknown, other: unknown): boolean {
   if (one === other) return true;
   if (!isContainer(one) || !isContainer(other) || Array.isArray(one) !== Array.isArray(other)) return false;
   const keys = Object.keys(one);
-  return (
-    keys.length === Object.keys(other).length &&
-    keys.every((key) => Object.hasOwn(other, key) && isSameData(one[key], other[key]))
-  );
+  if (keys.length !== Object.keys(other).length) return false;
+  for (const key of keys) if (!Object.hasOwn(other, key) || !isSameData(one[key], other[key])) return false;
+  return true;
 }
 
 /** Whether lists and maps are nested at most `levels` deep. `{ a: [1] }` has two levels. */

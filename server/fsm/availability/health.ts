@@ -25,7 +25,7 @@ export interface PartHealth {
   readonly health: Health;
 }
 
-/** A summary of the check statuses of a node or of one service instance. */
+/** A summary of the checks of a node or of one service instance that are not passing. */
 interface Findings {
   isInMaintenance: boolean;
   isDown: boolean;
@@ -48,9 +48,8 @@ export function healthOfParts(catalog: Catalog, node: NodeRow): PartHealth[] {
   const byService = new Map<string, Findings>();
   // Skip the checks of a host without services, since a host's checks affect only the availability of its services.
   // This code runs for every change, and a host can have thousands of checks.
-  for (const check of node.external || services.length > 0 ? catalog.unsortedChecksOf(node.name) : []) {
-    const { id, serviceId, status } = check;
-    if (status === 'passing' && serviceId === '' && !node.external) continue;
+  for (const check of node.external || services.length > 0 ? catalog.nodeHealth.notPassing(node.name) : []) {
+    const { id, serviceId } = check;
     if (serviceId !== '' && !byService.has(serviceId)) byService.set(serviceId, newFindings());
     const findings = serviceId === '' ? ofNode : byService.get(serviceId)!;
     if (isReservedCheckId(id)) findings.isInMaintenance ||= isMaintenanceId(id);
@@ -59,19 +58,21 @@ export function healthOfParts(catalog: Catalog, node: NodeRow): PartHealth[] {
       if (node.external && serviceId === '') addToTarget(ofTarget, check);
     }
   }
-  const healthOf = (...all: Array<Readonly<Findings>>): Health => {
-    const own = all[0]!;
+  const healthOf = (id: string, own: Readonly<Findings>, shared: Readonly<Findings>): Health => {
     if (ofNode.isInMaintenance || own.isInMaintenance) return 'maintenance';
     if (node.state === 'failed') return 'failed';
-    if (all.some(({ isDown }) => isDown)) return 'down';
-    const hasNoResult = own.checks > 0 && own.pending === own.checks;
-    return hasNoResult || all.some(({ isUnknown }) => isUnknown) ? 'unknown' : 'up';
+    if (own.isDown || shared.isDown) return 'down';
+    if (own.isUnknown || shared.isUnknown) return 'unknown';
+    // An external node without checks that affect discovery is unknown, because neither an agent nor a check shows that it is up.
+    const needsResult = own.checks > 0 || own === ofTarget;
+    if (!needsResult || own.pending < own.checks) return 'up';
+    return catalog.nodeHealth.hasPassing(node.name, id) ? 'up' : 'unknown';
   };
-  // An external node without checks that affect discovery is unknown, because neither an agent nor a check shows that it is up.
-  ofTarget.isUnknown ||= ofTarget.checks === 0;
-  const parts = [{ id: '', service: '', health: healthOf(node.external ? ofTarget : noFindings) }];
+  const parts = [
+    { id: '', service: '', health: healthOf('', node.external ? ofTarget : noFindings, noFindings) },
+  ];
   for (const { id, name } of services)
-    parts.push({ id, service: name, health: healthOf(byService.get(id) ?? noFindings, ofNode) });
+    parts.push({ id, service: name, health: healthOf(id, byService.get(id) ?? noFindings, ofNode) });
   return parts;
 }
 
@@ -99,5 +100,5 @@ function addToTarget(findings: Findings, { status }: CheckRow): void {
   // Count the checks that are pending or stale. A target (a host or URL without an agent) is unknown only if
   // all its checks are in these states. Otherwise a single check that rarely runs would turn most of the
   // target's up time into unknown time, and make its availability look worse.
-  else if (status !== 'passing' && status !== 'warning') findings.pending += 1;
+  else if (status !== 'warning') findings.pending += 1;
 }

@@ -14,10 +14,11 @@ import { reject } from '../outcome.ts';
 import type { CheckInput, EventMeta } from './checks.ts';
 import { putCheck } from './checks.ts';
 import { deleteNode, fleetNodeError, sameTexts } from './nodes.ts';
-import { putService } from './services.ts';
+import { hasService, putService } from './services.ts';
 import {
   checkGrowth,
   fits,
+  type Growth,
   noSizeLimit,
   type SizeLimit,
   serviceGrowth,
@@ -42,29 +43,18 @@ export function applyRegister(change: Change, body: Register & { readonly limit?
   let checks = body.checks.map((check): CheckInput => {
     const owner =
       check.serviceId === service?.id ? service : change.catalog.service(node.name, check.serviceId);
-    return withKeys(check, {
-      node: node.name,
-      serviceName: owner?.name ?? '',
-      serviceTags: owner?.tags ?? [],
-    });
+    return { ...check, node: node.name, serviceName: owner?.name ?? '', serviceTags: owner?.tags ?? [] };
   });
-  const growthWith = (inputs: readonly CheckInput[]) =>
-    inputs
-      .map((input) => checkGrowth(change, input))
-      // Do not count bytes that a shrinking check frees, because a request could list the same check many times to gain
-      // room.
-      .reduce(
-        (sum, { rows, bytes }) => ({ rows: sum.rows + rows, bytes: sum.bytes + Math.max(0, bytes) }),
-        service === null ? { rows: 0, bytes: 0 } : serviceGrowth(change, node.name, service),
-      );
-  const growth = growthWith(checks);
+  // Most clients send the unchanged service with every result of a check.
+  const newService = service === null || hasService(change, node.name, service) ? null : service;
+  const growth = growthOf(change, node.name, newService, checks);
   if (!fits(change, node.name, growth, limit)) {
     // Even at the limit, accept new statuses of existing checks, with shortened outputs.
     const withOldResults = checks.map((check) => {
       const { status, output } = change.catalog.check(node.name, check.id) ?? check;
       return { ...check, status, output };
     });
-    if (!fits(change, node.name, growthWith(withOldResults), limit))
+    if (!fits(change, node.name, growthOf(change, node.name, newService, withOldResults), limit))
       return reject('NODE_FULL', warnOfSize(change, node.name, limit, growth.rows));
     checks = checks.map((check) => {
       const { status, output } = statusOnly(change, check) ?? check;
@@ -72,10 +62,27 @@ export function applyRegister(change: Change, body: Register & { readonly limit?
     });
   }
   registerNode(change, node);
-  if (service !== null) putService(change, node.name, service, meta);
+  if (newService !== null) putService(change, node.name, newService, meta);
   for (const check of checks) putCheck(change, check, meta, 'newest');
   if (growth.rows > 0) endSizeWarning(change, node.name);
   return {};
+}
+
+function growthOf(
+  change: Change,
+  node: string,
+  service: Register['service'],
+  checks: readonly CheckInput[],
+): Growth {
+  let { rows, bytes } = service === null ? { rows: 0, bytes: 0 } : serviceGrowth(change, node, service);
+  for (const check of checks) {
+    const growth = checkGrowth(change, check);
+    rows += growth.rows;
+    // Do not count bytes that a shrinking check frees, because a request could list the same check many times to gain
+    // room.
+    bytes += Math.max(0, growth.bytes);
+  }
+  return { rows, bytes };
 }
 
 /**

@@ -8,12 +8,18 @@ import type { EventMeta } from './checks.ts';
 
 const ownKeys = ownService.keyof().options;
 
+/** Whether the catalog already has exactly this service on the node. */
+export function hasService({ catalog }: Change, node: string, service: OwnService): boolean {
+  const row = catalog.service(node, service.id);
+  if (row === undefined) return false;
+  for (const key of ownKeys) if (!isSameData(row[key], service[key])) return false;
+  return true;
+}
+
 /** Writes a service to the catalog without emitting an event. Returns true if the row changed. */
 export function writeService(change: Change, node: string, service: OwnService): boolean {
+  if (hasService(change, node, service)) return false;
   const before = change.catalog.service(node, service.id);
-  const isSame = (key: keyof OwnService) =>
-    before?.[key] === service[key] || isSameData(before?.[key], service[key]);
-  if (ownKeys.every(isSame)) return false;
   change.catalog.putService(
     withKeys(service, {
       node,

@@ -14,7 +14,7 @@ import {
 import type { OwnService } from '../../../proto/schema/catalog.ts';
 import { nodeMaintenance } from '../../../proto/schema/constants.ts';
 import type { NodeLimits } from '../../../proto/schema/node-limits.ts';
-import { dataSize } from '../../catalog/data-size.ts';
+import { dataSize, sizeChange } from '../../catalog/data-size.ts';
 import type { Change } from '../change.ts';
 import { type ApplyResult, unchanged } from '../outcome.ts';
 import { type CheckInput, checkInput, type EventMeta, putCheck, removeCheck } from './checks.ts';
@@ -40,7 +40,7 @@ const builtInBytesMax = 16 * 1024;
 const shares = { usual: 1, discovery: 1.05, fleet: 1.1 };
 /** The columns that the state machine adds to a row. Only their size matters here. */
 const serviceColumns = { createIndex: 0, modifyIndex: 0 };
-const checkColumns = { ...serviceColumns, lastChange: '2000-01-01T00:00:00.000Z' };
+const checkColumnsBytes = sizeChange({}, { ...serviceColumns, lastChange: '2000-01-01T00:00:00.000Z' });
 
 export interface Growth {
   readonly rows: number;
@@ -52,6 +52,7 @@ export interface Growth {
  * always fits, even if the node is above a limit that was lowered.
  */
 export function fits({ catalog }: Change, node: string, growth: Growth, limit: SizeLimit): boolean {
+  if (growth.rows <= 0 && growth.bytes <= 0) return true;
   const used = catalog.sizeOf(node);
   return (
     (growth.rows <= 0 || used.rows + growth.rows <= limit.rowsMax) &&
@@ -61,10 +62,8 @@ export function fits({ catalog }: Change, node: string, growth: Growth, limit: S
 
 export function checkGrowth({ catalog }: Change, input: CheckInput): Growth {
   const before = catalog.check(input.node, input.id);
-  return {
-    rows: Number(before === undefined),
-    bytes: dataSize({ ...input, ...checkColumns }) - dataSize(before),
-  };
+  if (before !== undefined) return { rows: 0, bytes: sizeChange(before, input) };
+  return { rows: 1, bytes: dataSize(input) + checkColumnsBytes };
 }
 
 /**

@@ -9,19 +9,11 @@ import { startPeriodOf } from '../../../proto/schema/check-labels.ts';
 import { serfHealth } from '../../../proto/schema/constants.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import type { ProblemSubject } from '../../../proto/schema/rpc/problems.ts';
+import { deleteIn, setIn } from '../../catalog/by-node.ts';
 import { countFailedStart, forgetFailedStarts } from './failed-starts.ts';
 import { end, fail, type Moment, momentOf, pause, put, storedOutput } from './lifecycle.ts';
 import { afterShutdown, isStarting, startOf } from './start-period.ts';
-import {
-  counted,
-  deleteIn,
-  deleteRow,
-  isFailing,
-  type ProblemChange,
-  type ProblemRow,
-  rowsOf,
-  setIn,
-} from './state.ts';
+import { counted, deleteRow, isFailing, type ProblemChange, type ProblemRow, rowsOf } from './state.ts';
 import { subjectOf } from './subject.ts';
 
 const badStatuses: ReadonlySet<string> = new Set(['warning', 'critical', 'stale']);
@@ -185,7 +177,7 @@ export function refreshChecks(change: ProblemChange, node: string): void {
   for (const id of state.checkStarts.get(node)?.keys() ?? []) {
     if (catalog.check(node, id) === undefined) deleteIn(state.checkStarts, node, id);
   }
-  for (const row of rowsOf(state, node)) {
+  for (const row of state.problems.get(node)?.values() ?? []) {
     const check = isFailing(row) ? catalog.check(node, row.subject.check) : undefined;
     if (check === undefined) continue;
     const sources = [check, catalog.service(node, check.serviceId), catalog.node(node)];

@@ -28,7 +28,9 @@ import { counted, isFailing, type ProblemRow, placeOf, rowWithKey } from './stat
 import { inputsChangedBy, Suppressions } from './suppressions.ts';
 
 /** What the Raft entry has done besides changing problems and writing events. */
-interface EntryEffects extends CatalogChanges {
+interface EntryEffects {
+  /** The changes of the catalog, with one item for each time that the tables were informed. */
+  readonly changes: readonly CatalogChanges[];
   /** The ids of the recurring silences that are active, according to the leader. Null if the entry is not a command and does not say. */
   readonly recurringSilences: readonly string[] | null;
   /** True if a silence was added, replaced or removed, or a snapshot was restored. */
@@ -53,7 +55,10 @@ export function writeProblemEvents(change: Change<State>, effects: EntryEffects)
   const haveSilencesChanged = effects.hasNewSilences || (active !== null && !isActiveList(state, active));
   if (active !== null && haveSilencesChanged) state.activeSilences = active;
 
-  const inputs = inputsChangedBy(change, effects);
+  const hasChanges = change.events.length > 0 || effects.changes.some(({ nodes }) => nodes.length > 0);
+  if (!hasChanges && steps.length === 0 && !haveSilencesChanged && !effects.isExpiry) return;
+
+  const inputs = inputsChangedBy(change, effects.changes);
   const writer = new EventWriter(change);
   const updateRow = (row: ProblemRow, observedAt: string) => {
     if (!countedProblems.has(row.id) && !startsToCount(state, row)) return;

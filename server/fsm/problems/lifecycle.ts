@@ -6,7 +6,7 @@
  * - ended: the subject has recovered or is gone. If the subject fails again soon, the same problem is reopened.
  */
 
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { stoppingMs } from '../../../proto/schema/constants.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import { withoutMiddle } from '../../../proto/text/shorten.ts';
@@ -167,7 +167,7 @@ function newRow({ state, index }: ProblemChange, failure: Failure, at: Moment): 
   const isTaken = rowsOf(state, node).some((row) => row.key === key && placeOf(row.subject)[1] !== place);
   // The id includes a hash of the key. The offset of the event alone would not be unique, because one event
   // can begin the problems of a check and of several services.
-  const digest = createHash('sha256').update(`${index} ${key}`).digest('hex').slice(0, 8);
+  const digest = hash('sha256', `${index} ${key}`).slice(0, 8);
   return withKeys(failure, {
     key: isTaken ? `${key}/${at.offset}` : key,
     id: `${at.offset}-${digest}`,

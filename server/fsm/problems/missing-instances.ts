@@ -22,6 +22,7 @@ export function missingInstances({ absentNodes }: ProblemsState, name: string): 
  * instances of a stopped node are no longer in the catalog.
  */
 export function servicesOfMissingNodes({ state, events }: ProblemChange): string[] {
+  if (!events.some(({ Kind }) => Kind.startsWith('node.'))) return [];
   const lost = events.flatMap(({ Kind, Node }) =>
     Kind === 'node.missing' ? (state.absentNodes.get(Node)?.services ?? []) : [],
   );

@@ -3,11 +3,13 @@
  * old snapshot does. So a node whose agent the cluster already knows keeps its current problems, just as it
  * keeps its checks in the catalog. All other nodes get their problems from the snapshot.
  */
+
+import { setIn } from '../../catalog/by-node.ts';
 import { isFleetNodeIn } from '../fleet/state.ts';
 import type { RestoreContext } from '../table.ts';
 import { end, momentOf, put } from './lifecycle.ts';
 import { updateService } from './services.ts';
-import { deleteRow, newestRows, type ProblemChange, type ProblemsState, rowsOf, setIn } from './state.ts';
+import { deleteRow, newestRows, type ProblemChange, type ProblemsState, rowsOf } from './state.ts';
 
 /** Merges the problems of the snapshot (`saved`) into the current state. The catalog must have been restored before. */
 export function restoreProblems(

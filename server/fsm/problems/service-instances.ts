@@ -22,16 +22,18 @@ export interface Instances extends ServiceInstances {
 }
 
 /**
- * Returns the instances of the named service, or undefined if it has none. To save time, instances on missing
- * hosts are left out if they cannot make the service a problem.
+ * Whether the service has an instance in service discovery and no `min_passing`. This test is much faster than
+ * `instancesOf`, which reads the records of all stopped hosts.
  */
+export function hasEnoughInstances({ catalog }: ProblemChange, name: string): boolean {
+  const registered = catalog.discovery.of(name);
+  return registered !== undefined && registered.up.size > 0 && registered.minimums.size === 0;
+}
+
+/** Returns the instances of the named service, or undefined if it has none. */
 export function instancesOf({ state, catalog }: ProblemChange, name: string): Instances | undefined {
   const registered = catalog.discovery.of(name);
-  const isFine = registered !== undefined && registered.up.size > 0 && registered.minimums.size === 0;
-  // Skip the search for instances on missing hosts in the usual case, a healthy service without
-  // `min_passing`. The search is slow, because it reads the records of all stopped hosts.
-  const onMissingHosts =
-    isFine && state.problems.get('')?.get(name)?.ended !== null ? [] : missingInstances(state, name);
+  const onMissingHosts = missingInstances(state, name);
   const removed = removedCount(state, name);
   const missing = onMissingHosts.concat(Array(removed).fill(state.removedInstances.get(name)));
   if (registered !== undefined) return withKeys(registered, { missing, removed });

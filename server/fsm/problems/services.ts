@@ -9,7 +9,7 @@ import type { ProblemSubject } from '../../../proto/schema/rpc/problems.ts';
 import type { Instance, ServiceInstances } from '../../catalog/discovery.ts';
 import { end, momentOf, pause, put } from './lifecycle.ts';
 import type { MissingInstance } from './missing-instances.ts';
-import { type Instances, instancesOf, neededOf, problemOf } from './service-instances.ts';
+import { hasEnoughInstances, type Instances, instancesOf, neededOf, problemOf } from './service-instances.ts';
 import { failWithStartPeriod } from './service-start-period.ts';
 import { counted, type ProblemChange, type ProblemRow } from './state.ts';
 import { subjectOf } from './subject.ts';
@@ -30,6 +30,8 @@ const nodesMax = 100;
 export function updateService(change: ProblemChange, name: string): void {
   const { state } = change;
   const known = state.problems.get('')?.get(name);
+  // The usual case: the service is no problem, and one instance in service discovery is enough for it.
+  if (known?.ended !== null && hasEnoughInstances(change, name)) return;
   const instances = instancesOf(change, name);
   if (instances === undefined) {
     // The service has no instances left. End its problem if the service or a host was retired. After an

@@ -3,6 +3,7 @@
  * catalog only has the current status; a problem adds since when, for how long and why, which is what notifications need.
  */
 import { z } from 'zod';
+import { type ByNode, deleteIn, setIn } from '../../catalog/by-node.ts';
 import type { Change } from '../change.ts';
 import { count } from '../table.ts';
 import type { CountedProblems } from './counted-problems.ts';
@@ -140,9 +141,6 @@ export const failedStarts = z.object({
 });
 export type FailedStarts = Readonly<z.infer<typeof failedStarts>>;
 
-/** A map with two levels: first the node name, then another key such as a check id. */
-export type ByNode<Value> = Map<string, Map<string, Value>>;
-
 export interface ProblemsState {
   /**
    * The newest problem of each check, node and service, whether open or ended. The problem of a check is
@@ -217,15 +215,6 @@ export function counted(row: ProblemRow, clusterMs: number): ProblemRow {
   if (!isFailing(row) || addedMs <= 0) return row;
   const criticalMs = row.criticalMs + (row.status === 'warning' ? 0 : addedMs);
   return { ...row, failingMs: row.failingMs + addedMs, criticalMs, countedClusterMs: clusterMs };
-}
-
-export function setIn<Value>(map: ByNode<Value>, node: string, key: string, value: Value): void {
-  map.set(node, (map.get(node) ?? new Map<string, Value>()).set(key, value));
-}
-
-export function deleteIn<Value>(map: ByNode<Value>, node: string, key: string): void {
-  const inner = map.get(node);
-  if (inner?.delete(key) && inner.size === 0) map.delete(node);
 }
 
 /** Stores `row` as the newest problem of its check, node or service. */

@@ -14,12 +14,23 @@ import { isStarting } from './start-period.ts';
 import { rowWithKey } from './state.ts';
 
 /** Returns the nodes and services that a Raft entry has changed. A service has also changed if one of its hosts has. */
-export function inputsChangedBy({ state, events }: Change<State>, changes: CatalogChanges): Inputs {
+export function inputsChangedBy(
+  { state, events }: Change<State>,
+  changes: readonly CatalogChanges[],
+): Inputs {
+  const nodes = new Set<string>();
+  const nodeSettings = new Set<string>();
+  const services = new Set<string>();
+  for (const changed of changes) {
+    for (const name of changed.nodes) nodes.add(name);
+    for (const name of changed.nodeSettings) nodeSettings.add(name);
+    for (const name of changed.services) services.add(name);
+  }
   // A node that was shut down can change without a change of the catalog, for example when it is retired.
-  const nodes = new Set([...changes.nodes, ...events.map(({ Node }) => Node)]);
-  const ofNodes = events.filter(({ Kind }) => !Kind.startsWith('check.'));
-  const nodeSettings = new Set([...changes.nodeSettings, ...ofNodes.map(({ Node }) => Node)]);
-  const services = new Set(changes.services);
+  for (const { Kind, Node } of events) {
+    nodes.add(Node);
+    if (!Kind.startsWith('check.')) nodeSettings.add(Node);
+  }
   for (const node of nodes) {
     for (const { name } of state.catalog.servicesOf(node)) services.add(name);
     for (const name of state.absentNodes.get(node)?.services ?? []) services.add(name);

@@ -4,6 +4,7 @@
  * and `events.ts` tells the subscribers.
  */
 import { z } from 'zod';
+import { setIn } from '../../catalog/by-node.ts';
 import { applyNodeLeft } from '../catalog/gossip-status.ts';
 import type { Change } from '../change.ts';
 import { type EnrollmentChange, revokeNode } from '../enrollment/state.ts';
@@ -27,7 +28,6 @@ import {
   type ProblemsState,
   problemRow,
   removedInstances,
-  setIn,
   storeEarlierRow,
   storeRow,
 } from './state.ts';
@@ -126,7 +126,9 @@ export const problemsTable = defineTable({
   onCatalogChange(change, { nodes, services }) {
     beginStep(change.state, '');
     for (const node of nodes) refreshChecks(change, node);
-    for (const name of new Set([...services, ...servicesOfMissingNodes(change)])) updateService(change, name);
+    const ofMissingNodes = servicesOfMissingNodes(change);
+    const names = ofMissingNodes.length === 0 ? services : new Set([...services, ...ofMissingNodes]);
+    for (const name of names) updateService(change, name);
     for (const oldest of change.state.removedInstances.keys()) {
       if (change.state.removedInstances.size <= removedServicesMax) break;
       retireService(change, oldest, 'overflow');
