@@ -19,13 +19,14 @@ export class ActiveRequests {
   /** Controllers of the requests whose route asked for an abort signal. */
   readonly #aborts = new Set<AbortController>();
   #onIdle: (() => void) | null = null;
+  readonly #onClose = () => {
+    this.#count -= 1;
+    if (this.#count === 0) this.#onIdle?.();
+  };
 
   add(response: ServerResponse): void {
     this.#count += 1;
-    response.once('close', () => {
-      this.#count -= 1;
-      if (this.#count === 0) this.#onIdle?.();
-    });
+    response.on('close', this.#onClose);
   }
 
   /** Returns an AbortSignal that aborts when the client disconnects or the agent stops. */

@@ -3,6 +3,7 @@
  * requests of a server and would cut off the upload of a large snapshot.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { Socket } from 'node:net';
 import { hasBody } from './body.ts';
 import { rejectRequest } from './response.ts';
 
@@ -18,8 +19,21 @@ export function watchBody(
   response: Pick<ServerResponse, 'headersSent'>,
   streams: boolean,
 ): void {
-  const { socket } = request;
   if (!hasBody(request)) return;
+  const { socket } = request;
+  // Most bodies arrive together with their headers and need no timer. Node.js has parsed such a body by the end of this
+  // turn of the event loop.
+  setImmediate(() => {
+    if (!request.complete && !socket.destroyed) startTimer(request, socket, response, streams);
+  });
+}
+
+function startTimer(
+  request: IncomingMessage,
+  socket: Socket,
+  response: Pick<ServerResponse, 'headersSent'>,
+  streams: boolean,
+): void {
   let bytesBefore = socket.bytesRead;
   const timer = setTimeout(() => {
     // Unread bytes in the buffer count as progress, because they mean that this agent is slow, not the client.

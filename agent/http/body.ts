@@ -55,9 +55,10 @@ export function readBody(
     let length = 0;
     const finish = (error?: ExpectedError) => {
       request.off('data', onData).off('end', finish).off('error', onError);
+      budgeted?.hold(-length - chunks.length * chunkOverheadBytes);
+      if (error === undefined && chunks.length === 1) return resolve(chunks[0]!);
       if (error === undefined) resolve(Buffer.concat(chunks));
       else reject(error);
-      budgeted?.hold(-length - chunks.length * chunkOverheadBytes);
       for (const chunk of chunks) freeBuffer(chunk);
     };
     const onData = (chunk: Buffer) => {
@@ -80,7 +81,7 @@ export function readBody(
  * whole body, and closing the connection earlier would give them a connection reset instead of the response.
  */
 export function discardBody(request: IncomingMessage, response: ServerResponse): void {
-  if (!hasBody(request) || request.readableEnded) return;
+  if (request.readableEnded || !hasBody(request)) return;
   // Free the chunks only if no handler reads the body as a stream, because such a handler may still use them.
   if (request.listenerCount('data') + request.listenerCount('readable') === 0) request.on('data', freeBuffer);
   // Without the call of `read`, Node.js would discard the body itself. The chunks would then stay in memory until the
@@ -131,7 +132,8 @@ export function parseDefinition<Definition>(
  */
 export function parseJsonBody({ body }: ApiRequest): Record<string, unknown> {
   const value = decodeJsonBody(body);
-  for (const [key, list] of Object.entries(value)) {
+  for (const key in value) {
+    const list = value[key];
     if (!Array.isArray(list) || list.length <= listLengthMax) continue;
     throw decodeError(
       `${JSON.stringify(key.slice(0, 40))} has ${list.length} items, the maximum is ${listLengthMax}`,

@@ -26,7 +26,7 @@ import { ConnectionBurst } from './connection-burst.ts';
 import { pingRoutes } from './fleet/cron-jobs.ts';
 import { openApiRoutes } from './openapi/routes.ts';
 import { PipelinedRequests, stopParsing } from './pipelining.ts';
-import { ApiRequest, decodePath, parseTarget, type RequestTarget } from './request.ts';
+import { ApiRequest, decodePath, parseTarget, type RequestParts, type RequestTarget } from './request.ts';
 import { type ApiResponse, empty, type Headers, sendResponse, text } from './response.ts';
 import { type Route, type RouteContext, Router } from './route.ts';
 import { allRoutes } from './routes.ts';
@@ -141,20 +141,28 @@ export class RequestHandler {
     this.#active.add(response);
     if (!this.#readOnly) answerChallenge(request, response, () => this.#context.config());
     const target = parseTarget(request.url ?? '');
-    const send = (result: ApiResponse<unknown>) =>
-      sendResponse(request, response, result, this.#headers, target.query.has('pretty'), this.#context.clock);
     try {
-      const result = await this.#run(target, exchange).catch(async (error: unknown) => {
-        if (isExpected(error, 'RATE_LIMITED')) await sleep(this.#context.clock, rateLimitedDelayMs);
-        if (isExpected(error)) return errorResponse(error);
-        this.#context.onBug(error, target.rawPath);
-        return text(500, 'internal error');
-      });
+      let result: ApiResponse<unknown>;
+      try {
+        result = await this.#run(target, exchange);
+      } catch (error) {
+        result = await this.#responseTo(error, target);
+      }
       discardBody(request, response);
-      await send(result).catch((error: unknown) => {
+      const pretty = target.query.has('pretty');
+      try {
+        await sendResponse(request, response, result, this.#headers, pretty, this.#context.clock);
+      } catch (error) {
         if (!isExpected(error) || response.headersSent) throw error;
-        return send(errorResponse(error));
-      });
+        await sendResponse(
+          request,
+          response,
+          errorResponse(error),
+          this.#headers,
+          pretty,
+          this.#context.clock,
+        );
+      }
       if (budgeted !== undefined && !response.writableFinished)
         holdUntilSent(budgeted, response, response.writableLength);
     } catch (error) {
@@ -163,11 +171,19 @@ export class RequestHandler {
     }
   }
 
+  /** Returns the response to an error that a route or an access check has thrown. */
+  async #responseTo(error: unknown, { rawPath }: RequestTarget): Promise<ApiResponse> {
+    if (isExpected(error, 'RATE_LIMITED')) await sleep(this.#context.clock, rateLimitedDelayMs);
+    if (isExpected(error)) return errorResponse(error);
+    this.#context.onBug(error, rawPath);
+    return text(500, 'internal error');
+  }
+
   /**
    * Finds the request's route, checks access, and then calls `#serve`. The body is not read until access is granted.
    */
-  async #run(target: RequestTarget, exchange: Exchange): Promise<ApiResponse<unknown>> {
-    const { request, response, budgeted } = exchange;
+  #run(target: RequestTarget, exchange: Exchange): Promise<ApiResponse<unknown>> | ApiResponse {
+    const { request, response } = exchange;
     const { rawPath, search, query } = target;
     const path = decodePath(rawPath);
     const { method = '' } = request;
@@ -196,9 +212,19 @@ export class RequestHandler {
     const makeSignal = () => this.#active.signalOf(response);
     const stream = route.streams ? request : null;
     const parts = { path, param, query, headers: request.headers, stream, makeSignal };
+    if (this.#context.acl === null || route.access === 'anyone')
+      return this.#serve(route, new ApiRequest(parts), this.#context, exchange);
+    return this.#serveWithToken(route, parts, exchange);
+  }
+
+  /** Checks the rights of the request's ACL token, and then calls `#serve`. */
+  async #serveWithToken(
+    route: Route,
+    parts: RequestParts,
+    exchange: Exchange,
+  ): Promise<ApiResponse<unknown>> {
+    const { request, budgeted } = exchange;
     const context = this.#context;
-    if (context.acl === null || route.access === 'anyone')
-      return this.#serve(route, new ApiRequest(parts), context, exchange);
     const unreadBytes = Math.min(announcedBytes(request), readAheadBytes);
     budgeted?.hold(unreadBytes);
     const apiRequest = await authenticate(context, parts).finally(() => budgeted?.hold(-unreadBytes));
@@ -224,11 +250,11 @@ export class RequestHandler {
       if (expectsContinue && (readsBody || route.streams)) response.writeContinue();
       if (readsBody) apiRequest.body = await readBody(request, bytesMax, budgeted);
       else if (!route.streams) discardBody(request, response);
-      if (isTrusted(route.access, apiRequest)) budgeted?.release();
+      if (budgeted !== undefined && isTrusted(route.access, apiRequest)) budgeted.release();
       // While many clients connect at once, handlers wait so that Node.js can accept the connections first. Handlers
       // that stream the body do not wait, because their unread bytes would use memory that no budget counts.
       if (this.burst.ended !== null && !route.streams) await this.burst.ended;
-      return route.handler(apiRequest, context);
+      return await route.handler(apiRequest, context);
     };
     return route.queuesUploads ? this.#uploads.run(request, bytesMax, run) : run();
   }

@@ -4,7 +4,7 @@ import type { Socket } from 'node:net';
 import type { Clock } from '../../proto/host.ts';
 import { smallBytesMax } from '../../proto/slices/pieces.ts';
 import { runStep } from '../../proto/slices/scheduler.ts';
-import { encodeJson } from './json/encode-json.ts';
+import { encodeJson, jsonText } from './json/encode-json.ts';
 import { compress, gzipBytesMin, JsonBody } from './json/json-body.ts';
 
 export type Headers = Readonly<Record<string, string>>;
@@ -47,6 +47,8 @@ export function stream(headers: Headers, write: (response: ServerResponse) => Pr
   return { status: 200, headers, write };
 }
 
+const varyHeader = { Vary: 'Accept-Encoding' };
+
 /**
  * Sends a route's response to the client. See `encodeJson` for `pretty`. Can reject with TOO_MANY_READS before it has
  * sent anything.
@@ -60,8 +62,7 @@ export async function sendResponse(
   clock: Clock,
 ): Promise<void> {
   // Use `Object.assign`, because Node.js 20 is slow at adding keys to an object literal that begins with a spread.
-  const headers: Record<string, string> = {};
-  Object.assign(headers, commonHeaders, { Vary: 'Accept-Encoding' }, ownHeaders);
+  const headers: Record<string, string> = Object.assign({}, commonHeaders, varyHeader, ownHeaders);
   if (onSent !== undefined) response.once('close', onSent);
   if (write !== undefined) {
     response.writeHead(status, headers);
@@ -69,14 +70,16 @@ export async function sendResponse(
     return;
   }
   const acceptsGzip = String(request.headers['accept-encoding']).includes('gzip');
-  if (json !== undefined) {
-    headers['Content-Type'] = 'application/json';
+  let body: string | Buffer = text;
+  if (json !== undefined) headers['Content-Type'] = 'application/json';
+  // Most writes are answered with `true`. Node.js sends a short string faster than a buffer.
+  if (typeof json === 'boolean') body = jsonText(json, pretty);
+  else if (json !== undefined) {
     const encoded = json instanceof JsonBody ? json : await encodeJson(clock, json, pretty);
     const send = () => encoded.send(response, status, headers, acceptsGzip);
     // Send larger bodies in time slices, because one change can wake thousands of blocking queries at once.
     return encoded.size > smallBytesMax ? runStep(clock, send) : send();
   }
-  let body: string | Buffer = text;
   let length = Buffer.byteLength(body);
   if (length >= gzipBytesMin && acceptsGzip) {
     body = await compress(body);

@@ -116,7 +116,7 @@ export class ForwardToLeader {
     }
   }
 
-  async #attempt<T>(request: LeaderRequest<T>, deadlineMs: number): Promise<T> {
+  #attempt<T>(request: LeaderRequest<T>, deadlineMs: number): Promise<T> {
     const consensus = this.#ports.consensus();
     if (consensus === null) throw new ExpectedError('NO_LEADER');
     const { halted, softState } = consensus.raftNode;

@@ -65,8 +65,15 @@ const headStartMs = 100;
 const quietMs = 60_000;
 const tickMs = 1_000;
 
+/** The refill rates (per second) and the sizes of a writer's token buckets. */
+interface Allowance {
+  readonly rate: Cost;
+  readonly burst: Cost;
+}
+
 interface Account {
   readonly writer: Writer;
+  readonly allowance: Allowance;
   readonly balance: Record<keyof Cost, number>;
   updatedMs: number;
   /** The time at which the writer's past writes would have finished if they had run at `topSpeed`. */
@@ -108,13 +115,18 @@ export class RateLimits {
 
   /** Takes the cost from the buckets. Throws RATE_LIMITED, with `retryAfterMs` in its data, if one of them is empty. */
   take(writer: Writer, cost: Cost): void {
-    const account = this.#account(writer);
-    const { rate } = this.#allowance(writer);
-    const empty = units.find((unit) => cost[unit] > 0 && account.balance[unit] < 1);
+    this.#take(this.#account(writer), writer, cost);
+  }
+
+  #take(account: Account, writer: Writer, cost: Cost): void {
+    const { balance } = account;
+    const empty = units.find((unit) => cost[unit] > 0 && balance[unit] < 1);
     if (empty === undefined) {
-      for (const unit of units) account.balance[unit] -= cost[unit];
+      balance.events -= cost.events;
+      balance.bytes -= cost.bytes;
       return;
     }
+    const { rate } = account.allowance;
     const retryAfterMs = Math.ceil((1_000 * (1 - account.balance[empty])) / rate[empty]);
     const output = limitText(writer, empty, rate[empty]);
     account.warning ??= { output, node: writer.node, untilMs: 0 };
@@ -133,8 +145,9 @@ export class RateLimits {
     write: () => Promise<Result>,
   ): Promise<Result> {
     const { clock } = this.#leader;
-    this.take(writer, estimate);
-    const waitMs = this.#account(writer).busyUntilMs - headStartMs - clock.nowMs();
+    const before = this.#account(writer);
+    this.#take(before, writer, estimate);
+    const waitMs = before.busyUntilMs - headStartMs - before.updatedMs;
     let events = 0;
     try {
       if (waitMs > 0) await sleep(clock, waitMs);
@@ -142,10 +155,13 @@ export class RateLimits {
       events = result.eventCount ?? 0;
       return result;
     } finally {
+      // Look the account up again, because `#update` may have forgotten it during a slow write.
       const account = this.#account(writer);
-      const { rate } = this.#allowance(writer);
-      const used = { events, bytes: estimate.bytes };
-      const seconds = Math.max(...units.map((unit) => used[unit] / Math.max(topSpeed[unit], rate[unit])));
+      const { rate } = account.allowance;
+      const seconds = Math.max(
+        events / Math.max(topSpeed.events, rate.events),
+        estimate.bytes / Math.max(topSpeed.bytes, rate.bytes),
+      );
       account.balance.events += estimate.events - events;
       account.busyUntilMs = Math.max(account.busyUntilMs, account.updatedMs) + seconds * 1_000;
     }
@@ -156,7 +172,7 @@ export class RateLimits {
    * capacity at once. That is 125,000 events by default, more than an agent can have queued after an outage. Even with
    * a small event log, a node may add the maximum number of services and checks and change each of them once.
    */
-  #allowance({ kind }: Writer): { rate: Cost; burst: Cost } {
+  #allowance({ kind }: Writer): Allowance {
     const { rowsMax, bytesMax, eventsPerSecond, bytesPerSecond } = this.#limits;
     if (kind === 'cron') {
       const rate = { events: eventsPerSecond * cronShare, bytes: bytesPerSecond * cronShare };
@@ -175,19 +191,15 @@ export class RateLimits {
   /** Returns the writer's rate limit state, with its token buckets refilled up to now. */
   #account(writer: Writer): Account {
     const nowMs = this.#leader.clock.nowMs();
-    const { rate, burst } = this.#allowance(writer);
     const key = `${writer.kind} ${writer.kind === 'token' ? writer.accessorId : writer.node}`;
-    const account = this.#accounts.get(key) ?? {
-      writer,
-      balance: { ...burst },
-      updatedMs: nowMs,
-      busyUntilMs: nowMs,
-      warning: null,
-    };
-    const seconds = (nowMs - account.updatedMs) / 1_000;
-    for (const unit of units)
-      account.balance[unit] = Math.min(burst[unit], account.balance[unit] + seconds * rate[unit]);
-    account.updatedMs = nowMs;
+    const known = this.#accounts.get(key);
+    if (known !== undefined) {
+      refill(known, nowMs);
+      return known;
+    }
+    const allowance = this.#allowance(writer);
+    const balance = { ...allowance.burst };
+    const account = { writer, allowance, balance, updatedMs: nowMs, busyUntilMs: nowMs, warning: null };
     this.#accounts.set(key, account);
     return account;
   }
@@ -199,10 +211,11 @@ export class RateLimits {
   async #update(mayEnd: boolean): Promise<void> {
     const { state, propose } = this.#leader;
     const wanted = new Map<string, string>();
-    for (const [key, { writer }] of this.#accounts) {
-      const account = this.#account(writer);
+    const nowMs = this.#leader.clock.nowMs();
+    for (const [key, account] of this.#accounts) {
+      refill(account, nowMs);
       if (account.warning !== null && account.warning.untilMs <= account.updatedMs) account.warning = null;
-      const { burst } = this.#allowance(writer);
+      const { burst } = account.allowance;
       if (account.warning !== null) wanted.set(account.warning.node, account.warning.output);
       else if (units.every((unit) => account.balance[unit] >= burst[unit])) this.#accounts.delete(key);
     }
@@ -219,6 +232,15 @@ export class RateLimits {
       ),
     );
   }
+}
+
+function refill(account: Account, nowMs: number): void {
+  const { balance } = account;
+  const { rate, burst } = account.allowance;
+  const seconds = (nowMs - account.updatedMs) / 1_000;
+  balance.events = Math.min(burst.events, balance.events + seconds * rate.events);
+  balance.bytes = Math.min(burst.bytes, balance.bytes + seconds * rate.bytes);
+  account.updatedMs = nowMs;
 }
 
 function limitText(writer: Writer, unit: keyof Cost, perSecond: number): string {

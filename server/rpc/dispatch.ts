@@ -1,6 +1,6 @@
 /** Runs every RPC method in the same order: validate, authorize, forward to the leader, wait for the read barrier, handle. */
 
-import type { z } from 'zod';
+import { z } from 'zod';
 import { ExpectedError, isExpected } from '../../proto/errors.ts';
 import { sleep } from '../../proto/notifier.ts';
 import type { CallMethod, RpcHandlers, RpcPeer, StreamMethod } from '../../proto/rpc.ts';
@@ -39,7 +39,7 @@ async function runCall(
 ): Promise<unknown> {
   const { clock } = context;
   const receivedMs = clock.nowMs();
-  const params = validate(method.params, raw);
+  const params = validate(method, raw);
   const caller = knownCaller(context, method, peer) ?? (await waitForToken(context, method, peer));
   const request = new MethodRequest(context, caller);
   authorize(method, params, request);
@@ -55,10 +55,12 @@ async function runCall(
     context.leader.run({
       wasForwarded: caller.kind === 'server',
       idempotency: evaluate(method.idempotency, params, request),
-      local: async ({ raftNode }) => {
-        if (method.readBarrier) await raftNode.readBarrier(evaluate(method.readBarrier, params, request));
-        return handle(paramsNow());
-      },
+      local: ({ raftNode }) =>
+        method.readBarrier
+          ? raftNode
+              .readBarrier(evaluate(method.readBarrier, params, request))
+              .then(() => handle(paramsNow()))
+          : Promise.resolve(handle(paramsNow())),
       remote: (leader, timeoutMs) =>
         leader.call(method.name as CallMethod, paramsNow() as never, {
           timeoutMs,
@@ -66,12 +68,12 @@ async function runCall(
           ...caller.credentials,
         }),
     });
-  return method.admit?.(params, request, run) ?? run();
+  return await (method.admit?.(params, request, run) ?? run());
 }
 
 function runMessage(context: MethodContext, method: Named<'messages'>, raw: unknown, peer: RpcPeer): void {
   try {
-    const params = validate(method.params, raw);
+    const params = validate(method, raw);
     const request = new MethodRequest(context, callerOf(context, peer));
     authorize(method, params, request);
     method.handle(params, request);
@@ -88,7 +90,7 @@ async function* runStream(
   peer: RpcPeer,
   signal: AbortSignal,
 ): AsyncGenerator<unknown, void, undefined> {
-  const params = validate(method.params, raw);
+  const params = validate(method, raw);
   const caller = knownCaller(context, method, peer) ?? (await waitForToken(context, method, peer));
   const request = new MethodRequest(context, caller);
   authorize(method, params, request);
@@ -125,11 +127,19 @@ async function openStream(
   });
 }
 
+/** The compiled schemas of parameters, by method name. Each is compiled on first use, because most methods are rarely called. */
+const compiled = new Map<string, z.ZodType>();
+
 /**
  * Validates a method's parameters and returns them without unknown keys. Throws BAD_REQUEST with the first few errors
  * in one line.
  */
-function validate(schema: z.ZodType, value: unknown): unknown {
+function validate({ name, params }: Named, value: unknown): unknown {
+  let schema = compiled.get(name);
+  if (schema === undefined) {
+    schema = z.compile(params);
+    compiled.set(name, schema);
+  }
   const parsed = parseUntrusted(schema, value);
   if (parsed.success) return parsed.data;
   const errors = parsed.error.issues

@@ -113,7 +113,7 @@ export function parseRegister(request: ApiRequest, { facts, catalog }: RouteCont
   const skipUpdate = input.skip_node_update ?? false;
   if (!skipUpdate) required(input.address, 'Must provide address if SkipNodeUpdate is not set');
   catalog.rejectOtherDatacenter(input.datacenter ?? '');
-  const checks = [...(input.check === undefined ? [] : [input.check]), ...(input.checks ?? [])];
+  const { check, checks = [] } = input;
   return {
     kind: 'catalog.register',
     v: 1,
@@ -127,7 +127,7 @@ export function parseRegister(request: ApiRequest, { facts, catalog }: RouteCont
       skipUpdate,
     },
     service: input.service === undefined ? null : serviceOf(input.service),
-    checks: checks.map((check) => checkOf(check, node)),
+    checks: (check === undefined ? checks : [check, ...checks]).map((each) => checkOf(each, node)),
   };
 }
 
@@ -159,16 +159,17 @@ function serviceOf(input: z.output<typeof serviceInput>): NonNullable<Register['
       throw new ExpectedError('BAD_REQUEST', consul);
     }),
     meta: input.meta ?? {},
-    taggedAddresses: Object.fromEntries(
-      Object.entries(input.tagged_addresses ?? {}).map(([tag, { address = '', port = 0 }]) => [
-        tag,
-        { address, port },
-      ]),
-    ),
+    taggedAddresses: input.tagged_addresses === undefined ? {} : addressesOf(input.tagged_addresses),
     weights: weightsOf(input.weights),
     enableTagOverride: input.enable_tag_override ?? false,
     kind: input.kind ?? '',
   };
+}
+
+function addressesOf(given: NonNullable<z.output<typeof serviceInput>['tagged_addresses']>) {
+  return Object.fromEntries(
+    Object.entries(given).map(([tag, { address = '', port = 0 }]) => [tag, { address, port }]),
+  );
 }
 
 /**
@@ -180,7 +181,7 @@ function weightsOf({ passing = 0, warning = 0 }: z.output<typeof serviceInput>['
 }
 
 function checkOf(input: z.output<typeof checkInput>, node: string): Register['checks'][number] {
-  const definition = definitionOf(input.definition ?? {});
+  const definition = input.definition === undefined ? {} : definitionOf(input.definition);
   const name = input.name ?? '';
   return {
     node,

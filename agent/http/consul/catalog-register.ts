@@ -4,7 +4,6 @@
  */
 import { ExpectedError } from '../../../proto/errors.ts';
 import { lazyImport } from '../../../proto/lazy-import.ts';
-import type { CatalogCommand } from '../../../proto/schema/command.ts';
 import { rethrowAs500 } from '../consul-errors.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, json } from '../response.ts';
@@ -21,26 +20,25 @@ const schemas = lazyImport(() => import('./catalog-register-schemas.ts'));
 export const registerRoutes = defineRoutes(schemas, {
   'PUT /v1/catalog/register': {
     access: { inHandler: ['node:write', 'service:write'] },
-    handler: async (request, context) =>
-      write(request, context, (await schemas()).parseRegister(request, context)),
+    handler: (request, context) => write(request, context, 'parseRegister'),
   },
   'PUT /v1/catalog/deregister': {
     access: { inHandler: ['node:write', 'service:write'] },
-    handler: async (request, context) =>
-      write(request, context, (await schemas()).parseDeregister(request, context)),
+    handler: (request, context) => write(request, context, 'parseDeregister'),
   },
 });
 
 async function write(
   request: ApiRequest,
-  { rpc }: RouteContext,
-  body: CatalogCommand,
+  context: RouteContext,
+  parser: 'parseRegister' | 'parseDeregister',
 ): Promise<ApiResponse<boolean>> {
+  const body = (await schemas())[parser](request, context);
   const key = request.header('idempotency-key');
   if (key.length > idempotencyKeyLengthMax) {
     throw new ExpectedError('BAD_REQUEST', `Idempotency-Key: at most ${idempotencyKeyLengthMax} characters`);
   }
   const idempotencyKey = key === '' ? null : { client: 'http', key };
-  const { offset } = await rpc.call('catalog.write', { body, idempotencyKey }).catch(rethrowAs500);
+  const { offset } = await context.rpc.call('catalog.write', { body, idempotencyKey }).catch(rethrowAs500);
   return json(true, { 'X-Rollcall-Offset': String(offset) });
 }

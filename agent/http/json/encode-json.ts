@@ -19,11 +19,15 @@ export function encodeJson(
   pretty = false,
   edit: EditJson = (text) => text,
 ): JsonBody | Promise<JsonBody> {
-  const whole = () =>
-    new EncodedJson(edit(pretty ? `${JSON.stringify(value, null, 4)}\n` : JSON.stringify(value)));
+  const whole = () => new EncodedJson(edit(jsonText(value, pretty)));
   if (estimateBytes(value, smallBytesMax) <= smallBytesMax) return whole();
   return runStep(clock, async () => {
     if (!isContainer(value) || estimateBytes(value, wholeBytesMax) <= wholeBytesMax) return whole();
     return (await largeJson()).encodeLargeJson(clock, value, pretty, edit);
   });
+}
+
+/** Encodes a small value in one step. See `encodeJson` for `pretty`. */
+export function jsonText(value: unknown, pretty: boolean): string {
+  return pretty ? `${JSON.stringify(value, null, 4)}\n` : JSON.stringify(value);
 }

@@ -148,15 +148,17 @@ class KeyReader {
 
   #readObject(shape: Readonly<Record<string, unknown>>, value: object): Record<string, unknown> {
     const out: Record<string, unknown> = {};
-    for (const [key, item] of Object.entries(value)) {
-      const name = nameOf(shape, key);
+    const known = index(shape);
+    for (const key of Object.keys(value)) {
+      const item: unknown = (value as Record<string, unknown>)[key];
+      const name = known.get(key) ?? nameOf(shape, key);
       if (name === undefined && this.#options.unknownKeys === 'ignored') continue;
       if (name === undefined) this.#report(() => this.#unknownKey(key, Object.keys(shape)));
       else if (Object.hasOwn(out, name)) {
         const former = Object.keys(value).find((each) => nameOf(shape, each) === name);
         this.#report(() => problem([...this.#at, key], `is given twice, here and as "${former}"`));
       } else if (item !== null && !(item === '' && openWhenEmpty.has(name))) {
-        out[name] = this.#below(key, shape[name], item);
+        out[name] = typeof item === 'string' ? item : this.#below(key, shape[name], item);
       }
     }
     return out;

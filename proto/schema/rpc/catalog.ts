@@ -71,12 +71,7 @@ export type IdempotencyKey = Readonly<z.infer<typeof idempotencyKey>>;
 
 const read = readWire<CatalogQuery, CatalogRows>(catalogQuery);
 
-const writeParams = z.compile(
-  z.object({
-    body: catalogCommand,
-    idempotencyKey: idempotencyKey.nullable(),
-  }),
-);
+const writeParams = z.object({ body: catalogCommand, idempotencyKey: idempotencyKey.nullable() });
 
 export const catalogRpc = {
   'catalog.query': read.query,

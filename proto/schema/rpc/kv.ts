@@ -103,7 +103,7 @@ export const kvRpc = {
   'kv.indexes': read.indexes,
   'kv.versions': read.versions,
   /** Runs a transaction atomically. Rejects with STORE_FULL if the store would exceed its size limit. */
-  'kv.write': call(z.compile(z.object({ operations }))).returns<TransactionResult>(),
+  'kv.write': call(z.object({ operations })).returns<TransactionResult>(),
   /** A transaction that only reads. */
   'kv.read': call(readOptions.extend({ operations })).returns<
     TransactionResult & Pick<ReadMetadata, 'knownLeader' | 'lastContactMs'>

@@ -83,14 +83,12 @@ export function readWire<Query, Rows>(query: z.ZodType<Query>) {
   const params = readOptions.extend({ query, have: readVersion.optional() });
   return {
     /** Returns the current version of the result of each query, without any rows. */
-    versions: call(
-      z.compile(readOptions.extend({ queries: z.array(query).max(500) })),
-    ).returns<ReadVersions>(),
+    versions: call(readOptions.extend({ queries: z.array(query).max(500) })).returns<ReadVersions>(),
     /**
      * Runs a query. If the caller passes the version of its cached result as `have`, the answer may contain only the
      * `changes` since then.
      */
-    query: call(z.compile(params)).returns<ReadAnswer<Rows>>(),
+    query: call(params).returns<ReadAnswer<Rows>>(),
     /**
      * Streams the index of the query's result whenever the result changes. Only indexes that are higher than `after`
      * and than all indexes sent before are sent. The stream ends with NO_LEADER when the server loses the leader.

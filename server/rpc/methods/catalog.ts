@@ -1,4 +1,5 @@
 import { catalogRpc } from '../../../proto/schema/rpc/catalog.ts';
+import { withKeys } from '../../../proto/with-keys.ts';
 import { refuseReservedWrite } from '../../catalog/reserved-writes.ts';
 import { costOf, type Writer } from '../../leader/rate-limits.ts';
 import { catalogRead } from '../../reads/catalog.ts';
@@ -31,7 +32,7 @@ export const catalogMethods = defineMethods(catalogRpc, {
       refuseReservedWrite(body, consensus.fsm.state.catalog);
       const { rateLimits, sizeLimit } = leaderTasksOf(context);
       const allowed = limitedToRights(body, caller);
-      const command = allowed.kind === 'catalog.register' ? { ...allowed, limit: sizeLimit } : allowed;
+      const command = allowed.kind === 'catalog.register' ? withKeys(allowed, { limit: sizeLimit }) : allowed;
       const [node, events] =
         body.kind === 'catalog.register' ? [body.node.name, body.checks.length + 2] : [body.node, 1];
       // A token without `node:write` has its own rate limit, so that it cannot use up the limit that the node's agent

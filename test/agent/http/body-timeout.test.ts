@@ -19,6 +19,7 @@ class FakeRequest extends EventEmitter {
     destroy: () => {},
   });
   readableLength = 0;
+  complete = false;
   readonly headers: Record<string, string>;
 
   constructor(headers: Record<string, string> = { 'content-length': '9' }) {
@@ -27,13 +28,14 @@ class FakeRequest extends EventEmitter {
   }
 }
 
-function watch(request: FakeRequest, streams: boolean): void {
+async function watch(request: FakeRequest, streams: boolean): Promise<void> {
   watchBody(request as unknown as IncomingMessage, { headersSent: false }, streams);
+  await new Promise((resolve) => setImmediate(resolve));
 }
 
-test('a body that is not complete after 60 s is late, even if it makes progress', () => {
+test('a body that is not complete after 60 s is late, even if it makes progress', async () => {
   const request = new FakeRequest();
-  watch(request, false);
+  await watch(request, false);
   vi.advanceTimersByTime(bodyTimeoutMs - 1);
   request.socket.bytesRead += 50;
   expect(request.rejected).toBe(0);
@@ -41,9 +43,9 @@ test('a body that is not complete after 60 s is late, even if it makes progress'
   expect(request.rejected).toBe(1);
 });
 
-test('a streamed body is late only after 60 s without progress', () => {
+test('a streamed body is late only after 60 s without progress', async () => {
   const request = new FakeRequest({ 'transfer-encoding': 'chunked' });
-  watch(request, true);
+  await watch(request, true);
   for (let n = 0; n < 5; n++) {
     request.socket.bytesRead += 1;
     vi.advanceTimersByTime(bodyTimeoutMs);
@@ -56,14 +58,22 @@ test('a streamed body is late only after 60 s without progress', () => {
   expect(request.rejected).toBe(1);
 });
 
-test.each(['end', 'close'])('no timeout after the %s event, nor without a body', (event) => {
+test.each(['end', 'close'])('no timeout after the %s event, nor without a body', async (event) => {
   const request = new FakeRequest();
   const withoutBody = new FakeRequest({});
-  watch(request, false);
-  watch(withoutBody, false);
+  await watch(request, false);
+  await watch(withoutBody, false);
   request.emit(event);
   vi.advanceTimersByTime(10 * bodyTimeoutMs);
   expect([request.rejected, withoutBody.rejected]).toEqual([0, 0]);
+});
+
+test('a body that arrives together with its headers needs no timer', async () => {
+  const request = new FakeRequest();
+  const watching = watch(request, false);
+  request.complete = true;
+  await watching;
+  expect(vi.getTimerCount()).toBe(0);
 });
 
 test('a late body closes the connection, with status 408 unless the request has its response', async () => {
