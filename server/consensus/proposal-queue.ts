@@ -6,10 +6,9 @@
  * full); or it fails with OUTCOME_UNKNOWN because this server lost its leadership and the next leader may still commit
  * it.
  */
-import { encode } from '../../proto/codec.ts';
 import { ExpectedError } from '../../proto/errors.ts';
 import type { Entry, ServerId } from '../../proto/raft.ts';
-import type { Command } from '../fsm/command.ts';
+import { type Command, encodeCommand } from '../fsm/command.ts';
 import type { CommandResult } from '../fsm/outcome.ts';
 
 /** Maximum number of commands that are queued or not yet applied. Further commands are rejected with BUSY. */
@@ -50,7 +49,7 @@ export class ProposalQueue {
       return Promise.reject(new ExpectedError('BUSY', `${proposalsMax} writes are waiting at the leader`));
     }
     return new Promise((resolve, reject) => {
-      const data = encode(command, { bytesMax });
+      const data = encodeCommand(command, { bytesMax });
       this.#queue.push({ data, resolve, reject });
     });
   }

@@ -4,8 +4,9 @@
  * because the state machine must not read a clock.
  */
 
-import { decode, encode } from '../../proto/codec.ts';
+import { type CodecLimit, decode, encode } from '../../proto/codec.ts';
 import { ExpectedError } from '../../proto/errors.ts';
+import { type PackedRegister, packRegister, unpackRegister } from './catalog/register-encoding.ts';
 import type { Change } from './change.ts';
 import { type CommandError, type CommandResult, unchanged } from './outcome.ts';
 import { removeMapPrototypes } from './plain-data.ts';
@@ -64,8 +65,17 @@ export function applyBody(change: Change<State>, body: CommandBody): object {
   return result;
 }
 
-export function encodeCommand(command: Command): Uint8Array {
-  return encode(command);
+/** Encodes a command for the Raft log. Throws TOO_LARGE if the result exceeds the limit. */
+export function encodeCommand(command: Command, limit?: CodecLimit): Uint8Array {
+  const { body } = command;
+  return encode(body.kind === 'catalog.register' ? { ...command, body: packRegister(body) } : command, limit);
+}
+
+/** Decodes a command without checking whether this server supports it. Throws PROTOCOL for bytes that are not a value. */
+export function readCommand(data: Uint8Array): Command {
+  const command = decode(data) as { body: CommandBody | PackedRegister };
+  if (Array.isArray(command.body)) command.body = unpackRegister(command.body as PackedRegister);
+  return command as Command;
 }
 
 /**
@@ -74,7 +84,7 @@ export function encodeCommand(command: Command): Uint8Array {
  * skipping it would make the servers' catalogs diverge.
  */
 export function decodeCommand(data: Uint8Array, index: number): Command {
-  const command = decode(data) as Command;
+  const command = readCommand(data);
   removeMapPrototypes(command.body);
   const { kind, v } = command.body;
   if (commands.get(kind)?.definition.version !== v) {

@@ -1,9 +1,9 @@
 /** The error that is raised when applying a Raft entry throws, and a description of the entry that is safe to log. */
 import { createHash } from 'node:crypto';
-import { decode, encode } from '../../proto/codec.ts';
+import { encode } from '../../proto/codec.ts';
 import type { Entry } from '../../proto/raft.ts';
 import { isRecord } from '../../proto/type-guards.ts';
-import type { Command, CommandBody } from './command.ts';
+import { type CommandBody, readCommand } from './command.ts';
 
 /**
  * Thrown when applying a Raft entry fails because of a bug. The original error is only in `cause`, because the message
@@ -29,7 +29,7 @@ export class EntryFailure extends Error {
 
 function bodyOf({ kind, data }: Entry): CommandBody | null {
   try {
-    return kind === 'command' ? ((decode(data) as Command).body ?? null) : null;
+    return kind === 'command' ? (readCommand(data).body ?? null) : null;
   } catch {
     return null;
   }
