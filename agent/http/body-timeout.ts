@@ -4,7 +4,7 @@
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
-import { hasBody } from './body.ts';
+import { announcedBytes, hasBody } from './body.ts';
 import { rejectRequest } from './response.ts';
 
 /**
@@ -21,10 +21,10 @@ export function watchBody(
 ): void {
   if (!hasBody(request)) return;
   const { socket } = request;
-  // Most bodies arrive together with their headers and need no timer. Node.js has parsed such a body by the end of this
-  // turn of the event loop.
-  setImmediate(() => {
-    if (!request.complete && !socket.destroyed) startTimer(request, socket, response, streams);
+  // Most bodies arrive together with their headers and need no timer. Node.js has buffered such a body by the next tick.
+  process.nextTick(() => {
+    const hasArrived = request.complete || request.readableLength >= announcedBytes(request);
+    if (!hasArrived && !socket.destroyed) startTimer(request, socket, response, streams);
   });
 }
 

@@ -88,6 +88,8 @@ export class ConnectionBudget {
   readonly #onEvicted: (remote: Endpoint, reason: string) => void;
   /** All connections in the budget, keyed by `connectionKey`, oldest first. */
   readonly #entries = new Map<string, Entry>();
+  /** Sockets that have left the budget. They never return, so `find` need not build their key for every request. */
+  readonly #outside = new WeakSet<Socket>();
   readonly #sources = new Map<string, Source>();
   /**
    * Connections that wait for their TLS handshake, each with the function that starts it. `#withTls` holds those whose
@@ -135,7 +137,10 @@ export class ConnectionBudget {
    * connection has left the budget.
    */
   find(socket: Socket): BudgetedConnection | undefined {
-    return this.#entries.size === 0 ? undefined : this.#entries.get(connectionKey(socket))?.connection;
+    if (this.#entries.size === 0 || this.#outside.has(socket)) return undefined;
+    const connection = this.#entries.get(connectionKey(socket))?.connection;
+    if (connection === undefined) this.#outside.add(socket);
+    return connection;
   }
 
   /** Closes all connections that are still in the budget. */

@@ -19,7 +19,6 @@ class FakeRequest extends EventEmitter {
     destroy: () => {},
   });
   readableLength = 0;
-  complete = false;
   readonly headers: Record<string, string>;
 
   constructor(headers: Record<string, string> = { 'content-length': '9' }) {
@@ -71,7 +70,7 @@ test.each(['end', 'close'])('no timeout after the %s event, nor without a body',
 test('a body that arrives together with its headers needs no timer', async () => {
   const request = new FakeRequest();
   const watching = watch(request, false);
-  request.complete = true;
+  request.readableLength = 9;
   await watching;
   expect(vi.getTimerCount()).toBe(0);
 });
