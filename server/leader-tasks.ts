@@ -194,7 +194,7 @@ export class LeaderTasks {
    * stopped since.
    */
   onRestored(): void {
-    this.#liveness?.compare();
+    void this.#liveness?.compare();
   }
 
   onSoftState({ leader, role, term }: SoftState): void {

@@ -104,6 +104,16 @@ export class Catalog {
     return this.#checks.unsorted(node);
   }
 
+  /** Returns all services, sorted by node and id, for a snapshot. Later changes do not affect the result. */
+  frozenServices(): Iterable<ServiceRow> {
+    return this.#services.frozenRows(this.names());
+  }
+
+  /** Returns all checks, sorted by node and id, for a snapshot. Later changes do not affect the result. */
+  frozenChecks(): Iterable<CheckRow> {
+    return this.#checks.frozenRows(this.names());
+  }
+
   /** The number of services and checks of one node, and their size in bytes. */
   sizeOf(node: string): { rows: number; bytes: number } {
     return {

@@ -116,7 +116,7 @@ export class Indexes {
 
   /**
    * Returns the indexes for a snapshot, each as the arguments of `change`. Servers that have applied the same entries
-   * return the same list.
+   * return the same list. Later changes do not affect the result.
    */
   save(): Array<[topic: string, index: number, exists: boolean]> {
     return Array.from(this.#topics.values(), (topic) => [topic.name, topic.index, !this.#removed.has(topic)]);

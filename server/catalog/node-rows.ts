@@ -27,7 +27,7 @@ export class NodeRows<Row extends { readonly node: string; readonly id: string }
   of(node: string): readonly Row[] {
     const rows = this.#byNode.get(node);
     if (rows === undefined) return [];
-    rows.sorted ??= [...rows.byId.values()].sort((a, b) => (a.id < b.id ? -1 : 1));
+    rows.sorted ??= [...rows.byId.values()].sort(compareIds);
     return rows.sorted;
   }
 
@@ -37,6 +37,19 @@ export class NodeRows<Row extends { readonly node: string; readonly id: string }
    */
   unsorted(node: string): Iterable<Row> {
     return this.#byNode.get(node)?.byId.values() ?? [];
+  }
+
+  /**
+   * Returns the present rows of these nodes, in the order of `of`. Later changes do not affect the result. Only references are copied
+   * now, and the rows of a node are sorted when the iteration reaches them.
+   */
+  frozenRows(nodes: readonly string[]): Iterable<Row> {
+    const lists = nodes.map((node) => this.#byNode.get(node)?.sorted ?? [...this.unsorted(node)]);
+    return {
+      *[Symbol.iterator]() {
+        for (const list of lists) yield* list.toSorted(compareIds);
+      },
+    };
   }
 
   /** Adds or replaces a row. Returns the replaced row. */
@@ -69,4 +82,8 @@ export class NodeRows<Row extends { readonly node: string; readonly id: string }
     if (rows.byId.size === 0) this.#byNode.delete(node);
     return row;
   }
+}
+
+function compareIds(a: { readonly id: string }, b: { readonly id: string }): number {
+  return a.id < b.id ? -1 : 1;
 }

@@ -106,5 +106,5 @@ export function defineTable<
 export const count = z.number().int().nonnegative();
 
 export function sortedEntries<Value>(map: ReadonlyMap<string, Value>): Array<[string, Value]> {
-  return [...map].sort(([a], [b]) => (a < b ? -1 : 1));
+  return [...map.keys()].sort().map((key) => [key, map.get(key)!]);
 }

@@ -15,6 +15,8 @@ import { RunningClock } from '../../proto/running-time.ts';
 import { builtInChecks, builtInRow } from '../../proto/schema/built-in-checks.ts';
 import type { NodeRow, OwnCheck } from '../../proto/schema/catalog.ts';
 import { isReachable } from '../../proto/schema/member-report.ts';
+import { forEachSliced } from '../../proto/slices/lists.ts';
+import { runSliced, type Work } from '../../proto/slices/scheduler.ts';
 import { compareIntervalMs, scaleFactor } from '../../proto/sync-interval.ts';
 import { every, onAbort } from '../../proto/tasks.ts';
 import type { CheckHint, GossipMember } from '../gossip-view.ts';
@@ -40,7 +42,7 @@ export class AgentWatch {
   /** Agents cannot sync while this server is paused, so that time does not count against them. */
   readonly #running: RunningClock;
   /** Time that each agent has left to sync before it is reported, by node name. */
-  #remainingMs = new Map<string, number>();
+  readonly #remainingMs = new Map<string, number>();
   /**
    * The check status changes that agents have announced by gossip but that have not reached the catalog, by node.
    * `waitedMs` is how long the change has been missing. It becomes null once the agent has synced, which shows that the
@@ -60,7 +62,7 @@ export class AgentWatch {
     const { clock, gossip } = this.#leader;
     this.#remainingMs.clear();
     this.#hints.clear();
-    void every({ clock, signal, intervalMs: tickMs }, () => this.#findUnsynced());
+    void every({ clock, signal, intervalMs: tickMs }, () => runSliced(clock, this.#findUnsynced(signal)));
     const unsubscribe = gossip.onStallHint((node) => void this.#verifyStall(node, signal));
     onAbort(signal, unsubscribe);
   }
@@ -75,23 +77,24 @@ export class AgentWatch {
     if (missing !== undefined) missing.waitedMs = null;
   }
 
-  #findUnsynced(): void {
+  *#findUnsynced(signal: AbortSignal): Work<void> {
     const members = this.#leader.gossip.members();
     // Agents sync less often in larger clusters. Compute the timeout for twice the cluster size, because an agent may
     // know more gossip members than this server does.
     const timeoutMs = 2 * compareIntervalMs * scaleFactor(2 * members.length) + graceMs;
     const passedMs = this.#running.lapMs();
-    const before = this.#remainingMs;
-    this.#remainingMs = new Map();
-    for (const member of members) {
+    const watched = new Set<string>();
+    yield* forEachSliced(members, (member) => {
       const row = this.#aliveRow(member);
-      if (row === undefined) continue;
-      const remainingMs = (before.get(row.name) ?? timeoutMs) - passedMs;
+      if (row === undefined || signal.aborted) return;
+      const remainingMs = (this.#remainingMs.get(row.name) ?? timeoutMs) - passedMs;
       this.#remainingMs.set(row.name, remainingMs);
+      watched.add(row.name);
       if (remainingMs < 0) void this.#writeUnsynced(row);
       else if (this.#countMissingChange(member, passedMs) >= hintMs) void this.#verifyUnsynced(row.name);
-    }
-    for (const node of this.#hints.keys()) if (!this.#remainingMs.has(node)) this.#hints.delete(node);
+    });
+    for (const byNode of [this.#remainingMs, this.#hints])
+      yield* forEachSliced(byNode.keys(), (node) => watched.has(node) || byNode.delete(node));
   }
 
   /**

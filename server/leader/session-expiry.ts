@@ -6,6 +6,8 @@
 import { isExpected } from '../../proto/errors.ts';
 import type { SessionRow } from '../../proto/rpc.ts';
 import { RunningClock } from '../../proto/running-time.ts';
+import { filterSliced, forEachSliced } from '../../proto/slices/lists.ts';
+import { runSliced, type Work } from '../../proto/slices/scheduler.ts';
 import { every, onAbort } from '../../proto/tasks.ts';
 import { hasDueWait } from '../fsm/kv/sessions.ts';
 import { tableIndex } from '../fsm/state.ts';
@@ -34,7 +36,7 @@ export class SessionExpiry {
   constructor(leader: Leader, signal: AbortSignal) {
     this.#leader = leader;
     this.#running = new RunningClock(leader.clock, pauseMsMax);
-    void every({ clock: leader.clock, signal, intervalMs }, () => this.#run());
+    void every({ clock: leader.clock, signal, intervalMs }, () => this.#run(signal));
     onAbort(
       signal,
       leader.events.onAppend(() => queueMicrotask(() => void this.#startLockDelays())),
@@ -54,9 +56,15 @@ export class SessionExpiry {
     return session;
   }
 
-  async #run(): Promise<void> {
-    const ids = this.#expired().slice(0, expiredMax);
-    if (ids.length === 0 && !this.#hasDueWait()) return;
+  async #run(signal: AbortSignal): Promise<void> {
+    const found = await runSliced(this.#leader.clock, this.#findExpired());
+    // Look again, because a session may have been renewed between two time slices.
+    const nowMs = this.#running.nowMs();
+    const ids = found
+      .slice(0, expiredMax)
+      .filter((session) => this.#isExpired(session, nowMs))
+      .map(({ id }) => id);
+    if (signal.aborted || (ids.length === 0 && !this.#hasDueWait())) return;
     this.#expiring = { ids: new Set(ids), written: this.#propose(ids) };
     try {
       await this.#expiring.written;
@@ -90,17 +98,21 @@ export class SessionExpiry {
     return propose({ kind: 'session.expire', v: 1, ids, appliedIndex: state().index });
   }
 
-  #expired(): string[] {
-    const { sessions } = this.#leader.state();
+  *#findExpired(): Work<SessionRow[]> {
+    const { state } = this.#leader;
+    yield* forEachSliced(
+      this.#renewedMs.keys(),
+      (id) => state().sessions.has(id) || this.#renewedMs.delete(id),
+    );
+    const sessions = [...state().sessions.values()];
     const nowMs = this.#running.nowMs();
-    for (const id of this.#renewedMs.keys()) if (!sessions.has(id)) this.#renewedMs.delete(id);
-    const expired: string[] = [];
-    for (const { id, ttlMs } of sessions.values()) {
-      if (ttlMs === 0) continue;
-      const renewedMs = this.#renewedMs.get(id);
-      if (renewedMs === undefined) this.#renewedMs.set(id, nowMs);
-      else if (nowMs - renewedMs >= 2 * ttlMs) expired.push(id);
-    }
-    return expired;
+    return yield* filterSliced(sessions, (session) => {
+      if (session.ttlMs > 0 && !this.#renewedMs.has(session.id)) this.#renewedMs.set(session.id, nowMs);
+      return this.#isExpired(session, nowMs);
+    });
+  }
+
+  #isExpired({ id, ttlMs }: SessionRow, nowMs: number): boolean {
+    return ttlMs > 0 && nowMs - (this.#renewedMs.get(id) ?? nowMs) >= 2 * ttlMs;
   }
 }

@@ -11,6 +11,8 @@ import type { NodeRow } from '../../proto/schema/catalog.ts';
 import { serfHealth } from '../../proto/schema/constants.ts';
 import type { AgentIdentity } from '../../proto/schema/journal.ts';
 import { type RunReport, runReport } from '../../proto/schema/rpc/liveness.ts';
+import { forEachSliced } from '../../proto/slices/lists.ts';
+import { runSliced, type Work } from '../../proto/slices/scheduler.ts';
 import { every, onAbort } from '../../proto/tasks.ts';
 import { withKeys } from '../../proto/with-keys.ts';
 import type { Body, CommandBody } from '../fsm/command.ts';
@@ -69,7 +71,7 @@ export class Liveness {
       void this.#handOverLeaves();
       for (const [node, watch] of this.#watches) this.#forget(node, watch);
     });
-    this.compare();
+    void this.compare();
     const intervalMs = limits.compareIntervalMs ?? defaults.compareIntervalMs;
     void every({ clock, signal, intervalMs }, () => this.compare());
     void every({ clock, signal, intervalMs: retryMs, firstMs: 0 }, () => this.#queryUnknown());
@@ -161,12 +163,24 @@ export class Liveness {
     this.#consider(member.name);
   }
 
-  /** Compares every node in the catalog with gossip. Call this method when rows have changed without gossip, as in a restore. */
-  compare(): void {
+  /**
+   * Compares every node in the catalog with gossip, in time slices. Call this method when rows have changed without gossip, as in
+   * a restore.
+   */
+  compare(): Promise<void> {
+    return runSliced(this.#context.clock, this.#compareAll());
+  }
+
+  *#compareAll(): Work<void> {
     const { gossip, state } = this.#context;
-    const names = new Set([...gossip.members(), ...state().catalog.nodes()].map(({ name }) => name));
-    for (const name of names) this.#consider(name);
-    for (const name of this.#withEvidence) if (!names.has(name)) this.#withEvidence.delete(name);
+    const names = new Set<string>();
+    yield* forEachSliced(gossip.members(), ({ name }) => names.add(name));
+    yield* forEachSliced(state().catalog.names(), (name) => names.add(name));
+    yield* forEachSliced(names, (name) => this.#consider(name));
+    yield* forEachSliced(this.#withEvidence, (name) => {
+      const isKnown = gossip.member(name) !== undefined || state().catalog.node(name) !== undefined;
+      if (!isKnown) this.#withEvidence.delete(name);
+    });
   }
 
   /**

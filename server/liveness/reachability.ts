@@ -4,6 +4,8 @@
  */
 import { builtInChecks, builtInRow } from '../../proto/schema/built-in-checks.ts';
 import type { NodeRow } from '../../proto/schema/catalog.ts';
+import { forEachSliced } from '../../proto/slices/lists.ts';
+import { runSliced } from '../../proto/slices/scheduler.ts';
 import { every } from '../../proto/tasks.ts';
 import type { LivenessContext } from './context.ts';
 import { hostsToWarn, warningText } from './reachability-rules.ts';
@@ -50,7 +52,7 @@ export class Reachability {
     const { clock } = context;
     this.#context = context;
     this.#sinceMs = clock.nowMs();
-    this.#findWarnings();
+    void this.#findWarnings();
     void every({ clock, signal, intervalMs }, () => this.#update());
     // Look again from time to time, because a restored snapshot may have brought more warnings.
     void every({ clock, signal, intervalMs: 60_000 }, () => this.#findWarnings());
@@ -87,12 +89,13 @@ export class Reachability {
     return JSON.stringify(pair.map((name) => [name, catalog.node(name)?.life]));
   }
 
-  #findWarnings(): void {
-    const { catalog } = this.#context.state();
-    for (const { name } of catalog.nodes()) {
-      if (catalog.check(name, checkId) === undefined) this.#warned.delete(name);
+  #findWarnings(): Promise<void> {
+    const { clock, state } = this.#context;
+    const findOn = (name: string) => {
+      if (state().catalog.check(name, checkId) === undefined) this.#warned.delete(name);
       else if (!this.#warned.has(name)) this.#warned.set(name, '');
-    }
+    };
+    return runSliced(clock, forEachSliced(state().catalog.names(), findOn));
   }
 
   async #update(): Promise<void> {

@@ -139,10 +139,7 @@ export class TargetMonitor {
 
   async #assign(signal: AbortSignal): Promise<void> {
     const { clock, state, propose } = this.#leader;
-    const available = this.#availableAgents();
-    // Include `modifyIndex`, which rises when a node's metadata or settings change, so that such a change triggers a
-    // new plan.
-    const agents = available.map(({ row, isSettled }) => `${row.name} ${row.modifyIndex} ${isSettled}`);
+    const { available, agents } = await runSliced(clock, this.#availableAgents());
     const inputs = `${state().fleetRevision} ${this.#reports.refusalChanges} ${agents}`;
     if (inputs === this.#planned.inputs && this.#running.nowMs() < this.#planned.againMs) return;
     this.#reports.forgetRefusals(state().fleet.targets, this.#availableSince);
@@ -163,17 +160,23 @@ export class TargetMonitor {
     this.#planned = { inputs, againMs: isDone ? Number.POSITIVE_INFINITY : this.#running.nowMs() + replanMs };
   }
 
-  #availableAgents(): AvailableAgent[] {
-    const rows = agentNodes(this.#leader.state()).filter(
-      ({ name, state }) => state === 'alive' && !this.#reports.isSilent(name),
-    );
-    const before = this.#availableSince;
+  /** Finds the agents that can check targets. The text `agents` changes whenever their change calls for a new plan. */
+  *#availableAgents(): Work<{ available: AvailableAgent[]; agents: string }> {
     const nowMs = this.#running.nowMs();
-    this.#availableSince = new Map(rows.map(({ name }) => [name, before.get(name) ?? nowMs]));
-    return rows.map((row) => ({
-      row,
-      isSettled: nowMs - this.#availableSince.get(row.name)! >= settleMs,
-    }));
+    const availableSince = new Map<string, number>();
+    const available: AvailableAgent[] = [];
+    const texts: string[] = [];
+    yield* forEachSliced(agentNodes(this.#leader.state()), (row) => {
+      if (row.state !== 'alive' || this.#reports.isSilent(row.name)) return;
+      const sinceMs = this.#availableSince.get(row.name) ?? nowMs;
+      const isSettled = nowMs - sinceMs >= settleMs;
+      availableSince.set(row.name, sinceMs);
+      available.push({ row, isSettled });
+      // Include `modifyIndex`, which rises when a node's metadata or settings change.
+      texts.push(`${row.name} ${row.modifyIndex} ${isSettled}`);
+    });
+    this.#availableSince = availableSince;
+    return { available, agents: texts.join() };
   }
 
   *#assignments(): Work<Assignment[]> {

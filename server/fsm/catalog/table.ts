@@ -31,16 +31,14 @@ export const catalogTable = defineTable({
     },
     service: {
       schema: serviceRow,
-      *save({ catalog }) {
-        for (const name of catalog.names()) yield* catalog.servicesOf(name);
-      },
+      save: ({ catalog }) => catalog.frozenServices(),
+      isImmutable: true,
       load: ({ catalog }, row) => catalog.putService(row),
     },
     check: {
       schema: checkRow,
-      *save({ catalog }) {
-        for (const name of catalog.names()) yield* catalog.checksOf(name);
-      },
+      save: ({ catalog }) => catalog.frozenChecks(),
+      isImmutable: true,
       load: ({ catalog }, row) => catalog.putCheck(row),
     },
     // Keep these entries after the nodes, services and checks. Loading a row changes the indexes for blocking queries,
@@ -54,6 +52,7 @@ export const catalogTable = defineTable({
     index: {
       schema: z.tuple([z.string(), count, z.boolean()]),
       save: ({ catalog }) => catalog.indexes.save(),
+      isImmutable: true,
       load: ({ catalog }, row) => catalog.indexes.change(...row),
       isRestored: false,
     },

@@ -98,7 +98,8 @@ function roleProblem({ node, role }: EnrollingHost, host: EnrollingHost): string
  * DNS ignores case.
  */
 function nameProblem(state: State, { node }: EnrollingHost): string | null {
-  const isSame = (name: string) => name.toLowerCase() === node.toLowerCase();
+  const lowerName = node.toLowerCase();
+  const isSame = (name: string) => name.toLowerCase() === lowerName;
   const taken = (name: string) =>
     `the node name ${name} is taken: choose another one with --node, or if that host is gone for good, run \`rollcall force-leave ${name}\` on a server first`;
   let hasRoom = state.enrolledNodes.size < sharedLimits.enrolled_nodes.max;
@@ -107,8 +108,8 @@ function nameProblem(state: State, { node }: EnrollingHost): string | null {
     hasRoom ||= row.isReplaceable;
   }
   for (const name of state.absentNodes.keys()) if (isSame(name)) return taken(name);
-  for (const row of state.catalog.nodes()) {
-    if (!isSame(row.name)) continue;
+  for (const name of [...state.catalog.lookups.nodeName.nodes(lowerName).keys()].sort()) {
+    const row = state.catalog.node(name)!;
     const owner = row.appliedAs === undefined ? 'a node without an agent' : `one of the ${row.appliedAs}`;
     if (row.external) return `${row.name} is the name of ${owner}: choose another one with --node`;
     if (row.state !== 'left') return taken(row.name);

@@ -61,10 +61,22 @@ export const problemsTable = defineTable({
     },
     checkStart: {
       schema: z.object({ node: z.string(), check: z.string(), clusterMs: z.number() }),
-      save: ({ checkStarts }) =>
-        [...checkStarts].flatMap(([node, starts]) =>
-          [...starts].map(([check, clusterMs]) => ({ node, check, clusterMs })),
-        ),
+      save({ checkStarts }) {
+        // Copy only references now. After a restart of all agents there is a row for each check.
+        const nodes = Array.from(checkStarts, ([node, starts]) => ({
+          node,
+          checks: [...starts.keys()],
+          timesClusterMs: [...starts.values()],
+        }));
+        return {
+          *[Symbol.iterator]() {
+            for (const { node, checks, timesClusterMs } of nodes)
+              for (const [at, check] of checks.entries())
+                yield { node, check, clusterMs: timesClusterMs[at]! };
+          },
+        };
+      },
+      isImmutable: true,
       load: ({ checkStarts }, { node, check, clusterMs }) => setIn(checkStarts, node, check, clusterMs),
     },
     failedStarts: {

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { encode } from '../../../proto/codec.ts';
 import { healthEvent } from '../../../proto/schema/event.ts';
 import type { CommandBody } from '../../../server/fsm/command.ts';
-import { encodeState, StateBuilder, viewState } from '../../../server/fsm/snapshot.ts';
+import { captureState, encodeState, StateBuilder, viewState } from '../../../server/fsm/snapshot.ts';
 import { checkOf, FsmHarness, put, serviceOf, startMs, turned } from '../fsm-harness.ts';
 
 const register: CommandBody = {
@@ -122,10 +122,13 @@ test('a state restored from a snapshot behaves like the original', () => {
 test('a captured state does not change', () => {
   const harness = new FsmHarness();
   tell(harness);
-  const view = viewState(harness.fsm.state);
-  const before = encode(view.records);
+  harness.journal('web-2', [put(1, checkOf('starting', { status: 'pending' }))]);
+  const view = captureState(harness.fsm.state);
+  const before = encode(viewState(harness.fsm.state).records);
   tell(harness);
-  expect(encode(view.records)).toEqual(before);
+  harness.journal('web-2', [turned(2, 'starting', 'passing'), put(3, checkOf('new', { status: 'pending' }))]);
+  expect(encode([...view.records])).toEqual(before);
+  expect(encode([...view.records])).toEqual(before);
 });
 
 /** Applies one command of each kind to the current state. */
