@@ -57,8 +57,6 @@ export interface ConsensusPorts {
   onApplied?(entry: Entry, applied: Applied, fsm: Fsm): void;
 }
 
-/** Maximum bytes of committed entries that are applied in one batch. Applying this much takes a few milliseconds. */
-const applyBytesMax = 512 * 1024;
 /** Number of ticks after a restart in which this server grants no votes; see `RaftOptions.noVoteTicks`. */
 const noVoteTicks = 10;
 /**
@@ -131,7 +129,7 @@ export class Consensus {
       membership: storage.membership?.membership ?? origin,
       membershipIndex: storage.membership?.index ?? 0,
       origin,
-      config: { applyBytesMax, leaseTicks, ...limits.raft },
+      config: { leaseTicks, ...limits.raft },
       mayVote: storage.damage === null,
       noVoteTicks: storage.hardState.term === 0 ? 0 : noVoteTicks,
     });

@@ -58,8 +58,8 @@ export interface RaftNodeLimits {
   /** Length of a tick in milliseconds. Default 100, which means an election timeout of 1 to 2 s. */
   readonly tickMs: number;
   /**
-   * After applying a batch with at least this many entries, the server lets the event loop run before it applies the
-   * next batch. Default 100, which is the largest batch (`RaftConfig.applyEntriesMax`).
+   * After applying this many entries, the server lets the event loop run before it applies more. Default 1,000. Usually
+   * `applyMsMax` is reached first.
    */
   readonly appliedPerTurnMax: number;
   /**
@@ -69,7 +69,7 @@ export interface RaftNodeLimits {
   readonly earlyBatch: number;
 }
 
-const defaults: RaftNodeLimits = { tickMs: 100, appliedPerTurnMax: 100, earlyBatch: 128 };
+const defaults: RaftNodeLimits = { tickMs: 100, appliedPerTurnMax: 1_000, earlyBatch: 128 };
 
 /**
  * While this many disk writes are pending, queued commands are never appended early (see `earlyBatch`). The disk is
@@ -78,11 +78,10 @@ const defaults: RaftNodeLimits = { tickMs: 100, appliedPerTurnMax: 100, earlyBat
 const pendingWritesMax = 16;
 
 /**
- * After applying a batch of at least this many bytes, the server lets the event loop run before it applies the next
- * batch. The value is half the maximum batch size, because a batch that is cut off at that maximum can be well below
- * it.
+ * After applying entries for this long, the server lets the event loop run before it applies more. The limit is a time
+ * because entries differ: a change of one check takes 0.05 ms, and the failure of a host with ten checks 0.5 ms.
  */
-const appliedBytesPerTurnMax = 256 * 1024;
+const applyMsMax = 5;
 
 /** The longest election timeout, in ticks. */
 const electionTicksMax = 20;
@@ -368,15 +367,37 @@ export class RaftNode {
     for (const [peer, batch] of byPeer) this.#coalescer.send(peer, batch);
   }
 
-  #apply(committed: readonly Entry[]): void {
-    const last = committed.at(-1);
-    if (last === undefined) return;
-    const { fsm, events, snapshotter } = this.#ports;
-    const applied = committed.map((entry) => {
+  /** Applies a batch of committed entries, over several turns of the event loop if that takes long. */
+  #apply(batch: readonly Entry[]): void {
+    if (batch.length === 0) return;
+    const { clock, fsm, raft } = this.#ports;
+    const endMs = clock.nowMs() + applyMsMax;
+    const applied: Applied[] = [];
+    let isTurnOver = false;
+    while (applied.length < batch.length && !isTurnOver) {
+      const entry = batch[applied.length]!;
       const result = fsm.apply(entry);
       this.#ports.onApplied?.(entry, result);
-      return result;
-    });
+      isTurnOver = applied.push(result) >= this.#limits.appliedPerTurnMax || clock.nowMs() >= endMs;
+    }
+    const { index } = fsm.state;
+    this.#announce(batch.slice(0, applied.length), applied);
+    if (!isTurnOver) {
+      raft.applied(index);
+      return;
+    }
+    // The Raft core passes on no further entries until it is told that the whole batch is applied.
+    const resume = () => {
+      raft.applied(index);
+      // A snapshot of the leader may have replaced the state in the meantime. It includes the rest of the batch.
+      if (fsm.state.index === index) this.#apply(batch.slice(applied.length));
+    };
+    this.#ports.defer(() => this.#input(resume));
+  }
+
+  /** Passes the results of applied entries to the event log, to blocking queries and to the callers that wait for them. */
+  #announce(committed: readonly Entry[], applied: readonly Applied[]): void {
+    const { fsm, events, snapshotter } = this.#ports;
     this.#clusterClock.learn(fsm.state.clusterMs);
     // Publish the events before answering API clients, so that a client always finds the event of its own change.
     this.#publish(applied);
@@ -387,13 +408,8 @@ export class RaftNode {
       const { result, events: caused } = applied[i]!;
       this.#proposals.applied(entry, result && withKeys(result, { eventCount: rateLimitedCount(caused) }));
     }
-    this.#barriers.applied(last.index);
+    this.#barriers.applied(fsm.state.index);
     snapshotter.applied(committed);
-    // After many or large entries, let other work in this process run before the next batch is applied.
-    const bytes = committed.reduce((sum, { data }) => sum + data.length, 0);
-    if (committed.length < this.#limits.appliedPerTurnMax && bytes < appliedBytesPerTurnMax)
-      this.#ports.raft.applied(last.index);
-    else this.#ports.defer(() => this.#input((raft) => raft.applied(last.index)));
   }
 
   #publish(applied: readonly Applied[]): void {

@@ -28,8 +28,6 @@ export interface RaftConfig {
   readonly uncommittedBytesMax: number;
   /** Maximum bytes of committed entries that the state machine receives in one batch. Default: 4 MiB. */
   readonly applyBytesMax: number;
-  /** Maximum number of committed entries that the state machine receives in one batch. Default: 100. */
-  readonly applyEntriesMax: number;
   /** Maximum number of reads that wait for an answer. Beyond this, new reads fail immediately. Default: 100,000. */
   readonly readsMax: number;
   /**
@@ -47,7 +45,6 @@ const defaults = {
   inflightBytesMax: 8 * 1024 * 1024,
   uncommittedBytesMax: 64 * 1024 * 1024,
   applyBytesMax: 4 * 1024 * 1024,
-  applyEntriesMax: 100,
   readsMax: 100_000,
   snapshotTicks: 600,
 };

@@ -218,10 +218,9 @@ export class RaftLog {
    * Returns the next committed entries for the state machine, or none while earlier entries are still being applied. It
    * returns only entries that are on this server's own disk, so that a snapshot of the state is never ahead of the log.
    */
-  nextCommitted(bytesMax: number, entriesMax = Number.POSITIVE_INFINITY): readonly Entry[] {
+  nextCommitted(bytesMax: number): readonly Entry[] {
     if (this.#applying > this.applied) return [];
-    const last = Math.min(this.commit, this.storedIndex, this.#applying + entriesMax);
-    const entries = this.slice(this.#applying + 1, last + 1, bytesMax);
+    const entries = this.slice(this.#applying + 1, Math.min(this.commit, this.storedIndex) + 1, bytesMax);
     assert(entries !== undefined, 'entries that are not applied are not compacted');
     this.#applying += entries.length;
     return entries;

@@ -187,9 +187,7 @@ export class Raft {
     if (state.role === 'leader') flushLeader(state);
     const write = this.#takeWrite();
     // Entries are not applied while a snapshot is about to replace them.
-    const { applyBytesMax, applyEntriesMax } = state.config;
-    const committed =
-      state.snapshotFetch === null ? state.log.nextCommitted(applyBytesMax, applyEntriesMax) : [];
+    const committed = state.snapshotFetch === null ? state.log.nextCommitted(state.config.applyBytesMax) : [];
     const fetchSnapshot = this.#takeFetch();
     const softState = this.#takeSoftState();
     const { reads, cancelsFetch: cancelFetch } = state;

@@ -102,17 +102,21 @@ test('many commands share few flushes', async () => {
   expect(trips).toBeLessThan(10);
 });
 
-test('large committed entries are applied one per turn, so that other work runs in between', async () => {
-  const cluster = new TestCluster('large entries');
+test('slow entries are applied over several turns, so that other work runs in between', async () => {
+  const cluster = new TestCluster('slow entries');
   const leader = await cluster.grow(1);
   const { raftNode, fsm } = leader.consensus;
-  const writes = ['a', 'b', 'c'].map(async (key) => {
-    const operations = [operationOf('set', key, { value: 'x'.repeat(300_000) })];
-    await raftNode.propose({ kind: 'kv.write', v: 1, operations, bytesMax: 2 ** 30 });
-    return fsm.state.keys.rows.size;
+  // Each entry takes 3 ms, so two fit into one turn.
+  const nowMs = leader.process.nowMs.bind(leader.process);
+  vi.spyOn(leader.process, 'nowMs').mockImplementation(() => nowMs() + 3 * fsm.state.keys.rows.size);
+  const turns = vi.spyOn(leader.consensus.snapshotter, 'applied');
+  const writes = ['a', 'b', 'c', 'd', 'e'].map((key) => {
+    const operations = [operationOf('set', key)];
+    return raftNode.propose({ kind: 'kv.write', v: 1, operations, bytesMax: 2 ** 30 });
   });
-  const [appliedAtFirstAnswer] = await until(cluster, Promise.all(writes));
-  expect(appliedAtFirstAnswer).toBeLessThan(3);
+  await until(cluster, Promise.all(writes));
+  expect(turns.mock.calls.map(([entries]) => entries.length)).toEqual([2, 2, 1]);
+  expect(raftNode.status().applied).toBe(fsm.state.index);
 });
 
 test('a leader that stepped down reports roughly when it last had a quorum', async () => {

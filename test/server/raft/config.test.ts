@@ -11,7 +11,6 @@ test('the defaults are those in docs/raft.md', () => {
     inflightBytesMax: 8 * 1024 * 1024,
     uncommittedBytesMax: 64 * 1024 * 1024,
     applyBytesMax: 4 * 1024 * 1024,
-    applyEntriesMax: 100,
     readsMax: 100_000,
     snapshotTicks: 600,
   });

@@ -168,9 +168,7 @@ test('committed entries are applied once, in batches, and only from our own disk
   log.appliedTo(2);
   expect(log.nextCommitted(1000)).toEqual([]);
   writeThrough(disk, log);
-  expect(log.nextCommitted(1000, 1).map(({ index }) => index)).toEqual([3]);
-  log.appliedTo(3);
-  expect(log.nextCommitted(1000).map(({ index }) => index)).toEqual([4]);
+  expect(log.nextCommitted(1000).map(({ index }) => index)).toEqual([3, 4]);
   expect(() => log.appliedTo(5)).toThrow('was passed');
 });
 

@@ -105,7 +105,6 @@ export function randomConfiguration(options: ServerRunOptions): Configuration {
         inflightMax: pick(1, 2, 8, 256, 256),
         inflightBytesMax: pick(2_000, 8 * 1024 * 1024),
         snapshotTicks: pick(30, 100, 600),
-        ...(isBusy && { applyBytesMax: 1 }),
       },
     },
     autopilot: {
