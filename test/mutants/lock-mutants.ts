@@ -68,8 +68,8 @@ export const lockMutants: readonly Mutant[] = [
     bug: 'a session ends after its TTL, not after twice that time',
     locks: 'one holder',
     file: expiry,
-    from: 'nowMs - renewedMs >= 2 * ttlMs',
-    to: 'nowMs - renewedMs >= ttlMs',
+    from: '>= 2 * ttlMs',
+    to: '>= ttlMs',
   },
   {
     name: 'expiry-from-creation',
