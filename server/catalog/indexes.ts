@@ -118,8 +118,15 @@ export class Indexes {
    * Returns the indexes for a snapshot, each as the arguments of `change`. Servers that have applied the same entries
    * return the same list. Later changes do not affect the result.
    */
-  save(): Array<[topic: string, index: number, exists: boolean]> {
-    return Array.from(this.#topics.values(), (topic) => [topic.name, topic.index, !this.#removed.has(topic)]);
+  save(): Iterable<[topic: string, index: number, exists: boolean]> {
+    const topics = [...this.#topics.values()];
+    const indexes = topics.map(({ index }) => index);
+    const removed = new Set(this.#removed);
+    return {
+      *[Symbol.iterator]() {
+        for (const [at, topic] of topics.entries()) yield [topic.name, indexes[at]!, !removed.has(topic)];
+      },
+    };
   }
 }
 

@@ -76,8 +76,8 @@ export const lockMutants: readonly Mutant[] = [
     bug: 'a new leader counts the TTL from the creation of a session',
     locks: 'session expiry',
     file: expiry,
-    from: 'if (renewedMs === undefined) this.#renewedMs.set(id, nowMs);',
-    to: 'if (renewedMs === undefined) this.#renewedMs.set(id, nowMs + sessions.get(id).createdWallMs - this.#leader.clock.wallMs());',
+    from: 'this.#renewedMs.set(session.id, nowMs);',
+    to: 'this.#renewedMs.set(session.id, nowMs + session.createdWallMs - this.#leader.clock.wallMs());',
   },
   {
     name: 'renewal-by-deposed-leader',
@@ -100,8 +100,8 @@ export const lockMutants: readonly Mutant[] = [
     bug: 'a session that was not renewed at the current leader never expires',
     locks: 'liveness',
     file: expiry,
-    from: 'this.#renewedMs.set(id, nowMs);',
-    to: 'continue;',
+    from: 'this.#renewedMs.set(session.id, nowMs);',
+    to: 'return false;',
   },
   {
     name: 'lock-delay-from-proposal',
