@@ -1,8 +1,11 @@
 /**
  * What a client agent with many checks costs: rollcall, Consul (`CONSUL`, or the program in PATH) and a bare Node.js program, all at the
- * same time and with the same service. Each agent has its own three servers, which are not counted. The outputs differ in every run.
+ * same time and with the same service. Each agent has its own servers, which are not counted. The outputs differ in every run.
  *
  * CPU time is printed without and with the scripts, in the same way for all. Memory is the mean VmRSS of the agent.
+ *
+ * HTTPS runs with `OPENSSL_CONF=/dev/null` unless that variable is set, because Node.js may follow a configuration of the system that
+ * prefers a slow curve, and Go does not. The group of the key exchange is printed for each product.
  *
  *     npm run build && node dist/test/bench/checks/run.js [options]
  *
@@ -14,9 +17,12 @@
  *     --body-bytes 100
  *     --api            registers the checks through the HTTP API, not in a file
  *     --warm-up 60  --seconds 60
+ *     --servers 3      of each agent
+ *     --short          one server, 20 s of warm-up and 20 s of measurement; Node.js is then still compiling, and costs more
  *     --port 17000     the first of 20 ports for each product
  *     --profile FOLDER rollcall's agents write CPU profiles there
  */
+import { spawnSync } from 'node:child_process';
 import { mkdtempSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -26,6 +32,7 @@ import { Cluster, put } from '../consul/cluster.ts';
 import { nodeFlagsOfService } from '../service-flags.ts';
 import { childrenCpuMs, cpuMs, machineLine, rssMiB } from '../support/figures.ts';
 import { Program, temporaryFolder } from '../support/program.ts';
+import { startGroupRecorder } from './key-exchange.ts';
 import { startService, tlsFile } from './service.ts';
 
 const { values } = parseArgs({
@@ -37,28 +44,39 @@ const { values } = parseArgs({
     host: { type: 'string', default: '127.0.0.1' },
     'body-bytes': { type: 'string', default: '100' },
     api: { type: 'boolean' },
-    'warm-up': { type: 'string', default: '60' },
-    seconds: { type: 'string', default: '60' },
+    'warm-up': { type: 'string' },
+    seconds: { type: 'string' },
+    servers: { type: 'string' },
+    short: { type: 'boolean' },
     port: { type: 'string', default: '17000' },
     profile: { type: 'string' },
   },
 });
+if (values.https && process.env.OPENSSL_CONF === undefined) {
+  // The service runs in this process, and OpenSSL has already read its configuration.
+  const env = { ...process.env, OPENSSL_CONF: '/dev/null' };
+  process.exit(spawnSync(process.execPath, process.argv.slice(1), { env, stdio: 'inherit' }).status ?? 1);
+}
 const folder = temporaryFolder();
 const products = values.products.split(',');
-const seconds = Number(values.seconds);
+const warmUpSeconds = Number(values['warm-up'] ?? (values.short ? 20 : 60));
+const seconds = Number(values.seconds ?? (values.short ? 20 : 60));
+const servers = Number(values.servers ?? (values.short ? 1 : 3));
 const service = await startService(values.https, Number(values['body-bytes']));
+const recorders = values.https ? await Promise.all(products.map(() => startGroupRecorder(service.port))) : [];
 const script = join(folder, 'check.sh');
 writeFileSync(script, '#!/bin/sh\necho "OK: process $$ | pid=$$"\n', { mode: 0o755 });
 if (values.https) process.env.SSL_CERT_FILE = tlsFile('ca.pem');
 
 function checksOf(product: number) {
-  const origin = `${values.https ? 'https' : 'http'}://${values.host}:${service.port}`;
+  const origin = `${values.https ? 'https' : 'http'}://${values.host}`;
+  const portOf = (check: number) => (check === 0 && recorders[product]?.port) || service.port;
   const many = <Check>(count: string, check: (at: number) => Check) =>
     Array.from({ length: Number(count) }, (_, at) => check(at));
   return [
     ...many(values.http, (at) => ({
       name: `http-${at}`,
-      http: `${origin}/${product}/${at}`,
+      http: `${origin}:${portOf(at)}/${product}/${at}`,
       interval: '10s',
     })),
     ...many(values.scripts, (at) => ({ name: `script-${at}`, args: [script], interval: '5s' })),
@@ -85,6 +103,7 @@ async function start(product: string, at: number): Promise<Started> {
     mkdtempSync(`${folder}/`),
     Number(values.port) + 20 * at,
     {
+      servers,
       clients: 0,
       tree: product.includes('/') ? product : undefined,
       nodeFlags: values.profile === undefined ? [] : ['--cpu-prof', `--cpu-prof-dir=${values.profile}`],
@@ -129,7 +148,7 @@ async function measure(pid: number, product: number) {
 
 console.log(machineLine());
 const started = await Promise.all(products.map(start));
-await pause(Number(values['warm-up']) * 1_000);
+await pause(warmUpSeconds * 1_000);
 const results = await Promise.all(started.map(({ program }, at) => measure(program.pid, at)));
 const consul = results[products.indexOf('consul')];
 for (const [at, result] of results.entries()) {
@@ -138,6 +157,7 @@ for (const [at, result] of results.entries()) {
       consul?.[what] && consul !== result ? ` (${(result[what] / consul[what]).toFixed(2)}× Consul)` : '';
     console.log(`${products[at]}: ${what}: ${Number(result[what].toPrecision(3))}${ratio}`);
   }
+  if (values.https) console.log(`${products[at]}: TLS group: ${recorders[at]!.group()}`);
   const isLate = result['requests a second'] < (0.9 * Number(values.http)) / 10;
   if (!isLate && (await started[at]!.failing()) === 0) continue;
   console.log(

@@ -21,7 +21,6 @@ const ownTree = fileURLToPath(
 const consul = process.env.CONSUL ?? 'consul';
 const checkout = process.env.CHECKOUT;
 const peerName = checkout ?? 'consul';
-const servers = 3;
 const portsPerAgent = 4;
 
 export const host = '127.0.0.1';
@@ -34,6 +33,8 @@ export interface Agent {
 }
 
 export interface ClusterOptions {
+  /** Number of servers. Default: 3. */
+  readonly servers?: number;
   /** Number of client agents at the start. Default: 3. */
   readonly clients?: number;
   /** A built checkout of rollcall. Default: this one. */
@@ -50,16 +51,18 @@ export class Cluster {
   readonly #firstPort: number;
   readonly #agents: Agent[] = [];
   readonly #options: ClusterOptions;
+  readonly #servers: number;
 
   constructor(name: Cluster['name'], folder: string, firstPort: number, options: ClusterOptions = {}) {
     this.#options = options;
+    this.#servers = options.servers ?? 3;
     this.name = name;
     this.#folder = folder;
     this.#firstPort = firstPort;
   }
 
   get servers(): readonly Agent[] {
-    return this.#agents.slice(0, servers);
+    return this.#agents.slice(0, this.#servers);
   }
 
   /** Starts an agent again that has ended. */
@@ -68,12 +71,12 @@ export class Cluster {
   }
 
   get clients(): readonly Agent[] {
-    return this.#agents.slice(servers);
+    return this.#agents.slice(this.#servers);
   }
 
-  /** Starts three servers and the client agents. */
+  /** Starts the servers and the client agents. */
   async start(): Promise<void> {
-    for (let count = 0; count < servers; count++) this.#spawn(true, this.#options.serverSettings);
+    for (let count = 0; count < this.#servers; count++) this.#spawn(true, this.#options.serverSettings);
     for (let count = 0; count < (this.#options.clients ?? 3); count++) await this.addClient();
   }
 
@@ -106,7 +109,7 @@ export class Cluster {
     const config = {
       node_name: `n${port}`,
       data_dir: join(this.#folder, `${port}`),
-      ...(server ? { server, bootstrap_expect: servers } : {}),
+      ...(server ? { server, bootstrap_expect: this.#servers } : {}),
       bind_addr: host,
       ports: {
         http: port,
