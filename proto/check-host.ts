@@ -313,6 +313,8 @@ export interface HostFacts {
   sha256(path: string, signal?: LightAbortSignal): Promise<string>;
   /** Returns the first line of a file, without the newline and cut to 256 bytes. Rejects if the file cannot be read. */
   firstLine(path: string, signal?: LightAbortSignal): Promise<string>;
+  /** False if the path, or a symbolic link in it, leads to a file system that may hang, such as NFS. */
+  isDirectlyAccessible(path: string, signal?: LightAbortSignal): Promise<boolean>;
   /**
    * Lists the running processes. If `/proc` is mounted with `hidepid`, the processes of other users are missing,
    * including process 1.

@@ -161,6 +161,11 @@ export interface SpawnRequest {
    * no `input` and starts no daemons, so it is run in a way that needs less memory. Default: false.
    */
   readonly isSystemTool?: boolean;
+  /**
+   * Whether the program, its interpreter or `cwd` is on a file system that may hang, if the caller has just examined these
+   * paths. By default the spawner examines them.
+   */
+  readonly mayHang?: boolean;
   /** AbortSignal that stops the process, in the same way as a timeout does. */
   readonly signal?: LightAbortSignal;
 }

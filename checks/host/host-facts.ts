@@ -1,14 +1,14 @@
 /** Reads facts about this host for checks: disks, memory, load, files, users. */
 import { createHash } from 'node:crypto';
 import { constants, createReadStream } from 'node:fs';
-import { readFile, stat, statfs } from 'node:fs/promises';
+import { readFile, statfs } from 'node:fs/promises';
 import os from 'node:os';
 import { posix } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import type { FileFacts, HostFacts } from '../../proto/check-host.ts';
 import { unlessOutOfFiles } from '../open-file-limits.ts';
 import { hostMounts, mountProblem, ownMounts } from './mounts.ts';
-import { accessPath, firstLine, type PathOperation } from './path-access.ts';
+import { accessPath, firstLine, isDirectlyAccessible, type PathOperation } from './path-access.ts';
 import type { HostProcesses } from './process/processes.ts';
 
 export function hostFacts(processes: Pick<HostProcesses, 'list'>): HostFacts {
@@ -27,6 +27,7 @@ export function hostFacts(processes: Pick<HostProcesses, 'list'>): HostFacts {
     file: (path, signal) => accessPath(path, fileFacts, signal),
     sha256: (path, signal) => accessPath(path, sha256, signal),
     firstLine: (path, signal) => accessPath(path, firstLine, signal),
+    isDirectlyAccessible,
     processes: () => processes.list(),
     user,
     group,
@@ -50,10 +51,7 @@ function spaceOf(real: string, numbers: readonly number[]) {
 }
 
 const fileFacts: PathOperation<FileFacts> = {
-  async direct(path) {
-    const { mode, uid, mtimeMs } = await stat(path);
-    return factsOf(path, mode, uid, mtimeMs);
-  },
+  direct: async (path, { mode, uid, mtimeMs }) => factsOf(path, mode, uid, mtimeMs),
   // This command prints, for example, `81a4 0 1700000000 2023-11-14 22:13:20.250000000 +0000`. The date
   // (`%y`) is needed because the Unix time (`%Y`) has no fractions of a second.
   command: ['stat', '-c', '%f %u %Y %y'],

@@ -2,8 +2,9 @@
  * Parses the list of mounted file systems (proc_pid_mountinfo(5)), and compares it with what the host is configured to
  * mount (fstab(5)).
  */
-import { readFile } from 'node:fs/promises';
+import fs from 'node:fs';
 import { posix } from 'node:path';
+import { promisify } from 'node:util';
 import type { CheckMemory, FstabEntry, HostMount, MountTable } from '../../proto/check-host.ts';
 import { sharePending } from '../../proto/share-pending.ts';
 import { unlessOutOfFiles } from '../open-file-limits.ts';
@@ -47,6 +48,9 @@ export function parseMountinfo(text: string): Mount[] {
     };
   });
 }
+
+/** Takes less CPU time than the function of `node:fs/promises`. */
+const readFile = promisify(fs.readFile);
 
 /** Reads a file that some systems lack. Callers that ask at the same time share one read. */
 const readOptional = sharePending((path) => readFile(path, 'utf8').catch(unlessOutOfFiles('')));

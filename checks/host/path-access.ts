@@ -8,11 +8,13 @@
  * which the agent can abandon.
  */
 import { spawn } from 'node:child_process';
-import { lstat, open, readFile, readlink } from 'node:fs/promises';
+import fs, { type Stats } from 'node:fs';
+import { readFile } from 'node:fs/promises';
 import { posix } from 'node:path';
-import { getSystemErrorMap } from 'node:util';
+import { getSystemErrorMap, promisify } from 'node:util';
 import { FileSystemHangError } from '../../proto/check-host.ts';
 import type { LightAbortSignal } from '../../proto/light-abort.ts';
+import { sharePending } from '../../proto/share-pending.ts';
 import { defaultPath } from '../script/verify-program.ts';
 import { contains, innermost, type Mount, ownMounts } from './mounts.ts';
 
@@ -22,8 +24,8 @@ import { contains, innermost, type Mount, ownMounts } from './mounts.ts';
  * resolved.
  */
 export interface PathOperation<Result> {
-  /** Gets the result in the agent's process. */
-  direct(path: string): Promise<Result>;
+  /** Gets the result in the agent's process. `stats` was read while the path was resolved. */
+  direct(path: string, stats: Stats): Promise<Result>;
   /** The program and arguments that get the result in a child process. The path is added as the last argument. */
   readonly command: readonly string[];
   parse(output: Buffer, path: string): Result;
@@ -36,32 +38,70 @@ const linksMax = 40;
 const childrenPerMountMax = 8;
 const outputBytesMax = 16 * 1024 * 1024;
 const defaultWaitMs = 60_000;
+
+// The functions of `node:fs` with callbacks take less CPU time than those of `node:fs/promises`.
+const lstat = promisify(fs.lstat);
+const readlink = promisify(fs.readlink);
+const open = promisify(fs.open);
+const read = promisify(fs.read);
+const close = promisify(fs.close);
+
+/** A file, folder or symbolic link. */
+interface Entry {
+  readonly stats: Stats;
+  /** The target of a symbolic link; otherwise null. */
+  readonly target: string | null;
+}
+
+/** Checks that start together share the calls for the folders that their paths have in common. */
+const readEntry = sharePending(async (path): Promise<Entry> => {
+  const stats = await lstat(path);
+  return { stats, target: stats.isSymbolicLink() ? await readlink(path) : null };
+});
+
+/** What one check run has found out about the file systems. */
+interface Seen {
+  readonly mounts: readonly Mount[];
+  /** Keyed by absolute path. */
+  readonly entries: Map<string, Entry>;
+}
+
 /**
- * Caches the list of mounts for the duration of one check run, because a host can have thousands of mounts.
- * The key is the abort signal, which all calls of one run share.
+ * Lets a check run read the list of mounts and each folder only once. A host can have thousands of mounts, and the paths that
+ * a script needs pass through the same folders many times. The key is the abort signal, which all calls of one run share. The
+ * next run has another signal, and reads everything again.
  */
-const mountsBySignal = new WeakMap<LightAbortSignal, readonly Mount[]>();
+const seenBySignal = new WeakMap<LightAbortSignal, Seen>();
+
+async function seenBy(signal: LightAbortSignal | undefined): Promise<Seen> {
+  const seen = (signal && seenBySignal.get(signal)) ?? { mounts: await ownMounts(), entries: new Map() };
+  if (signal) seenBySignal.set(signal, seen);
+  return seen;
+}
 
 /**
  * Runs `operation` on `path`. Rejects with a Node.js error that has a `code`, or with a `FileSystemHangError` if `signal`
- * fires while a child process waits for the file system. Without a signal, it waits for a minute.
+ * fires while a child process waits for the file system. Without a signal, it waits for a minute. Calls with the same
+ * signal do not notice changes to the links and folders that an earlier call has read, so use a signal for one run only.
  */
 export async function accessPath<Result>(
   path: string,
   operation: PathOperation<Result>,
   signal?: LightAbortSignal,
 ): Promise<Result> {
-  const mounts = (signal && mountsBySignal.get(signal)) ?? (await ownMounts());
-  if (signal) mountsBySignal.set(signal, mounts);
+  const seen = await seenBy(signal);
   let rest = path;
   for (let links = 0; links <= linksMax; links++) {
-    const { resolved, unresolved } = await resolveDirectly(rest, mounts);
-    if (unresolved === null) return operation.direct(resolved);
+    const { resolved, unresolved } = await resolveDirectly(rest, seen);
+    if (unresolved === null) {
+      const { stats } = seen.entries.get(resolved) ?? (await readEntry(resolved));
+      return operation.direct(resolved, stats);
+    }
     const steps = unresolved.map((_, at) => posix.join(resolved, ...unresolved.slice(0, at + 1)));
     const { step, output } = await runChild(
       steps,
       operation.command,
-      mounts,
+      seen.mounts,
       signal ?? AbortSignal.timeout(defaultWaitMs),
     );
     if (step === steps.length) return operation.parse(output, steps.at(-1)!);
@@ -72,12 +112,12 @@ export async function accessPath<Result>(
 
 /**
  * Whether the agent's own process may access `path` without the risk of hanging. False if the path, or a
- * symbolic link in it, leads to a file system that may hang, such as NFS. `mounts` is the result of
- * `ownMounts`.
+ * symbolic link in it, leads to a file system that may hang, such as NFS. See `accessPath` for `signal`.
  */
-export async function isDirectlyAccessible(path: string, mounts: readonly Mount[]): Promise<boolean> {
+export async function isDirectlyAccessible(path: string, signal?: LightAbortSignal): Promise<boolean> {
+  const seen = await seenBy(signal);
   // An error such as a missing file counts as accessible, because the file system has responded.
-  const { unresolved } = await resolveDirectly(path, mounts).catch(() => ({ unresolved: null }));
+  const { unresolved } = await resolveDirectly(path, seen).catch(() => ({ unresolved: null }));
   return unresolved === null;
 }
 
@@ -96,19 +136,19 @@ export function readTextFile(path: string, signal?: LightAbortSignal): Promise<s
 const firstLineBytesMax = 256;
 
 /** Reads the first line of a file, without the newline. */
-export const firstLine: PathOperation<string> = {
-  async direct(path) {
-    const file = await open(path);
+export const firstLine = {
+  direct: sharePending(async (path): Promise<string> => {
+    const file = await open(path, 'r');
     try {
-      const { buffer, bytesRead } = await file.read(Buffer.alloc(firstLineBytesMax), 0, firstLineBytesMax, 0);
-      return firstLine.parse(buffer.subarray(0, bytesRead), path);
+      const { buffer, bytesRead } = await read(file, Buffer.allocUnsafe(firstLineBytesMax), 0, firstLineBytesMax, 0);
+      return firstLine.parse(buffer.subarray(0, bytesRead));
     } finally {
-      await file.close();
+      await close(file);
     }
-  },
+  }),
   command: ['head', '-c', `${firstLineBytesMax}`],
-  parse: (output) => output.toString('latin1').split('\n', 1)[0]!,
-};
+  parse: (output: Buffer) => output.toString('latin1').split('\n', 1)[0]!,
+} satisfies PathOperation<string>;
 
 /**
  * Resolves the symbolic links of a path for as long as it stays on file systems that the agent may access itself.
@@ -116,23 +156,23 @@ export const firstLine: PathOperation<string> = {
  */
 async function resolveDirectly(
   path: string,
-  mounts: readonly Mount[],
+  seen: Seen,
   links = 0,
 ): Promise<{ resolved: string; unresolved: string[] | null }> {
   if (links > linksMax) throw tooManyLinks(path);
+  const { mounts, entries } = seen;
   const mayHang = mountPointsThatMayHang(mounts);
   const parts = (posix.isAbsolute(path) ? path : `${process.cwd()}/${path}`).split('/').filter(Boolean);
   let resolved = '/';
   for (const [at, part] of parts.entries()) {
     const next = posix.join(resolved, part);
-    const stats = mayHang.has(next) ? null : await lstat(next);
+    const entry = mayHang.has(next) ? null : (entries.get(next) ?? (await readEntry(next)));
     // Leave the rest of the path to a child process if the next part is on a file system that may hang, or is
     // a named pipe. Opening a named pipe blocks until another process writes to it.
-    if (stats === null || (stats.isFIFO() && mounts.length > 0))
+    if (entry === null || (entry.stats.isFIFO() && mounts.length > 0))
       return { resolved, unresolved: parts.slice(at) };
-    if (stats.isSymbolicLink()) {
-      return resolveDirectly(follow(next, await readlink(next), parts.slice(at + 1)), mounts, links + 1);
-    }
+    entries.set(next, entry);
+    if (entry.target !== null) return resolveDirectly(follow(next, entry.target, parts.slice(at + 1)), seen, links + 1);
     resolved = next;
   }
   return { resolved, unresolved: null };

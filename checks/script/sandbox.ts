@@ -50,9 +50,11 @@ export type ProgramRequest = Pick<SpecOf<'script'>, 'args' | 'cwd'> &
   Partial<Omit<SpecOf<'script'>, 'type'>> &
   Pick<SpawnRequest, 'input' | 'isSystemTool'>;
 
+type PathFacts = Pick<HostFacts, 'disk' | 'file' | 'sha256' | 'firstLine' | 'isDirectlyAccessible'>;
+
 export interface SandboxOptions extends OrphanReaperOptions {
   readonly spawner: Spawner;
-  readonly facts: Pick<HostFacts, 'disk' | 'file' | 'sha256' | 'firstLine' | 'user' | 'group'>;
+  readonly facts: PathFacts & Pick<HostFacts, 'user' | 'group'>;
   readonly environment: Readonly<Record<string, string | undefined>>;
   /** User id of this process. */
   readonly uid: number;
@@ -74,6 +76,10 @@ export type SandboxResult =
   /** Why the program was not started. */
   | { readonly ok: false; readonly reason: string };
 
+type ExaminedProgram =
+  | { readonly ok: true; readonly argv: readonly string[]; readonly mayHang: boolean }
+  | Extract<VerifiedProgram, { ok: false }>;
+
 interface Identity {
   readonly uid: number;
   readonly gid: number;
@@ -89,10 +95,15 @@ const isInitReason =
 export class Sandbox {
   readonly #options: SandboxOptions;
   readonly #reaper: OrphanReaper;
+  /** The variables that every script gets from the agent. */
+  readonly #inherited: { PATH: string } & Record<string, string> = { PATH: defaultPath };
 
   constructor(options: SandboxOptions) {
     this.#options = options;
     this.#reaper = new OrphanReaper(options);
+    for (const [name, value] of Object.entries(options.environment)) {
+      if (value !== undefined && inheritedVariables.test(name)) this.#inherited[name] = value;
+    }
   }
 
   /** Number of processes that left the process group of their run and were killed. */
@@ -114,6 +125,7 @@ export class Sandbox {
     const result = await this.#spawn({
       argv: program.argv,
       cwd: request.cwd,
+      mayHang: program.mayHang,
       env,
       timeoutMs: context.timeoutMs,
       killAfterMs: request.killAfterMs ?? killAfterMs,
@@ -125,6 +137,8 @@ export class Sandbox {
       ...(request.limits === undefined ? {} : { limits: request.limits }),
       ...(request.isSystemTool ? { isSystemTool: true } : {}),
     });
+    if (result.exitCode === 0 && !result.timedOut)
+      return { ok: true, result, argv: program.argv, advice: '' };
     const advice = await this.#withFacts({ ...context, timeoutMs: adviceTimeoutMs }, async (facts) => {
       if (result.timedOut) await touchNamedPaths([request.cwd, ...request.args], facts);
       return scriptAdvice(program.argv, request.cwd, result, facts);
@@ -155,9 +169,9 @@ export class Sandbox {
     { args, cwd, sha256 = '' }: ProgramRequest,
     path: string,
     context: RunContext,
-  ): Promise<VerifiedProgram> {
+  ): Promise<ExaminedProgram> {
     try {
-      return await this.#withFacts(context, async (facts) => {
+      return await this.#withFacts<ExaminedProgram>(context, async (facts) => {
         if (context.memory?.has(hasHung)) await touchNamedPaths([cwd, ...args], facts);
         context.memory?.delete(hasHung);
         await facts.file(cwd).catch(nullIfUnusable);
@@ -167,7 +181,9 @@ export class Sandbox {
           (await facts.firstLine(program.argv[0]!).catch(nullIfUnusable)) ?? '',
         );
         if (interpreter !== undefined) await facts.firstLine(interpreter).catch(nullIfUnusable);
-        return program;
+        const needed = [cwd, program.argv[0]!, ...(interpreter === undefined ? [] : [interpreter])];
+        const areDirect = await Promise.all(needed.map((each) => facts.isDirectlyAccessible(each)));
+        return { ok: true, argv: program.argv, mayHang: areDirect.includes(false) };
       });
     } catch (error) {
       if (error instanceof FileSystemHangError)
@@ -180,10 +196,7 @@ export class Sandbox {
    * Calls `use` with functions that examine files. These functions reject if a file system does not respond
    * within the timeout of `context`.
    */
-  #withFacts<Result>(
-    context: RunContext,
-    use: (facts: Pick<HostFacts, 'disk' | 'file' | 'sha256' | 'firstLine'>) => Promise<Result>,
-  ): Promise<Result> {
+  #withFacts<Result>(context: RunContext, use: (facts: PathFacts) => Promise<Result>): Promise<Result> {
     const { clock, facts } = this.#options;
     const access = (signal: LightAbortSignal) =>
       use({
@@ -191,6 +204,7 @@ export class Sandbox {
         file: (path) => facts.file(path, signal),
         sha256: (path) => facts.sha256(path, signal),
         firstLine: (path) => facts.firstLine(path, signal),
+        isDirectlyAccessible: (path) => facts.isDirectlyAccessible(path, signal),
       });
     return accessFiles(clock, context, access, freeSlotAfterMs);
   }
@@ -226,10 +240,10 @@ export class Sandbox {
     request: ProgramRequest,
     identity: Identity | null,
   ): { PATH: string } & Record<string, string> {
-    const env: { PATH: string } & Record<string, string> = { PATH: defaultPath };
-    const allowed = new Set(request.envAllow ?? []);
-    for (const [name, value] of Object.entries(this.#options.environment)) {
-      if (value !== undefined && (inheritedVariables.test(name) || allowed.has(name))) env[name] = value;
+    const { environment } = this.#options;
+    const env = Object.assign({}, this.#inherited);
+    for (const name of request.envAllow ?? []) {
+      if (Object.hasOwn(environment, name) && environment[name] !== undefined) env[name] = environment[name];
     }
     if (identity !== null && identity.name !== '') {
       Object.assign(env, { HOME: identity.home, USER: identity.name, LOGNAME: identity.name });

@@ -11,10 +11,10 @@ import type { Readable } from 'node:stream';
 import type { Spawner, SpawnLimits, SpawnRequest, SpawnResult, Timer } from '../../../proto/host.ts';
 import { hostClock } from '../../../proto/host-clock.ts';
 import { lazyImport } from '../../../proto/lazy-import.ts';
+import { LightAbortController } from '../../../proto/light-abort.ts';
 import { afterRunning } from '../../../proto/running-time.ts';
 import { OutputBuffer } from '../../output-buffer.ts';
 import { defaultPath, interpreterOf } from '../../script/verify-program.ts';
-import { ownMounts } from '../mounts.ts';
 import { firstLine, isDirectlyAccessible } from '../path-access.ts';
 import { type Started, startProcess } from './start-process.ts';
 
@@ -48,7 +48,7 @@ async function run(request: SpawnRequest): Promise<SpawnResult> {
   // Loading execa can fail when the agent is out of file descriptors.
   const start = request.isSystemTool ? startWithNode : await loadExecaStart().catch((error: Error) => error);
   if (start instanceof Error) return notStarted(start, 0);
-  const mayHang = await startMayHang(request).catch(() => true);
+  const mayHang = request.mayHang ?? (await startMayHang(request).catch(() => true));
   const startedAtMs = performance.now();
   const output = new OutputBuffer(request.outputBytesMax);
   const [program, ...args] = commandOf(request, mayHang);
@@ -268,15 +268,16 @@ function limitTime(request: SpawnRequest, group: ProcessGroup): TimeLimit {
  * main thread until a new process has changed to its directory and loaded its program.
  */
 async function startMayHang({ argv, cwd = '.', env }: SpawnRequest): Promise<boolean> {
-  const mounts = await ownMounts();
-  if (!(await isDirectlyAccessible(cwd, mounts))) return true;
+  // With one signal, the calls share one reading of the mounts.
+  const { signal } = new LightAbortController();
+  if (!(await isDirectlyAccessible(cwd, signal))) return true;
   const name = argv[0]!;
   for (const folder of name.includes('/') ? ['.'] : (env.PATH ?? defaultPath).split(':')) {
     const program = posix.resolve(cwd, folder, name);
-    if (!(await isDirectlyAccessible(program, mounts))) return true;
+    if (!(await isDirectlyAccessible(program, signal))) return true;
     const line = await firstLine.direct(program).catch(() => '');
     const interpreter = interpreterOf(line);
-    if (interpreter !== undefined && !(await isDirectlyAccessible(interpreter, mounts))) return true;
+    if (interpreter !== undefined && !(await isDirectlyAccessible(interpreter, signal))) return true;
   }
   return false;
 }

@@ -1,7 +1,11 @@
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { createHook } from 'node:async_hooks';
+import { chmodSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { hostFacts } from '../../../checks/host/host-facts.ts';
+import { hostProcesses } from '../../../checks/host/process/processes.ts';
+import { hostSpawner } from '../../../checks/host/process/spawner.ts';
 import { textOf } from '../../../checks/output-buffer.ts';
 import type { SandboxResult } from '../../../checks/script/sandbox.ts';
 import type { ControlGroup } from '../../../proto/check-host.ts';
@@ -157,4 +161,69 @@ test('a script can delete its working directory', async () => {
     result: { startError: 'ENOENT' },
   });
   rmSync(folder, { recursive: true, force: true });
+});
+
+/** Writes a shell script that prints `text`, in a new folder. Returns the path of the script. */
+function echoScript(text: string): string {
+  const folder = mkdtempSync(path.join(os.tmpdir(), 'rollcall-sandbox-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  writeFileSync(`${folder}/run`, `#!/bin/sh\necho ${text}\n`, { mode: 0o755 });
+  return `${folder}/run`;
+}
+
+test('a run reads each part of its paths once, and runs that start together share the reads', async () => {
+  const { sandbox } = realSandbox();
+  const program = echoScript('ok');
+  const countFileCalls = async (runs: number) => {
+    let calls = 0;
+    const hook = createHook({
+      init(_id, type) {
+        if (type.startsWith('FSREQ')) calls++;
+      },
+    }).enable();
+    const results = await Promise.all(
+      Array.from({ length: runs }, () => sandbox.run(script([program]), context())),
+    );
+    hook.disable();
+    expect(results.map(outputOf)).toEqual(Array(runs).fill('ok\n'));
+    return calls;
+  };
+  // The first run loads execa.
+  await countFileCalls(1);
+  const ofOne = await countFileCalls(1);
+  // The mounts, two first lines and the links to the shell take about 22 calls.
+  expect(ofOne).toBeLessThan(28 + program.split('/').length);
+  expect(await countFileCalls(5)).toBeLessThan(2 * ofOne);
+});
+
+test('the next run notices a changed link and changed permissions', async () => {
+  const { sandbox } = realSandbox();
+  const [one, two] = [echoScript('one'), echoScript('two')];
+  const link = `${one}-link`;
+  const sameContext = context();
+  const run = async () => outputOf(await sandbox.run(script([link]), sameContext));
+  symlinkSync(one, link);
+  expect(await run()).toBe('one\n');
+  chmodSync(two, 0o757);
+  rmSync(link);
+  symlinkSync(two, link);
+  expect(await run()).toContain('is writable by others');
+  chmodSync(two, 0o755);
+  expect(await run()).toBe('two\n');
+});
+
+test('the spawner is told if the folder, the program or its interpreter may hang', async () => {
+  const program = echoScript('ok');
+  const cwd = path.dirname(program);
+  const run = vi.fn(hostSpawner().run);
+  for (const hanging of [cwd, program, '/bin/sh', '/other']) {
+    const isDirectlyAccessible = async (each: string) => each !== hanging;
+    const facts = { ...hostFacts(hostProcesses()), isDirectlyAccessible };
+    const result = await realSandbox({ spawner: { run }, facts }).sandbox.run(
+      script([program], { cwd }),
+      context(),
+    );
+    expect(outputOf(result)).toBe('ok\n');
+  }
+  expect(run.mock.calls.map(([request]) => request.mayHang)).toEqual([true, true, true, false]);
 });
