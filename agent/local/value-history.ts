@@ -72,7 +72,7 @@ export class ValueHistory {
 
   #hasRoom(wallMs: number): boolean {
     if (this.#values.size < valuesMax) return true;
-    const [oldest] = this.#values.rvalues();
+    const oldest = this.#values.rvalues().next().value;
     return Math.abs(wallMs - oldest!.measuredWallMs) >= unusedMsMin;
   }
 
@@ -117,16 +117,11 @@ class Ring {
     }
     this.#newest = Math.max(this.#newest, step);
     const at = 4 * (step % this.#steps);
-    const [count = 0, low = 0, sum = 0, high = 0] = this.#numbers.subarray(at, at + 4);
-    this.#numbers.set(
-      [
-        count + 1,
-        count === 0 ? value : Math.min(low, value),
-        sum + value,
-        count === 0 ? value : Math.max(high, value),
-      ],
-      at,
-    );
+    const numbers = this.#numbers;
+    const isFirst = numbers[at]!++ === 0;
+    numbers[at + 1] = isFirst ? value : Math.min(numbers[at + 1]!, value);
+    numbers[at + 2]! += value;
+    numbers[at + 3] = isFirst ? value : Math.max(numbers[at + 3]!, value);
   }
 
   /** Returns one point per step, oldest first. Steps without a value are left out. */

@@ -140,7 +140,13 @@ export const firstLine = {
   direct: sharePending(async (path): Promise<string> => {
     const file = await open(path, 'r');
     try {
-      const { buffer, bytesRead } = await read(file, Buffer.allocUnsafe(firstLineBytesMax), 0, firstLineBytesMax, 0);
+      const { buffer, bytesRead } = await read(
+        file,
+        Buffer.allocUnsafe(firstLineBytesMax),
+        0,
+        firstLineBytesMax,
+        0,
+      );
       return firstLine.parse(buffer.subarray(0, bytesRead));
     } finally {
       await close(file);
@@ -172,7 +178,8 @@ async function resolveDirectly(
     if (entry === null || (entry.stats.isFIFO() && mounts.length > 0))
       return { resolved, unresolved: parts.slice(at) };
     entries.set(next, entry);
-    if (entry.target !== null) return resolveDirectly(follow(next, entry.target, parts.slice(at + 1)), seen, links + 1);
+    if (entry.target !== null)
+      return resolveDirectly(follow(next, entry.target, parts.slice(at + 1)), seen, links + 1);
     resolved = next;
   }
   return { resolved, unresolved: null };

@@ -95,6 +95,12 @@ async function withTimeoutText<Result>(
   }
 }
 
+/**
+ * A closed socket stays in the heap until a full garbage collection, and so does everything that its listeners refer to. This
+ * function is outside `ready`, so that it refers to nothing.
+ */
+function ignore(): void {}
+
 /** Resolves with the socket after `event`. An earlier error or abort destroys the socket. */
 function ready<SocketType extends net.Socket>(
   socket: SocketType,
@@ -107,7 +113,7 @@ function ready<SocketType extends net.Socket>(
       socket.removeListener('error', settle);
       socket.removeListener('close', onClose);
       // Without a listener, a later `error` event would crash the agent.
-      socket.on('error', () => {});
+      socket.on('error', ignore);
       if (error === null) return resolve(socket);
       socket.destroy();
       reject(error);

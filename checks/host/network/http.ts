@@ -15,6 +15,7 @@ import {
 } from '../../../proto/check-host.ts';
 import type { LightAbortSignal } from '../../../proto/light-abort.ts';
 import type { TlsSettings } from '../../../proto/schema/definitions.ts';
+import { afterPoll } from '../after-poll.ts';
 import type { Lookup } from '../dns/lookup.ts';
 import { lookupAt } from '../dns/lookup-at.ts';
 import { certificateOf, earlierOf } from './certificates.ts';
@@ -179,18 +180,21 @@ async function exchangeHttp1(
   proxy: URL | null,
   signal: LightAbortSignal,
 ): Promise<Exchanged> {
+  // Start to read before the wait, because a server may respond and reset the connection without reading the request.
+  const reader = new Http1Reader(chunksOf(socket, signal));
+  await afterPoll();
   // For plain HTTP, the proxy needs the whole URL in the request line. For https, the proxy is only a tunnel and never
   // sees the request.
   const usesProxy = proxy !== null && url.protocol === 'http:';
-  const headers = [['Host', hostHeader(request, url)], ...requestHeaders(request, url)];
+  let text = `${request.method} ${usesProxy ? url.origin : ''}${url.pathname}${url.search} HTTP/1.1\r\n`;
+  text += `Host: ${hostHeader(request, url)}\r\n`;
+  const headers = requestHeaders(request, url);
   if (usesProxy) headers.push(...Object.entries(proxyHeaders(proxy)));
   if (!hasHeader(request, 'connection')) headers.push(['Connection', 'close']);
-  const requestLine = `${request.method} ${usesProxy ? url.origin : ''}${url.pathname}${url.search} HTTP/1.1`;
-  const lines = [requestLine, ...headers.map(([name, value]) => `${name}: ${value}`), '', ''];
-  socket.write(lines.join('\r\n'), 'latin1');
+  for (const header of headers) text += `${header[0]}: ${header[1]}\r\n`;
+  socket.write(`${text}\r\n`, 'latin1');
   if (request.body.length > 0) socket.write(request.body);
 
-  const reader = new Http1Reader(chunksOf(socket, signal));
   const head = await reader.head(request.method);
   const encoding = head.headers['content-encoding'];
   // Fast path: most bodies arrive together with the headers.

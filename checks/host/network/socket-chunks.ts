@@ -4,6 +4,7 @@
  */
 import type { Socket } from 'node:net';
 import type { LightAbortSignal } from '../../../proto/light-abort.ts';
+import { afterPoll } from '../after-poll.ts';
 
 /**
  * Returns a function that resolves with the socket's next chunk, or with null at the end. After a socket error or an
@@ -17,12 +18,17 @@ export function chunksOf(socket: Socket, signal: LightAbortSignal): () => Promis
     wake?.();
     wake = null;
   };
-  socket.on('data', (chunk: Buffer) => {
+  const onData = (chunk: Buffer) => {
     // Backpressure: pause the socket while unread chunks pile up.
     if (chunks.push(chunk) > 1) socket.pause();
     onChange();
-  });
-  socket.on('end', onChange).on('close', onChange);
+  };
+  const onClose = () => {
+    // A closed socket stays in the heap until a full garbage collection, and would keep all that its listeners refer to.
+    socket.off('data', onData).off('end', onChange).off('close', onClose);
+    onChange();
+  };
+  socket.on('data', onData).on('end', onChange).on('close', onClose);
   signal.addEventListener('abort', onChange);
   return async () => {
     while (chunks.length === 0) {
@@ -34,6 +40,7 @@ export function chunksOf(socket: Socket, signal: LightAbortSignal): () => Promis
       await new Promise<void>((resolve) => {
         wake = resolve;
       });
+      await afterPoll();
     }
     return chunks.shift()!;
   };
