@@ -40,6 +40,8 @@ export class ValueHistory {
   readonly #clock: Pick<Clock, 'wallMs'>;
   /** All series, keyed by check id and metric name. */
   readonly #values = new LRUCache<string, Value>({ max: valuesMax });
+  /** When the least recently used series was measured, as of the last search for it. */
+  #oldestWallMs = Number.NEGATIVE_INFINITY;
 
   constructor(clock: Pick<Clock, 'wallMs'>) {
     this.#clock = clock;
@@ -72,8 +74,10 @@ export class ValueHistory {
 
   #hasRoom(wallMs: number): boolean {
     if (this.#values.size < valuesMax) return true;
-    const oldest = this.#values.rvalues().next().value;
-    return Math.abs(wallMs - oldest!.measuredWallMs) >= unusedMsMin;
+    const isOldestUnused = () => Math.abs(wallMs - this.#oldestWallMs) >= unusedMsMin;
+    // An agent with thousands of checks asks in most runs, so search only if the answer may have changed.
+    if (isOldestUnused()) this.#oldestWallMs = this.#values.rvalues().next().value!.measuredWallMs;
+    return isOldestUnused();
   }
 
   /** Returns all series of a check. The run duration comes first, and has the name `''`. */

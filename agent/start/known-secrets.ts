@@ -2,7 +2,6 @@
  * The secret values that an agent removes from its output. They include the secrets in its configuration and those that
  * it receives while running, such as a new gossip key or a token set over the HTTP API.
  */
-import { isDeepStrictEqual } from 'node:util';
 
 export class KnownSecrets {
   readonly #sources: Array<() => readonly string[]> = [];
@@ -20,10 +19,17 @@ export class KnownSecrets {
    */
   readonly current = (): readonly string[] => {
     const lists = this.#sources.map((source) => source());
-    if (!isDeepStrictEqual(lists, this.#lists)) {
+    if (!lists.every((list, at) => isSameList(list, this.#lists[at]))) {
       this.#lists = lists;
       this.#all = [...new Set(lists.flat())].filter((secret) => secret !== '');
     }
     return this.#all;
   };
+}
+
+/** Much faster than `isDeepStrictEqual`, which matters because every run of a check asks for the secrets twice. */
+function isSameList(list: readonly string[], other: readonly string[] | undefined): boolean {
+  return (
+    list === other || (list.length === other?.length && list.every((secret, at) => secret === other[at]))
+  );
 }

@@ -33,7 +33,6 @@ type Parsing<Result, Part = never> = Generator<Part | null, Result>;
 
 const noBytes = Buffer.alloc(0);
 const lineFeed = 0x0a;
-const carriageReturn = 0x0d;
 
 export class Http1Reader {
   readonly #nextChunk: () => Promise<Buffer | null>;
@@ -83,9 +82,7 @@ export class Http1Reader {
     if (!(yield* this.#fill())) throw new NetworkError('EOF', 'EOF');
     const budget = { bytes: headBytesMax };
     for (let informational = 0; informational <= informationalMax; informational++) {
-      const { status, statusText, version } = parseStatusLine(
-        this.#arrivedLine(budget) ?? (yield* this.#line(budget)),
-      );
+      const { status, statusText, version } = parseStatusLine(yield* this.#line(budget));
       const headers = yield* this.#headers(budget);
       // Skip 1xx responses, because the final response follows them. The exception is 101 Switching Protocols, which is
       // final.
@@ -127,9 +124,7 @@ export class Http1Reader {
   *#headers(budget: { bytes: number }): Parsing<ResponseHeaders> {
     const headers = new ResponseHeaders();
     let header = '';
-    for (;;) {
-      const line = this.#arrivedLine(budget) ?? (yield* this.#line(budget));
-      if (line === '') break;
+    for (let line = yield* this.#line(budget); line !== ''; line = yield* this.#line(budget)) {
       if (line[0] !== ' ' && line[0] !== '\t') {
         headers.add(header);
         header = line;
@@ -161,20 +156,6 @@ export class Http1Reader {
       if (end !== -1) return line.endsWith('\r') ? line.slice(0, -1) : line;
     }
     throw unexpectedEnd();
-  }
-
-  /** Reads the next line like `#line` if all of it has arrived and no limit applies; otherwise returns null. */
-  #arrivedLine(budget: { bytes: number }): string | null {
-    const start = this.#at;
-    const end = this.#chunk.indexOf(lineFeed, start);
-    if (end === -1 || end - start >= Math.min(budget.bytes, returnedBytesMax)) return null;
-    this.#at = end + 1;
-    budget.bytes -= this.#at - start;
-    return this.#chunk.toString(
-      'latin1',
-      start,
-      end > start && this.#chunk[end - 1] === carriageReturn ? end - 1 : end,
-    );
   }
 
   #take(bytesMax: number): Buffer {
