@@ -123,6 +123,9 @@ export async function isDirectlyAccessible(path: string, signal?: LightAbortSign
 
 /** Reads a text file. See `accessPath` for the errors. */
 export function readTextFile(path: string, signal?: LightAbortSignal): Promise<string> {
+  // Follow the links again. A run reads its certificates again after a redirect, and Kubernetes renews a certificate by
+  // changing a link and deleting the old folder.
+  if (signal) seenBySignal.get(signal)?.entries.clear();
   return accessPath(
     path,
     { direct: (real) => readFile(real, 'utf8'), command: ['cat'], parse: String },

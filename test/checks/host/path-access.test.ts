@@ -1,12 +1,25 @@
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest';
 import { hostFacts } from '../../../checks/host/host-facts.ts';
+import { readTextFile } from '../../../checks/host/path-access.ts';
 import { hostProcesses } from '../../../checks/host/process/processes.ts';
 import { hostSpawner } from '../../../checks/host/process/spawner.ts';
 import { LightAbortController } from '../../../proto/light-abort.ts';
 import { describeWithFuse, type FuseMount, mountFuse } from '../../fuse.ts';
 import { context, pidsWith, realSandbox, script, until } from '../real-host.ts';
+
+test('a run that reads a file again follows a link that has changed', async () => {
+  const folder = mkdtempSync(`${tmpdir()}/rollcall-paths-`);
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const { signal } = new LightAbortController();
+  for (const name of ['old', 'new']) {
+    writeFileSync(`${folder}/${name}`, name);
+    symlinkSync(name, `${folder}/link`);
+    expect(await readTextFile(`${folder}/link`, signal)).toBe(name);
+    for (const each of [name, 'link']) rmSync(`${folder}/${each}`);
+  }
+});
 
 describeWithFuse('paths on another file system', () => {
   const facts = hostFacts(hostProcesses());
