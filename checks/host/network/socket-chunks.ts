@@ -7,20 +7,29 @@ import type { LightAbortSignal } from '../../../proto/light-abort.ts';
 import { afterPoll } from '../after-poll.ts';
 
 /**
+ * The socket is paused while more than this many bytes are unread. The limit is high enough for a usual response to arrive during
+ * `afterPoll`, because Node.js drops what a paused socket has buffered if the server then resets the connection.
+ */
+const unreadBytesMax = 262_144;
+
+/**
  * Returns a function that resolves with the socket's next chunk, or with null at the end. After a socket error or an
  * abort, the function first returns the chunks that have already arrived, and then rejects. Do not call it again before
  * the previous call has settled.
  */
 export function chunksOf(socket: Socket, signal: LightAbortSignal): () => Promise<Buffer | null> {
   const chunks: Buffer[] = [];
+  let unreadBytes = 0;
+  let isFirstWait = true;
   let wake: (() => void) | null = null;
   const onChange = () => {
     wake?.();
     wake = null;
   };
   const onData = (chunk: Buffer) => {
-    // Backpressure: pause the socket while unread chunks pile up.
-    if (chunks.push(chunk) > 1) socket.pause();
+    chunks.push(chunk);
+    unreadBytes += chunk.length;
+    if (unreadBytes > unreadBytesMax) socket.pause();
     onChange();
   };
   const onClose = () => {
@@ -40,8 +49,11 @@ export function chunksOf(socket: Socket, signal: LightAbortSignal): () => Promis
       await new Promise<void>((resolve) => {
         wake = resolve;
       });
-      await afterPoll();
+      if (isFirstWait) await afterPoll();
+      isFirstWait = false;
     }
-    return chunks.shift()!;
+    const chunk = chunks.shift()!;
+    unreadBytes -= chunk.length;
+    return chunk;
   };
 }

@@ -304,8 +304,10 @@ test('requests do not leak file descriptors', async () => {
   await new Promise((resolve) => setTimeout(resolve, 50));
   const before = readdirSync('/proc/self/fd').length;
   for (let i = 0; i < 10; i++) await round();
-  await new Promise((resolve) => setTimeout(resolve, 50));
-  expect(readdirSync('/proc/self/fd').length).toBeLessThanOrEqual(before + 2);
+  // The servers run in this process, and close their ends a little later.
+  await expect
+    .poll(() => readdirSync('/proc/self/fd').length, { timeout: 5_000 })
+    .toBeLessThanOrEqual(before + 2);
 });
 
 test.each([

@@ -1,5 +1,6 @@
 import { once } from 'node:events';
-import { connect } from 'node:net';
+import { connect, type Socket } from 'node:net';
+import { Readable } from 'node:stream';
 import { afterAll, expect, test, vi } from 'vitest';
 import { chunksOf } from '../../../../checks/host/network/socket-chunks.ts';
 import { LightAbortController } from '../../../../proto/light-abort.ts';
@@ -32,4 +33,16 @@ test('an abort and a reset connection reject', async () => {
   const reset = await open(port);
   reset.socket.write('request');
   await expect(reset.next()).rejects.toMatchObject({ code: 'ECONNRESET' });
+});
+
+test('small chunks that arrive together are all returned before the reset that follows them', async () => {
+  // A TLS socket emits one chunk for each record.
+  const socket = new Readable({ read() {} }).on('error', () => {});
+  const next = chunksOf(socket as Socket, new LightAbortController().signal);
+  const first = next();
+  await once(socket, 'resume');
+  for (const text of 'abcde') socket.push(text);
+  socket.destroy(new Error('reset'));
+  expect([await first, await next(), await next(), await next(), await next()].join('')).toBe('abcde');
+  await expect(next()).rejects.toThrow('reset');
 });
