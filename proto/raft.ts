@@ -94,6 +94,11 @@ export interface AppendRequest extends Addressed {
   readonly entries: readonly Entry[];
   readonly commit: number;
   /**
+   * True if the only purpose of this append is to announce `commit`. The follower does not acknowledge such an append.
+   * If it is lost, the next append or heartbeat announces the index.
+   */
+  readonly isCommitOnly?: boolean;
+  /**
    * Identifies the period since the receiver was last added to the Raft configuration. The value changes if the
    * receiver is removed and added again. The response echoes it, so that the leader can ignore responses from before
    * the removal.
@@ -120,6 +125,11 @@ export interface AppendResponse extends Addressed {
    * from the Raft configuration and added again.
    */
   readonly session?: number | undefined;
+  /**
+   * True if subscribers or blocking queries wait on the sender, which therefore needs each new commit index at once.
+   * The Raft core ignores this field; see `server/consensus/append-coalescer.ts`.
+   */
+  readonly hasReaders?: boolean;
 }
 
 export interface Heartbeat extends Addressed {

@@ -1,8 +1,13 @@
 /**
- * Delays Raft append messages without entries while the cluster is under load. Such a message only carries the commit
- * index, so it is dropped if an append with entries follows, which carries that index too. This halves the number of
- * messages between servers. The commit of a single write is not delayed, because subscribers and blocking queries on
- * the followers are waiting for it.
+ * Saves the Raft messages that only tell a follower the new commit index. The next append or heartbeat carries that
+ * index too, so under load such a message is delayed or not sent at all:
+ *
+ *     a single write                                      sent at once
+ *     two writes within 20 ms                             delayed by 5 ms, and dropped if another append follows
+ *     steady load, and no reader waits on the follower    not sent
+ *
+ * Readers are subscribers and blocking queries. A follower without readers thus applies an entry at most one heartbeat
+ * later than the leader, as in Consul.
  */
 import type { Clock, Timer } from '../../proto/host.ts';
 import type { RaftMessage, ServerId } from '../../proto/raft.ts';
@@ -11,21 +16,38 @@ import type { RaftMessage, ServerId } from '../../proto/raft.ts';
 const delayMs = 5;
 /** The cluster counts as under load when two append messages with entries are sent to a follower within this time. */
 const loadMs = 20;
+/** The load counts as steady after this time in which no pause between two appends was longer than `pauseMsMax`. */
+const steadyMs = 1_000;
+const pauseMsMax = 250;
+
+/** The append messages with entries that were sent to one follower. */
+interface SentEntries {
+  /** When the last one was sent. */
+  readonly sentMs: number;
+  /** Whether the last one followed the previous one within `loadMs`. */
+  readonly isLoad: boolean;
+  /** When the first one after the last pause was sent. */
+  readonly sinceMs: number;
+}
 
 export class AppendCoalescer {
   readonly #clock: Clock;
   readonly #send: (to: ServerId, messages: readonly RaftMessage[]) => void;
   readonly #held = new Map<ServerId, RaftMessage>();
-  /**
-   * For each follower, when the last append message with entries was sent, and whether it followed the previous one
-   * within `loadMs`.
-   */
-  readonly #lastEntries = new Map<ServerId, { readonly sentMs: number; readonly isLoad: boolean }>();
+  readonly #lastEntries = new Map<ServerId, SentEntries>();
+  /** The followers on which subscribers or blocking queries wait. */
+  readonly #withReaders = new Set<ServerId>();
   #timer: Timer | null = null;
 
   constructor(clock: Clock, send: (to: ServerId, messages: readonly RaftMessage[]) => void) {
     this.#clock = clock;
     this.#send = send;
+  }
+
+  /** Records whether readers wait on a follower. Each acknowledgement of the follower says so. */
+  setHasReaders(follower: ServerId, hasReaders: boolean): void {
+    if (hasReaders) this.#withReaders.add(follower);
+    else this.#withReaders.delete(follower);
   }
 
   /**
@@ -34,6 +56,8 @@ export class AppendCoalescer {
   send(to: ServerId, batch: readonly RaftMessage[]): void {
     const newest = batch.at(-1);
     const last = this.#lastEntries.get(to);
+    const isSteady = last !== undefined && last.sentMs - last.sinceMs >= steadyMs;
+    if (isSteady && !this.#withReaders.has(to) && batch.every(isCommitOnly)) return;
     if (last?.isLoad && newest !== undefined && batch.every(isEmpty)) {
       this.#held.set(to, newest);
       this.#timer ??= this.#clock.after(delayMs, () => this.#sendHeld());
@@ -42,7 +66,9 @@ export class AppendCoalescer {
     if (batch.some(({ type }) => type === 'append')) this.#held.delete(to);
     if (batch.some((message) => message.type === 'append' && !isEmpty(message))) {
       const sentMs = this.#clock.nowMs();
-      this.#lastEntries.set(to, { sentMs, isLoad: last !== undefined && sentMs - last.sentMs < loadMs });
+      const pauseMs = sentMs - (last?.sentMs ?? Number.NEGATIVE_INFINITY);
+      const sinceMs = last !== undefined && pauseMs <= pauseMsMax ? last.sinceMs : sentMs;
+      this.#lastEntries.set(to, { sentMs, isLoad: pauseMs < loadMs, sinceMs });
     }
     this.#send(to, batch);
   }
@@ -53,6 +79,7 @@ export class AppendCoalescer {
     this.#timer = null;
     this.#held.clear();
     this.#lastEntries.clear();
+    this.#withReaders.clear();
   }
 
   #sendHeld(): void {
@@ -64,4 +91,8 @@ export class AppendCoalescer {
 
 function isEmpty(message: RaftMessage): boolean {
   return message.type === 'append' && message.entries.length === 0;
+}
+
+function isCommitOnly(message: RaftMessage): boolean {
+  return message.type === 'append' && message.isCommitOnly === true;
 }

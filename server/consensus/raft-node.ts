@@ -97,6 +97,8 @@ export class RaftNode {
   #draining = false;
   #drainAgain = false;
   #appendScheduled = false;
+  /** Number of subscribers and blocking queries on this server; see `addReader`. */
+  #readers = 0;
   readonly #ticker: Ticker;
   readonly #coalescer: AppendCoalescer;
   /** When this server last heard from a leader; initially the time at which it started. */
@@ -190,8 +192,24 @@ export class RaftNode {
     return () => this.#listeners.delete(listener);
   }
 
+  /**
+   * Registers a subscriber or blocking query that waits for changes on this server. While a follower has such a reader,
+   * the leader tells it of each commit without waiting for the next heartbeat. Call the returned function once, when
+   * the reader has ended.
+   */
+  addReader(): () => void {
+    this.#readers += 1;
+    return () => {
+      this.#readers -= 1;
+    };
+  }
+
   /** Handles messages of another server. */
   receive(messages: readonly RaftMessage[]): void {
+    for (const message of messages) {
+      if (message.type === 'appendResponse')
+        this.#coalescer.setHasReaders(message.from, message.hasReaders === true);
+    }
     this.#input((raft) => {
       for (const message of messages) raft.step(message);
     });
@@ -358,8 +376,11 @@ export class RaftNode {
   }
 
   #send(messages: readonly RaftMessage[]): void {
+    if (messages.length === 0) return;
     const byPeer = new Map<ServerId, RaftMessage[]>();
-    for (const message of messages) {
+    for (const each of messages) {
+      const message =
+        each.type === 'appendResponse' && this.#readers > 0 ? withKeys(each, { hasReaders: true }) : each;
       const batch = byPeer.get(message.to);
       if (batch === undefined) byPeer.set(message.to, [message]);
       else batch.push(message);

@@ -113,6 +113,7 @@ function appendFromLeader(state: RaftState, entries: readonly Entry[]): void {
 }
 
 function acknowledge(state: RaftState, request: AppendRequest, index: number): void {
+  if (request.isCommitOnly) return;
   const { from: to, session } = request;
   state.send({ type: 'appendResponse', to, rejected: false, index, hintIndex: 0, hintTerm: 0, session });
 }

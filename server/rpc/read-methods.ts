@@ -95,6 +95,7 @@ export function indexesMethod<Query, Rows>(
       // End the stream when this server has been without a leader for a while. It receives no changes then, but another
       // server might.
       let stopWatching = () => {};
+      const removeReader = raftNode.addReader();
       try {
         const changes = untilStopped(context, signal, (ended) => {
           stopWatching = onLeaderLost(raftNode, context.clock, holdMs, () => ended.abort());
@@ -122,6 +123,7 @@ export function indexesMethod<Query, Rows>(
         }
       } finally {
         stopWatching();
+        removeReader();
       }
       if (!signal.aborted) throw new ExpectedError('NO_LEADER');
     },

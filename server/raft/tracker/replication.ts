@@ -72,12 +72,12 @@ function stream(state: RaftState, peer: Progress): void {
     sent = true;
   }
   const mayTellCommit = !peer.windowIsFull && !log.hasPendingWrite && log.commit > peer.sentCommit;
-  if (!sent && (peer.mayHaveLost || mayTellCommit)) sendAppend(state, peer, 0);
+  if (!sent && (peer.mayHaveLost || mayTellCommit)) sendAppend(state, peer, 0, !peer.mayHaveLost);
   peer.mayHaveLost = false;
 }
 
 /** Sends one append from `next` on, without entries when `bytesMax` is 0. Returns false when nothing could be sent. */
-function sendAppend(state: RaftState, peer: Progress, bytesMax: number): boolean {
+function sendAppend(state: RaftState, peer: Progress, bytesMax: number, isCommitOnly = false): boolean {
   const { log } = state;
   const prevIndex = peer.next - 1;
   const prevTerm = log.term(prevIndex);
@@ -87,7 +87,7 @@ function sendAppend(state: RaftState, peer: Progress, bytesMax: number): boolean
     return false;
   }
   const { id: to, session } = peer;
-  state.send({ type: 'append', to, prevIndex, prevTerm, entries, commit: log.commit, session });
+  state.send({ type: 'append', to, prevIndex, prevTerm, entries, commit: log.commit, session, isCommitOnly });
   peer.sentCommit = Math.max(peer.sentCommit, Math.min(log.commit, prevIndex + entries.length));
   const last = entries[entries.length - 1];
   if (peer.state === 'replicate' && last !== undefined) {

@@ -81,13 +81,18 @@ async function* readUntil(
   ended: AbortController,
 ): AsyncGenerator<Read['item'], void, undefined> {
   const { cursor } = params;
-  if (cursor === undefined && (caller.kind === 'agent' || caller.kind === 'unknown')) {
-    yield* readWhileLed(context, consensus, params, caller, ended);
-  } else if (cursor === undefined) {
-    for await (const item of subscribeHere(context, consensus, params, caller, ended.signal))
-      yield recordOf(item);
-  } else {
-    yield* readWithCursor(context, consensus, { ...params, cursor }, caller, ended.signal);
+  const removeReader = consensus.raftNode.addReader();
+  try {
+    if (cursor === undefined && (caller.kind === 'agent' || caller.kind === 'unknown')) {
+      yield* readWhileLed(context, consensus, params, caller, ended);
+    } else if (cursor === undefined) {
+      for await (const item of subscribeHere(context, consensus, params, caller, ended.signal))
+        yield recordOf(item);
+    } else {
+      yield* readWithCursor(context, consensus, { ...params, cursor }, caller, ended.signal);
+    }
+  } finally {
+    removeReader();
   }
 }
 

@@ -73,3 +73,39 @@ test('delayed appends are dropped when the role changes', () => {
   clock.runFor(5);
   expect(sent).toEqual(['b: 0 up to 6']);
 });
+
+/** Sends entries to the followers every 100 ms. */
+function keepWriting(durationMs: number): void {
+  for (let ms = 0; ms < durationMs; ms += 100) {
+    clock.runFor(100);
+    for (const to of ['b', 'c']) appends.send(to, [append(3, 1)]);
+  }
+  sent = [];
+}
+
+const commitOnly = { ...append(4), isCommitOnly: true };
+
+test('under steady load, only a follower with readers is sent the commit index separately', () => {
+  appends.setHasReaders('b', true);
+  appends.setHasReaders('c', true);
+  appends.setHasReaders('c', false);
+  keepWriting(1_000);
+  for (const to of ['b', 'c']) appends.send(to, [commitOnly]);
+  expect(sent).toEqual(['b: 0 up to 4']);
+  clock.runFor(100);
+  expect(sent).toHaveLength(1);
+});
+
+test('under steady load, an append that looks for lost entries is sent', () => {
+  keepWriting(1_000);
+  appends.send('b', [append(4)]);
+  expect(sent).toEqual(['b: 0 up to 4']);
+});
+
+test('after a pause, the load is steady again only after a second', () => {
+  keepWriting(1_000);
+  clock.runFor(200);
+  keepWriting(900);
+  appends.send('b', [commitOnly]);
+  expect(sent).toEqual(['b: 0 up to 4']);
+});

@@ -30,6 +30,8 @@ interface ListeningSocket extends Socket {
 export class VirtualTcp {
   /** Sites whose new connections a firewall drops. */
   readonly blocked = new Set<string>();
+  /** Called for each write to a socket, which is a system call on a real host. */
+  onWrite: ((flow: Flow) => void) | null = null;
   readonly #environment: ChannelEnvironment;
   readonly #listeners = new Map<string, ListeningSocket>();
 
@@ -106,6 +108,7 @@ export class VirtualTcp {
     });
     near.other = far;
     far.other = near;
+    for (const stream of [near, far]) stream.onWrite = (flow) => this.onWrite?.(flow);
     listening.process.deliver(() => listening.onStream(far));
     return near;
   }
@@ -114,6 +117,7 @@ export class VirtualTcp {
 class VirtualStream implements ByteStream {
   readonly remote: Endpoint;
   other!: VirtualStream;
+  onWrite!: (flow: Flow) => void;
   readonly #process: VirtualProcess;
   readonly #channel: ReliableChannel;
   readonly #firewall: Firewall;
@@ -154,6 +158,7 @@ class VirtualStream implements ByteStream {
 
   write(bytes: Uint8Array): void {
     if (this.#state !== 'open') return;
+    this.onWrite(this.#flow);
     const chunk = new Uint8Array(bytes);
     this.bufferedBytes += chunk.length;
     this.#send(chunk.length, () => {
