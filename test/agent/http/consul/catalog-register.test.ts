@@ -165,3 +165,12 @@ test.each([
   const response = await api.request('/v1/catalog/register', { json: { Node: 'ext', Address: '10.0.0.1' } });
   expect([response.status, response.header('retry-after') || null]).toEqual([status, retryAfter]);
 });
+
+test('the answer is JSON, and ends with a newline only with ?pretty, as in Consul', async () => {
+  const api = await startApi();
+  const json = { Node: 'ext', Address: '10.0.0.1' };
+  const plain = await api.request('/v1/catalog/register', { json });
+  const pretty = await api.request('/v1/catalog/register?pretty', { json });
+  expect([plain.text, pretty.text]).toEqual(['true', 'true\n']);
+  expect(plain.header('content-type')).toBe('application/json');
+});
