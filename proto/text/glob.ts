@@ -4,8 +4,10 @@
  * Whether `text` matches the pattern. For any pattern, the number of steps is at most the product of the two lengths.
  */
 export function matchesGlob(pattern: string, text: string): boolean {
-  const wanted = pattern.toLowerCase();
-  const given = text.toLowerCase();
+  return matchesLowerCase(pattern.toLowerCase(), text.toLowerCase());
+}
+
+function matchesLowerCase(wanted: string, given: string): boolean {
   let at = 0;
   let to = 0;
   /** Position of the last `*` in the pattern. `starEnd` is where the text that this `*` currently matches ends. */
@@ -68,7 +70,20 @@ export function splitPatterns(patterns: readonly string[]): { included: string[]
  * does not select it and `!api` does not exclude it.
  */
 export function matchesPatterns(patterns: readonly string[], values: readonly string[]): boolean {
-  const { included, excluded } = splitPatterns(patterns);
-  const isFound = (pattern: string) => values.some((value) => value !== '' && matchesGlob(pattern, value));
-  return (included.length === 0 || included.some(isFound)) && !excluded.some(isFound);
+  return patternsMatcher(patterns)(values);
+}
+
+/** Returns a function that works like `matchesPatterns`. It parses the patterns only once, for use with many values. */
+export function patternsMatcher(patterns: readonly string[]): (values: readonly string[]) => boolean {
+  const { included, excluded } = splitPatterns(patterns.map((pattern) => pattern.toLowerCase()));
+  return (values) => {
+    let isIncluded = included.length === 0;
+    for (const value of values) {
+      if (value === '') continue;
+      const given = value.toLowerCase();
+      for (const pattern of excluded) if (matchesLowerCase(pattern, given)) return false;
+      for (const pattern of included) isIncluded ||= matchesLowerCase(pattern, given);
+    }
+    return isIncluded;
+  };
 }

@@ -11,15 +11,14 @@
 
 import type { ReceiverStatus } from '../../proto/rpc.ts';
 import type { NotifyConfig } from '../../proto/schema/notify/settings.ts';
-import { isSameData } from '../fsm/plain-data.ts';
-import { listProblems } from '../fsm/problems/list.ts';
+import { ChangeFeed, noChanges } from '../fsm/problems/change-feed.ts';
 import type { State } from '../fsm/state.ts';
 import type { Incident, RecordBatch } from '../fsm/tables/notify.ts';
 import { Deliveries, type DeliveriesOptions } from './deliveries.ts';
 import { alertsMax } from './notification.ts';
 import { type Now, never } from './now.ts';
-import { reconcile } from './reconcile/reconcile.ts';
-import { type Notified, notifiedOf, type ReceiverInput } from './reconcile/types.ts';
+import { Reconciler } from './reconcile/reconcile.ts';
+import { notifiedOf, type ReceiverInput, type Reconciled } from './reconcile/types.ts';
 import { type Position, RecordChanges } from './records.ts';
 import { withCurrentNames } from './renamed-receivers.ts';
 
@@ -29,12 +28,12 @@ export interface CoreOptions extends DeliveriesOptions {
 }
 
 /**
- * Settings for the pause between two calls of `reconcile`, the function that decides what to notify.
- * `reconcile` looks at every problem, so without a pause it would keep the leader from other work. Each
- * problem beyond the first 100 adds 0.2 ms, up to 2 s: 5,100 open problems mean a pause of 1 s. An ended
- * problem counts as a twentieth of an open problem.
+ * Limits how often passes (see `reconcile/reconcile.ts`) run while the cluster keeps changing, because nearly every pass
+ * writes a Raft entry. A pass counts as 250 ms, or as 0.2 ms for each item that it has looked at if that is more, up to
+ * 2 s. The next pass waits only when the passes are more than 2 s ahead of the clock. So eight passes can follow each
+ * other at once, and after that there are four a second, or one a second while 5,000 failures wait in a burst.
  */
-const pause = { fromProblems: 100, endedWeight: 0.05, perProblemMs: 0.2, maxMs: 2_000 };
+const pace = { minMs: 250, perItemMs: 0.2, maxMs: 2_000, aheadMs: 2_000 };
 
 /**
  * Interval at which `NotifyCore` checks whether the server's state has changed. Polling is needed because some changes,
@@ -60,29 +59,42 @@ export class NotifyCore {
   readonly #options: CoreOptions;
   readonly #receivers: readonly ReceiverInput[];
   readonly #changes = new RecordChanges();
-  #notified: Notified;
+  #reconciler: Reconciler;
+  #feed: ChangeFeed;
   #offset: number;
-  /** Raft index at the last call of `reconcile`. */
+  /** Raft index at the last pass. */
   #index = 0;
-  /** Cluster time of the last call of `reconcile`. `#dueClusterMs` below is the time at which the next call is due. */
+  /** Cluster time of the last pass. `#dueClusterMs` below is the time at which the next pass is due. */
   #reconciledClusterMs = -never;
   #dueClusterMs = 0;
-  #pausedUntilClusterMs = 0;
+  /** The time up to which the passes so far count. See `pace`. */
+  #pacedClusterMs = -never;
 
   /** Loads the notification state that the previous leader saved in Raft, and continues from there. */
   constructor(options: CoreOptions, now: Now) {
-    const { notify, events } = options.state();
+    const state = options.state();
+    const { notify, events } = state;
     const records = withCurrentNames(notify, options.receivers, this.#changes);
     this.#options = options;
-    this.#notified = notifiedOf(records);
+    const notified = notifiedOf(records);
     this.#offset = (records.get('position') as Position | undefined)?.offset ?? events.last;
     this.deliveries = new Deliveries(options, records, this.#changes, now);
     const { outboxes } = this.deliveries;
-    const names = new Set([...this.#notified.incident.values()].map(({ receiver }) => receiver));
+    const names = new Set([...notified.incident.values()].map(({ receiver }) => receiver));
     this.#receivers = [
       ...options.receivers.map((traits) => ({ ...traits, outbox: outboxes.get(traits.name)! })),
       ...[...names].filter((name) => !outboxes.has(name)).map((name) => ({ ...removedReceiver, name })),
     ];
+    this.#feed = new ChangeFeed(state);
+    this.#reconciler = new Reconciler(
+      { state, config: options.config, receivers: this.#receivers },
+      notified,
+    );
+  }
+
+  /** Stops collecting the changes of the state. Call it when this core is no longer used. */
+  close(): void {
+    this.#feed.close();
   }
 
   /** Offset of the newest event that has been taken into account in deciding which notifications to send. */
@@ -91,12 +103,12 @@ export class NotifyCore {
   }
 
   /**
-   * Decides on new notifications by calling `reconcile`, if that call is due. Returns the changes to the notification
+   * Decides on new notifications by running the next step of a pass, if one is due. Returns the changes to the notification
    * state that must be written to Raft, or null if there are none. After writing the changes, the caller must call
    * `deliveries.saved` before it calls `run` again.
    */
   run(now: Now): readonly RecordBatch[] | null {
-    if (this.#reconcileClusterMs() <= now.clusterMs) this.#reconcile(now);
+    if (this.passClusterMs() <= now.clusterMs) this.#reconcile(now);
     this.deliveries.combine(now);
     const position: Position = { offset: this.#offset, sequence: this.deliveries.sequence };
     if (!this.#changes.isEmpty) this.#changes.put('position', position);
@@ -114,53 +126,69 @@ export class NotifyCore {
   /** Returns the cluster time at which `run` or `deliveries.toSend` next has something to do. */
   dueClusterMs(now: Now): number {
     return this.#changes.isEmpty
-      ? Math.min(this.#reconcileClusterMs(), this.deliveries.dueClusterMs(now), now.clusterMs + pollMs)
+      ? Math.min(this.passClusterMs(), this.deliveries.dueClusterMs(now), now.clusterMs + pollMs)
       : now.clusterMs;
   }
 
   status(): ReceiverStatus[] {
-    const open = [...this.#notified.incident.values()].filter(({ hasEnded }) => !hasEnded);
-    return this.deliveries.status().map((status) => ({
-      ...status,
-      openIncidents: open.filter(({ receiver }) => receiver === status.name).length,
-    }));
+    const open = this.#reconciler.openIncidents();
+    return this.deliveries
+      .status()
+      .map((status) => ({ ...status, openIncidents: open.get(status.name) ?? 0 }));
   }
 
-  #reconcileClusterMs(): number {
+  /** Returns the cluster time at which the next pass, or the next step of the current pass, is due. */
+  passClusterMs(): number {
+    if (this.#reconciler.isInPass) return 0;
     const { events, index } = this.#options.state();
     const dueClusterMs = Math.min(
       this.#dueClusterMs,
       index === this.#index ? never : this.#reconciledClusterMs + pollMs,
     );
-    return Math.max(events.last === this.#offset ? dueClusterMs : 0, this.#pausedUntilClusterMs);
+    return Math.max(events.last === this.#offset ? dueClusterMs : 0, this.#pacedClusterMs - pace.aheadMs);
   }
 
   #reconcile(now: Now): void {
     const { config, logId } = this.#options;
     const state = this.#options.state();
-    const problems = listProblems(state, now);
     const previous = {
       atClusterMs: this.#reconciledClusterMs,
       offset: this.#offset,
       sequence: this.deliveries.sequence,
     };
-    const before = this.#notified;
-    const input = { problems, state, config, receivers: this.#receivers, logId, now, previous };
-    const { notified, notices, refreshes, dueClusterMs } = reconcile(input, before);
-    this.#changes.putDifference('incident', before.incident, notified.incident, isSaved);
-    for (const notice of notices) this.deliveries.add(notice, now);
-    for (const notice of refreshes)
-      this.deliveries.outboxes.get(notice.receiver)!.refresh({ ...notice, sequence: 0 });
-    this.#changes.putDifference('progress', before.progress, notified.progress, isSameData);
-    this.#changes.putDifference('flap', before.flap, notified.flap, Object.is);
-    this.#notified = notified;
+    const input = { state, config, receivers: this.#receivers, logId, now, previous };
+    const changes = this.#feed.take(state);
+    if (changes === null) {
+      this.#feed = new ChangeFeed(state);
+      this.#reconciler = this.#reconciler.anew(input);
+    }
+    const result = this.#reconciler.step(input, changes ?? noChanges());
+    if (result === null) return;
+    this.#record(result, now);
     this.#offset = state.events.last;
     this.#index = state.index;
     this.#reconciledClusterMs = now.clusterMs;
-    this.#dueClusterMs = dueClusterMs;
-    const count = notified.progress.size + problems.length * pause.endedWeight;
-    const pauseMs = Math.min((count - pause.fromProblems) * pause.perProblemMs, pause.maxMs);
-    this.#pausedUntilClusterMs = now.clusterMs + pauseMs;
+    this.#dueClusterMs = result.dueClusterMs;
+    const countedMs = Math.min(Math.max(pace.minMs, result.work * pace.perItemMs), pace.maxMs);
+    this.#pacedClusterMs = Math.max(this.#pacedClusterMs, now.clusterMs) + countedMs;
+  }
+
+  #record({ updates, notices, refreshes }: Reconciled, now: Now): void {
+    const changes = this.#changes;
+    for (const [name, { before, holder }] of updates.incident) {
+      if (holder === null) changes.remove(`incident/${name}`);
+      else if (before === null || !isSaved(before, holder.incident))
+        changes.put(`incident/${name}`, holder.incident);
+    }
+    for (const notice of notices) this.deliveries.add(notice, now);
+    for (const notice of refreshes)
+      this.deliveries.outboxes.get(notice.receiver)!.refresh({ ...notice, sequence: 0 });
+    for (const prefix of ['progress', 'flap'] as const) {
+      for (const [key, value] of updates[prefix]) {
+        if (value === null) changes.remove(`${prefix}/${key}`);
+        else changes.put(`${prefix}/${key}`, value);
+      }
+    }
   }
 }
 
@@ -170,5 +198,5 @@ export class NotifyCore {
  * next leader rebuilds the skipped changes from the current problems.
  */
 function isSaved(before: Incident, after: Incident): boolean {
-  return before === after || (after.members.length > alertsMax && before.number === after.number);
+  return after.members.length > alertsMax && before.number === after.number;
 }

@@ -20,7 +20,9 @@ import type { State } from '../fsm/state.ts';
 import { recordsOf } from '../fsm/tables/notify.ts';
 import { type Now, never } from './now.ts';
 import { beforeParentMs, notifiedCause, progressOf, readyClusterMsOf } from './reconcile/due.ts';
+import { IncidentIndex } from './reconcile/incident-index.ts';
 import { Pass } from './reconcile/pass.ts';
+import { ProblemIndex } from './reconcile/problem-index.ts';
 import { notifiedOf } from './reconcile/types.ts';
 import type { FailedNotice, Notice } from './records.ts';
 import type { Subject } from './route-match.ts';
@@ -41,8 +43,15 @@ export function notificationsOf(
 ): (problem: Problem) => ProblemNotifications {
   const previous = { atClusterMs: now.clusterMs, offset: state.events.last, sequence: 0 };
   const routing = config?.receivers.length ? config : { routes: [], outage: outageDefaults };
-  const input = { state, problems, config: routing, receivers: [], logId: '', now, previous };
-  const pass = new Pass(input, notifiedOf(state.notify));
+  const input = { state, config: routing, receivers: [], logId: '', now, previous };
+  const { incident, progress, flap } = notifiedOf(state.notify);
+  const copies = [...progress.values()].flatMap(({ ended }) => ended ?? []);
+  const pass = new Pass(input, {
+    problems: new ProblemIndex([...copies, ...problems].filter(({ kind }) => kind !== 'server')),
+    incidents: new IncidentIndex(incident.values()),
+    progress,
+    flap,
+  });
   const failed = recordsOf<FailedNotice>(state.notify, 'failed').map(({ notice }) => notice);
   const undelivered = new Set(
     [...recordsOf<Notice>(state.notify, 'notice'), ...failed]
@@ -114,7 +123,7 @@ function withheldOf(
       reason: 'cause',
       text: `its cause is sent to ${recipients.map(({ receiver }) => receiver).join(', ')} instead`,
     };
-  pass.progress.set(problem.id, progressOf(pass, problem)!);
+  pass.changedProgress.set(problem.id, progressOf(pass, problem)!);
   const texts = delayed.map(({ receiver }) => {
     const leftMs = readyClusterMsOf(pass, problem, receiver, problem.severity) - pass.now.clusterMs;
     if (leftMs === never) return `${receiver} if it fails again`;

@@ -69,6 +69,8 @@ export class NotifyRun {
    */
   #records: State['notify'] | null = null;
   #sending = 0;
+  /** Cluster time at which the current wait of `#loop` ends. */
+  #wakeClusterMs = 0;
   /**
    * What to do once the requests in flight have finished: stop, or reload the notification state from Raft. Null in
    * normal operation. No new notifications are sent while this field is set.
@@ -97,6 +99,7 @@ export class NotifyRun {
 
   stop(): void {
     this.#stopped.abort();
+    this.#core?.close();
   }
 
   /**
@@ -105,7 +108,10 @@ export class NotifyRun {
    */
   async run(receivers: ReadonlyMap<string, Receiver>, onPass: () => void): Promise<void> {
     const { signal } = this.#stopped;
-    const unsubscribe = this.#ports.events.onAppend(() => this.#wake.notify());
+    const unsubscribe = this.#ports.events.onAppend(() => {
+      // In a busy cluster, most events arrive while the loop already waits for its next pass.
+      if (this.#core !== null && this.#core.passClusterMs() < this.#wakeClusterMs) this.#wake.notify();
+    });
     this.#receivers = receivers;
     try {
       await this.#loop(signal, onPass);
@@ -126,9 +132,9 @@ export class NotifyRun {
   }
 
   async #loop(signal: AbortSignal, onPass: () => void): Promise<void> {
+    if (signal.aborted) return;
     let core = this.#load();
     while (!signal.aborted) {
-      this.#core = core;
       // If the map has been replaced, a snapshot was restored. The core must then be reloaded, because it does not know
       // the restored incidents and would send their notifications again.
       if (this.#ports.state().notify !== this.#records) this.#ending ??= 'reload';
@@ -150,7 +156,7 @@ export class NotifyRun {
   #load(): NotifyCore {
     const { state, random, events } = this.#ports;
     this.#records = state().notify;
-    return new NotifyCore(
+    this.#core = new NotifyCore(
       {
         config: this.#config,
         receivers: this.#config.receivers.map((config) =>
@@ -163,6 +169,7 @@ export class NotifyRun {
       },
       this.#now(),
     );
+    return this.#core;
   }
 
   /** Writes the pending changes of the notification state to Raft. Returns false if there was nothing to save. */
@@ -224,6 +231,7 @@ export class NotifyRun {
   async #wait(core: NotifyCore): Promise<void> {
     const now = this.#now();
     const waitMs = this.#ending === null ? core.dueClusterMs(now) - now.clusterMs : retryMs;
+    this.#wakeClusterMs = now.clusterMs + waitMs;
     // Wait at least 1 ms, because cluster time advances only in whole milliseconds.
     await this.#wake.wait(Math.max(1, waitMs), this.#stopped.signal);
   }

@@ -59,7 +59,7 @@ export class NotifyTask {
    * because the answer is unknown then.
    */
   mayHaveWaiting(receiver: string): boolean {
-    return this.core?.status().some(({ name, waiting }) => name === receiver && waiting > 0) ?? true;
+    return this.core === null || (this.core.deliveries.outboxes.get(receiver)?.count ?? 0) > 0;
   }
 
   /** Starts sending notifications, and continues until `signal` aborts at the end of the leader's term. */

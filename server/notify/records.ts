@@ -95,22 +95,6 @@ export class RecordChanges {
   }
 
   /**
-   * Adds the changes that are needed to turn the map `before` into the map `after`. The entries of the maps are stored
-   * under the keys `prefix/KEY`.
-   */
-  putDifference<T>(
-    prefix: string,
-    before: ReadonlyMap<string, T>,
-    after: ReadonlyMap<string, T>,
-    isSame: (a: T, b: T) => boolean,
-  ): void {
-    for (const key of before.keys()) if (!after.has(key)) this.remove(`${prefix}/${key}`);
-    for (const [key, value] of after) {
-      if (!before.has(key) || !isSame(before.get(key)!, value)) this.put(`${prefix}/${key}`, value);
-    }
-  }
-
-  /**
    * Returns the pending changes in order and clears them. The changes are split into batches that each fit into one
    * Raft command. There are several batches only when thousands of keys have changed.
    */

@@ -1,7 +1,7 @@
 /** Decides whether the `match` block of a notification route applies to a problem. */
 import { builtInChecks } from '../../proto/schema/built-in-checks.ts';
 import type { RouteMatch, Severity } from '../../proto/schema/notify/settings.ts';
-import { matchesPatterns } from '../../proto/text/glob.ts';
+import { patternsMatcher } from '../../proto/text/glob.ts';
 
 /**
  * The properties by which a route can select a node, a check or a whole service. Properties that do not apply are '' or
@@ -24,21 +24,38 @@ export interface Subject {
   readonly nodes?: readonly string[] | undefined;
 }
 
+type Condition = (subject: Subject, severity: Severity) => boolean;
+
+/** The parsed conditions of each `match` block, because every problem is compared with every route. */
+const parsed = new WeakMap<RouteMatch, readonly Condition[]>();
+
 export function matches(match: RouteMatch, subject: Subject, severity: Severity): boolean {
-  const kind = kindOf(subject);
+  let conditions = parsed.get(match);
+  if (conditions === undefined) {
+    conditions = conditionsOf(match);
+    parsed.set(match, conditions);
+  }
+  return conditions.every((condition) => condition(subject, severity));
+}
+
+function conditionsOf(match: RouteMatch): Condition[] {
+  return [
+    ...selects(match.severity, (_, severity) => [severity]),
+    ...selects(match.kind, (subject) => [kindOf(subject)]),
+    ...selectsNode(match.node),
+    ...selects(match.service, ({ service, serviceName }) => [service, serviceName]),
+    ...selects(match.check, checkNamesOf),
+    ...selects(match.tag, ({ tags }) => tags),
+    ...selects(match.datacenter, ({ datacenter }) => [datacenter]),
+    ...selectsEntries(match, 'labels'),
+    ...selectsEntries(match, 'meta'),
+  ];
+}
+
+function checkNamesOf(subject: Subject): string[] {
+  const { serfHealth } = builtInChecks;
   // Let a node match as the check `serfHealth`, because that is how Consul shows a failed node.
-  const check = kind === 'node' ? builtInChecks.serfHealth : { id: subject.check, name: subject.checkName };
-  return (
-    selects(match.severity, [severity]) &&
-    selects(match.kind, [kind]) &&
-    selectsNode(match.node, subject) &&
-    selects(match.service, [subject.service, subject.serviceName]) &&
-    selects(match.check, [check.id, check.name]) &&
-    selects(match.tag, subject.tags) &&
-    selects(match.datacenter, [subject.datacenter]) &&
-    selectsEntries(match.labels, subject.labels) &&
-    selectsEntries(match.meta, subject.meta)
-  );
+  return kindOf(subject) === 'node' ? [serfHealth.id, serfHealth.name] : [subject.check, subject.checkName];
 }
 
 function kindOf({ check, service, serviceName }: Subject): 'check' | 'node' | 'service' {
@@ -47,21 +64,30 @@ function kindOf({ check, service, serviceName }: Subject): 'check' | 'node' | 's
   return service === '' && serviceName === '' ? 'node' : 'service';
 }
 
-function selects(patterns: readonly string[] | undefined, values: readonly string[]): boolean {
-  return patterns === undefined || matchesPatterns(patterns, values);
+function selects(
+  patterns: readonly string[] | undefined,
+  valuesOf: (subject: Subject, severity: Severity) => readonly string[],
+): Condition[] {
+  if (patterns === undefined) return [];
+  const isSelected = patternsMatcher(patterns);
+  return [(subject, severity) => isSelected(valuesOf(subject, severity))];
 }
 
 /**
- * Whether the route's `node` patterns match the node, check or service. A whole service has no node name, so a pattern
+ * Returns the condition for the route's `node` patterns. A whole service has no node name, so a pattern
  * such as `web-*` never matches it. A negated pattern such as `!staging-*` excludes the service if all its instances
  * run on `staging-*` nodes.
  */
-function selectsNode(patterns: RouteMatch['node'], { node, nodes = [] }: Subject): boolean {
-  return selects(patterns, [node]) && (nodes.length === 0 || nodes.some((name) => selects(patterns, [name])));
+function selectsNode(patterns: RouteMatch['node']): Condition[] {
+  if (patterns === undefined) return [];
+  const isSelected = patternsMatcher(patterns);
+  return [
+    ({ node, nodes = [] }) => isSelected([node]) && (nodes.length === 0 || nodes.some((name) => isSelected([name]))),
+  ];
 }
 
-function selectsEntries(wanted: RouteMatch['labels'], values: Subject['labels']): boolean {
-  return Object.entries(wanted ?? {}).every(([name, patterns]) =>
-    matchesPatterns(patterns, Object.hasOwn(values, name) ? [values[name]!] : []),
+function selectsEntries(match: RouteMatch, field: 'labels' | 'meta'): Condition[] {
+  return Object.entries(match[field] ?? {}).flatMap(([name, patterns]) =>
+    selects(patterns, ({ [field]: values }) => (Object.hasOwn(values, name) ? [values[name]!] : [])),
   );
 }

@@ -20,8 +20,8 @@ const bugs: readonly Mutant[] = [
     name: 'incident-not-saved',
     bug: 'the next leader notifies open problems again',
     file: 'server/notify/core.ts',
-    from: "    this.#changes.putDifference('incident', before.incident, notified.incident, isSaved);\n",
-    to: '',
+    from: 'before === null || !isSaved(before, holder.incident)',
+    to: 'false',
   },
   {
     name: 'notices-out-of-order',
@@ -41,7 +41,7 @@ const bugs: readonly Mutant[] = [
     name: 'dependency-ignored',
     bug: 'problems are notified while their parent is down',
     file: 'server/notify/suppression/suppression.ts',
-    from: 'causeOf(state, subject)',
+    from: 'causeOf(state, subject, inputs)',
     to: 'null',
   },
   {

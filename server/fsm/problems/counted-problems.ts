@@ -32,7 +32,7 @@ export interface Inputs {
   readonly services: Set<string>;
 }
 
-const inputKinds = ['nodes', 'nodeSettings', 'services'] as const;
+export const inputKinds = ['nodes', 'nodeSettings', 'services'] as const;
 
 /** The problems that count, by id, with an index that finds those that a change of a node or service can affect. */
 export class CountedProblems {

@@ -29,12 +29,13 @@ export interface Failure {
 /**
  * Follows `depends_on` to the root cause of a failure: a dependency that is down and does not itself depend on anything
  * that is down. Returns null if there is no such cause, which includes failures that only depend on each other in a
- * cycle.
+ * cycle. If `inputs` is given, adds the names of the nodes and services whose state the search has read.
  */
-export function causeOf(state: Readonly<State>, failure: Failure): Failure | null {
+export function causeOf(state: Readonly<State>, failure: Failure, inputs?: Inputs): Failure | null {
   if (caches.get(state)?.index !== state.index)
     caches.set(state, { index: state.index, serviceFailures: new Map() });
-  return searchCause(state, failure, caches.get(state)!)?.cause ?? null;
+  const { serviceFailures } = caches.get(state)!;
+  return searchCause(state, failure, { serviceFailures, inputs })?.cause ?? null;
 }
 
 /** What the searches for causes share while the state does not change. */
@@ -42,7 +43,7 @@ export interface DependencySearch {
   /** Caches the failures of each service, because thousands of checks can depend on one service with hundreds of instances. */
   readonly serviceFailures: Map<string, readonly Failure[]>;
   /** If given, the search adds the names of the nodes and services whose state it has read. */
-  readonly inputs?: Inputs;
+  readonly inputs?: Inputs | undefined;
 }
 
 /** The cache of `causeOf`, which is valid until the Raft index changes. */

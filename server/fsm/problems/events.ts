@@ -17,6 +17,7 @@ import type { Change } from '../change.ts';
 import { activeSilenceIds } from '../silences/planned-suppression.ts';
 import type { State } from '../state.ts';
 import { openWarnings } from '../tables/server-warnings.ts';
+import { feedOf } from './change-feed.ts';
 import type { CountedProblem } from './counted-problems.ts';
 import { deadlinesPerCommandMax } from './deadlines.ts';
 import { hasFailedToStart } from './failed-starts.ts';
@@ -48,7 +49,10 @@ export function writeProblemEvents(change: Change<State>, effects: EntryEffects)
   const { countedProblems } = state;
   const steps = state.problemSteps.splice(0).filter(({ rows }) => rows.size > 0);
   const hasServerChanged = change.events.some(({ Kind }) => Kind.startsWith('server.warning'));
-  if (countedProblems.size === 0 && steps.length === 0 && !effects.isExpiry && !hasServerChanged) return;
+  if (countedProblems.size === 0 && steps.length === 0 && !effects.isExpiry && !hasServerChanged) {
+    feedOf(state)?.addInputs(inputsChangedBy(change, effects.changes));
+    return;
+  }
 
   const { recurringSilences } = effects;
   const active = recurringSilences && activeSilenceIds(state, change.wallMs, recurringSilences);
@@ -59,6 +63,7 @@ export function writeProblemEvents(change: Change<State>, effects: EntryEffects)
   if (!hasChanges && steps.length === 0 && !haveSilencesChanged && !effects.isExpiry) return;
 
   const inputs = inputsChangedBy(change, effects.changes);
+  feedOf(state)?.addInputs(inputs);
   const writer = new EventWriter(change);
   const updateRow = (row: ProblemRow, observedAt: string) => {
     if (!countedProblems.has(row.id) && !startsToCount(state, row)) return;

@@ -36,21 +36,27 @@ export function listOpenProblems(state: Readonly<State>, now: Now): Problem[] {
   return problemsOf(state, [...new Set([...open, ...explaining])].sort(byBeginning), now);
 }
 
-function problemsOf(state: Readonly<State>, rows: readonly ProblemRow[], { clusterMs }: Now): Problem[] {
-  // Adding this difference to a cluster time gives the wall clock time.
-  const toWallMs = state.events.wallMs - state.clusterMs;
-  const problems = rows.map((row) => {
-    if (isFailing(row)) return problemOf(counted(row, clusterMs), toWallMs);
-    const known = unchanging.get(row);
-    if (known !== undefined) return known;
-    const problem = problemOf(row, toWallMs);
-    unchanging.set(row, problem);
-    return problem;
-  });
+function problemsOf(state: Readonly<State>, rows: readonly ProblemRow[], now: Now): Problem[] {
+  const nowWallMs = now.clusterMs + toWallMsOf(state);
   return [
-    ...problems,
-    ...openWarnings(state).map((warning) => serverProblem(state, warning, clusterMs + toWallMs)),
+    ...rows.map((row) => listedProblem(state, row, now)),
+    ...openWarnings(state).map((warning) => serverProblem(state, warning, nowWallMs)),
   ];
+}
+
+/** Returns the list entry of a stored problem, with its durations up to `now`. */
+export function listedProblem(state: Readonly<State>, row: ProblemRow, { clusterMs }: Now): Problem {
+  if (isFailing(row)) return problemOf(counted(row, clusterMs), toWallMsOf(state));
+  const known = unchanging.get(row);
+  if (known !== undefined) return known;
+  const problem = problemOf(row, toWallMsOf(state));
+  unchanging.set(row, problem);
+  return problem;
+}
+
+/** Adding this difference to a cluster time gives the wall clock time. */
+function toWallMsOf(state: Readonly<State>): number {
+  return state.events.wallMs - state.clusterMs;
 }
 
 /** Converts a stored problem to a list entry. Adding `toWallMs` to a cluster time gives the wall clock time. */

@@ -6,6 +6,7 @@ import { z } from 'zod';
 import { type ByNode, deleteIn, setIn } from '../../catalog/by-node.ts';
 import type { Change } from '../change.ts';
 import { count } from '../table.ts';
+import { feedOf } from './change-feed.ts';
 import type { CountedProblems } from './counted-problems.ts';
 import type { ProblemIndex } from './problem-index.ts';
 
@@ -218,11 +219,13 @@ export function counted(row: ProblemRow, clusterMs: number): ProblemRow {
 }
 
 /** Stores `row` as the newest problem of its check, node or service. */
-export function storeRow({ problems, problemIndex }: ProblemsState, row: ProblemRow): void {
+export function storeRow(state: ProblemsState, row: ProblemRow): void {
+  const { problems, problemIndex } = state;
   const [node, place] = placeOf(row.subject);
   problemIndex.delete(problems.get(node)?.get(place));
   setIn(problems, node, place, row);
   problemIndex.add(row);
+  feedOf(state)?.addRow(row.id, row);
 }
 
 /** Stores an ended problem that a newer problem has replaced. */
@@ -233,10 +236,12 @@ export function storeEarlierRow({ earlierProblems, problemIndex }: ProblemsState
 }
 
 /** Deletes a stored problem, whether it is the newest of its check, node or service or an earlier one. */
-export function deleteRow({ problems, earlierProblems, problemIndex }: ProblemsState, row: ProblemRow): void {
+export function deleteRow(state: ProblemsState, row: ProblemRow): void {
+  const { problems, earlierProblems, problemIndex } = state;
   if (earlierProblems.get(row.id) === row) earlierProblems.delete(row.id);
   else deleteIn(problems, ...placeOf(row.subject));
   problemIndex.delete(row);
+  feedOf(state)?.addRow(row.id, null);
 }
 
 /** The newest problems of a node and its checks. For the node name '', the newest problems of whole services. */

@@ -156,9 +156,10 @@ export function recordsOf<T>(records: SavedRecords, prefix: string): T[] {
 /** Returns the records whose key starts with `prefix/`, each as a pair of the rest of the key and the value. */
 export function entriesOf<T>(records: SavedRecords, prefix: string): Array<[string, T]> {
   const start = `${prefix}/`;
-  return [...records]
-    .filter(([key]) => key.startsWith(start))
-    .map(([key, value]) => [key.slice(start.length), value as T]);
+  const entries: Array<[string, T]> = [];
+  for (const [key, value] of records)
+    if (key.startsWith(start)) entries.push([key.slice(start.length), value as T]);
+  return entries;
 }
 
 export function incidentKey({ receiver, id }: Pick<Incident, 'receiver' | 'id'>): string {

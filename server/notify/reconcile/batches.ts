@@ -4,11 +4,15 @@
  */
 import type { Incident } from '../../fsm/tables/notify.ts';
 import { earliest, never } from '../now.ts';
-import { defaultDelayMs, groupOf } from '../routing.ts';
+import { defaultDelayMs } from '../routing.ts';
 import { outageOf } from '../suppression/outage-guard.ts';
-import type { FoundNews, News } from './due.ts';
+import { type DueTime, isWorse, type News } from './due.ts';
+import type { IndexedIncident } from './incident-index.ts';
 import { hasReturned, joiningFinder, planForReturned, recentNodeFailures } from './mass-failure.ts';
-import { groupBy, type Pass } from './pass.ts';
+import { groupBy } from './multi-map.ts';
+import type { NewsQueue } from './news-queue.ts';
+import type { Pass } from './pass.ts';
+import { oldestFirst } from './problem-index.ts';
 import type { ReceiverInput } from './types.ts';
 
 export interface Batch extends Pick<Incident, 'kind' | 'lane' | 'scope'> {
@@ -51,20 +55,11 @@ export const membersMax = 2_000;
  * Groups the receiver's new problems into batches, each of which becomes one notification. Returns the batches that
  * should be sent now. No two batches belong to the same incident.
  */
-export function batchesOf(
-  pass: Pass,
-  receiver: ReceiverInput,
-  incidents: readonly Incident[],
-  { news, times }: FoundNews,
-): Batch[] {
-  const open = incidents.filter(({ hasEnded }) => !hasEnded);
-  const byLane = groupBy(
-    open.filter((each) => canJoin(receiver, each)),
-    ({ lane }) => lane,
-  );
-  const combined = byLane.get(combinedLane) ?? [];
-  const routed = merged(news.map((each) => batchByRoute(receiver, byLane, each)));
-  const ready = routed.filter((batch) => pass.hasReached(groupReadyClusterMs(pass, batch)));
+export function batchesOf(pass: Pass, receiver: ReceiverInput, queue: NewsQueue): Batch[] {
+  const hasNews = queue.lanes.size > 0;
+  const ready = readyBatches(pass, receiver, queue);
+  if (ready.length === 0 && (hasNews || pass.input.state.outages.size === 0)) return [];
+  const combined = joinable(pass, receiver, combinedLane);
   const updates = ready.filter((batch) => batch.news.some(({ known }) => known !== undefined));
   const fresh = ready.filter((batch) => batch.news.every(({ known }) => known === undefined));
   // If the receiver's queue would overflow, combine the new problems into one incident. This is not needed for
@@ -75,10 +70,12 @@ export function batchesOf(
     return merged([...updates, ...fresh.map((batch) => combine(pass, combined, batch.news, ''))]);
   }
   if (receiver.ungrouped) return ready;
-  const mass = ofMassFailure(pass, combined, times, fresh);
+  const mass = ofMassFailure(pass, combined, queue, fresh);
+  const times = mass.others.length === 0 ? [] : queue.timesFrom(Math.max(0, pass.now.clusterMs - joinMs));
+  pass.work += times.length;
   const bySeverity = groupBy(mass.others, (batch) => batch.news[0]!.severity);
   const released = [...bySeverity].flatMap(([severity, batches]) => {
-    const recent = times.filter((each) => each.severity === severity && isRecent(pass, each.atClusterMs));
+    const recent = times.filter((each) => each.severity === severity);
     const unrelated = unrelatedOf(pass, recent);
     const parts = groupBy(batches, (batch) => batch.news.every(({ problem }) => unrelated.has(problem.id)));
     const nodeTimes = recentNodeFailures(pass, recent);
@@ -89,8 +86,9 @@ export function batchesOf(
     };
     return [...(parts.get(true) ?? []), ...afterBurst(pass, receiver, combined, held)];
   });
-  const outages =
-    news.length > 0 ? [] : newOutages(pass, open).map((scope) => combine(pass, combined, [], scope));
+  const outages = hasNews
+    ? []
+    : newOutages(pass, receiver).map((scope) => combine(pass, combined, [], scope));
   const due = [...updates, ...mass.due, ...released, ...outages];
   // Every update of an incident includes the failures that wait to join it. Otherwise the update would report too few
   // failures, and would restart their wait.
@@ -106,7 +104,7 @@ export function batchesOf(
 function ofMassFailure(
   pass: Pass,
   combined: readonly Incident[],
-  times: FoundNews['times'],
+  queue: NewsQueue,
   batches: readonly Batch[],
 ): { due: Batch[]; waiting: Batch[]; others: Batch[] } {
   const due: Batch[] = [];
@@ -114,7 +112,7 @@ function ofMassFailure(
   const others: Batch[] = [];
   const returned: Batch[] = [];
   if (batches.length === 0) return { due, waiting, others };
-  const joiningOf = joiningFinder(pass, combined, times, joinMs);
+  const joiningOf = joiningFinder(pass, combined, queue, joinMs);
   for (const batch of batches) {
     const { news } = batch;
     const joining = news.every(joiningOf) ? joiningOf(news[0]!) : undefined;
@@ -138,33 +136,55 @@ function ofMassFailure(
   return { due, waiting, others };
 }
 
-function canJoin({ staysAcknowledged }: ReceiverInput, { kind, members }: Incident): boolean {
-  if (kind === 'single' || members.length >= membersMax) return false;
-  return !(staysAcknowledged && members.some(({ isAcknowledged }) => isAcknowledged));
-}
-
-function batchByRoute(receiver: ReceiverInput, byLane: ReadonlyMap<string, Incident[]>, news: News): Batch {
-  const { problem, severity, recipient, known } = news;
-  const group = receiver.ungrouped ? null : recipient.route.group;
-  const lane = group === null ? problem.key : groupOf(group, problem, severity);
-  // A warning that becomes critical can belong to another group now, for example with `group: [severity]`.
-  const changesGroup = known?.incident.kind === 'group' && known.incident.lane !== lane && isWorse(news);
-  if (known !== undefined && !changesGroup) {
-    const { incident } = known;
-    return { kind: incident.kind, lane: incident.lane, scope: incident.scope, news: [news], incident };
+/**
+ * Groups the waiting failures as their routes say, and returns the batches whose `group_wait` or `group_interval` is
+ * over. A lane that is not ready costs only its new failures.
+ */
+function readyBatches(pass: Pass, receiver: ReceiverInput, queue: NewsQueue): Batch[] {
+  const ready: Batch[] = [];
+  for (const [name, lane] of queue.lanes) {
+    if (lane.added.size === 0 && !pass.hasReached(lane.readyClusterMs)) continue;
+    const [incident] = joinable(pass, receiver, name);
+    const batchOf = (news: News) => batchByRoute(receiver, incident, news);
+    const addedClusterMs = earliest(lane.added, (news) => groupReadyClusterMs(pass, batchOf(news)));
+    lane.readyClusterMs = Math.min(lane.readyClusterMs, addedClusterMs);
+    lane.added.clear();
+    if (!pass.hasReached(lane.readyClusterMs)) continue;
+    pass.work += lane.news.size;
+    lane.readyClusterMs = never;
+    for (const batch of merged(
+      [...lane.news].sort((a, b) => oldestFirst(a.problem, b.problem)).map(batchOf),
+    )) {
+      const readyClusterMs = groupReadyClusterMs(pass, batch);
+      lane.readyClusterMs = Math.min(lane.readyClusterMs, readyClusterMs);
+      if (pass.hasReached(readyClusterMs)) ready.push(batch);
+    }
   }
-  return {
-    kind: group === null ? 'single' : 'group',
-    lane,
-    scope: '',
-    news: [news],
-    incident: byLane.get(lane)?.[0],
-  };
+  return ready.sort((a, b) => oldestFirst(a.news[0]!.problem, b.news[0]!.problem));
 }
 
-/** Whether the receiver knows the problem as a warning, and it is critical now. */
-function isWorse({ severity, known }: News): boolean {
-  return severity === 'critical' && known?.member.severity === 'warning';
+/** Returns the receiver's open incidents in a lane to which problems can be added. */
+function joinable(pass: Pass, { name, staysAcknowledged }: ReceiverInput, lane: string): Incident[] {
+  const canJoin = ({ head, memberships, summary }: IndexedIncident) =>
+    !head.hasEnded &&
+    head.kind !== 'single' &&
+    memberships.length < membersMax &&
+    !(staysAcknowledged && summary.hasAcknowledged);
+  return pass.before.incidents
+    .inLane(name, lane)
+    .filter(canJoin)
+    .map(({ incident }) => incident);
+}
+
+/** Returns the batch of one failure. `joinable` is the incident to which new failures of the lane are added. */
+function batchByRoute(receiver: ReceiverInput, joinable: Incident | undefined, news: News): Batch {
+  const { recipient, known, lane } = news;
+  if (known?.incident.lane === lane) {
+    const { incident } = known.holder;
+    return { kind: incident.kind, lane, scope: incident.scope, news: [news], incident };
+  }
+  const kind = receiver.ungrouped || recipient.route.group === null ? 'single' : 'group';
+  return { kind, lane, scope: '', news: [news], incident: joinable };
 }
 
 /** Whether the failure is one of those because of which an outage was declared. */
@@ -173,6 +193,7 @@ function hasStartedOutage({ input }: Pass, { problem }: News): boolean {
 }
 
 function merged(batches: readonly Batch[]): Batch[] {
+  if (batches.length <= 1) return [...batches];
   const groups = groupBy(batches, ({ incident, lane, scope }) => incident ?? `${lane} ${scope}`);
   return [...groups.values()].map((same) => ({
     ...(same.find(({ scope }) => scope !== '') ?? same[0]!),
@@ -181,9 +202,7 @@ function merged(batches: readonly Batch[]): Batch[] {
 }
 
 function groupReadyClusterMs(pass: Pass, { kind, incident, news }: Batch): number {
-  const hasCritical = incident?.members.some(
-    ({ severity, current }) => severity === 'critical' && current !== 'warning',
-  );
+  const hasCritical = incident && pass.before.incidents.get(incident)!.summary.hasCritical;
   return earliest(news, (each) => {
     const { atClusterMs, severity } = each;
     const { route } = each.recipient;
@@ -201,10 +220,6 @@ function groupReadyClusterMs(pass: Pass, { kind, incident, news }: Batch): numbe
   });
 }
 
-function isRecent({ now }: Pass, atClusterMs: number): boolean {
-  return atClusterMs >= Math.max(0, now.clusterMs - joinMs) && atClusterMs <= now.clusterMs + defaultDelayMs;
-}
-
 /**
  * Returns the ids of problems that are unrelated to an ongoing mass failure, so that they are notified
  * without waiting for the mass failure to end. An example is one disk check that fails while 200 nodes are
@@ -212,7 +227,7 @@ function isRecent({ now }: Pass, atClusterMs: number): boolean {
  * count as unrelated only if they are fewer than `outage.min`. Failed hosts always count as unrelated while they are too
  * few to be a burst themselves (one or two by default), so that a dead host is not just a line among failing checks.
  */
-function unrelatedOf(pass: Pass, times: FoundNews['times']): Set<string> {
+function unrelatedOf(pass: Pass, times: readonly DueTime[]): Set<string> {
   const { min } = pass.input.config.outage;
   const byName = groupBy(times, ({ problem }) => problem.checkName);
   const [most = [], ...others] = [...byName.values()].sort((a, b) => b.length - a.length);
@@ -232,7 +247,7 @@ function unrelatedOf(pass: Pass, times: FoundNews['times']): Set<string> {
  * Returns the time at which the latest burst of failures will be over, assuming that no more nodes fail. Returns
  * `-never` (minus infinity) if there was no burst.
  */
-function burstEndClusterMs({ input }: Pass, times: FoundNews['times']): number {
+function burstEndClusterMs({ input }: Pass, times: readonly DueTime[]): number {
   const byNode = new Map(times.map(({ problem, atClusterMs }) => [problem.node, atClusterMs]));
   const sorted = [...byNode.values()].sort((a, b) => a - b);
   const others = Math.max(1, Math.ceil(input.config.outage.min / 2) - 1);
@@ -308,18 +323,17 @@ function combine({ now }: Pass, combined: readonly Incident[], news: readonly Ne
  * Finds the outages that began in the last minute and that the receiver has not been told about. Returns their scopes,
  * such as `datacenter dc1`.
  */
-function newOutages(pass: Pass, open: readonly Incident[]): string[] {
+function newOutages(pass: Pass, receiver: ReceiverInput): string[] {
   const { state, now } = pass.input;
+  const incidents = pass.before.incidents.inLane(receiver.name, combinedLane);
   const unknown = [...state.outages.values()].filter(
     ({ startWallMs, scope }) =>
-      now.wallMs - startWallMs < longHold.maxMs && !open.some((each) => each.scope === scope),
+      now.wallMs - startWallMs < longHold.maxMs &&
+      !incidents.some(({ head }) => !head.hasEnded && head.scope === scope),
   );
   if (unknown.length === 0) return [];
   // The outage message is not urgent, because the receiver was already told about the individual problems. Wait until
   // no more problems appear, so that the message reports the final count.
-  const isGrowing = pass.input.problems.some(
-    ({ kind, sinceWallMs }) =>
-      kind !== 'server' && !pass.hasReached(now.clusterMs + sinceWallMs + burstMs - now.wallMs),
-  );
+  const isGrowing = !pass.hasReached(now.clusterMs + pass.lastStartWallMs() + burstMs - now.wallMs);
   return isGrowing ? [] : unknown.map(({ scope }) => scope);
 }

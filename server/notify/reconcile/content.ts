@@ -9,7 +9,8 @@ import { type Alert, alertsMax, type NotificationKind } from '../notification.ts
 import type { Notice } from '../records.ts';
 import { causeLines, commonMeta, problemLines } from '../text/context-text.ts';
 import { downMsOf, isAboutNode } from '../text/message-text.ts';
-import { groupBy, type Pass } from './pass.ts';
+import { groupBy } from './multi-map.ts';
+import type { Pass } from './pass.ts';
 import type { NewNotice } from './types.ts';
 
 type Content = Pick<Notice, 'kind' | 'severity' | 'alerts' | 'total' | 'note' | 'context' | 'open'>;
@@ -60,7 +61,9 @@ export function alertOf(problem: Problem, kind: Incident['kind']): Alert {
  * failure returns to critical.
  */
 export function asListed(member: Member): Member {
-  return member.current === 'warning' ? { ...member, severity: 'warning' } : member;
+  return member.current === 'warning' && member.severity !== 'warning'
+    ? { ...member, severity: 'warning' }
+    : member;
 }
 
 /**
@@ -91,10 +94,10 @@ export function contentOf(kind: NotificationKind, members: readonly Member[]): C
 /** Builds the content of a `firing` or `outage` notification, including what is known about the cause. */
 export function failingContent(pass: Pass, { scope }: Incident, members: readonly Member[]): Content {
   const { state } = pass.input;
-  const only = members.length === 1 ? pass.problems.get(members[0]!.problem) : undefined;
+  const only = members.length === 1 ? pass.problem(members[0]!.problem) : undefined;
   const causes = causeLines({
     failures: members.map(({ problem, alert }) => {
-      const progress = pass.progress.get(problem);
+      const progress = pass.progress(problem);
       return {
         node: alert.node,
         parent: progress?.parent ?? '',

@@ -6,16 +6,23 @@ import { afterParentMs } from '../../../proto/schema/constants.ts';
 import type { Severity } from '../../../proto/schema/notify/settings.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import { hasParent } from '../../fsm/problems/dependencies.ts';
+import type { Member } from '../../fsm/tables/notify.ts';
 import { earliest, never } from '../now.ts';
-import { activeRecipients, defaultDelayMs, type Recipient, waitMsOf } from '../routing.ts';
-import type { Membership, Pass } from './pass.ts';
-import type { Due, Progress } from './types.ts';
+import { activeRecipients, defaultDelayMs, groupOf, type Recipient, waitMsOf } from '../routing.ts';
+import type { IndexedIncident, Membership } from './incident-index.ts';
+import type { Pass } from './pass.ts';
+import type { Due, Progress, ReceiverInput } from './types.ts';
 
 /**
  * Minimum delay before notifying the problem of a check or node that has `depends_on`. The failure of the dependency
  * would suppress the notification, but may be detected some seconds later.
  */
 export const beforeParentMs = 10_000;
+
+/** An open incident of the receiver, and the current state of the failure in that incident. */
+export interface KnownFailure extends Pick<Membership, 'incident' | 'member'> {
+  readonly holder: IndexedIncident;
+}
 
 /** A failure that the receiver must now be told about. */
 export interface News {
@@ -33,21 +40,29 @@ export interface News {
    * has become critical or its acknowledgement has ended. Holds the existing incident and the problem's entry
    * in that incident.
    */
-  readonly known?: Membership | undefined;
+  readonly known?: KnownFailure | undefined;
+  /** The lane of the incident in which the failure will be notified, unless it is combined with many others. */
+  readonly lane: string;
 }
 
+/**
+ * The time at which the notification of a problem became or will become due, even if the problem is already notified.
+ * `batches.ts` uses these times to detect bursts of failures.
+ */
+export interface DueTime extends Pick<News, 'problem' | 'severity' | 'atClusterMs'> {
+  /** Whether the time has passed or is at most 3 s ahead. Later times do not count as part of a burst yet. */
+  readonly isNear: boolean;
+}
+
+/** What one receiver must be told about one node, check or service. */
 export interface FoundNews {
-  readonly news: readonly News[];
-  /**
-   * The time at which the notification of each problem became or will become due, including problems that are already
-   * notified. `batches.ts` uses these times to detect bursts of failures.
-   */
-  readonly times: ReadonlyArray<Pick<News, 'problem' | 'severity' | 'atClusterMs'>>;
+  readonly news: News | undefined;
+  readonly times: readonly DueTime[];
 }
 
 /**
  * Computes the problem's current notification state, such as whether it is suppressed or acknowledged. Returns null if
- * the problem has ended and an earlier call of `reconcile` has finished handling it.
+ * the problem has ended and an earlier pass has finished handling it.
  */
 export function progressOf(pass: Pass, problem: Problem): Progress | null {
   const before = pass.before.progress.get(problem.id);
@@ -76,47 +91,68 @@ export function progressOf(pass: Pass, problem: Problem): Progress | null {
   };
 }
 
-/** Whether the problem began to fail, or became critical, after the previous call of `reconcile`. */
-function isUnseen({ input }: Pass, { severityOffset }: Problem): boolean {
-  return severityOffset > input.previous.offset;
+/** Whether the problem began to fail, or became critical, after the previous pass. */
+function isUnseen({ seenOffset }: Pass, { severityOffset }: Problem): boolean {
+  return severityOffset > seenOffset;
+}
+
+/** Returns the receivers that a route selects for these problems of one key, or that know of the key already, by name. */
+export function receiversOf(
+  pass: Pass,
+  problems: readonly Problem[],
+  members: ReadonlyArray<readonly [Membership, Member]>,
+): string[] {
+  if (problems.length === 0) return [];
+  const names = new Set(members.map(([{ incident }]) => incident.receiver));
+  for (const problem of problems)
+    for (const severity of severitiesOf(problem))
+      for (const { receiver } of pass.recipients(problem, severity)) names.add(receiver);
+  return [...names].sort();
+}
+
+/** Returns the severities with which the problem may be notified, the worst first. */
+function severitiesOf({ severity, criticalSinceWallMs }: Problem): Severity[] {
+  return severity === 'warning' && criticalSinceWallMs !== null ? ['critical', 'warning'] : [severity];
 }
 
 /**
- * Finds the failures that the receiver must be told about now, at most one for each node, check or service.
- * `memberships` maps the key of each node, check or service to this receiver's open incidents that contain it.
+ * Finds the failure of one node, check or service that the receiver must be told about now. `problems` are its problems
+ * that have a `Progress`, oldest first, and `all` are the receiver's open incidents that contain it.
  */
 export function findNews(
   pass: Pass,
-  receiver: string,
-  memberships: ReadonlyMap<string, readonly Membership[]>,
+  receiver: ReceiverInput,
+  problems: readonly Problem[],
+  all: readonly KnownFailure[],
 ): FoundNews {
-  const news = new Map<string, News>();
-  const times: Array<FoundNews['times'][number]> = [];
-  for (const [id, progress] of pass.progress) {
-    const problem = pass.problems.get(id)!;
-    const all = memberships.get(problem.key) ?? [];
-    const known = all.find(({ member }) => member.severity === 'critical') ?? all[0];
-    const due = dueOf(pass, problem, receiver, known);
+  let news: News | undefined;
+  const times: DueTime[] = [];
+  const known = all.find(({ member }) => member.severity === 'critical') ?? all[0];
+  for (const problem of problems) {
+    const due = dueOf(pass, problem, receiver.name, known);
     if (due === null) continue;
     const { severity, atClusterMs } = due;
-    times.push({ problem, severity, atClusterMs });
+    times.push({ problem, severity, atClusterMs, isNear: pass.hasReached(atClusterMs - defaultDelayMs) });
     if (!pass.hasReached(atClusterMs)) continue;
-    const earlier = news.get(problem.key);
     // If a check fails repeatedly while the notification about its first failure is still waiting, drop the later
     // failures that have already ended. Otherwise they would pile up without limit.
-    if (earlier?.severity === severity && problem.ended !== null && earlier.atClusterMs < atClusterMs)
-      continue;
-    pass.progress.set(id, { ...progress, due: [...progress.due, due] });
-    if (due.isNotified || earlier !== undefined || isEnding(problem, known)) continue;
-    news.set(problem.key, {
-      problem,
-      severity,
-      atClusterMs,
-      known,
-      recipient: pass.recipient(problem, receiver, severity)!,
-    });
+    if (news?.severity === severity && problem.ended !== null && news.atClusterMs < atClusterMs) continue;
+    const progress = pass.progress(problem.id)!;
+    pass.changedProgress.set(problem.id, { ...progress, due: [...progress.due, due] });
+    if (due.isNotified || news !== undefined || isEnding(problem, known)) continue;
+    const recipient = pass.recipient(problem, receiver.name, severity)!;
+    const group = receiver.ungrouped ? null : recipient.route.group;
+    const lane = group === null ? problem.key : groupOf(group, problem, severity);
+    // A warning that becomes critical can belong to another group now, for example with `group: [severity]`.
+    const stays = known !== undefined && !(known.incident.kind === 'group' && isWorse({ severity, known }));
+    news = { problem, severity, atClusterMs, known, recipient, lane: stays ? known.incident.lane : lane };
   }
-  return { news: [...news.values()], times };
+  return { news, times };
+}
+
+/** Whether the receiver knows the problem as a warning, and it is critical now. */
+export function isWorse({ severity, known }: Pick<News, 'severity' | 'known'>): boolean {
+  return severity === 'critical' && known?.member.severity === 'warning';
 }
 
 /**
@@ -124,7 +160,7 @@ export function findNews(
  * same check or node. That is the case if the open incident is about an earlier failure that has recovered,
  * and is about to be resolved.
  */
-function isEnding(problem: Problem, known: Membership | undefined): boolean {
+function isEnding(problem: Problem, known: KnownFailure | undefined): boolean {
   if (known === undefined || known.member.current !== null) return false;
   return (
     known.incident.kind === 'single' && known.member.flapping === 'no' && known.member.problem !== problem.id
@@ -137,18 +173,17 @@ function isEnding(problem: Problem, known: Membership | undefined): boolean {
  * Otherwise the result has the current severity, and its time may be in the future. Returns null if waiting
  * alone will not lead to a notification, for example during a silence.
  */
-function dueOf(pass: Pass, problem: Problem, receiver: string, known: Membership | undefined): Due | null {
+function dueOf(pass: Pass, problem: Problem, receiver: string, known: KnownFailure | undefined): Due | null {
   const { clusterMs } = pass.now;
   const { severityOffset } = problem;
   const progress = pass.before.progress.get(problem.id);
   const before = progress?.due.find((due) => due.receiver === receiver);
-  const wasCritical = problem.severity === 'warning' && problem.criticalSinceWallMs !== null;
-  for (const severity of wasCritical ? (['critical', 'warning'] as const) : [problem.severity]) {
+  for (const severity of severitiesOf(problem)) {
     const isCurrent = problem.ended === null && severity === problem.severity;
     const same = before?.severity === severity ? before : undefined;
     const isWaiting = same?.isNotified === false;
     const wasNotified = same?.isNotified === true && same.severityOffset === severityOffset;
-    // A failure can end between two calls of `reconcile`, for example while there is no leader. It must still be
+    // A failure can end between two passes, for example while there is no leader. It must still be
     // notified if it lasted long enough.
     const isMissed = !wasNotified && (progress?.severity === severity || isUnseenAs(pass, problem, severity));
     if (!isCurrent && !isWaiting && !isMissed) continue;
@@ -167,16 +202,13 @@ function isUnseenAs(pass: Pass, problem: Problem, severity: Severity): boolean {
   if (!isUnseen(pass, problem)) return false;
   if (severity === problem.severity) return true;
   // The problem is a warning now, but was critical at some earlier time. Decide whether that critical phase
-  // fell between the previous call of `reconcile` and this call, and so still has to be notified. Assume so
-  // only if the problem is new or was a warning at the previous call. Otherwise the critical phase may belong
+  // fell between the previous pass and this pass, and so still has to be notified. Assume so
+  // only if the problem is new or was a warning at the previous pass. Otherwise the critical phase may belong
   // to a failure long ago, because a reopened problem keeps its `criticalSinceWallMs`.
-  return (
-    problem.offset > pass.input.previous.offset ||
-    pass.before.progress.get(problem.id)?.severity === 'warning'
-  );
+  return problem.offset > pass.seenOffset || pass.before.progress.get(problem.id)?.severity === 'warning';
 }
 
-function knows(pass: Pass, problem: Problem, severity: Severity, known: Membership | undefined): boolean {
+function knows(pass: Pass, problem: Problem, severity: Severity, known: KnownFailure | undefined): boolean {
   if (known === undefined || isEnding(problem, known)) return false;
   const { member } = known;
   if (member.isAcknowledged && problem.ended === null && pass.acknowledgedBy(problem) === null) return false;
@@ -190,7 +222,7 @@ function knows(pass: Pass, problem: Problem, severity: Severity, known: Membersh
  */
 export function readyClusterMsOf(pass: Pass, problem: Problem, receiver: string, severity: Severity): number {
   const recipient = pass.recipient(problem, receiver, severity);
-  const progress = pass.progress.get(problem.id);
+  const progress = pass.progress(problem.id);
   if (recipient === undefined || progress?.suppressedBy !== null) return never;
   if (pass.acknowledgedBy(problem) !== null || notifiedCause(pass, problem, recipient) !== undefined)
     return never;
@@ -276,7 +308,11 @@ export function notifiedCause(pass: Pass, problem: Problem, recipient: Recipient
     // Skip the service's notification only if the failed check or node will itself be notified soon. Otherwise a series
     // of check failures, each too short to be notified, would keep the service from ever being notified.
     const ownLeftMs = Math.max(0, delayLeftMs(pass, problem, recipient, 'critical'));
-    return delayLeftMs(pass, cause, other, cause.severity) <= ownLeftMs + beforeParentMs;
+    const causeLeftMs = delayLeftMs(pass, cause, other, cause.severity);
+    return (
+      pass.hasReached(pass.now.clusterMs + causeLeftMs - beforeParentMs) ||
+      causeLeftMs <= ownLeftMs + beforeParentMs
+    );
   });
 }
 

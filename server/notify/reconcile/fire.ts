@@ -5,8 +5,9 @@ import { outageOf } from '../suppression/outage-guard.ts';
 import { type Batch, membersMax, returnedLane } from './batches.ts';
 import { alertOf, asListed, contentOf, failingContent, notify } from './content.ts';
 import type { News } from './due.ts';
-import { withCurrentState } from './follow-up.ts';
-import { groupBy, type Pass } from './pass.ts';
+import { currentMember } from './follow-up.ts';
+import { groupBy } from './multi-map.ts';
+import type { Pass } from './pass.ts';
 import type { ReceiverInput } from './types.ts';
 
 /**
@@ -39,7 +40,10 @@ export function fire(pass: Pass, receiver: ReceiverInput, batch: Batch): Inciden
     !receiver.needsStart &&
     members.every(({ notifiesEnd }) => notifiesEnd)
   ) {
-    const ended = withCurrentState(pass, receiver, incident);
+    const ended = {
+      ...incident,
+      members: members.map((each) => currentMember(pass, receiver, incident, each)),
+    };
     const context =
       members.length === 1
         ? 'This node was down, and was back before that could be notified'
@@ -65,11 +69,11 @@ function rareFirst(news: readonly News[]): News[] {
 
 function memberOf(pass: Pass, receiver: ReceiverInput, { kind }: Batch, news: News): Member {
   const { problem, severity, recipient, known } = news;
-  const progress = pass.progress.get(problem.id)!;
+  const progress = pass.progress(problem.id)!;
   const due = progress.due.map((each) =>
     each.receiver === receiver.name ? { ...each, isNotified: true } : each,
   );
-  pass.progress.set(problem.id, { ...progress, due });
+  pass.changedProgress.set(problem.id, { ...progress, due });
   const isFlapping =
     known === undefined ? pass.countChange(receiver.name, problem.key) : known.member.flapping !== 'no';
   const alert = alertOf(problem, kind);
@@ -98,17 +102,18 @@ function memberOf(pass: Pass, receiver: ReceiverInput, { kind }: Batch, news: Ne
 function restOfOutage(
   pass: Pass,
   receiver: string,
-  { scope, incident }: Batch,
+  { scope, incident, lane }: Batch,
   keys: ReadonlySet<string>,
 ): News[] {
-  if (scope === '') return [];
-  return [...pass.newest.values()].flatMap((problem) => {
-    const { key, severity, ended } = problem;
-    if (ended !== null || severity !== 'critical' || keys.has(key)) return [];
+  if (scope === '' || keys.size >= membersMax) return [];
+  const candidates = pass.openProblems(({ key, status }) => status !== 'warning' && !keys.has(key));
+  return candidates.flatMap((problem) => {
+    const { severity } = problem;
     const recipient = pass.recipient(problem, receiver);
-    if (recipient === undefined || outageOf(pass.input.state, problem)?.scope !== scope) return [];
+    if (recipient === undefined) return [];
     const all = pass.memberships(problem).filter((each) => each.incident.receiver === receiver);
     if (all.some((each) => each.incident.scope !== '')) return [];
+    if (outageOf(pass.input.state, problem)?.scope !== scope) return [];
     const [known] = all;
     const suppression = pass.suppression(problem);
     const isConsequence =
@@ -117,7 +122,7 @@ function restOfOutage(
       known === undefined
         ? isConsequence && problem.failingMs >= recipient.delayMs + recipient.escalatesAfterMs
         : incident?.scope !== scope && (suppression === null || isConsequence);
-    return isListed ? [{ problem, severity, recipient, known, atClusterMs: pass.now.clusterMs }] : [];
+    return isListed ? [{ problem, severity, recipient, known, lane, atClusterMs: pass.now.clusterMs }] : [];
   });
 }
 

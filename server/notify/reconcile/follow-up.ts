@@ -4,11 +4,14 @@
  */
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import type { Incident, Member } from '../../fsm/tables/notify.ts';
-import { earliest, never } from '../now.ts';
+import { never } from '../now.ts';
 import { activeRecipients } from '../routing.ts';
 import { lastingMs } from '../suppression/flapping.ts';
 import { stillFailingText } from '../text/context-text.ts';
 import { alertOf, asListed, contentOf, failingContent, noticeOf, notify, shortOutput } from './content.ts';
+import type { IndexedIncident } from './incident-index.ts';
+import { inputOf } from './inputs.ts';
+import type { MemberSummary } from './member-summary.ts';
 import type { Pass } from './pass.ts';
 import type { ReceiverInput } from './types.ts';
 
@@ -31,16 +34,15 @@ const combinedIntervalMs = 60_000;
  */
 const recoveryIntervalsMax = 5;
 
+type Head = Omit<Incident, 'members'>;
+
 /**
- * Brings the stored state of each node, check or service in the incident (its `current` and `alert` fields) up to date
+ * Brings the stored state of a node, check or service in an open incident (its `current` and `alert` fields) up to date
  * with the current problems. Returns the same object if nothing has changed.
  */
-export function withCurrentState(pass: Pass, receiver: ReceiverInput, incident: Incident): Incident {
-  if (incident.hasEnded) return incident;
-  const members = incident.members
-    .map((member) => currentMember(pass, receiver, incident, member))
-    .map((member) => (receiver.staysAcknowledged ? withoutEndedAcknowledgement(pass, member) : member));
-  return members.every((member, n) => member === incident.members[n]) ? incident : { ...incident, members };
+export function currentMember(pass: Pass, receiver: ReceiverInput, incident: Head, member: Member): Member {
+  const current = withCurrentProblem(pass, receiver, incident, member);
+  return receiver.staysAcknowledged ? withoutEndedAcknowledgement(pass, current) : current;
 }
 
 /**
@@ -57,7 +59,7 @@ function withoutEndedAcknowledgement(pass: Pass, member: Member): Member {
 }
 
 /** Whether a warning has left the group `incident`, because the receiver got it as critical in another incident. */
-function hasMoved(pass: Pass, incident: Incident, member: Member, problem: Problem): boolean {
+function hasMoved(pass: Pass, incident: Head, member: Member, problem: Problem): boolean {
   if (incident.kind !== 'group' || member.severity !== 'warning' || problem.severity !== 'critical')
     return false;
   return pass
@@ -70,16 +72,16 @@ function hasMoved(pass: Pass, incident: Incident, member: Member, problem: Probl
     );
 }
 
-function currentMember(
+function withCurrentProblem(
   pass: Pass,
   { isForPeople }: ReceiverInput,
-  incident: Incident,
+  incident: Head,
   member: Member,
 ): Member {
   const { receiver, kind } = incident;
   const { clusterMs, wallMs } = pass.now;
-  const own = pass.problems.get(member.problem);
-  const newest = pass.newest.get(member.key);
+  const own = pass.problem(member.problem);
+  const newest = pass.newest(member.key);
   // A check or node may fail again before its recovery was notified. If the incident covers a group, or the check or
   // node is flapping, treat the new failure as a continuation of the old one.
   const continues = own === undefined || kind !== 'single' || member.flapping !== 'no';
@@ -154,14 +156,55 @@ function currentOutput({ ended, output, status }: Problem): string {
  * only then does the problem always exist.
  */
 function problemOf(pass: Pass, member: Member): Problem {
-  return pass.problems.get(member.problem)!;
+  return pass.problem(member.problem)!;
+}
+
+/** Returns what one member, in its current state, means for the follow-up notifications of its incident. */
+export function summaryOf(pass: Pass, incident: Head, member: Member): MemberSummary {
+  const { severity, current, flapping, changedClusterMs, alert, isAcknowledged } = member;
+  const isFailing = current !== null;
+  const isRecovered =
+    !isFailing &&
+    (flapping === 'no' || isDeregistered(pass, alert) || pass.hasReached(changedClusterMs + steadyMs));
+  return {
+    recovered: isRecovered ? 1 : 0,
+    firstRecoveryClusterMs: isRecovered ? changedClusterMs : never,
+    lastRecoveryClusterMs: isRecovered ? changedClusterMs : -never,
+    recoveryIntervalMs: isFailing ? recoveryIntervalMsOf(pass, incident, member) : null,
+    needsAttention: isFailing && needsAttention(pass, member),
+    hasAcknowledged: isAcknowledged,
+    hasNewAcknowledgement:
+      isFailing && !isAcknowledged && pass.acknowledgedBy(problemOf(pass, member)) !== null,
+    hasCritical: severity === 'critical' && current !== 'warning',
+    outdatedClusterMs: isFailing ? outdatedClusterMsOf(pass, incident, member) : never,
+    repeatMs: isFailing ? repeatMsOf(pass, incident, member) : never,
+    addedClusterMs: member.notifiedClusterMs,
+  };
+}
+
+function recoveryIntervalMsOf(pass: Pass, { kind, receiver }: Head, member: Member): number {
+  const route = kind === 'group' ? pass.recipient(problemOf(pass, member), receiver)?.route : undefined;
+  return route?.groupIntervalMs || combinedIntervalMs;
+}
+
+/** Returns the members for whose summary `fits` is true. Call it only when a notification is due. */
+function membersWith(
+  { incident, summaries }: IndexedIncident,
+  fits: (summary: MemberSummary) => boolean,
+): Member[] {
+  return incident.members.filter((_, position) => fits(summaries.get(position)));
+}
+
+function failingOf({ members }: Incident): Member[] {
+  return members.filter(({ current }) => current !== null);
 }
 
 /**
  * Creates at most one follow-up notification for the incident. Returns the updated incident, or null if the incident
  * can be deleted.
  */
-export function followUp(pass: Pass, receiver: ReceiverInput, incident: Incident): Incident | null {
+export function followUp(pass: Pass, receiver: ReceiverInput, holder: IndexedIncident): Incident | null {
+  const { incident, summary } = holder;
   const isWaiting = receiver.outbox.isWaiting(incident.lane);
   if (incident.hasEnded) {
     if (!isWaiting) refresh(pass, receiver, incident);
@@ -170,19 +213,10 @@ export function followUp(pass: Pass, receiver: ReceiverInput, incident: Incident
   // Create no further notification for an incident that combines many problems while its previous notification is still
   // queued. This keeps the queue short when the receiver is down.
   if (isWaiting && incident.kind === 'combined') return incident;
-  const recovered = incident.members.filter(
-    ({ current, flapping, changedClusterMs, alert }) =>
-      current === null &&
-      (flapping === 'no' || isDeregistered(pass, alert) || pass.hasReached(changedClusterMs + steadyMs)),
-  );
-  if (recovered.length === incident.members.length) return resolve(pass, receiver, incident);
-  const failing = incident.members.filter(({ current }) => current !== null);
-  const next = acknowledge(pass, incident, failing);
+  if (summary.recovered === incident.members.length) return resolve(pass, receiver, incident);
+  const next = acknowledge(pass, holder);
   if (next !== null || isWaiting) return next ?? incident;
-  const changed =
-    resolvePartly(pass, incident, recovered, failing) ??
-    correct(pass, incident, failing) ??
-    repeat(pass, incident, failing);
+  const changed = resolvePartly(pass, holder) ?? correct(pass, holder) ?? repeat(pass, holder);
   if (changed === null) refresh(pass, receiver, incident);
   return changed ?? incident;
 }
@@ -192,7 +226,8 @@ export function followUp(pass: Pass, receiver: ReceiverInput, incident: Incident
  * once, without the usual 5 minutes of waiting for the flapping to stop. A later message that the check is
  * steady again would seem to be about the instance that replaced the deregistered instance.
  */
-function isDeregistered({ input }: Pass, { node, service }: Member['alert']): boolean {
+function isDeregistered({ input, inputs }: Pass, { node, service }: Member['alert']): boolean {
+  if (node !== '') inputs.add(inputOf('nodeSettings', node));
   const { catalog } = input.state;
   return (
     service !== '' && catalog.node(node)?.state === 'alive' && catalog.service(node, service) === undefined
@@ -214,21 +249,17 @@ function resolve(pass: Pass, receiver: ReceiverInput, incident: Incident): Incid
  * Sends `partly_resolved` when some nodes or checks of an incident have recovered while others still fail. Without this
  * notification, one host that stays down would hide the recovery of all other hosts.
  */
-function resolvePartly(
-  pass: Pass,
-  incident: Incident,
-  recovered: readonly Member[],
-  failing: readonly Member[],
-): Incident | null {
-  if (recovered.length === 0 || failing.length === 0) return null;
-  const route = pass.recipient(problemOf(pass, failing[0]!), incident.receiver)?.route;
-  const intervalMs = (incident.kind === 'group' && route?.groupIntervalMs) || combinedIntervalMs;
-  const times = recovered.map(({ changedClusterMs }) => changedClusterMs);
+function resolvePartly(pass: Pass, holder: IndexedIncident): Incident | null {
+  const { incident, summary } = holder;
+  const intervalMs = summary.recoveryIntervalMs;
+  if (intervalMs === null || summary.recovered === 0) return null;
   const dueClusterMs = Math.min(
-    Math.max(...times) + intervalMs,
-    Math.min(...times) + recoveryIntervalsMax * intervalMs,
+    summary.lastRecoveryClusterMs + intervalMs,
+    summary.firstRecoveryClusterMs + recoveryIntervalsMax * intervalMs,
   );
   if (!pass.hasReached(dueClusterMs)) return null;
+  const recovered = membersWith(holder, (each) => each.recovered > 0);
+  const failing = failingOf(incident);
   const gone = new Set(recovered);
   const next = { ...incident, members: incident.members.filter((member) => !gone.has(member)) };
   const listed = recovered.filter(({ notifiesEnd }) => notifiesEnd);
@@ -246,16 +277,17 @@ function resolvePartly(
  * Tells the receiver that someone has acknowledged the incident. Sends nothing while any failure in the incident is
  * neither acknowledged nor suppressed.
  */
-function acknowledge(pass: Pass, incident: Incident, failing: readonly Member[]): Incident | null {
-  const by = (member: Member) => pass.acknowledgedBy(problemOf(pass, member));
-  const added = new Set(failing.filter((member) => !member.isAcknowledged && by(member) !== null));
+function acknowledge(pass: Pass, holder: IndexedIncident): Incident | null {
+  const { incident, summary } = holder;
+  if (!summary.hasNewAcknowledgement || summary.needsAttention) return null;
+  const added = new Set(membersWith(holder, (each) => each.hasNewAcknowledgement));
   const [first] = added;
-  if (first === undefined || failing.some((member) => needsAttention(pass, member))) return null;
+  const note = pass.acknowledgedBy(problemOf(pass, first!))!;
   const members = incident.members.map((member) =>
     added.has(member) ? { ...member, severity: member.current!, isAcknowledged: true } : member,
   );
   const listed = members.filter(({ current }) => current !== null);
-  return notify(pass, { ...incident, members }, { ...contentOf('acknowledged', listed), note: by(first)! });
+  return notify(pass, { ...incident, members }, { ...contentOf('acknowledged', listed), note });
 }
 
 function needsAttention(pass: Pass, member: Member): boolean {
@@ -263,28 +295,27 @@ function needsAttention(pass: Pass, member: Member): boolean {
   return pass.suppression(problem) === null && pass.acknowledgedBy(problem) === null;
 }
 
+/** Returns from when on the last notification counts as untrue for a failing member; `never` if it is still true. */
+function outdatedClusterMsOf(pass: Pass, incident: Head, member: Member): number {
+  const { severity, current, flapping, changedClusterMs } = member;
+  const hasImproved = severity === 'critical' && current === 'warning';
+  if (!hasImproved && !(flapping === 'yes' && severity === current)) return never;
+  const problem = problemOf(pass, member);
+  const hasRoute = pass.recipients(problem).some(({ receiver }) => receiver === incident.receiver);
+  const isOutsideHours = hasRoute && pass.recipient(problem, incident.receiver) === undefined;
+  if (isOutsideHours || !needsAttention(pass, member)) return never;
+  return changedClusterMs + (hasImproved ? improvedMs : lastingMs);
+}
+
 /**
  * Sends a correction when the last notification has become untrue: a critical problem is now only a warning, or a
  * flapping check now fails continuously.
  */
-function correct(pass: Pass, incident: Incident, failing: readonly Member[]): Incident | null {
-  const isOutdated = (member: Member) => {
-    const { severity, current, flapping, changedClusterMs } = member;
-    const hasImproved = severity === 'critical' && current === 'warning';
-    if (!hasImproved && !(flapping === 'yes' && severity === current)) return false;
-    const problem = problemOf(pass, member);
-    const hasRoute = pass.recipients(problem).some(({ receiver }) => receiver === incident.receiver);
-    const isOutsideHours = hasRoute && pass.recipient(problem, incident.receiver) === undefined;
-    if (!needsAttention(pass, member) || isOutsideHours) return false;
-    return pass.hasReached(
-      Math.max(
-        changedClusterMs + (hasImproved ? improvedMs : lastingMs),
-        incident.notifiedClusterMs + improvedMs,
-      ),
-    );
-  };
-  const outdated = new Set(failing.filter(isOutdated));
-  if (outdated.size === 0) return null;
+function correct(pass: Pass, holder: IndexedIncident): Incident | null {
+  const { incident, summary } = holder;
+  if (!pass.hasReached(Math.max(summary.outdatedClusterMs, incident.notifiedClusterMs + improvedMs)))
+    return null;
+  const outdated = new Set(membersWith(holder, (each) => each.outdatedClusterMs <= pass.now.clusterMs));
   const members = incident.members.map((member): Member => {
     if (!outdated.has(member)) return asListed(member);
     return { ...member, severity: member.current!, flapping: member.flapping === 'no' ? 'no' : 'lasting' };
@@ -293,27 +324,27 @@ function correct(pass: Pass, incident: Incident, failing: readonly Member[]): In
   return notify(pass, { ...incident, members }, failingContent(pass, incident, listed));
 }
 
-function repeat(pass: Pass, incident: Incident, failing: readonly Member[]): Incident | null {
-  const intervalMs = earliest(failing, (member) => {
-    if (!needsAttention(pass, member)) return never;
-    const recipients = activeRecipients(
-      pass.recipients(problemOf(pass, member)),
-      incident.receiver,
-      pass.now.wallMs,
+/** Returns the interval of reminders for a failing member; `never` if it gets none. */
+function repeatMsOf(pass: Pass, { receiver }: Head, member: Member): number {
+  if (!needsAttention(pass, member)) return never;
+  const recipients = activeRecipients(pass.recipients(problemOf(pass, member)), receiver, pass.now.wallMs);
+  const direct = recipients.find(({ escalatesAfterMs }) => escalatesAfterMs === 0);
+  const first = pass.recipient(problemOf(pass, member), receiver);
+  return Math.min(direct?.route.repeatMs ?? never, first?.route.repeatMs ?? never);
+}
+
+function repeat(pass: Pass, { incident, summary }: IndexedIncident): Incident | null {
+  if (!pass.hasReached(incident.notifiedClusterMs + summary.repeatMs)) return null;
+  const listed = failingOf(incident)
+    .map(asListed)
+    .map((member) =>
+      needsAttention(pass, member)
+        ? {
+            ...member,
+            alert: { ...member.alert, output: alertOf(problemOf(pass, member), incident.kind).output },
+          }
+        : member,
     );
-    const direct = recipients.find(({ escalatesAfterMs }) => escalatesAfterMs === 0);
-    const first = pass.recipient(problemOf(pass, member), incident.receiver);
-    return Math.min(direct?.route.repeatMs ?? never, first?.route.repeatMs ?? never);
-  });
-  if (!pass.hasReached(incident.notifiedClusterMs + intervalMs)) return null;
-  const listed = failing.map(asListed).map((member) =>
-    needsAttention(pass, member)
-      ? {
-          ...member,
-          alert: { ...member.alert, output: alertOf(problemOf(pass, member), incident.kind).output },
-        }
-      : member,
-  );
   const members = incident.members.map(asListed);
   return notify(
     pass,
@@ -324,7 +355,7 @@ function repeat(pass: Pass, incident: Incident, failing: readonly Member[]): Inc
 
 /**
  * Repeats the incident's current notification for a receiver that needs periodic repeats (Alertmanager). The repeat is
- * created every `refreshMs` after the newest notification, and also in a new leader's first call of `reconcile`.
+ * created every `refreshMs` after the newest notification, and also in a new leader's first pass.
  */
 function refresh(pass: Pass, { refreshMs }: ReceiverInput, incident: Incident): void {
   if (refreshMs === null) return;

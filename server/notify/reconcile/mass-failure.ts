@@ -4,11 +4,13 @@
  * reports its own absence when it is back. Times are cluster time in milliseconds.
  */
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
-import type { Incident } from '../../fsm/tables/notify.ts';
+import type { Incident, Member } from '../../fsm/tables/notify.ts';
 import { earliest, never } from '../now.ts';
 import { outageOf } from '../suppression/outage-guard.ts';
-import type { FoundNews, News } from './due.ts';
-import { groupBy, type Pass } from './pass.ts';
+import type { DueTime, News } from './due.ts';
+import { type NewsQueue, typeOf } from './news-queue.ts';
+import type { Pass } from './pass.ts';
+import { subjectOf } from './problem-index.ts';
 
 /** Minimum time between two notifications that add failures to the incident of a mass failure. */
 const updateMs = 60_000;
@@ -24,7 +26,7 @@ const togetherMs = 15_000;
 
 /** Whether the problem is the failure of a node that is alive again. */
 export function hasReturned(pass: Pass, problem: Problem): boolean {
-  return problem.ended?.status === 'alive' && pass.newest.get(problem.key)?.ended !== null;
+  return problem.ended?.status === 'alive' && pass.newest(problem.key)?.ended !== null;
 }
 
 /**
@@ -51,15 +53,14 @@ export function planForReturned(pass: Pass, news: readonly News[]): 'wait' | 'se
  * Counts the other nodes that went down at about the same time as the node of `problem`, including nodes that are
  * notified already. A host that boots later than the others still belongs to their power cut.
  */
-function countFailedWith({ input }: Pass, { node, sinceWallMs }: Problem): number {
-  return input.problems.filter(
-    (other) =>
-      other.kind === 'node' && other.node !== node && Math.abs(other.sinceWallMs - sinceWallMs) <= togetherMs,
+function countFailedWith({ before }: Pass, { node, sinceWallMs }: Problem): number {
+  return [...before.problems.ofNodes].filter(
+    (other) => subjectOf(other).node !== node && Math.abs(other.sinceWallMs - sinceWallMs) <= togetherMs,
   ).length;
 }
 
 /** Returns the times of the node failures that are still open and began within `outage.within` before the newest one. */
-export function recentNodeFailures(pass: Pass, times: FoundNews['times']): number[] {
+export function recentNodeFailures(pass: Pass, times: readonly DueTime[]): number[] {
   const all = times.filter(({ problem }) => problem.kind === 'node' && problem.ended === null);
   const lastClusterMs = -earliest(all, ({ atClusterMs }) => -atClusterMs);
   return all
@@ -86,30 +87,29 @@ export interface Joining {
 export function joiningFinder(
   pass: Pass,
   combined: readonly Incident[],
-  times: FoundNews['times'],
+  queue: NewsQueue,
   joinMs: number,
 ): (news: News) => Joining | undefined {
   const { state, config } = pass.input;
-  const typeOf = ({ kind, checkName }: Problem) => `${kind} ${checkName}`;
-  const open = groupBy(
-    times.filter(({ problem }) => problem.ended === null),
-    ({ problem }) => typeOf(problem),
-  );
   const candidates = combined.map((incident) => {
-    const failing = incident.members.filter(({ current }) => current === 'critical');
-    return {
-      incident,
-      types: new Set(failing.map(({ problem }) => typeOf(pass.problems.get(problem)!))),
-      addedClusterMs: -earliest(incident.members, ({ notifiedClusterMs }) => -notifiedClusterMs),
+    const found = new Map<string, boolean>();
+    const hasType = (type: string) => {
+      const isAlike = ({ current, problem }: Member) => {
+        pass.work += 1;
+        return current === 'critical' && typeOf(pass.problem(problem)!) === type;
+      };
+      if (!found.has(type)) found.set(type, incident.members.some(isAlike));
+      return found.get(type)!;
     };
+    return { incident, hasType, addedClusterMs: pass.before.incidents.get(incident)!.summary.addedClusterMs };
   });
   return ({ problem, severity, atClusterMs }) => {
     const type = typeOf(problem);
-    if (severity !== 'critical' || (open.get(type)?.length ?? 0) < config.outage.min) return undefined;
+    if (severity !== 'critical' || queue.openCount(type) < config.outage.min) return undefined;
     const scope = outageOf(state, problem)?.scope ?? '';
     if (scope === '' && problem.kind !== 'node') return undefined;
     const alike = candidates.filter(
-      ({ types, addedClusterMs }) => types.has(type) && atClusterMs - addedClusterMs < joinMs,
+      ({ hasType, addedClusterMs }) => atClusterMs - addedClusterMs < joinMs && hasType(type),
     );
     const same = alike.find(({ incident }) => incident.scope === scope);
     if (same !== undefined)

@@ -1,72 +1,67 @@
 /**
- * Holds the inputs, caches and intermediate results of one call of `reconcile`, the function that decides which
- * notifications to send.
+ * Gives the rules their view of one step of a pass (see `reconcile.ts`), and collects their results. The rules read
+ * problems, routes and times through this class, which notes what they have read and until when their result holds.
  */
 import type { Severity } from '../../../proto/schema/notify/settings.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
-import type { Incident, Member } from '../../fsm/tables/notify.ts';
+import { type Inputs, inputKinds } from '../../fsm/problems/counted-problems.ts';
+import { endClusterMsOf } from '../../fsm/problems/start-period.ts';
+import type { Member } from '../../fsm/tables/notify.ts';
 import { earliest, type Now, never } from '../now.ts';
-import { activeRecipient, defaultDelayMs, type Recipient, recipientsOf } from '../routing.ts';
+import { activeRecipient, defaultDelayMs, type Recipient } from '../routing.ts';
 import { type Flap, lastingMs, updateFlap } from '../suppression/flapping.ts';
 import { acknowledgedBy, type Suppression, suppressionOf } from '../suppression/suppression.ts';
+import type { IncidentIndex, Membership } from './incident-index.ts';
+import { inputOf } from './inputs.ts';
+import { isRow, oldestFirst, type ProblemIndex, problemAt, type StoredProblem } from './problem-index.ts';
 import type { NewNotice, Notified, Progress, ReconcileInput } from './types.ts';
 
-export interface Membership {
-  readonly incident: Incident;
-  readonly member: Member;
+/** The problems, and what the receivers were told before this step. */
+export interface Known extends Pick<Notified, 'progress' | 'flap'> {
+  readonly problems: ProblemIndex;
+  readonly incidents: IncidentIndex;
 }
 
 export class Pass {
   readonly input: ReconcileInput;
   readonly now: Now;
-  readonly before: Notified;
-  /**
-   * The problems by id, oldest first. Problems that have ended and need no further notification are left out.
-   */
-  readonly problems: ReadonlyMap<string, Problem>;
-  /**
-   * The newest problem of each node, check or service, by problem key. An open problem takes precedence over ended
-   * ones.
-   */
-  readonly newest = new Map<string, Problem>();
-  readonly progress = new Map<string, Progress>();
-  readonly flap: Map<string, Flap>;
+  readonly before: Known;
+  readonly changedProgress = new Map<string, Progress>();
+  readonly changedFlaps = new Map<string, Flap>();
   readonly notices: NewNotice[] = [];
   readonly refreshes: NewNotice[] = [];
+  /** See `Reconciled.work`. */
+  work = 0;
+  /** Offset of the newest event at the time when the current key was last evaluated. */
+  seenOffset: number;
+  /** The inputs that were read for the current key. See `inputs.ts`. */
+  readonly inputs = new Set<string>();
+  /** The earliest time that `hasReached` was asked about in vain. */
   dueClusterMs = never;
-  readonly #memberships: ReadonlyMap<string, readonly Membership[]>;
-  readonly #recipients = {
-    warning: new Map<Problem, Recipient[]>(),
-    critical: new Map<Problem, Recipient[]>(),
-  };
+  #lastStartWallMs: number | null = null;
+  readonly #problems = new Map<StoredProblem, Problem>();
   readonly #suppressions = new Map<Problem, Suppression | null>();
-  /**
-   * Failed starts by service name: the problems of checks that were deregistered while they were still in their start
-   * period (the grace time of a new check).
-   */
-  readonly #failedStarts: ReadonlyMap<string, readonly Problem[]>;
+  readonly #dependencies: Inputs = { nodes: new Set(), nodeSettings: new Set(), services: new Set() };
 
-  constructor(input: ReconcileInput, before: Notified) {
+  constructor(input: ReconcileInput, before: Known) {
     this.input = input;
     this.now = input.now;
     this.before = before;
-    const kept = [...before.progress.values()].flatMap(({ ended }) => ended ?? []);
-    // Leave out warnings about the rollcall servers themselves. `server/self-monitoring` sends those separately,
-    // because they must arrive even if this notification code hangs.
-    const all = [...kept, ...input.problems].filter(({ kind }) => kind !== 'server');
-    const relevant = relevantProblems(all, input, before).sort((a, b) => a.offset - b.offset);
-    this.problems = new Map(relevant.map((each) => [each.id, each]));
-    for (const problem of this.problems.values()) {
-      if (this.newest.get(problem.key)?.ended !== null) this.newest.set(problem.key, problem);
-    }
-    this.#failedStarts = groupBy(all.filter(isFailedStart), ({ serviceName }) => serviceName);
-    this.flap = new Map([...before.flap].filter(([, flap]) => updateFlap(flap, this.now.clusterMs, false)));
-    this.#memberships = membershipsOf(before.incident.values());
+    this.seenOffset = input.previous.offset;
+  }
+
+  /** Forgets what was read so far, before the next key is evaluated or the notifications are created. */
+  begin(seenOffset = this.input.previous.offset): void {
+    this.seenOffset = seenOffset;
+    this.dueClusterMs = never;
+    this.inputs.clear();
+    // A remembered suppression would hide from the next key which inputs that suppression has.
+    this.#suppressions.clear();
   }
 
   /**
-   * Whether the cluster time `atClusterMs` has been reached. If not, also schedules the next call of `reconcile` for no later
-   * than that time.
+   * Whether the cluster time `atClusterMs` has been reached. If not, the current key, incident or batch is looked at
+   * again no later than that time.
    */
   hasReached(atClusterMs: number): boolean {
     if (atClusterMs <= this.now.clusterMs) return true;
@@ -74,35 +69,91 @@ export class Pass {
     return false;
   }
 
+  problem(id: string): Problem | undefined {
+    const stored = this.before.problems.get(id);
+    return stored && this.#current(stored);
+  }
+
+  /** Returns the problems of one node, check or service, oldest first. */
+  problemsWithKey(key: string): Problem[] {
+    return this.before.problems.withKey(key).map((stored) => this.#current(stored));
+  }
+
+  /** Returns the newest problem of a node, check or service. An open problem takes precedence over ended ones. */
+  newest(key: string): Problem | undefined {
+    const all = this.before.problems.withKey(key);
+    const stored = all.find(({ ended }) => ended === null) ?? all.at(-1);
+    return stored && this.#current(stored);
+  }
+
+  /** Returns the open problems for which `fits` is true, oldest first. This looks at all problems. */
+  openProblems(fits: (problem: StoredProblem) => boolean): Problem[] {
+    const found: StoredProblem[] = [];
+    for (const stored of this.before.problems.values()) {
+      if (stored.ended !== null) continue;
+      this.work += 1;
+      if (fits(stored)) found.push(stored);
+    }
+    return found.sort(oldestFirst).map((stored) => this.#current(stored));
+  }
+
+  /** Returns when the newest problem began, in Unix milliseconds. This looks at all problems. */
+  lastStartWallMs(): number {
+    this.#lastStartWallMs ??= -earliest(this.before.problems.values(), ({ sinceWallMs }) => -sinceWallMs);
+    return this.#lastStartWallMs;
+  }
+
+  #current(stored: StoredProblem): Problem {
+    const problem = this.#problems.get(stored) ?? problemAt(this.input.state, stored, this.now);
+    this.#problems.set(stored, problem);
+    if (problem.isStarting && isRow(stored)) this.hasReached(endClusterMsOf(stored.start));
+    return problem;
+  }
+
+  progress(id: string): Progress | undefined {
+    return this.changedProgress.get(id) ?? this.before.progress.get(id);
+  }
+
   recipients(problem: Problem, severity = problem.severity): readonly Recipient[] {
-    const known = this.#recipients[severity];
-    if (!known.has(problem)) known.set(problem, recipientsOf(this.input.config.routes, problem, severity));
-    return known.get(problem)!;
+    const { routes } = this.input.config;
+    const recipients = this.before.problems.recipients(routes, problem, severity);
+    for (const { route } of recipients)
+      if (route.hours !== null) this.inputs.add(inputOf('hours', routes.indexOf(route)));
+    return recipients;
   }
 
   recipient(problem: Problem, receiver: string, severity?: Severity): Recipient | undefined {
     return activeRecipient(this.recipients(problem, severity), receiver, this.now.wallMs);
   }
 
-  /**
-   * Returns the open incidents, of all receivers, that contain the problem's node, check or service, each together with
-   * its entry in the incident. The result shows the state before this call of `reconcile`.
-   */
+  /** Returns the places of the problem's node, check or service in open incidents, with the members before this step. */
   memberships({ key }: Problem): readonly Membership[] {
-    return this.#memberships.get(key) ?? [];
+    return this.before.incidents.memberships(key);
   }
 
   causes({ causes }: Problem): Problem[] {
-    return causes.flatMap((key) => this.newest.get(key) ?? []);
+    for (const key of causes) this.inputs.add(inputOf('key', key));
+    return causes.flatMap((key) => this.newest(key) ?? []);
   }
 
   suppression(problem: Problem): Suppression | null {
-    if (!this.#suppressions.has(problem)) {
-      const found =
-        suppressionOf(this.input.state, problem, this.now.wallMs) ?? this.#suppressionOfCauses(problem);
-      this.#suppressions.set(problem, found);
-    }
+    if (!this.#suppressions.has(problem))
+      this.#suppressions.set(problem, this.#ownSuppression(problem) ?? this.#suppressionOfCauses(problem));
     return this.#suppressions.get(problem)!;
+  }
+
+  #ownSuppression(problem: Problem): Suppression | null {
+    const read = this.#dependencies;
+    const found = suppressionOf(this.input.state, problem, this.now.wallMs, read);
+    // A failing check updates its problem when its `depends_on` changes, so the other checks of the node do not matter.
+    const isFailing = problem.ended === null && problem.paused === '';
+    read[isFailing ? 'nodeSettings' : 'nodes'].add(problem.node);
+    for (const kind of inputKinds) {
+      if (read[kind].size === 0) continue;
+      for (const name of read[kind]) if (name !== '') this.inputs.add(inputOf(kind, name));
+      read[kind].clear();
+    }
+    return found;
   }
 
   /**
@@ -113,8 +164,9 @@ export class Pass {
    */
   #suppressionOfCauses(problem: Problem): Suppression | null {
     if (problem.causes.length === 0) return null;
+    this.inputs.add(inputOf('failedStarts', problem.serviceName));
     const failedWallMs = earliest(
-      this.#failedStarts.get(problem.serviceName) ?? [],
+      this.before.problems.failedStarts.get(problem.serviceName),
       ({ sinceWallMs, failingMs }) =>
         sinceWallMs >= problem.sinceWallMs - defaultDelayMs ? sinceWallMs + failingMs : never,
     );
@@ -130,15 +182,17 @@ export class Pass {
    * all the check and node failures that cause it are acknowledged.
    */
   acknowledgedBy(problem: Problem): string | null {
+    const causes = this.causes(problem);
+    if (this.input.state.acknowledgements.size === 0) return null;
     const isLasting = ({ current, changedClusterMs }: Member) =>
       current !== null && this.hasReached(changedClusterMs + lastingMs);
     const by = (each: Problem) => acknowledgedBy(this.input.state, each, this.memberships(each), isLasting);
-    const inherited = this.causes(problem).map(by);
+    const inherited = causes.map(by);
     return by(problem) ?? (inherited.includes(null) ? null : (inherited[0] ?? null));
   }
 
   /**
-   * Records a failure or recovery for flap detection, at most once per call of `reconcile`. Returns whether the node,
+   * Records a failure or recovery for flap detection, at most once per step. Returns whether the node,
    * check or service is now flapping for this receiver.
    */
   countChange(receiver: string, key: string): boolean {
@@ -146,52 +200,7 @@ export class Pass {
     // First account for the quiet time since the last change, in which the flapping may have ended.
     const before = updateFlap(this.before.flap.get(name) ?? null, this.now.clusterMs, false);
     const flap = updateFlap(before, this.now.clusterMs, true)!;
-    this.flap.set(name, flap);
+    this.changedFlaps.set(name, flap);
     return flap.flapping;
   }
-}
-
-/**
- * Filters out the problems that have ended and need no further notification. In a large cluster nearly all
- * stored problems are of that kind, and sorting and indexing them would take most of the time of `reconcile`.
- */
-function relevantProblems(
-  all: readonly Problem[],
-  { previous }: ReconcileInput,
-  before: Notified,
-): Problem[] {
-  const members = [...before.incident.values()].flatMap((incident) => incident.members);
-  const ids = new Set([...before.progress.keys(), ...members.map(({ problem }) => problem)]);
-  const keys = new Set(members.map(({ key }) => key));
-  for (const { id, key, causes, ended, severityOffset } of all) {
-    if (ended !== null && severityOffset <= previous.offset && !ids.has(id)) continue;
-    keys.add(key);
-    for (const cause of causes) keys.add(cause);
-  }
-  return all.filter(({ key }) => keys.has(key));
-}
-
-function isFailedStart({ kind, isStarting, paused, ended }: Problem): boolean {
-  return kind === 'check' && isStarting && (paused === 'deregistered' || ended?.status === '');
-}
-
-/**
- * Maps the key of each node, check or service to the open incidents that contain it. There can be two such incidents
- * for one receiver, if a problem was first notified on its own and later as part of an outage.
- */
-export function membershipsOf(incidents: Iterable<Incident>): Map<string, Membership[]> {
-  const open = [...incidents].filter(({ hasEnded }) => !hasEnded);
-  const all = open.flatMap((incident) => incident.members.map((member) => ({ incident, member })));
-  return groupBy(all, ({ member }) => member.key);
-}
-
-/** Replaces `Map.groupBy`, which needs Node.js 21. */
-export function groupBy<T, Key>(items: Iterable<T>, keyOf: (item: T) => Key): Map<Key, T[]> {
-  const groups = new Map<Key, T[]>();
-  for (const item of items) {
-    const key = keyOf(item);
-    if (groups.has(key)) groups.get(key)!.push(item);
-    else groups.set(key, [item]);
-  }
-  return groups;
 }

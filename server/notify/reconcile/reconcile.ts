@@ -1,78 +1,446 @@
 /**
- * Compares what each receiver should know, according to the current problems and routes, with what the
- * receiver has been told, and returns the missing notifications. `reconcile` is a pure function. It reads
- * routes, deadlines and acknowledgements anew in each call, so a change to any of them takes effect at once.
+ * Compares what each receiver should know, according to the current problems and routes, with what the receiver has been
+ * told, and returns the missing notifications. One such comparison is called a pass.
+ *
+ * The first pass of a `Reconciler` looks at everything, and defines what is right. A later pass must give the same result
+ * as the first pass of a new `Reconciler` would, but looks only at what has changed:
+ *
+ * 1. It evaluates a key (the problems of one node, check or service) if one of its problems, members or inputs has
+ *    changed, or if its deadline has come. See `inputs.ts`.
+ * 2. It notifies the failures that have waited long enough. See `batches.ts`.
+ * 3. It follows up on an incident if one of its members was evaluated, or if its deadline has come. See `follow-up.ts`.
  */
-import type { Incident } from '../../fsm/tables/notify.ts';
-import { earliest, never } from '../now.ts';
+import { isSameData } from '../../fsm/plain-data.ts';
+import type { ProblemChanges } from '../../fsm/problems/change-feed.ts';
+import { inputKinds } from '../../fsm/problems/counted-problems.ts';
+import { allRows } from '../../fsm/problems/state.ts';
+import { tableIndex } from '../../fsm/state.ts';
+import type { Incident, Member } from '../../fsm/tables/notify.ts';
+import { never } from '../now.ts';
+import { type Flap, updateFlap } from '../suppression/flapping.ts';
 import { batchesOf } from './batches.ts';
-import { findNews, progressOf } from './due.ts';
+import { Deadlines } from './deadlines.ts';
+import { type FoundNews, findNews, progressOf, receiversOf } from './due.ts';
 import { fire } from './fire.ts';
-import { followUp, withCurrentState } from './follow-up.ts';
-import { groupBy, membershipsOf, Pass } from './pass.ts';
-import type { Notified, ReceiverInput, Reconciled, ReconcileInput } from './types.ts';
+import { currentMember, followUp, summaryOf } from './follow-up.ts';
+import { IncidentIndex, type IndexedIncident, type Membership, nameOf } from './incident-index.ts';
+import { AcknowledgementWatch, HoursWatch, inputOf, Readers, SilenceWatch } from './inputs.ts';
+import { groupBy } from './multi-map.ts';
+import { NewsQueue } from './news-queue.ts';
+import { Pass } from './pass.ts';
+import { isFailedStart, isRow, ProblemIndex, type StoredProblem, subjectOf } from './problem-index.ts';
+import type {
+  Notified,
+  Progress,
+  ReceiverInput,
+  Reconciled,
+  ReconcileInput,
+  RecordUpdates,
+} from './types.ts';
 
 const minuteMs = 60_000;
 /**
- * Interval between calls of `reconcile` while a receiver has undelivered notifications. Some notifications are created
- * only after the previous one was delivered, so `reconcile` must check regularly.
+ * Interval between passes while a receiver has undelivered notifications. Some notifications are created only after the
+ * previous one was delivered.
  */
 const sendingMs = 1_000;
+/** A pass that begins with more keys than this evaluates them in several steps, so that Raft can run in between. */
+export const keysPerStep = 400;
 
-export function reconcile(input: ReconcileInput, before: Notified): Reconciled {
-  const pass = new Pass(input, before);
-  for (const problem of pass.problems.values()) {
-    const progress = progressOf(pass, problem);
-    if (progress !== null) pass.progress.set(problem.id, progress);
-  }
-  const byReceiver = groupBy(before.incident.values(), ({ receiver }) => receiver);
-  const incidents = input.receivers.flatMap((receiver) =>
-    reconcileReceiver(pass, receiver, byReceiver.get(receiver.name) ?? []),
-  );
-  const { progress, flap, notices, refreshes } = pass;
-  for (const [id, { ended, due }] of progress) {
-    if (ended !== null && due.every(({ isNotified }) => isNotified)) progress.delete(id);
-  }
-  const incident = new Map(incidents.map((each) => [`${each.receiver}/${each.id}`, each]));
-  // If a notification was created, call `reconcile` again at once. The problem may have ended already, in which case
-  // its `resolved` notification must follow.
-  const dueClusterMs = Math.min(
-    pass.dueClusterMs,
-    input.now.clusterMs + (notices.length > 0 ? 0 : unchangedMs(pass)),
-  );
-  return { notified: { incident, progress, flap }, notices, refreshes, dueClusterMs };
+type Setup = Pick<ReconcileInput, 'state' | 'config' | 'receivers'>;
+
+interface Receiver extends ReceiverInput {
+  readonly queue: NewsQueue;
 }
 
-/**
- * Returns the milliseconds until `reconcile` must run again even if the state does not change. That is when a silence
- * or a check's start period ends, or at the next full minute, because a route's `hours` can begin or end then.
- */
-function unchangedMs(pass: Pass): number {
-  const { now, state, receivers } = pass.input;
-  const isSending = pass.refreshes.length > 0 || receivers.some(({ outbox }) => outbox.count > 0);
-  // Estimate the current time on the clock of the state machine, from the timestamp of the newest Raft
-  // command and the time that has passed since. The start periods of checks are measured on that clock, which
-  // can differ from this server's wall clock.
-  const stateWallMs = state.events.wallMs + now.clusterMs - state.clusterMs;
-  const suppressedMs = earliest([...pass.progress.keys()], (id) => {
-    const problem = pass.problems.get(id)!;
-    const startingMs = (problem.startPeriodUntilWallMs ?? never) - stateWallMs;
-    return Math.min(
-      startingMs > 0 ? startingMs : never,
-      (pass.suppression(problem)?.untilWallMs ?? never) - now.wallMs,
+export class Reconciler {
+  readonly #receivers: ReadonlyMap<string, Receiver>;
+  readonly #problems: ProblemIndex;
+  readonly #incidents: IncidentIndex;
+  readonly #progress: Map<string, Progress>;
+  /** The flap detection states, in the order of their last change. That is also the order in which they expire. */
+  readonly #flap: Map<string, Flap>;
+  /** What each key has added to the queues of the receivers. */
+  readonly #found = new Map<string, ReadonlyArray<readonly [NewsQueue, FoundNews]>>();
+  readonly #readers = new Readers();
+  readonly #hours: HoursWatch;
+  readonly #silences = new SilenceWatch();
+  readonly #acknowledgements = new AcknowledgementWatch();
+  #outagesIndex = -1;
+  readonly #keyDeadlines = new Deadlines<string>();
+  readonly #incidentDeadlines = new Deadlines<IndexedIncident>();
+  /** The keys that the current pass still has to evaluate, or the next pass if none is running. */
+  #keys = new Set<string>();
+  /** The keys that have changed since the current pass began. The last step of the pass evaluates all of them. */
+  readonly #lateKeys = new Set<string>();
+  /** The keys whose records the current pass has changed. These records are inputs of the next pass. */
+  #nextKeys = new Set<string>();
+  /** For the keys that earlier steps of the current pass have evaluated, the offset of the newest event at that time. */
+  readonly #seenOffsets = new Map<string, number>();
+  #toFollowUp = new Set<IndexedIncident>();
+  /** The incidents whose follow-up waits until the outbox has sent the notifications of their lane. */
+  readonly #behindOutbox = new Set<IndexedIncident>();
+  #updates = noUpdates();
+  #work = 0;
+
+  /** Continues from what the receivers were told. `setup.config` and `setup.receivers` must stay the same in all passes. */
+  constructor({ state, config, receivers }: Setup, notified: Notified) {
+    this.#receivers = new Map(receivers.map((each) => [each.name, { ...each, queue: new NewsQueue() }]));
+    this.#hours = new HoursWatch(config.routes);
+    this.#progress = new Map(notified.progress);
+    this.#flap = new Map([...notified.flap].sort(([, a], [, b]) => a.atClusterMs - b.atClusterMs));
+    this.#incidents = new IncidentIndex(notified.incident.values());
+    this.#problems = new ProblemIndex(allRows(state));
+    for (const id of notified.progress.keys()) if (this.#problems.get(id) === undefined) this.#onDeleted(id);
+    for (const { key } of this.#problems.values()) this.#keys.add(key);
+    for (const holder of this.#incidents.values()) {
+      this.#toFollowUp.add(holder);
+      for (const { member } of holder.memberships) this.#keys.add(member.key);
+    }
+  }
+
+  /** Whether a pass has begun and needs further calls of `step`. */
+  get isInPass(): boolean {
+    return this.#seenOffsets.size > 0;
+  }
+
+  /**
+   * Returns a `Reconciler` that continues from the same records, but looks at everything in its next step. It is needed
+   * when the changes since the last step are unknown.
+   */
+  anew(setup: Setup): Reconciler {
+    const next = new Reconciler(setup, this.notified());
+    for (const [key, offset] of this.#seenOffsets) next.#seenOffsets.set(key, offset);
+    const { incident, progress, flap } = this.#updates;
+    for (const [name, { before, holder }] of incident)
+      next.#updates.incident.set(name, { before, holder: holder && next.#incidents.get(holder.head)! });
+    for (const [id, value] of progress)
+      if (!next.#updates.progress.has(id)) next.#updates.progress.set(id, value);
+    for (const [name, value] of flap) next.#updates.flap.set(name, value);
+    return next;
+  }
+
+  /** Returns a copy of what the receivers were told. */
+  notified(): Notified {
+    const incident = new Map([...this.#incidents.values()].map((each) => [nameOf(each.head), each.incident]));
+    return { incident, progress: new Map(this.#progress), flap: new Map(this.#flap) };
+  }
+
+  /** Returns the number of open incidents of each receiver that has any. */
+  openIncidents(): Map<string, number> {
+    const counts = new Map<string, number>();
+    for (const { head } of this.#incidents.values())
+      if (!head.hasEnded) counts.set(head.receiver, (counts.get(head.receiver) ?? 0) + 1);
+    return counts;
+  }
+
+  /**
+   * Begins or continues a pass. `changes` is what has changed since the last call. Returns the result of the pass, or
+   * null if the pass needs another step. Changes that arrive during a pass do not add steps.
+   */
+  step(input: ReconcileInput, changes: ProblemChanges): Reconciled | null {
+    const known = {
+      problems: this.#problems,
+      incidents: this.#incidents,
+      progress: this.#progress,
+      flap: this.#flap,
+    };
+    const pass = new Pass(input, known);
+    this.#findChangedKeys(input, changes, this.isInPass ? this.#lateKeys : this.#keys);
+    const keys = this.#takeKeys(input);
+    const isLastStep = this.#keys.size === 0;
+    const members = keys.flatMap((key) => this.#evaluate(pass, key));
+    for (const [{ holder }] of members) this.#toFollowUp.add(holder);
+    const incidents = isLastStep ? this.#notify(pass) : [];
+    const { dueClusterMs, notices, refreshes } = pass;
+    // Only now store the results, because every rule reads the records as they were before the step.
+    for (const [membership, member] of members) this.#storeMember(membership, member);
+    for (const change of incidents) this.#storeIncident(change);
+    for (const [id, progress] of pass.changedProgress) this.#storeProgress(id, progress);
+    this.#storeFlaps(pass);
+    this.#work += keys.length + pass.work;
+    if (!isLastStep) {
+      for (const key of keys) this.#seenOffsets.set(key, input.state.events.last);
+      return null;
+    }
+    const result = {
+      updates: this.#updates,
+      notices,
+      refreshes,
+      work: this.#work,
+      dueClusterMs: Math.min(dueClusterMs, this.#dueClusterMs(pass)),
+    };
+    this.#updates = noUpdates();
+    this.#work = 0;
+    this.#seenOffsets.clear();
+    this.#keys = this.#nextKeys;
+    this.#nextKeys = new Set();
+    return result;
+  }
+
+  /** Applies `changes` to the index of problems, and adds the keys that must be evaluated again to `keys`. */
+  #findChangedKeys({ state, now }: ReconcileInput, changes: ProblemChanges, keys: Set<string>): void {
+    for (const [id, row] of changes.rows) {
+      const old = this.#problems.get(id);
+      if (row === null) this.#onDeleted(id);
+      else this.#problems.set(row);
+      for (const stored of [old, row]) if (stored) this.#markProblem(stored, keys);
+    }
+    const inputs = [
+      ...inputKinds.flatMap((kind) => [...changes[kind]].map((name) => inputOf(kind, name))),
+      ...this.#hours.changedInputs(now.wallMs),
+    ];
+    for (const input of inputs) this.#markReaders(input, keys);
+    for (const key of this.#silences.changedKeys(state, this.#problems, now.wallMs)) this.#mark(key, keys);
+    for (const key of this.#acknowledgements.changedKeys(state, this.#problems, this.#incidents))
+      this.#mark(key, keys);
+    for (const key of this.#keyDeadlines.takeDue(now.clusterMs)) keys.add(key);
+    const outagesIndex = tableIndex(state, 'outages');
+    if (outagesIndex !== this.#outagesIndex)
+      for (const { queue } of this.#receivers.values())
+        for (const lane of queue.lanes.keys()) queue.review(lane);
+    this.#outagesIndex = outagesIndex;
+  }
+
+  /** Handles a problem that the state machine no longer has. Its copy takes its place while a notification is outstanding. */
+  #onDeleted(id: string): void {
+    const stored = this.#problems.get(id);
+    const copy = this.#progress.get(id)?.ended;
+    if (stored !== undefined) this.#problems.delete(stored);
+    if (copy) this.#problems.set(copy);
+    else if (this.#progress.delete(id)) this.#updates.progress.set(id, null);
+  }
+
+  #mark(key: string, keys: Set<string>): void {
+    keys.add(key);
+    this.#markReaders(inputOf('key', key), keys);
+  }
+
+  #markReaders(input: string, keys: Set<string>): void {
+    for (const key of this.#readers.of(input)) keys.add(key);
+  }
+
+  #markProblem(stored: StoredProblem, keys: Set<string>): void {
+    this.#mark(stored.key, keys);
+    if (isFailedStart(stored))
+      this.#markReaders(inputOf('failedStarts', subjectOf(stored).serviceName), keys);
+  }
+
+  /** Removes the keys for this step from `#keys`, and returns them. */
+  #takeKeys({ previous }: ReconcileInput): string[] {
+    const keys: string[] = [];
+    for (const key of this.#keys) {
+      if (keys.length === keysPerStep) return keys;
+      this.#keys.delete(key);
+      if (!this.#isFinished(key, previous.offset)) keys.push(key);
+    }
+    if (this.#lateKeys.size === 0) return keys;
+    const all = [...new Set([...keys, ...this.#lateKeys])];
+    this.#lateKeys.clear();
+    return all;
+  }
+
+  /** Whether all problems of the key have ended and left nothing behind. In a large cluster, nearly all keys are like that. */
+  #isFinished(key: string, seenOffset: number): boolean {
+    const isFinished = ({ id, ended, severityOffset }: StoredProblem) =>
+      ended !== null && severityOffset <= seenOffset && !this.#progress.has(id);
+    if (!this.#problems.withKey(key).every(isFinished) || this.#incidents.memberships(key).length > 0)
+      return false;
+    this.#remember(key, [], noInputs, never);
+    return true;
+  }
+
+  /** Brings the progress, the members and the news of one key up to date. Returns the key's members in their new state. */
+  #evaluate(pass: Pass, key: string): Array<[Membership, Member]> {
+    pass.begin(this.#seenOffsets.get(key));
+    const problems = pass.problemsWithKey(key).filter((problem) => {
+      const progress = progressOf(pass, problem);
+      if (progress !== null) pass.changedProgress.set(problem.id, progress);
+      return progress !== null;
+    });
+    const members = this.#incidents
+      .memberships(key)
+      .map((membership): [Membership, Member] => [membership, this.#updateMember(pass, membership)]);
+    const found = receiversOf(pass, problems, members).flatMap((name) => {
+      const receiver = this.#receivers.get(name);
+      if (receiver === undefined) return [];
+      const known = members
+        .filter(([{ incident }, member]) => incident.receiver === name && member.key === key)
+        .map(([{ holder, incident }, member]) => ({ holder, incident, member }));
+      return [[receiver.queue, findNews(pass, receiver, problems, known)] as const];
+    });
+    this.#remember(key, found, pass.inputs, pass.dueClusterMs);
+    return members;
+  }
+
+  #remember(
+    key: string,
+    found: ReadonlyArray<readonly [NewsQueue, FoundNews]>,
+    inputs: ReadonlySet<string>,
+    dueClusterMs: number,
+  ): void {
+    for (const [queue, each] of found) queue.add(each);
+    for (const [queue, each] of this.#found.get(key) ?? []) queue.delete(each);
+    if (found.length === 0) this.#found.delete(key);
+    else this.#found.set(key, found);
+    this.#readers.set(key, inputs);
+    this.#keyDeadlines.set(key, dueClusterMs);
+  }
+
+  #updateMember(pass: Pass, membership: Membership): Member {
+    const { holder, incident, position } = membership;
+    const receiver = this.#receivers.get(incident.receiver)!;
+    const member = currentMember(pass, receiver, incident, membership.member);
+    if (member !== membership.member) {
+      this.#noteUpdate(holder);
+      holder.setMember(position, member);
+    }
+    const before = holder.summary;
+    holder.summaries.set(position, summaryOf(pass, incident, member));
+    const { hasCritical, hasAcknowledged } = holder.summary;
+    if (hasCritical !== before.hasCritical || hasAcknowledged !== before.hasAcknowledged)
+      receiver.queue.review(incident.lane);
+    return member;
+  }
+
+  /** Creates the notifications, and returns the changes to the incidents. */
+  #notify(pass: Pass): IncidentChange[] {
+    pass.begin();
+    const changes: IncidentChange[] = [];
+    const holders = this.#incidentsToFollowUp(pass);
+    const handled = new Set<IndexedIncident | undefined>();
+    for (const receiver of this.#receivers.values()) {
+      const fired = batchesOf(pass, receiver, receiver.queue).flatMap((batch) => fire(pass, receiver, batch));
+      for (const incident of fired) {
+        handled.add(this.#incidents.get(incident));
+        changes.push({ kind: 'fired', incident });
+        // Drop an ended incident if a new incident about the same check or group (`lane`) has just been notified.
+        // Otherwise the periodic repeat of the old `resolved` notification could resolve the new alert in Alertmanager.
+        for (const holder of this.#incidents.inLane(receiver.name, incident.lane)) {
+          if (!holder.head.hasEnded || handled.has(holder)) continue;
+          handled.add(holder);
+          changes.push({ kind: 'deleted', incident: holder.incident });
+        }
+      }
+      const { dueClusterMs } = pass;
+      for (const holder of holders.get(receiver.name) ?? [])
+        if (!handled.has(holder)) changes.push(...this.#followUp(pass, receiver, holder));
+      pass.dueClusterMs = dueClusterMs;
+    }
+    return changes;
+  }
+
+  /** Returns the incidents that may need a follow-up, by receiver. */
+  #incidentsToFollowUp(pass: Pass): Map<string, IndexedIncident[]> {
+    const holders = this.#toFollowUp;
+    this.#toFollowUp = new Set();
+    for (const holder of this.#incidentDeadlines.takeDue(pass.now.clusterMs)) holders.add(holder);
+    for (const holder of this.#behindOutbox) {
+      const { receiver, lane } = holder.head;
+      if (!this.#receivers.get(receiver)!.outbox.isWaiting(lane)) holders.add(holder);
+    }
+    pass.work += holders.size + this.#behindOutbox.size;
+    return groupBy(
+      [...holders].sort((a, b) => a.order - b.order),
+      ({ head }) => head.receiver,
     );
-  });
-  return Math.min(suppressedMs, isSending ? sendingMs : minuteMs - (now.wallMs % minuteMs));
+  }
+
+  #followUp(pass: Pass, receiver: Receiver, holder: IndexedIncident): IncidentChange[] {
+    const { incident } = holder;
+    const refreshCount = pass.refreshes.length;
+    pass.dueClusterMs = never;
+    const next = followUp(pass, receiver, holder);
+    this.#incidentDeadlines.set(holder, pass.dueClusterMs);
+    if (pass.refreshes.length > refreshCount || receiver.outbox.isWaiting(incident.lane))
+      this.#behindOutbox.add(holder);
+    else this.#behindOutbox.delete(holder);
+    if (next === incident) return [];
+    return [next === null ? { kind: 'deleted', incident } : { kind: 'changed', incident: next }];
+  }
+
+  #noteUpdate(holder: IndexedIncident): void {
+    const name = nameOf(holder.head);
+    if (!this.#updates.incident.has(name))
+      this.#updates.incident.set(name, { before: holder.incident, holder });
+  }
+
+  #storeMember(membership: Membership, member: Member): void {
+    if (member === membership.member) return;
+    this.#mark(membership.member.key, this.#nextKeys);
+    this.#mark(member.key, this.#nextKeys);
+    this.#incidents.setMember(membership, member);
+  }
+
+  #storeIncident({ kind, incident }: IncidentChange): void {
+    const name = nameOf(incident);
+    const old = this.#incidents.get(incident);
+    const before = this.#updates.incident.get(name)?.before ?? old?.incident ?? null;
+    const mark = (key: string) => this.#mark(key, this.#nextKeys);
+    this.#receivers.get(incident.receiver)!.queue.review(incident.lane);
+    if (kind === 'deleted') {
+      this.#incidents.delete(old!, mark);
+      this.#incidentDeadlines.set(old!, never);
+      this.#behindOutbox.delete(old!);
+      this.#updates.incident.set(name, { before, holder: null });
+      return;
+    }
+    const holder = this.#incidents.put(incident, kind === 'fired', mark);
+    this.#toFollowUp.add(holder);
+    this.#updates.incident.set(name, { before, holder });
+  }
+
+  #storeProgress(id: string, progress: Progress): void {
+    const before = this.#progress.get(id);
+    const isFinished = progress.ended !== null && progress.due.every(({ isNotified }) => isNotified);
+    if (!isFinished && isSameData(before, progress)) return;
+    const stored = this.#problems.get(id)!;
+    this.#nextKeys.add(stored.key);
+    if (isFinished) this.#progress.delete(id);
+    else this.#progress.set(id, progress);
+    if (!isFinished || before !== undefined) this.#updates.progress.set(id, isFinished ? null : progress);
+    if (!isFinished || isRow(stored)) return;
+    this.#problems.delete(stored);
+    this.#markProblem(stored, this.#nextKeys);
+  }
+
+  #storeFlaps({ changedFlaps, now }: Pass): void {
+    for (const [name, flap] of changedFlaps) {
+      this.#flap.delete(name);
+      this.#flap.set(name, flap);
+      this.#updates.flap.set(name, flap);
+    }
+    for (const [name, flap] of this.#flap) {
+      if (updateFlap(flap, now.clusterMs, false) !== null) break;
+      this.#flap.delete(name);
+      this.#updates.flap.set(name, null);
+    }
+  }
+
+  /** Returns the cluster time at which the next pass must run even if the state does not change. */
+  #dueClusterMs({ input: { receivers }, now, notices, refreshes }: Pass): number {
+    // After a notification, run again at once. The problem may have ended already, in which case its `resolved`
+    // notification must follow.
+    if (notices.length > 0) return now.clusterMs;
+    const isSending = refreshes.length > 0 || receivers.some(({ outbox }) => outbox.count > 0);
+    return Math.min(
+      this.#keyDeadlines.nextClusterMs,
+      this.#incidentDeadlines.nextClusterMs,
+      now.clusterMs + this.#silences.untilWallMs - now.wallMs,
+      // The `hours` of a route can begin or end at each full minute.
+      now.clusterMs + (isSending ? sendingMs : minuteMs - (now.wallMs % minuteMs)),
+    );
+  }
 }
 
-function reconcileReceiver(pass: Pass, receiver: ReceiverInput, before: readonly Incident[]): Incident[] {
-  const current = before.map((incident) => withCurrentState(pass, receiver, incident));
-  const found = findNews(pass, receiver.name, membershipsOf(current));
-  const fired = batchesOf(pass, receiver, current, found).flatMap((batch) => fire(pass, receiver, batch));
-  const ids = new Set(fired.map(({ id }) => id));
-  const lanes = new Set(fired.map(({ lane }) => lane));
-  // Drop an ended incident if a new incident about the same check or group (`lane`) has just been notified. Otherwise
-  // the periodic repeat of the old `resolved` notification could resolve the new alert in Alertmanager.
-  const others = current.filter(({ id, lane, hasEnded }) => !ids.has(id) && !(hasEnded && lanes.has(lane)));
-  return [...others.flatMap((incident) => followUp(pass, receiver, incident) ?? []), ...fired];
+interface IncidentChange {
+  /** `fired` means that problems were added to a new or existing incident. */
+  readonly kind: 'fired' | 'changed' | 'deleted';
+  readonly incident: Incident;
+}
+
+const noInputs: ReadonlySet<string> = new Set();
+
+function noUpdates(): RecordUpdates {
+  return { incident: new Map(), progress: new Map(), flap: new Map() };
 }

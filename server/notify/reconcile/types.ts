@@ -1,4 +1,4 @@
-/** Input and output of `reconcile`. Times are cluster time in milliseconds. */
+/** Input and output of a pass (see `reconcile.ts`). Times are cluster time in milliseconds. */
 import type { NotifyConfig, Severity } from '../../../proto/schema/notify/settings.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import type { State } from '../../fsm/state.ts';
@@ -7,9 +7,10 @@ import type { Now } from '../now.ts';
 import type { Notice } from '../records.ts';
 import type { Flap } from '../suppression/flapping.ts';
 import type { Suppression } from '../suppression/suppression.ts';
+import type { IndexedIncident } from './incident-index.ts';
 
 /**
- * The properties of a receiver that `reconcile` needs. `refreshMs`, `refreshResolvedMs` and `ungrouped` are explained
+ * The properties of a receiver that a pass needs. `refreshMs`, `refreshResolvedMs` and `ungrouped` are explained
  * in the `Receiver` interface.
  */
 export interface ReceiverTraits {
@@ -36,8 +37,6 @@ export interface ReceiverInput extends ReceiverTraits {
 }
 
 export interface ReconcileInput {
-  /** The open problems, and those that ended recently. */
-  readonly problems: readonly Problem[];
   /** The replicated state, from which silences, dependencies, acknowledgements and outages are read. */
   readonly state: Readonly<State>;
   readonly config: Pick<NotifyConfig, 'routes' | 'outage'>;
@@ -45,8 +44,8 @@ export interface ReconcileInput {
   readonly logId: string;
   readonly now: Now;
   /**
-   * Facts about the previous call of `reconcile`: its time, the offset of the newest event it saw, and the sequence
-   * number of the newest notification after that call.
+   * Facts about the previous pass: its time, the offset of the newest event it saw, and the sequence
+   * number of the newest notification after that pass.
    */
   readonly previous: { readonly atClusterMs: number; readonly offset: number; readonly sequence: number };
 }
@@ -76,7 +75,7 @@ export interface Due {
  * outstanding.
  */
 export interface Progress {
-  /** Severity of the problem at the last call of `reconcile`; null if the problem had ended. */
+  /** Severity of the problem at the last pass; null if the problem had ended. */
   readonly severity: Severity | null;
   readonly suppressedBy: Suppression['kind'] | null;
   readonly isAcknowledged: boolean;
@@ -121,14 +120,26 @@ export function notifiedOf(records: SavedRecords): Notified {
 
 export type NewNotice = Omit<Notice, 'sequence'>;
 
+/** The entries of `Notified` that a pass has changed. Null stands for an entry that does not exist (any more). */
+export interface RecordUpdates {
+  readonly incident: Map<
+    string,
+    { readonly before: Incident | null; readonly holder: IndexedIncident | null }
+  >;
+  readonly progress: Map<string, Progress | null>;
+  readonly flap: Map<string, Flap | null>;
+}
+
 export interface Reconciled {
-  readonly notified: Notified;
+  readonly updates: RecordUpdates;
+  /** How many keys, incidents and waiting failures the pass has looked at. */
+  readonly work: number;
   readonly notices: readonly NewNotice[];
   /**
    * Periodic repeats of the newest notification of an incident, for receivers such as Alertmanager. See
    * `Attempt.isRefresh`.
    */
   readonly refreshes: readonly NewNotice[];
-  /** Cluster time at which `reconcile` must be called again if the state does not change. */
+  /** Cluster time at which the next pass must run if the state does not change. */
   readonly dueClusterMs: number;
 }

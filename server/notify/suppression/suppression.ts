@@ -4,6 +4,7 @@
  */
 import { labelsOf } from '../../../proto/schema/check-labels.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
+import type { Inputs } from '../../fsm/problems/counted-problems.ts';
 import { causeOf } from '../../fsm/problems/dependencies.ts';
 import { type Named, plannedOf } from '../../fsm/silences/planned-suppression.ts';
 import type { State } from '../../fsm/state.ts';
@@ -28,23 +29,30 @@ const starting: Suppression = { kind: 'start_period', reason: 'it is new and has
 /**
  * Returns the reason why the problem must not be notified: a silence, maintenance, a failed dependency, or the start
  * period (grace time) of a new check. Returns null if there is no such reason. `nowWallMs` is in Unix milliseconds.
+ * Adds the nodes and services that it reads because of `depends_on` to `inputs`.
  */
 export function suppressionOf(
   state: Readonly<State>,
   problem: Problem,
   nowWallMs: number,
+  inputs?: Inputs,
 ): Suppression | null {
   const { node, service, serviceName, tags, check, checkName: name, labels, datacenter } = problem;
   const named = { node, service, serviceName, tags, check, name, labels, datacenter };
-  return suppressedBy(state, named, nowWallMs) ?? (problem.isStarting ? starting : null);
+  return suppressedBy(state, named, nowWallMs, inputs) ?? (problem.isStarting ? starting : null);
 }
 
 /**
  * Returns the silence, maintenance or failed dependency that would suppress notifications about a node or check, or
  * null. The node or check need not be failing.
  */
-export function suppressedBy(state: Readonly<State>, subject: Named, nowWallMs: number): Suppression | null {
-  return plannedOf(state, subject, nowWallMs) ?? dependencyOf(state, subject, nowWallMs);
+export function suppressedBy(
+  state: Readonly<State>,
+  subject: Named,
+  nowWallMs: number,
+  inputs?: Inputs,
+): Suppression | null {
+  return plannedOf(state, subject, nowWallMs) ?? dependencyOf(state, subject, nowWallMs, inputs);
 }
 
 /**
@@ -55,7 +63,7 @@ export function suppressedBy(state: Readonly<State>, subject: Named, nowWallMs: 
 export function acknowledgedBy(
   { acknowledgements }: Readonly<State>,
   problem: Problem,
-  memberships: ReadonlyArray<{ readonly incident: Incident; readonly member: Member }>,
+  memberships: ReadonlyArray<{ readonly incident: Pick<Incident, 'id'>; readonly member: Member }>,
   isLasting: (member: Member) => boolean,
 ): string | null {
   if (acknowledgements.size === 0) return null;
@@ -83,8 +91,13 @@ export function acknowledgedBy(
   return names.find((name) => name !== null) ?? null;
 }
 
-function dependencyOf(state: Readonly<State>, subject: Named, nowWallMs: number): Suppression | null {
-  const cause = causeOf(state, subject);
+function dependencyOf(
+  state: Readonly<State>,
+  subject: Named,
+  nowWallMs: number,
+  inputs?: Inputs,
+): Suppression | null {
+  const cause = causeOf(state, subject, inputs);
   if (cause === null) return null;
   const { node, check, isMaintenance = false } = cause;
   const row = state.catalog.check(node, check);

@@ -6,6 +6,7 @@
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import { durationText } from '../../../proto/text/duration.ts';
 import type { Catalog } from '../../catalog/catalog.ts';
+import { metaPair } from '../../catalog/lookups.ts';
 import { nodeDependenciesKey, stoppedParents } from '../../fsm/problems/dependencies.ts';
 import type { State } from '../../fsm/state.ts';
 import type { Alert } from '../notification.ts';
@@ -106,12 +107,12 @@ export function problemLines(state: Readonly<State>, problem: Problem, wallMs: n
 export function commonMeta(catalog: Catalog, nodes: ReadonlySet<string>): string[] {
   if (nodes.size < commonNodesMin) return [];
   const counts = new Map<string, { all: number; failing: number }>();
-  for (const { name, meta } of catalog.nodes()) {
-    for (const [key, value] of Object.entries(meta ?? {})) {
+  for (const name of [...nodes].sort()) {
+    for (const [key, value] of Object.entries(catalog.node(name)?.meta ?? {})) {
       if (value === '' || key === nodeDependenciesKey) continue;
       const pair = `${key}=${value}`;
-      const { all, failing } = counts.get(pair) ?? { all: 0, failing: 0 };
-      counts.set(pair, { all: all + 1, failing: failing + (nodes.has(name) ? 1 : 0) });
+      const all = catalog.lookups.nodeMeta.nodes(metaPair(key, value)).size;
+      counts.set(pair, { all, failing: (counts.get(pair)?.failing ?? 0) + 1 });
     }
   }
   return [...counts]

@@ -1,0 +1,144 @@
+/**
+ * Finds the problems that a change can affect. While a pass evaluates a key (the problems of one node, check or service),
+ * it notes the inputs that it reads. A later pass evaluates that key again only if one of these inputs has changed.
+ */
+import type { RouteConfig } from '../../../proto/schema/notify/settings.ts';
+import type { Silence } from '../../../proto/schema/rpc/silences.ts';
+import type { Inputs } from '../../fsm/problems/counted-problems.ts';
+import { matchesSubject, statusOf } from '../../fsm/silences/match.ts';
+import { subjectOf as silenceSubjectOf } from '../../fsm/silences/planned-suppression.ts';
+import { type State, tableIndex } from '../../fsm/state.ts';
+import type { Acknowledgement } from '../../fsm/tables/acknowledgements.ts';
+import { earliest, never } from '../now.ts';
+import { isActive } from '../route-hours.ts';
+import type { IncidentIndex } from './incident-index.ts';
+import { MultiMap } from './multi-map.ts';
+import { type ProblemIndex, subjectOf } from './problem-index.ts';
+
+/**
+ * Returns the name of an input. Besides the kinds of `Inputs`, there are `key` for the problems and members with another
+ * key, `failedStarts` for those of a service, and `hours` for the route with that number.
+ */
+export function inputOf(
+  kind: keyof Inputs | 'key' | 'failedStarts' | 'hours',
+  name: string | number,
+): string {
+  return `${kind} ${name}`;
+}
+
+/** Remembers which keys have read which inputs. */
+export class Readers {
+  readonly #keys = new MultiMap<string>();
+  readonly #inputs = new Map<string, readonly string[]>();
+
+  of(input: string): Iterable<string> {
+    return this.#keys.get(input);
+  }
+
+  set(key: string, inputs: ReadonlySet<string>): void {
+    const old = this.#inputs.get(key) ?? [];
+    if (old.length === inputs.size && old.every((input) => inputs.has(input))) return;
+    for (const input of old) this.#keys.delete(input, key);
+    for (const input of inputs) this.#keys.add(input, key);
+    if (inputs.size === 0) this.#inputs.delete(key);
+    else this.#inputs.set(key, [...inputs]);
+  }
+}
+
+/** Detects which routes have entered or left their `hours`. */
+export class HoursWatch {
+  readonly #routes: readonly RouteConfig[];
+  readonly #active: boolean[] = [];
+
+  constructor(routes: readonly RouteConfig[]) {
+    this.#routes = routes;
+  }
+
+  /** Returns the inputs that have changed since the last call. */
+  changedInputs(wallMs: number): string[] {
+    const inputs: string[] = [];
+    this.#routes.forEach(({ hours }, number) => {
+      const active = isActive(hours, wallMs);
+      if (active !== this.#active[number]) inputs.push(inputOf('hours', number));
+      this.#active[number] = active;
+    });
+    return inputs;
+  }
+}
+
+/** Detects which silences have begun or ended. */
+export class SilenceWatch {
+  #known: State['silences'] | null = null;
+  #active = new Set<Silence>();
+  #fromWallMs = 0;
+  /** The next time at which a silence begins or ends, in Unix milliseconds. */
+  untilWallMs = never;
+
+  /** Returns the keys of the problems that match a silence which has begun or ended since the last call. */
+  changedKeys(state: Readonly<State>, problems: ProblemIndex, wallMs: number): string[] {
+    const { silences } = state;
+    if (silences === this.#known && wallMs >= this.#fromWallMs && wallMs < this.untilWallMs) return [];
+    const all = [...silences.values()];
+    const statuses = all.map((silence) => statusOf(silence, wallMs));
+    const active = new Set(all.filter((_, n) => statuses[n]!.activeUntilWallMs !== null));
+    const changed = [...active, ...this.#active].filter(
+      (each) => active.has(each) !== this.#active.has(each),
+    );
+    const isFirstCall = this.#known === null;
+    this.#known = silences;
+    this.#active = active;
+    this.#fromWallMs = wallMs;
+    this.untilWallMs = earliest(statuses, (each) => each.activeUntilWallMs ?? each.nextWallMs ?? never);
+    if (isFirstCall || changed.length === 0) return [];
+    const keys: string[] = [];
+    for (const stored of problems.values()) {
+      const {
+        node,
+        service,
+        serviceName,
+        tags,
+        check,
+        checkName: name,
+        labels,
+        datacenter,
+      } = subjectOf(stored);
+      const subject = silenceSubjectOf(state, {
+        node,
+        service,
+        serviceName,
+        tags,
+        check,
+        name,
+        labels,
+        datacenter,
+      });
+      if (changed.some(({ match }) => matchesSubject(match, subject))) keys.push(stored.key);
+    }
+    return keys;
+  }
+}
+
+/** Detects which acknowledgements were added or forgotten. */
+export class AcknowledgementWatch {
+  #index = -1;
+  #known = new Set<Acknowledgement>();
+
+  /** Returns the keys of the problems whose acknowledgement may have changed since the last call. */
+  changedKeys(state: Readonly<State>, problems: ProblemIndex, incidents: IncidentIndex): string[] {
+    const index = tableIndex(state, 'acknowledgements');
+    if (index === this.#index) return [];
+    const all = new Set(state.acknowledgements.values());
+    const changed = [...all, ...this.#known].filter((each) => all.has(each) !== this.#known.has(each));
+    this.#index = index;
+    this.#known = all;
+    if (changed.length === 0) return [];
+    const ids = new Set(changed.map(({ incident }) => incident));
+    const nodes = new Set(changed.flatMap(({ incident, node }) => (incident === '' ? node : [])));
+    const keys: string[] = [];
+    for (const stored of problems.values())
+      if (ids.has(stored.id) || nodes.has(subjectOf(stored).node)) keys.push(stored.key);
+    for (const { head, memberships } of incidents.values())
+      if (ids.has(head.id)) for (const { member } of memberships) keys.push(member.key);
+    return keys;
+  }
+}

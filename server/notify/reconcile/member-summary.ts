@@ -1,0 +1,89 @@
+/**
+ * Sums up the members of an incident. Whether the incident needs a notification follows from this summary alone, so a
+ * change of one member does not require a look at the other 1,999.
+ */
+import { never } from '../now.ts';
+
+/** Describes one member, or several members together. Times are cluster time in milliseconds. */
+export interface MemberSummary {
+  /** How many members have a recovery that may be notified, and the times of the first and last of these recoveries. */
+  readonly recovered: number;
+  readonly firstRecoveryClusterMs: number;
+  readonly lastRecoveryClusterMs: number;
+  /** How long to collect recoveries, according to the first member that is still failing; null if none is failing. */
+  readonly recoveryIntervalMs: number | null;
+  /** Whether a failing member is neither suppressed nor acknowledged. */
+  readonly needsAttention: boolean;
+  /** Whether the receiver has been told of an acknowledgement, and whether there is one that it has not been told of. */
+  readonly hasAcknowledged: boolean;
+  readonly hasNewAcknowledgement: boolean;
+  /** Whether a member was notified as critical and has not become a warning. */
+  readonly hasCritical: boolean;
+  /** From when on the last notification counts as untrue. */
+  readonly outdatedClusterMs: number;
+  /** The shortest interval of reminders. */
+  readonly repeatMs: number;
+  /** When the newest member was added. */
+  readonly addedClusterMs: number;
+}
+
+export const noMembers: MemberSummary = {
+  recovered: 0,
+  firstRecoveryClusterMs: never,
+  lastRecoveryClusterMs: -never,
+  recoveryIntervalMs: null,
+  needsAttention: false,
+  hasAcknowledged: false,
+  hasNewAcknowledgement: false,
+  hasCritical: false,
+  outdatedClusterMs: never,
+  repeatMs: never,
+  addedClusterMs: -never,
+};
+
+function combined(a: MemberSummary, b: MemberSummary): MemberSummary {
+  return {
+    recovered: a.recovered + b.recovered,
+    firstRecoveryClusterMs: Math.min(a.firstRecoveryClusterMs, b.firstRecoveryClusterMs),
+    lastRecoveryClusterMs: Math.max(a.lastRecoveryClusterMs, b.lastRecoveryClusterMs),
+    recoveryIntervalMs: a.recoveryIntervalMs ?? b.recoveryIntervalMs,
+    needsAttention: a.needsAttention || b.needsAttention,
+    hasAcknowledged: a.hasAcknowledged || b.hasAcknowledged,
+    hasNewAcknowledgement: a.hasNewAcknowledgement || b.hasNewAcknowledgement,
+    hasCritical: a.hasCritical || b.hasCritical,
+    outdatedClusterMs: Math.min(a.outdatedClusterMs, b.outdatedClusterMs),
+    repeatMs: Math.min(a.repeatMs, b.repeatMs),
+    addedClusterMs: Math.max(a.addedClusterMs, b.addedClusterMs),
+  };
+}
+
+/** A segment tree of summaries. After a change of one member among 2,000, the total takes 11 steps. */
+export class SummaryTree {
+  /** Node 1 is the root, and node n has the children 2n and 2n + 1. Null means that a node must be computed again. */
+  readonly #nodes: Array<MemberSummary | null>;
+  readonly #firstLeaf: number;
+
+  constructor(count: number) {
+    this.#firstLeaf = 2 ** Math.ceil(Math.log2(Math.max(1, count)));
+    this.#nodes = new Array(2 * this.#firstLeaf).fill(noMembers);
+  }
+
+  get total(): MemberSummary {
+    return this.#summaryAt(1);
+  }
+
+  get(position: number): MemberSummary {
+    return this.#nodes[this.#firstLeaf + position]!;
+  }
+
+  set(position: number, summary: MemberSummary): void {
+    const leaf = this.#firstLeaf + position;
+    this.#nodes[leaf] = summary;
+    for (let node = leaf >> 1; node > 0 && this.#nodes[node] !== null; node >>= 1) this.#nodes[node] = null;
+  }
+
+  #summaryAt(node: number): MemberSummary {
+    this.#nodes[node] ??= combined(this.#summaryAt(2 * node), this.#summaryAt(2 * node + 1));
+    return this.#nodes[node];
+  }
+}

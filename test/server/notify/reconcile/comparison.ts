@@ -1,0 +1,127 @@
+/**
+ * Runs a random history, and compares each pass of one long-lived `Reconciler` with the first pass of a new one, which
+ * looks at everything. The histories of `test/sim/histories` get 14 more nodes for dependencies, bursts and outages.
+ */
+import assert from 'node:assert/strict';
+import { notifyConfigOf } from '../../../../proto/schema/notify/settings.ts';
+import type { CommandBody } from '../../../../server/fsm/command.ts';
+import { ChangeFeed, noChanges } from '../../../../server/fsm/problems/change-feed.ts';
+import { dueCommand } from '../../../../server/fsm/problems/deadlines.ts';
+import { Reconciler } from '../../../../server/notify/reconcile/reconcile.ts';
+import { notifiedOf, type ReceiverInput } from '../../../../server/notify/reconcile/types.ts';
+import { AgentCommands, settingsOf, silenceCommand } from '../../../sim/histories/commands.ts';
+import { randomHistory } from '../../../sim/histories/random-history.ts';
+import { wallStartMs } from '../../../sim/machine/clock.ts';
+import { SeededRandom } from '../../../sim/machine/random.ts';
+import { FsmHarness } from '../../fsm-harness.ts';
+import { acknowledge, setCheck } from '../commands.ts';
+
+const durationS = 300;
+const nodes = Array.from({ length: 14 }, (_, n) => `host-${n}`);
+
+/** Throws at the first difference. Returns the kinds of the notifications. */
+export function compareOnHistory(seed: number): Set<string> {
+  const random = new SeededRandom(`comparison ${seed}`);
+  const { configuration, steps } = randomHistory(seed, durationS);
+  const config = notifyConfigOf(settingsOf(configuration));
+  const harness = new FsmHarness();
+  const { state } = harness.fsm;
+  const now = { clusterMs: 0, wallMs: wallStartMs };
+  const commit = (body: CommandBody) => {
+    Object.assign(harness, { clusterMs: now.clusterMs - 1_000, wallMs: now.wallMs - 1_000 });
+    harness.commit(body);
+  };
+  /** The lanes with undelivered notifications, by receiver. */
+  const queued = new Map(config.receivers.map(({ name }) => [name, new Set<string>()]));
+  const receivers = [...queued].map(([name, lanes]) => randomReceiver(random, name, lanes));
+  const feed = new ChangeFeed(state);
+  const incremental = new Reconciler({ state, config, receivers }, notifiedOf(new Map()));
+  const agents = new Map<string, AgentCommands>();
+  const waiting = [...steps];
+  const kinds = new Set<string>();
+  let previous = { atClusterMs: Number.NEGATIVE_INFINITY, offset: 0, sequence: 0 };
+  let quiet = { index: -1, untilClusterMs: 0 };
+  while (now.clusterMs < (durationS + 800) * 1_000) {
+    const isBusy = now.clusterMs < durationS * 1_000;
+    const stepMs = random.pick(isBusy ? [300, 1_000, 2_500, 6_000] : [2_000, 30_000]);
+    now.clusterMs += stepMs;
+    now.wallMs += stepMs;
+    while ((waiting[0]?.atS ?? Infinity) * 1_000 <= now.clusterMs) {
+      const step = waiting.shift()!;
+      if (step.kind === 'silence') commit(silenceCommand(`${step.atS}`, step.target, step.forS * 1_000));
+      if (!('node' in step)) continue;
+      const agent = agents.get(step.node) ?? new AgentCommands(step.node);
+      agents.set(step.node, agent);
+      for (const body of agent.of(step, state.catalog.node(step.node)?.life ?? 0, now.wallMs)) commit(body);
+    }
+    const before = incremental.notified();
+    const incidents = [...before.incident.values()].map(({ id }) => id);
+    if (random.chance(isBusy ? 0.4 : 0.1)) for (const body of randomCommands(random, incidents)) commit(body);
+    const expiry = dueCommand(state, now);
+    if (expiry !== null) commit(expiry);
+    for (const lanes of queued.values()) if (random.chance(0.7)) lanes.clear();
+
+    const input = { state, config, receivers, logId: 'log-1', now: { ...now }, previous };
+    const full = new Reconciler(input, before);
+    const expected = full.step(input, noChanges())!;
+    const actual = incremental.step(input, feed.take(state)!)!;
+    const where = `seed ${seed} at ${now.clusterMs} ms`;
+    assert.deepEqual([where, actual.notices, actual.refreshes], [where, expected.notices, expected.refreshes]);
+    assert.deepEqual([where, incremental.notified()], [where, full.notified()]);
+    assert.ok(actual.dueClusterMs <= expected.dueClusterMs, `${where}: the next pass is too late`);
+    const isAsleep = state.index === quiet.index && now.clusterMs < quiet.untilClusterMs;
+    assert.ok(!isAsleep || expected.notices.length === 0, `${where}: no pass was due for a notification`);
+
+    for (const { receiver, lane, kind } of [...actual.notices, ...actual.refreshes]) {
+      queued.get(receiver)!.add(lane);
+      kinds.add(kind);
+    }
+    const sequence = previous.sequence + actual.notices.length;
+    previous = { atClusterMs: now.clusterMs, offset: state.events.last, sequence };
+    // Saving records raises the Raft index, which leads to another pass.
+    const hasSaved = Object.values(actual.updates).some(({ size }) => size > 0);
+    quiet = { index: hasSaved ? -1 : state.index, untilClusterMs: actual.dueClusterMs };
+  }
+  return kinds;
+}
+
+function randomReceiver(random: SeededRandom, name: string, lanes: Set<string>): ReceiverInput {
+  const traits = random.pick<Partial<ReceiverInput>>([
+    {},
+    { waitingMax: 3 },
+    { isForPeople: true },
+    { staysAcknowledged: true, needsStart: true },
+    { ungrouped: true, refreshMs: 60_000, refreshResolvedMs: 120_000 },
+  ]);
+  const outbox = {
+    get count() {
+      return lanes.size;
+    },
+    isWaiting: (lane: string) => lanes.has(lane),
+  };
+  const defaults = { refreshMs: null, refreshResolvedMs: 0, ungrouped: false, isForPeople: false };
+  return { name, ...defaults, waitingMax: 10_000, outbox, ...traits };
+}
+
+function randomCommands(random: SeededRandom, incidents: readonly string[]): CommandBody[] {
+  const node = random.pick(nodes);
+  const status = random.pick(['passing', 'passing', 'warning', 'critical', 'critical']);
+  // The nodes from host-10 on depend on host-0.
+  const set = (name: string) => setCheck(name, status, { meta: name.length > 6 ? { depends_on: 'host-0' } : {} });
+  const outage = { v: 1, scope: 'datacenter dc1', total: nodes.length } as const;
+  const choices: CommandBody[][] = [
+    [set(node)],
+    [set(node)],
+    [set(node)],
+    [set('host-0')],
+    nodes.filter(() => random.chance(0.6)).map(set),
+    [acknowledge(incidents.length > 0 && random.chance(0.6) ? { incident: random.pick(incidents) } : { node, check: 'up' })],
+    [random.chance(0.7) ? silenceCommand(node, node, 40_000) : { kind: 'silence.remove', v: 1, id: node }],
+    [
+      random.chance(0.5)
+        ? { kind: 'outage.begin', ...outage, members: nodes, withinMs: 60_000 }
+        : { kind: 'outage.end', ...outage, failing: 0 },
+    ],
+  ];
+  return random.pick(choices);
+}
