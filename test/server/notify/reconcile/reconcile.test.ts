@@ -1,0 +1,73 @@
+import { expect, test } from 'vitest';
+import { ChangeFeed, feedOf, feedSizeMax } from '../../../../server/fsm/problems/change-feed.ts';
+import { keysPerStep } from '../../../../server/notify/reconcile/reconcile.ts';
+import { isLongRun } from '../../../sim/servers/test-seeds.ts';
+import { setCheck } from '../commands.ts';
+import { CoreHarness } from '../core-harness.ts';
+import { compareOnHistory } from './comparison.ts';
+
+test('a pass over what has changed gives the same result as a pass over everything', () => {
+  const seeds = [...Array(isLongRun ? 20 : 8).keys()];
+  const kinds = seeds.flatMap((seed) => [...compareOnHistory(seed)]);
+  expect(kinds).toEqual(
+    expect.arrayContaining(['firing', 'outage', 'acknowledged', 'flapping', 'partly_resolved', 'resolved']),
+  );
+}, 120_000);
+
+function withFailures(count: number): CoreHarness {
+  const harness = new CoreHarness({
+    receivers: [{ name: 'ops', type: 'webhook', url: 'http://ops.test/' }],
+    routes: [{ receiver: 'ops' }],
+  });
+  for (let n = 0; n < count; n++) harness.write(setCheck(`old-${n}`, 'critical'));
+  return harness;
+}
+
+test('a change does not lead to a look at the other open problems, or the other members of its incident', () => {
+  const harness = withFailures(300);
+  harness.pass(200_000);
+  expect(harness.take()).toEqual([expect.stringContaining('(300)')]);
+  const { catalog } = harness.fsm.fsm.state;
+  const read = new Set<string>();
+  const node = catalog.node.bind(catalog);
+  catalog.node = (name) => {
+    read.add(name);
+    return node(name);
+  };
+  harness.set('old-7', 'passing');
+  harness.set('new', 'critical');
+  harness.pass(30_000);
+  expect(harness.take()).toEqual(['ops firing 1: new (1)']);
+  expect([...read].filter((name) => name !== '').sort()).toEqual(['new', 'old-7']);
+});
+
+test('a pass in several steps ends although changes keep coming', () => {
+  const harness = withFailures(2.5 * keysPerStep);
+  const { core, fsm } = harness;
+  let steps = 0;
+  for (; steps < 10 && core.offset !== fsm.fsm.state.events.last; steps++) {
+    for (let n = 0; n < keysPerStep; n++) harness.write(setCheck(`new-${steps}-${n}`, 'warning'));
+    core.run(fsm);
+  }
+  expect(steps).toBe(4);
+});
+
+test('a feed that nobody reads closes itself, and the next pass then looks at everything', () => {
+  const harness = withFailures(1);
+  const { state } = harness.fsm.fsm;
+  const feed = feedOf(state)!;
+  for (let n = 0; n <= feedSizeMax; n++) feed.addRow(`${n}`, null);
+  expect(feedOf(state)).toBeUndefined();
+  harness.pass(10_000);
+  expect(harness.take()).toEqual(['ops firing 1: old-0 (1)']);
+});
+
+test('a core that is closed collects no changes, and leaves the feed of its successor open', () => {
+  const { core, fsm } = withFailures(0);
+  const { state } = fsm.fsm;
+  core.close();
+  expect(feedOf(state)).toBeUndefined();
+  const next = new ChangeFeed(state);
+  core.close();
+  expect(feedOf(state)).toBe(next);
+});
