@@ -1,4 +1,4 @@
-import { connect } from 'node:net';
+import { connect, type Socket } from 'node:net';
 import { pipeline } from 'node:stream';
 import { afterEach, expect, test } from 'vitest';
 import { receiverHttp } from '../../../agent/daemon/receiver-http.ts';
@@ -79,4 +79,31 @@ test.each([
     name: 'NetworkError',
     message: expect.stringContaining(reason),
   });
+});
+
+/** Sends two requests to a server that answers the first one. Returns the number of connections and the second result. */
+async function twoRequests(onSecond: (socket: Socket) => void) {
+  let connections = 0;
+  let requests = 0;
+  const port = await tcpServer((socket) => {
+    connections += 1;
+    socket.on('data', () => (++requests === 2 ? onSecond(socket) : socket.write(ok)));
+  });
+  const request = receiverHttp(hostLookup(), () => null);
+  const send = () =>
+    request({ method: 'GET', url: `http://127.0.0.1:${port}/`, headers: {}, body: '', timeoutMs: 60_000 });
+  await send();
+  const result = await send().then(({ body }) => body, ({ name }) => name);
+  return { connections, result };
+}
+
+const ok = 'HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok';
+
+test('a connection is used again', async () => {
+  expect(await twoRequests((socket) => socket.write(ok))).toEqual({ connections: 1, result: 'ok' });
+});
+
+test('a request is repeated if the server closes the kept connection, but not once its response has begun', async () => {
+  expect(await twoRequests((socket) => socket.end())).toEqual({ connections: 2, result: 'ok' });
+  expect(await twoRequests((socket) => socket.end('HTTP/1.1 2'))).toEqual({ connections: 1, result: 'NetworkError' });
 });
