@@ -64,7 +64,13 @@ export function receiverHttp(lookup: Lookup, proxyFor: ProxyFor): ReceiverHost['
             if (signal.aborted || kept.socket.bytesRead !== bytesRead) throw error;
           }
         }
-        const socket = await connectToUrl(url, { proxy, tls: request.tls, protocols: ['http/1.1'], lookup, signal });
+        const socket = await connectToUrl(url, {
+          proxy,
+          tls: request.tls,
+          protocols: ['http/1.1'],
+          lookup,
+          signal,
+        });
         const connection = { socket, client: clientOn(socket, url) };
         socket.once('close', () => idle.delete(connection));
         return await send(connection);

@@ -21,8 +21,8 @@ import { recordsOf } from '../fsm/tables/notify.ts';
 import { type Now, never } from './now.ts';
 import { beforeParentMs, notifiedCause, progressOf, readyClusterMsOf } from './reconcile/due.ts';
 import { IncidentIndex } from './reconcile/incident-index.ts';
+import { KnownProblems } from './reconcile/known-problems.ts';
 import { Pass } from './reconcile/pass.ts';
-import { ProblemIndex } from './reconcile/problem-index.ts';
 import { notifiedOf } from './reconcile/types.ts';
 import type { FailedNotice, Notice } from './records.ts';
 import type { Subject } from './route-match.ts';
@@ -47,7 +47,7 @@ export function notificationsOf(
   const { incident, progress, flap } = notifiedOf(state.notify);
   const copies = [...progress.values()].flatMap(({ ended }) => ended ?? []);
   const pass = new Pass(input, {
-    problems: new ProblemIndex([...copies, ...problems].filter(({ kind }) => kind !== 'server')),
+    problems: new KnownProblems([...copies, ...problems].filter(({ kind }) => kind !== 'server')),
     incidents: new IncidentIndex(incident.values()),
     progress,
     flap,

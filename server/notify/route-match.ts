@@ -82,7 +82,8 @@ function selectsNode(patterns: RouteMatch['node']): Condition[] {
   if (patterns === undefined) return [];
   const isSelected = patternsMatcher(patterns);
   return [
-    ({ node, nodes = [] }) => isSelected([node]) && (nodes.length === 0 || nodes.some((name) => isSelected([name]))),
+    ({ node, nodes = [] }) =>
+      isSelected([node]) && (nodes.length === 0 || nodes.some((name) => isSelected([name]))),
   ];
 }
 

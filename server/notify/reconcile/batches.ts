@@ -8,11 +8,11 @@ import { defaultDelayMs } from '../routing.ts';
 import { outageOf } from '../suppression/outage-guard.ts';
 import { type DueTime, isWorse, type News } from './due.ts';
 import type { IndexedIncident } from './incident-index.ts';
+import { oldestFirst } from './known-problems.ts';
 import { hasReturned, joiningFinder, planForReturned, recentNodeFailures } from './mass-failure.ts';
 import { groupBy } from './multi-map.ts';
 import type { NewsQueue } from './news-queue.ts';
 import type { Pass } from './pass.ts';
-import { oldestFirst } from './problem-index.ts';
 import type { ReceiverInput } from './types.ts';
 
 export interface Batch extends Pick<Incident, 'kind' | 'lane' | 'scope'> {

@@ -12,8 +12,8 @@ import type { Acknowledgement } from '../../fsm/tables/acknowledgements.ts';
 import { earliest, never } from '../now.ts';
 import { isActive } from '../route-hours.ts';
 import type { IncidentIndex } from './incident-index.ts';
+import { type KnownProblems, subjectOf } from './known-problems.ts';
 import { MultiMap } from './multi-map.ts';
-import { type ProblemIndex, subjectOf } from './problem-index.ts';
 
 /**
  * Returns the name of an input. Besides the kinds of `Inputs`, there are `key` for the problems and members with another
@@ -75,7 +75,7 @@ export class SilenceWatch {
   untilWallMs = never;
 
   /** Returns the keys of the problems that match a silence which has begun or ended since the last call. */
-  changedKeys(state: Readonly<State>, problems: ProblemIndex, wallMs: number): string[] {
+  changedKeys(state: Readonly<State>, problems: KnownProblems, wallMs: number): string[] {
     const { silences } = state;
     if (silences === this.#known && wallMs >= this.#fromWallMs && wallMs < this.untilWallMs) return [];
     const all = [...silences.values()];
@@ -124,7 +124,7 @@ export class AcknowledgementWatch {
   #known = new Set<Acknowledgement>();
 
   /** Returns the keys of the problems whose acknowledgement may have changed since the last call. */
-  changedKeys(state: Readonly<State>, problems: ProblemIndex, incidents: IncidentIndex): string[] {
+  changedKeys(state: Readonly<State>, problems: KnownProblems, incidents: IncidentIndex): string[] {
     const index = tableIndex(state, 'acknowledgements');
     if (index === this.#index) return [];
     const all = new Set(state.acknowledgements.values());

@@ -8,9 +8,9 @@ import type { Incident, Member } from '../../fsm/tables/notify.ts';
 import { earliest, never } from '../now.ts';
 import { outageOf } from '../suppression/outage-guard.ts';
 import type { DueTime, News } from './due.ts';
+import { subjectOf } from './known-problems.ts';
 import { type NewsQueue, typeOf } from './news-queue.ts';
 import type { Pass } from './pass.ts';
-import { subjectOf } from './problem-index.ts';
 
 /** Minimum time between two notifications that add failures to the incident of a mass failure. */
 const updateMs = 60_000;

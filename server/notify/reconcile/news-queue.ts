@@ -5,7 +5,7 @@
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import { never } from '../now.ts';
 import type { DueTime, FoundNews, News } from './due.ts';
-import { oldestFirst } from './problem-index.ts';
+import { oldestFirst } from './known-problems.ts';
 
 /** The waiting failures of one check or group. See `Notice.lane`. */
 export interface Lane {

@@ -13,12 +13,12 @@ import { type Flap, lastingMs, updateFlap } from '../suppression/flapping.ts';
 import { acknowledgedBy, type Suppression, suppressionOf } from '../suppression/suppression.ts';
 import type { IncidentIndex, Membership } from './incident-index.ts';
 import { inputOf } from './inputs.ts';
-import { isRow, oldestFirst, type ProblemIndex, problemAt, type StoredProblem } from './problem-index.ts';
+import { isRow, type KnownProblems, oldestFirst, problemAt, type StoredProblem } from './known-problems.ts';
 import type { NewNotice, Notified, Progress, ReconcileInput } from './types.ts';
 
 /** The problems, and what the receivers were told before this step. */
 export interface Known extends Pick<Notified, 'progress' | 'flap'> {
-  readonly problems: ProblemIndex;
+  readonly problems: KnownProblems;
   readonly incidents: IncidentIndex;
 }
 

@@ -25,10 +25,10 @@ import { fire } from './fire.ts';
 import { currentMember, followUp, summaryOf } from './follow-up.ts';
 import { IncidentIndex, type IndexedIncident, type Membership, nameOf } from './incident-index.ts';
 import { AcknowledgementWatch, HoursWatch, inputOf, Readers, SilenceWatch } from './inputs.ts';
+import { isFailedStart, isRow, KnownProblems, type StoredProblem, subjectOf } from './known-problems.ts';
 import { groupBy } from './multi-map.ts';
 import { NewsQueue } from './news-queue.ts';
 import { Pass } from './pass.ts';
-import { isFailedStart, isRow, ProblemIndex, type StoredProblem, subjectOf } from './problem-index.ts';
 import type {
   Notified,
   Progress,
@@ -55,7 +55,7 @@ interface Receiver extends ReceiverInput {
 
 export class Reconciler {
   readonly #receivers: ReadonlyMap<string, Receiver>;
-  readonly #problems: ProblemIndex;
+  readonly #problems: KnownProblems;
   readonly #incidents: IncidentIndex;
   readonly #progress: Map<string, Progress>;
   /** The flap detection states, in the order of their last change. That is also the order in which they expire. */
@@ -90,7 +90,7 @@ export class Reconciler {
     this.#progress = new Map(notified.progress);
     this.#flap = new Map([...notified.flap].sort(([, a], [, b]) => a.atClusterMs - b.atClusterMs));
     this.#incidents = new IncidentIndex(notified.incident.values());
-    this.#problems = new ProblemIndex(allRows(state));
+    this.#problems = new KnownProblems(allRows(state));
     for (const id of notified.progress.keys()) if (this.#problems.get(id) === undefined) this.#onDeleted(id);
     for (const { key } of this.#problems.values()) this.#keys.add(key);
     for (const holder of this.#incidents.values()) {

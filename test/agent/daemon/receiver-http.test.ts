@@ -93,7 +93,10 @@ async function twoRequests(onSecond: (socket: Socket) => void) {
   const send = () =>
     request({ method: 'GET', url: `http://127.0.0.1:${port}/`, headers: {}, body: '', timeoutMs: 60_000 });
   await send();
-  const result = await send().then(({ body }) => body, ({ name }) => name);
+  const result = await send().then(
+    ({ body }) => body,
+    ({ name }) => name,
+  );
   return { connections, result };
 }
 
@@ -105,5 +108,8 @@ test('a connection is used again', async () => {
 
 test('a request is repeated if the server closes the kept connection, but not once its response has begun', async () => {
   expect(await twoRequests((socket) => socket.end())).toEqual({ connections: 2, result: 'ok' });
-  expect(await twoRequests((socket) => socket.end('HTTP/1.1 2'))).toEqual({ connections: 1, result: 'NetworkError' });
+  expect(await twoRequests((socket) => socket.end('HTTP/1.1 2'))).toEqual({
+    connections: 1,
+    result: 'NetworkError',
+  });
 });

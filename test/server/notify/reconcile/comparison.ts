@@ -66,7 +66,10 @@ export function compareOnHistory(seed: number): Set<string> {
     const expected = full.step(input, noChanges())!;
     const actual = incremental.step(input, feed.take(state)!)!;
     const where = `seed ${seed} at ${now.clusterMs} ms`;
-    assert.deepEqual([where, actual.notices, actual.refreshes], [where, expected.notices, expected.refreshes]);
+    assert.deepEqual(
+      [where, actual.notices, actual.refreshes],
+      [where, expected.notices, expected.refreshes],
+    );
     assert.deepEqual([where, incremental.notified()], [where, full.notified()]);
     assert.ok(actual.dueClusterMs <= expected.dueClusterMs, `${where}: the next pass is too late`);
     const isAsleep = state.index === quiet.index && now.clusterMs < quiet.untilClusterMs;
@@ -107,20 +110,27 @@ function randomCommands(random: SeededRandom, incidents: readonly string[]): Com
   const node = random.pick(nodes);
   const status = random.pick(['passing', 'passing', 'warning', 'critical', 'critical']);
   // The nodes from host-10 on depend on host-0.
-  const set = (name: string) => setCheck(name, status, { meta: name.length > 6 ? { depends_on: 'host-0' } : {} });
-  const outage = { v: 1, scope: 'datacenter dc1', total: nodes.length } as const;
+  const set = (name: string) =>
+    setCheck(name, status, { meta: name.length > 6 ? { depends_on: 'host-0' } : {} });
+  const outage = { v: 1, scope: 'datacenter dc1', total: nodes.length, failing: 0 } as const;
   const choices: CommandBody[][] = [
     [set(node)],
     [set(node)],
     [set(node)],
     [set('host-0')],
     nodes.filter(() => random.chance(0.6)).map(set),
-    [acknowledge(incidents.length > 0 && random.chance(0.6) ? { incident: random.pick(incidents) } : { node, check: 'up' })],
+    [
+      acknowledge(
+        incidents.length > 0 && random.chance(0.6)
+          ? { incident: random.pick(incidents) }
+          : { node, check: 'up' },
+      ),
+    ],
     [random.chance(0.7) ? silenceCommand(node, node, 40_000) : { kind: 'silence.remove', v: 1, id: node }],
     [
       random.chance(0.5)
         ? { kind: 'outage.begin', ...outage, members: nodes, withinMs: 60_000 }
-        : { kind: 'outage.end', ...outage, failing: 0 },
+        : { kind: 'outage.end', ...outage },
     ],
   ];
   return random.pick(choices);

@@ -19,7 +19,7 @@ interface Entry extends Record<Severity, readonly Recipient[] | null> {
   readonly stored: StoredProblem;
 }
 
-export class ProblemIndex {
+export class KnownProblems {
   readonly #byId = new Map<string, Entry>();
   readonly #byKey = new Map<string, readonly StoredProblem[]>();
   /**
