@@ -59,7 +59,12 @@ export function compareOnHistory(seed: number): Set<string> {
     if (random.chance(isBusy ? 0.4 : 0.1)) for (const body of randomCommands(random, incidents)) commit(body);
     const expiry = dueCommand(state, now);
     if (expiry !== null) commit(expiry);
-    for (const lanes of queued.values()) if (random.chance(0.7)) lanes.clear();
+    for (const lanes of queued.values()) {
+      if (!random.chance(0.7) || lanes.size === 0) continue;
+      lanes.clear();
+      // The leader saves the results of these deliveries.
+      quiet.index = -1;
+    }
 
     const input = { state, config, receivers, logId: 'log-1', now: { ...now }, previous };
     const full = new Reconciler(input, before);
