@@ -303,7 +303,7 @@ test('a command raises the indexes of the tables that it changes', () => {
 
 test('an event that a table emits in reaction reaches earlier tables, within the same command', () => {
   const harness = filled();
-  const last = tables.at(-1)!;
+  const last = tables.findLast(({ onEvent }) => onEvent !== undefined)!;
   const original = last.onEvent;
   onTestFinished(() => void Object.assign(last, { onEvent: original }));
   const onEvent: typeof original = (change, { Kind }) => {
