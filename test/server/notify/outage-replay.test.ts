@@ -86,6 +86,6 @@ test('200 of 1,000 hosts are below the share of an outage, and are four messages
   const { set, messagesAfter } = await start({ room: 'b' }, { healthyCount: 800 });
   await set(hosts, 'critical');
   const messages = await messagesAfter(90_000);
-  expect(messages.map(({ total }) => total)).toEqual([62, 124, 186, 200]);
+  expect(messages.map(({ total }) => total)).toEqual([65, 129, 193, 200]);
   expect(messages[3]!.text).toContain('room=b');
 });

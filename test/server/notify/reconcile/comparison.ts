@@ -23,7 +23,10 @@ const nodes = Array.from({ length: 14 }, (_, n) => `host-${n}`);
 export function compareOnHistory(seed: number): Set<string> {
   const random = new SeededRandom(`comparison ${seed}`);
   const { configuration, steps } = randomHistory(seed, durationS);
-  const config = notifyConfigOf(settingsOf(configuration));
+  // Every second history has a large group, whose failures wait for its next notification.
+  const grouped = { to: 'ops', match: {}, group: { by: 'datacenter', waitS: 5, intervalS: 120 } };
+  const routes = seed % 2 === 0 ? configuration.routes : [grouped, ...configuration.routes];
+  const config = notifyConfigOf(settingsOf({ ...configuration, routes }));
   const harness = new FsmHarness();
   const { state } = harness.fsm;
   const now = { clusterMs: 0, wallMs: wallStartMs };

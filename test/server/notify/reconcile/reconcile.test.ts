@@ -42,6 +42,20 @@ test('a change does not lead to a look at the other open problems, or the other 
   expect(harness.take()).toContainEqual(expect.stringMatching(/firing .: new/));
 });
 
+test('a failure stops waiting for `group_interval` when the incident of its group ends', () => {
+  const harness = withFailures(1);
+  harness.pass(20_000);
+  harness.set('new', 'critical');
+  harness.pass(20_000);
+  harness.set('old-0', 'passing');
+  harness.pass(5_000);
+  expect(harness.take()).toEqual([
+    'ops firing 1: old-0 (1)',
+    'ops resolved 2: old-0 (1)',
+    'ops firing 1: new (1)',
+  ]);
+});
+
 test('a pass in several steps ends although changes keep coming', () => {
   const harness = withFailures(keysPerStep / 2);
   const { core, fsm } = harness;
