@@ -4,7 +4,7 @@
  */
 import type { CoreState } from '../core-state.ts';
 import { type Inputs, inputKinds } from './counted-problems.ts';
-import type { ProblemRow, ProblemsState } from './state.ts';
+import { feeds, type ProblemRow, type ProblemsState } from './state.ts';
 
 export interface ProblemChanges extends Inputs {
   /** The problems that were stored, by id. Null stands for a problem that was deleted. */
@@ -13,13 +13,6 @@ export interface ProblemChanges extends Inputs {
 
 /** A feed that holds more problems and names than this closes itself, because its reader has stopped or is far behind. */
 export const feedSizeMax = 100_000;
-
-const feeds = new WeakMap<ProblemsState, ChangeFeed>();
-
-/** Returns the open feed of this state. There is one only on a leader that sends notifications. */
-export function feedOf(state: ProblemsState): ChangeFeed | undefined {
-  return feeds.get(state);
-}
 
 export class ChangeFeed {
   readonly #state: ProblemsState;

@@ -17,7 +17,6 @@ import type { Change } from '../change.ts';
 import { activeSilenceIds } from '../silences/planned-suppression.ts';
 import type { State } from '../state.ts';
 import { openWarnings } from '../tables/server-warnings.ts';
-import { feedOf } from './change-feed.ts';
 import type { CountedProblem } from './counted-problems.ts';
 import { deadlinesPerCommandMax } from './deadlines.ts';
 import { hasFailedToStart } from './failed-starts.ts';
@@ -25,7 +24,7 @@ import { problemOf } from './list.ts';
 import { byBeginning, countsFromClusterMs } from './problem-index.ts';
 import { serverProblem } from './servers.ts';
 import { isStarting } from './start-period.ts';
-import { counted, isFailing, type ProblemRow, placeOf, rowWithKey } from './state.ts';
+import { counted, feeds, isFailing, type ProblemRow, placeOf, rowWithKey } from './state.ts';
 import { inputsChangedBy, Suppressions } from './suppressions.ts';
 
 /** What the Raft entry has done besides changing problems and writing events. */
@@ -50,7 +49,7 @@ export function writeProblemEvents(change: Change<State>, effects: EntryEffects)
   const steps = state.problemSteps.splice(0).filter(({ rows }) => rows.size > 0);
   const hasServerChanged = change.events.some(({ Kind }) => Kind.startsWith('server.warning'));
   if (countedProblems.size === 0 && steps.length === 0 && !effects.isExpiry && !hasServerChanged) {
-    feedOf(state)?.addInputs(inputsChangedBy(change, effects.changes));
+    feeds.get(state)?.addInputs(inputsChangedBy(change, effects.changes));
     return;
   }
 
@@ -63,7 +62,7 @@ export function writeProblemEvents(change: Change<State>, effects: EntryEffects)
   if (!hasChanges && steps.length === 0 && !haveSilencesChanged && !effects.isExpiry) return;
 
   const inputs = inputsChangedBy(change, effects.changes);
-  feedOf(state)?.addInputs(inputs);
+  feeds.get(state)?.addInputs(inputs);
   const writer = new EventWriter(change);
   const updateRow = (row: ProblemRow, observedAt: string) => {
     if (!countedProblems.has(row.id) && !startsToCount(state, row)) return;

@@ -6,8 +6,7 @@ import { z } from 'zod';
 import { type ByNode, deleteIn, setIn } from '../../catalog/by-node.ts';
 import type { Change } from '../change.ts';
 import { count } from '../table.ts';
-import { feedOf } from './change-feed.ts';
-import type { CountedProblems } from './counted-problems.ts';
+import type { CountedProblems, Inputs } from './counted-problems.ts';
 import type { ProblemIndex } from './problem-index.ts';
 
 const texts = z.record(z.string(), z.string());
@@ -218,6 +217,12 @@ export function counted(row: ProblemRow, clusterMs: number): ProblemRow {
   return { ...row, failingMs: row.failingMs + addedMs, criticalMs, countedClusterMs: clusterMs };
 }
 
+/** The open `ChangeFeed` of each state. There is one only on a leader that sends notifications. See `change-feed.ts`. */
+export const feeds = new WeakMap<
+  ProblemsState,
+  { addRow(id: string, row: ProblemRow | null): void; addInputs(inputs: Inputs): void }
+>();
+
 /** Stores `row` as the newest problem of its check, node or service. */
 export function storeRow(state: ProblemsState, row: ProblemRow): void {
   const { problems, problemIndex } = state;
@@ -225,7 +230,7 @@ export function storeRow(state: ProblemsState, row: ProblemRow): void {
   problemIndex.delete(problems.get(node)?.get(place));
   setIn(problems, node, place, row);
   problemIndex.add(row);
-  feedOf(state)?.addRow(row.id, row);
+  feeds.get(state)?.addRow(row.id, row);
 }
 
 /** Stores an ended problem that a newer problem has replaced. */
@@ -241,7 +246,7 @@ export function deleteRow(state: ProblemsState, row: ProblemRow): void {
   if (earlierProblems.get(row.id) === row) earlierProblems.delete(row.id);
   else deleteIn(problems, ...placeOf(row.subject));
   problemIndex.delete(row);
-  feedOf(state)?.addRow(row.id, null);
+  feeds.get(state)?.addRow(row.id, null);
 }
 
 /** The newest problems of a node and its checks. For the node name '', the newest problems of whole services. */

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { ChangeFeed, feedOf, feedSizeMax } from '../../../../server/fsm/problems/change-feed.ts';
+import { ChangeFeed, feedSizeMax } from '../../../../server/fsm/problems/change-feed.ts';
+import { feeds } from '../../../../server/fsm/problems/state.ts';
 import { keysPerStep } from '../../../../server/notify/reconcile/reconcile.ts';
 import { isLongRun } from '../../../sim/servers/test-seeds.ts';
 import { setCheck } from '../commands.ts';
@@ -70,9 +71,9 @@ test('a pass in several steps ends although changes keep coming', () => {
 test('a feed that nobody reads closes itself, and the next pass then looks at everything', () => {
   const harness = withFailures(1);
   const { state } = harness.fsm.fsm;
-  const feed = feedOf(state)!;
+  const feed = feeds.get(state)!;
   for (let n = 0; n <= feedSizeMax; n++) feed.addRow(`${n}`, null);
-  expect(feedOf(state)).toBeUndefined();
+  expect(feeds.get(state)).toBeUndefined();
   harness.pass(20_000);
   expect(harness.take()).toEqual(['ops firing 1: old-0 (1)']);
 });
@@ -81,8 +82,8 @@ test('a core that is closed collects no changes, and leaves the feed of its succ
   const { core, fsm } = withFailures(0);
   const { state } = fsm.fsm;
   core.close();
-  expect(feedOf(state)).toBeUndefined();
+  expect(feeds.get(state)).toBeUndefined();
   const next = new ChangeFeed(state);
   core.close();
-  expect(feedOf(state)).toBe(next);
+  expect(feeds.get(state)).toBe(next);
 });
