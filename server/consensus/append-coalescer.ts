@@ -50,9 +50,13 @@ export class AppendCoalescer {
     else this.#withReaders.delete(follower);
   }
 
-  /**
-   * Sends the batch at once, unless the cluster is under load and the batch consists only of appends without entries.
-   */
+  /** Makes the load count as not steady, so that all followers are sent each commit index for the next `steadyMs`. */
+  announceCommits(): void {
+    const sinceMs = this.#clock.nowMs();
+    for (const [to, last] of this.#lastEntries) this.#lastEntries.set(to, { ...last, sinceMs });
+  }
+
+  /** Sends, delays or drops the batch; see the table at the top of this file. */
   send(to: ServerId, batch: readonly RaftMessage[]): void {
     const newest = batch.at(-1);
     const last = this.#lastEntries.get(to);

@@ -86,6 +86,12 @@ const applyMsMax = 5;
 /** The longest election timeout, in ticks. */
 const electionTicksMax = 20;
 
+/**
+ * The kinds of commands that grant or revoke access. A follower checks each caller against its own state, so it must
+ * learn of their commit at once, even if it has no readers.
+ */
+const accessCommands = /^(acl\.|enrollment\.|joinToken\.|node\.retire$)/;
+
 export class RaftNode {
   readonly #ports: RaftNodePorts;
   readonly #limits: RaftNodeLimits;
@@ -194,8 +200,8 @@ export class RaftNode {
 
   /**
    * Registers a subscriber or blocking query that waits for changes on this server. While a follower has such a reader,
-   * the leader tells it of each commit without waiting for the next heartbeat. Call the returned function once, when
-   * the reader has ended.
+   * the leader tells it of each commit without waiting for the next heartbeat. The leader learns of the reader from
+   * the follower's next acknowledgement. Call the returned function once, when the reader has ended.
    */
   addReader(): () => void {
     this.#readers += 1;
@@ -249,6 +255,7 @@ export class RaftNode {
     };
     const refusal = this.#ports.refusalOf?.(command) ?? null;
     if (refusal !== null) return Promise.reject(refusal);
+    if (accessCommands.test(body.kind)) this.#coalescer.announceCommits();
     const outcome = this.#proposals.add(command, bytesMax);
     const isLargeBatch = this.#proposals.queued >= this.#limits.earlyBatch;
     if (isLargeBatch && this.#writes.count < pendingWritesMax) this.#input(() => this.#appendAll());

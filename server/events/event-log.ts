@@ -2,15 +2,16 @@
  * The event log: all health events in order, with the consecutive offsets 1, 2, 3 … that the state machine assigns.
  *
  * An event can be read as soon as it is appended, even before it is on disk, because it is committed in the durable
- * Raft log. For the same reason, events that follow each other closely can wait for a common write. A snapshot waits
- * for `flushed`, so the Raft log keeps each entry until its events are durable. After a restart the state machine
- * applies the end of the Raft log again. Events that are already stored are then compared with the stored copy instead
- * of being written twice.
+ * Raft log. A snapshot waits for `flushed`. After a restart the state machine applies the end of the Raft log again.
+ * Events that are already stored are then compared with the stored copy instead of being written twice.
+ *
+ * Each append starts its write at once. After a crash, only the stored events show which entries this server had
+ * applied, and `operator recover` and `operator skip-entry` rely on that.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { assert } from '../../proto/assert.ts';
 import { ExpectedError, isExpected } from '../../proto/errors.ts';
-import type { Disk, Timer } from '../../proto/host.ts';
+import type { Disk } from '../../proto/host.ts';
 import type { HealthEvent } from '../../proto/schema/event.ts';
 import type { LogCorruption } from '../../proto/store/disk-errors.ts';
 import { type Gap, gapAt, nextOffsetAfterGap } from '../fsm/offset-gaps.ts';
@@ -35,12 +36,6 @@ export interface EventLogOptions extends LogRangesOptions {
 /** How many stored events are read at once, to compare them with events that are appended again after a restart. */
 const comparedPage: PageLimits = { limit: 500, bytesMax: 1024 * 1024 };
 
-/**
- * Shortest time between two writes, if the log has a clock. The first event after a quiet period is written at once.
- * Fifty events a second thus cost five writes.
- */
-const writeIntervalMs = 200;
-
 export class EventLog {
   /** Called once if the log cannot be written, or if it contains an event that differs from the committed one. */
   onFault: ((error: ExpectedError) => void) | null = null;
@@ -53,10 +48,6 @@ export class EventLog {
   #recent!: EventCache;
   #position!: LogPosition;
   #fault: ExpectedError | null = null;
-  /** The newest events, which wait for the next write. */
-  #unwritten: StoredEvent[] = [];
-  /** Runs for `writeIntervalMs` after a write. */
-  #writeTimer: Timer | null = null;
   /** Resolves when the write of the newest events has become durable or has failed. */
   #written: Promise<void> = Promise.resolve();
   /**
@@ -104,7 +95,7 @@ export class EventLog {
    * log after a restart.
    */
   get last(): number {
-    return this.#unwritten.at(-1)?.offset ?? this.#ranges.last;
+    return this.#ranges.last;
   }
 
   /** Last offset that is durable. */
@@ -134,7 +125,6 @@ export class EventLog {
     if (!gapAt(gaps, gap.from)) this.#position = { ...this.#position, gaps: [...gaps, gap] };
     if (gap.to <= this.last) return;
     assert(gap.from === this.last + 1, `a gap from ${gap.from} after ${this.last}`);
-    this.#write();
     this.#onWritten(this.#ranges.skip(gap.to + 1));
     this.#notify();
   }
@@ -142,19 +132,16 @@ export class EventLog {
   /** Appends events in the order of the state machine. Throws CANNOT_WRITE or DISK_DAMAGED after a fault. */
   append(events: readonly HealthEvent[]): void {
     if (this.#fault) throw this.#fault;
-    const before = this.last;
+    const added: StoredEvent[] = [];
     for (const event of events) {
-      const { last } = this;
+      const last = this.last + added.length;
       assert(event.Offset <= last + 1, () => `event ${event.Offset} after ${last}`);
-      const stored = StoredEvent.from(event);
-      if (event.Offset <= last) this.#compareLater(stored);
-      else {
-        this.#unwritten.push(stored);
-        this.#recent.append(stored);
-      }
+      if (event.Offset <= last) this.#compareLater(StoredEvent.from(event));
+      else added.push(StoredEvent.from(event));
     }
-    if (this.last === before) return;
-    if (this.#writeTimer === null) this.#writeAndWait();
+    if (added.length === 0) return;
+    this.#onWritten(this.#ranges.append(added));
+    for (const event of added) this.#recent.append(event);
     this.#notify();
   }
 
@@ -163,7 +150,6 @@ export class EventLog {
    * their stored copy. Rejects after a fault.
    */
   async flushed(): Promise<void> {
-    this.#write();
     await this.#written;
     await this.#comparing;
     if (this.#fault) throw this.#fault;
@@ -247,9 +233,6 @@ export class EventLog {
   }
 
   async close(): Promise<void> {
-    this.#writeTimer?.cancel();
-    this.#writeTimer = null;
-    this.#write();
     await this.#ranges.close();
   }
 
@@ -264,21 +247,6 @@ export class EventLog {
     // Copy the position, because the state machine keeps changing the original object.
     this.#position = { ...position };
     await this.#ranges.trim(position.first);
-  }
-
-  /** Writes the waiting events, if there are any, and makes later events wait for `writeIntervalMs`. */
-  #writeAndWait(): void {
-    this.#writeTimer = null;
-    if (this.#unwritten.length === 0) return;
-    this.#write();
-    this.#writeTimer = this.#options.clock?.after(writeIntervalMs, () => this.#writeAndWait()) ?? null;
-  }
-
-  #write(): void {
-    const events = this.#unwritten;
-    if (events.length === 0) return;
-    this.#unwritten = [];
-    this.#onWritten(this.#ranges.append(events));
   }
 
   #onWritten(written: Promise<void>): void {

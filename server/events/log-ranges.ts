@@ -26,8 +26,8 @@ export interface LogRangesOptions {
   /** Size of a segment file. Default 8 MiB. */
   readonly segmentBytes?: number;
   /**
-   * Clock for delayed writes. Without a clock, `EventLog` writes each event at once, and the commit hint (the file that
-   * tells how far the log is durable) is written only when the log is closed.
+   * Clock for the delayed write of the commit hint, the file that tells how far the log is durable. Without a clock,
+   * the hint is written only when the log is closed.
    */
   readonly clock?: Clock;
 }

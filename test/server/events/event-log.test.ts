@@ -70,33 +70,16 @@ describe('appending and reading', () => {
     ]);
   });
 
-  test('the first event is written at once, and the events of the next 200 ms together', async () => {
-    const clock = new VirtualClock();
-    const log = await open(newDisk(), fresh, { clock });
-    const flushed: number[] = [];
-    for (let offset = 1; offset <= 5; offset++) {
-      log.append([event(offset)]);
-      await clock.settleFor(60);
-      flushed.push(log.flushedOffset);
-      expect(await offsets(log, 0)).toEqual(numbers(1, offset));
-    }
-    expect(flushed).toEqual([1, 1, 1, 4, 4]);
-  });
-
-  test.each<[string, (log: EventLog) => unknown]>([
-    ['a snapshot', (log) => log.flushed()],
-    ['a stop', (log) => log.close()],
-    ['a gap', (log) => log.skip({ from: 3, to: 9, reason: 'restored' })],
-  ])('%s writes the waiting events at once, so that they survive a power cut', async (_, act) => {
+  test('events that follow each other closely are written at once, because the repair commands rely on them', async () => {
     const clock = new VirtualClock();
     const disk = newDisk();
     const log = await open(disk, fresh, { clock });
-    log.append([event(1)]);
-    log.append([event(2)]);
-    await act(log);
-    await clock.settleFor(1);
+    for (const offset of [1, 2]) {
+      log.append([event(offset)]);
+      await clock.settleFor(1);
+    }
     disk.crash('all');
-    expect((await (await open(disk)).read(0, all)).map(({ offset }) => offset)).toEqual([1, 2]);
+    expect((await open(disk)).last).toBe(2);
   });
 
   test('an event with a wrong offset is a bug', async () => {

@@ -1,6 +1,5 @@
 /** Counts the writes to disks and sockets that a change of health causes. docs/raft.md has a table of these counts. */
 import { expect, test } from 'vitest';
-import type { HealthEvent } from '../../../proto/schema/event.ts';
 import { WholeSystem } from './cluster.ts';
 import type { SystemHost } from './host.ts';
 
@@ -76,17 +75,6 @@ async function countWrites({ system, leader, followers, agent, change }: Started
   );
 }
 
-/** Collects all events of this server's log, as a subscriber receives them. */
-function subscribe({ api }: SystemHost): HealthEvent[] {
-  const events: HealthEvent[] = [];
-  const read = async () => {
-    for await (const record of api!.rpc.stream('events.read', { after: 0, logId: '', filter: everything }))
-      if ('Offset' in record) events.push(record);
-  };
-  read().catch(() => {});
-  return events;
-}
-
 /** Readers of one server. Each yields the offsets or indexes that it learns of. */
 const readers: Record<string, (server: SystemHost, node: string) => AsyncIterable<number>> = {
   async *'a subscriber'({ api }) {
@@ -104,11 +92,11 @@ test('a single change is one entry, and the message with its commit index is not
   expect(counts).toEqual({ journal: 2, entries: 1, raftLogs: 3, eventLogs: 3, toFollowers: 4, toLeader: 2 });
 });
 
-test('under steady load, the commit index needs no message, and changes share the writes of the event log', async () => {
+test('under steady load, the commit index needs no message', async () => {
   const started = await start();
   await started.change(30);
   const counts = await countWrites(started, stepMs);
-  expect(counts).toEqual({ journal: 2, entries: 1, raftLogs: 3, eventLogs: 1, toFollowers: 2, toLeader: 2 });
+  expect(counts).toEqual({ journal: 2, entries: 1, raftLogs: 3, eventLogs: 3, toFollowers: 2, toLeader: 2 });
 });
 
 test.each(Object.keys(readers))('%s on a follower does not wait for the next append', async (name) => {
@@ -127,23 +115,4 @@ test.each(Object.keys(readers))('%s on a follower does not wait for the next app
   expect(atLeader!.length).toBeGreaterThan(40);
   for (const { position, atMs } of atLeader!)
     expect(atFollower!.find((each) => each.position >= position)!.atMs - atMs).toBeLessThan(stepMs / 2);
-});
-
-test('after a power cut of all servers, they have the events that were delivered but not yet written', async () => {
-  const { system, leader, change } = await start();
-  const delivered = subscribe(leader);
-  await change(30);
-  // Go on until the leader has delivered an event and has not written to its event log since.
-  let deliveredAtWrite = delivered.length;
-  leader.host.disk.onOperation = ({ path }) => {
-    if (path.includes('/events/')) deliveredAtWrite = delivered.length;
-  };
-  for (let made = 0; made < 5 && delivered.length === deliveredAtWrite; made++) await change(1);
-  expect(delivered.length).toBeGreaterThan(deliveredAtWrite);
-  for (const { host } of system.servers) host.crash('all');
-  for (const server of system.servers) server.start();
-  await system.clock.settleFor(20_000);
-  const stored = system.servers.map((server) => subscribe(server));
-  await system.clock.settleFor(1_000);
-  for (const events of stored) expect(events.slice(0, delivered.length)).toEqual(delivered);
 });
