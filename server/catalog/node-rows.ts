@@ -2,8 +2,10 @@ import { dataSize, sizeDifference } from './data-size.ts';
 
 interface OfNode<Row> {
   readonly byId: Map<string, Row>;
-  /** The rows sorted by id; null until somebody asks for them. Callers may keep the list, so it is never changed in place. */
-  sorted: readonly Row[] | null;
+  /** The rows sorted by id; null until somebody asks for them. */
+  sorted: Row[] | null;
+  /** Whether a caller may still hold `sorted`. The list must then be copied before it is changed. */
+  isShared: boolean;
   bytes: number;
 }
 
@@ -28,6 +30,7 @@ export class NodeRows<Row extends { readonly node: string; readonly id: string }
     const rows = this.#byNode.get(node);
     if (rows === undefined) return [];
     rows.sorted ??= [...rows.byId.values()].sort(compareIds);
+    rows.isShared = true;
     return rows.sorted;
   }
 
@@ -56,7 +59,7 @@ export class NodeRows<Row extends { readonly node: string; readonly id: string }
   put(row: Row): Row | undefined {
     let rows = this.#byNode.get(row.node);
     if (rows === undefined) {
-      rows = { byId: new Map(), sorted: null, bytes: 0 };
+      rows = { byId: new Map(), sorted: null, isShared: false, bytes: 0 };
       this.#byNode.set(row.node, rows);
     }
     const before = rows.byId.get(row.id);
@@ -66,7 +69,7 @@ export class NodeRows<Row extends { readonly node: string; readonly id: string }
       rows.sorted = null;
     } else {
       rows.bytes += sizeDifference(before, row);
-      rows.sorted &&= rows.sorted.with(rows.sorted.indexOf(before), row);
+      replaceSorted(rows, row);
     }
     return before;
   }
@@ -86,4 +89,23 @@ export class NodeRows<Row extends { readonly node: string; readonly id: string }
 
 function compareIds(a: { readonly id: string }, b: { readonly id: string }): number {
   return a.id < b.id ? -1 : 1;
+}
+
+/**
+ * Replaces the row with the same id in the sorted list. One command can replace all 10,000 checks of a node, so only
+ * the first replacement copies the list, and the row is found by binary search.
+ */
+function replaceSorted<Row extends { readonly id: string }>(rows: OfNode<Row>, row: Row): void {
+  const { sorted } = rows;
+  if (sorted === null) return;
+  let low = 0;
+  let high = sorted.length - 1;
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (sorted[middle]!.id < row.id) low = middle + 1;
+    else high = middle;
+  }
+  if (rows.isShared) rows.sorted = sorted.with(low, row);
+  else sorted[low] = row;
+  rows.isShared = false;
 }

@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import type { CheckRow } from '../../../proto/schema/catalog.ts';
 import { Catalog } from '../../../server/catalog/catalog.ts';
 import { dataSize } from '../../../server/catalog/data-size.ts';
@@ -107,7 +107,23 @@ test('the failure of one check does not read the passing checks of its node', ()
   expect(catalog.takeChanges().services).toEqual(['shop']);
   expect(healthOfShop(catalog)).toBe('down');
   expect(catalog.checksOf('web-1')[0]!.status).toBe('critical');
-  expect(reads).toBe(0);
+  // The binary search in the sorted list reads the ids of 7 of the 100 checks.
+  expect(reads).toBeLessThanOrEqual(7);
+});
+
+test('replacing all checks of a node copies their sorted list once, and leaves a returned list as it was', () => {
+  const catalog = shopCatalog();
+  const ids = Array.from({ length: 100 }, (_, at) => `check-${at}`);
+  for (const id of ids) catalog.putCheck(checkOf(id));
+  const returned = catalog.checksOf('web-1');
+  const copy = vi.spyOn(Array.prototype, 'with');
+  for (const id of ids) catalog.putCheck(checkOf(id, { status: 'critical' }));
+  const copies = copy.mock.calls.length;
+  copy.mockRestore();
+  expect(copies).toBe(1);
+  const sorted = ids.toSorted();
+  expect(returned).toEqual(sorted.map((id) => checkOf(id)));
+  expect(catalog.checksOf('web-1')).toEqual(sorted.map((id) => checkOf(id, { status: 'critical' })));
 });
 
 test('a passing check changes its node for the tables only if it counts for another instance', () => {
