@@ -186,7 +186,7 @@ export class Raft {
     const state = this.#state;
     if (state.role === 'leader') flushLeader(state);
     const write = this.#takeWrite();
-    // Entries are not applied while a snapshot is about to replace them.
+    // No new batch of entries is applied while a snapshot is about to replace them.
     const committed = state.snapshotFetch === null ? state.log.nextCommitted(state.config.applyBytesMax) : [];
     const fetchSnapshot = this.#takeFetch();
     const softState = this.#takeSoftState();

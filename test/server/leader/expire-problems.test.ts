@@ -39,6 +39,39 @@ test('when many start periods end together, one run opens all problems in comman
   expect(opened).toEqual([deadlinesPerCommandMax, deadlinesPerCommandMax, 50]);
 });
 
+test('a server that has loaded a snapshot opens and ends the same problems in each command', () => {
+  const [leader, follower] = [false, true].map((loadsSnapshots) => {
+    const cluster = withFailingChecks(deadlinesPerCommandMax + 50);
+    const nodes = cluster.fsm.state.catalog.names().toReversed();
+    const expireAfter = (delayMs: number) => {
+      cluster.clusterMs += delayMs;
+      return [0, 1].map(() => {
+        // Only the leader asks whether an event is due, which changes its index.
+        if (loadsSnapshots) cluster.loadOwnSnapshot();
+        else isProblemEventDue(cluster.fsm.state, cluster, []);
+        cluster.log.length = 0;
+        cluster.apply({ kind: 'problems.expire', v: 1 });
+        return cluster.log.map(({ Kind, Node, Check }) => `${Kind} ${Node}/${Check}`);
+      });
+    };
+    // A changed problem moves to the end of the indexes, but keeps its place in a snapshot.
+    for (const node of nodes) cluster.set(node, 'check-0', 'warning');
+    const opened = expireAfter(60_000);
+    for (const node of nodes) {
+      for (let check = 0; check < 10; check++)
+        cluster.send(node, { kind: 'check.remove', check: `check-${check}` });
+    }
+    return [...opened, ...expireAfter(30_000)];
+  });
+  expect(leader!.map(({ length }) => length)).toEqual([
+    deadlinesPerCommandMax,
+    50,
+    deadlinesPerCommandMax,
+    50,
+  ]);
+  expect(follower).toEqual(leader);
+});
+
 test('while no deadline has passed, the leader reads no stored problem, whether starting, open or ended', () => {
   const cluster = withFailingChecks(100);
   cluster.wait(62);

@@ -83,3 +83,22 @@ test('the leader looks for expired sessions in slices', async () => {
   await readsPerTurn(200);
   expectSlices(await readsPerTurn(200));
 });
+
+test('a session that is renewed after the search has found it expired does not expire', async () => {
+  const { context, signal, propose, readsPerTurn } = slowLeader();
+  const small = new FsmHarness();
+  small.alive('web-1');
+  const session = sessionOf('web-1', { ttl: '100ms', ttlMs: 100 });
+  for (const id of ['renewed', 'forgotten']) small.commit({ kind: 'session.create', v: 1, id, session });
+  const expiry = new SessionExpiry({ ...context, state: () => small.fsm.state }, signal);
+  await readsPerTurn(200);
+  // Renew the first session when the next search reaches the second one, as a request between two slices would.
+  Object.defineProperty(small.fsm.state.sessions.get('forgotten'), 'ttlMs', {
+    get() {
+      void expiry.renew('renewed');
+      return session.ttlMs;
+    },
+  });
+  await readsPerTurn(200);
+  expect(propose.mock.calls).toMatchObject([[{ kind: 'session.expire', ids: ['forgotten'] }]]);
+});
