@@ -82,7 +82,7 @@ async function seenBy(signal: LightAbortSignal | undefined): Promise<Seen> {
 /**
  * Runs `operation` on `path`. Rejects with a Node.js error that has a `code`, or with a `FileSystemHangError` if `signal`
  * fires while a child process waits for the file system. Without a signal, it waits for a minute. Calls with the same
- * signal do not notice changes to the links and folders that an earlier call has read, so use a signal for one run only.
+ * signal may not notice changes to the links and folders that an earlier call has read, so use a signal for one run only.
  */
 export async function accessPath<Result>(
   path: string,
@@ -104,6 +104,8 @@ export async function accessPath<Result>(
       seen.mounts,
       signal ?? AbortSignal.timeout(defaultWaitMs),
     );
+    // The child may have waited for many seconds. A script must not be verified with links and permissions from before that wait.
+    seen.entries.clear();
     if (step === steps.length) return operation.parse(output, steps.at(-1)!);
     rest = follow(steps[step]!, output.toString().replace(/\n$/, ''), unresolved.slice(step + 1));
   }

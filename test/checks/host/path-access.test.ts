@@ -1,4 +1,5 @@
-import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import { chmodSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest';
 import { hostFacts } from '../../../checks/host/host-facts.ts';
@@ -19,6 +20,19 @@ test('a run that reads a file again follows a link that has changed', async () =
     expect(await readTextFile(`${folder}/link`, signal)).toBe(name);
     for (const each of [name, 'link']) rmSync(`${folder}/${each}`);
   }
+});
+
+test('a run reads permissions again after it has waited for a child process', async () => {
+  const folder = mkdtempSync(`${tmpdir()}/rollcall-paths-`);
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const facts = hostFacts(hostProcesses());
+  const { signal } = new LightAbortController();
+  // A child process accesses a named pipe, like a path on NFS.
+  execFileSync('mkfifo', [`${folder}/pipe`]);
+  expect((await facts.file(folder, signal)).mode).toBe(0o700);
+  chmodSync(folder, 0o707);
+  await facts.file(`${folder}/pipe`, signal);
+  expect((await facts.file(folder, signal)).mode).toBe(0o707);
 });
 
 describeWithFuse('paths on another file system', () => {
