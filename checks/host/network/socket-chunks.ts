@@ -7,30 +7,40 @@ import type { LightAbortSignal } from '../../../proto/light-abort.ts';
 import { afterPoll } from '../after-poll.ts';
 
 /**
- * The socket is paused while more than this many bytes are unread. The limit is high enough for a usual response to arrive during
- * `afterPoll`, because Node.js drops what a paused socket has buffered if the server then resets the connection.
+ * The socket is paused when this many bytes or chunks are unread. Chunks have their own limit, because a TLS server can send each
+ * byte as a chunk. The limits let a usual response arrive without a pause, because Node.js drops what a paused socket has buffered
+ * if the server then resets the connection.
  */
-const unreadBytesMax = 262_144;
+const unreadBytesMax = 65_536;
+const unreadChunksMax = 64;
 
 /**
  * Returns a function that resolves with the socket's next chunk, or with null at the end. After a socket error or an
  * abort, the function first returns the chunks that have already arrived, and then rejects. Do not call it again before
  * the previous call has settled.
+ *
+ * To save CPU time, the first chunk is returned after `afterPoll`, unless a limit is reached or `signal` fires before that.
  */
 export function chunksOf(socket: Socket, signal: LightAbortSignal): () => Promise<Buffer | null> {
   const chunks: Buffer[] = [];
   let unreadBytes = 0;
-  let isFirstWait = true;
+  let waitsForPoll = true;
   let wake: (() => void) | null = null;
-  const onChange = () => {
+  const wakeNow = () => {
+    waitsForPoll = false;
     wake?.();
     wake = null;
+  };
+  const onChange = () => {
+    if (waitsForPoll) void afterPoll().then(wakeNow);
+    else wakeNow();
   };
   const onData = (chunk: Buffer) => {
     chunks.push(chunk);
     unreadBytes += chunk.length;
-    if (unreadBytes > unreadBytesMax) socket.pause();
-    onChange();
+    if (unreadBytes < unreadBytesMax && chunks.length < unreadChunksMax) return onChange();
+    socket.pause();
+    wakeNow();
   };
   const onClose = () => {
     // A closed socket stays in the heap until a full garbage collection, and would keep all that its listeners refer to.
@@ -38,7 +48,8 @@ export function chunksOf(socket: Socket, signal: LightAbortSignal): () => Promis
     onChange();
   };
   socket.on('data', onData).on('end', onChange).on('close', onClose);
-  signal.addEventListener('abort', onChange);
+  // An abort must not wait, because `withinDeadline` would then replace the caller's error with a less specific one.
+  signal.addEventListener('abort', wakeNow);
   return async () => {
     while (chunks.length === 0) {
       if (signal.aborted) throw signal.reason;
@@ -49,8 +60,6 @@ export function chunksOf(socket: Socket, signal: LightAbortSignal): () => Promis
       await new Promise<void>((resolve) => {
         wake = resolve;
       });
-      if (isFirstWait) await afterPoll();
-      isFirstWait = false;
     }
     const chunk = chunks.shift()!;
     unreadBytes -= chunk.length;

@@ -46,3 +46,25 @@ test('small chunks that arrive together are all returned before the reset that f
   expect([await first, await next(), await next(), await next(), await next()].join('')).toBe('abcde');
   await expect(next()).rejects.toThrow('reset');
 });
+
+test.each([
+  [1, 1_000],
+  [16_384, 12],
+])('chunks of %i bytes do not pile up until the end of the poll phase', async (bytes, count) => {
+  const socket = new Readable({ read() {} });
+  const next = chunksOf(socket as Socket, new LightAbortController().signal);
+  let read = 0;
+  const reading = (async () => {
+    while ((await next()) !== null) read++;
+  })();
+  await once(socket, 'resume');
+  for (let sent = 0; sent < count; sent++) {
+    socket.push(Buffer.alloc(bytes));
+    // Node.js runs these callbacks between two chunks of one poll phase.
+    await new Promise((resolve) => process.nextTick(resolve));
+  }
+  expect(read).toBeGreaterThan(count / 2);
+  socket.push(null);
+  await reading;
+  expect(read).toBe(count);
+});

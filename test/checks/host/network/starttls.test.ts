@@ -41,7 +41,10 @@ test.each<[StarttlsProtocol, string, string]>([
 });
 
 test('a server that waits for the handshake causes a timeout', async () => {
-  await expect(dial(await tcpServer(), 'imap', 50)).rejects.toMatchObject({ code: 'ETIMEDOUT' });
+  await expect(dial(await tcpServer(), 'imap', 1_000)).rejects.toMatchObject({
+    code: 'ETIMEDOUT',
+    message: 'STARTTLS (imap): no response (a port with TLS from the start needs no starttls)',
+  });
 });
 
 test('an LDAP response with lengths in the long form is accepted', async () => {
