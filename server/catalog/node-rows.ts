@@ -47,7 +47,10 @@ export class NodeRows<Row extends { readonly node: string; readonly id: string }
    * now, and the rows of a node are sorted when the iteration reaches them.
    */
   frozenRows(nodes: readonly string[]): Iterable<Row> {
-    const lists = nodes.map((node) => this.#byNode.get(node)?.sorted ?? [...this.unsorted(node)]);
+    // Take a sorted list through `of`, which keeps `put` from changing that list in place.
+    const lists = nodes.map((node) =>
+      this.#byNode.get(node)?.sorted ? this.of(node) : [...this.unsorted(node)],
+    );
     return {
       *[Symbol.iterator]() {
         for (const list of lists) yield* list.toSorted(compareIds);
