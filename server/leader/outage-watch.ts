@@ -7,6 +7,7 @@
 import { isExpected } from '../../proto/errors.ts';
 import { TimeSlices } from '../../proto/filter/time-slices.ts';
 import type { HealthEvent } from '../../proto/schema/event.ts';
+import type { Work } from '../../proto/slices/scheduler.ts';
 import { every } from '../../proto/tasks.ts';
 import type { StoredEvent } from '../events/event-cache.ts';
 import type { EventLog } from '../events/event-log.ts';
@@ -19,8 +20,11 @@ import {
 import type { LeaderContext } from './context.ts';
 
 const intervalMs = 1_000;
-/** Interval at which an ongoing outage is examined again when there are no new failures. */
-const lastingMs = 10_000;
+/**
+ * Interval at which all failing nodes are examined, while an outage lasts or new failures keep coming. In between, only
+ * the nodes that have failed recently are examined, so that thousands of old failures do not make each new one expensive.
+ */
+const allNodesMs = 10_000;
 const page = { limit: 1_000, bytesMax: 16 * 1024 * 1024 };
 /** Number of past events that a new leader reads to find recent failures. */
 const eventsBefore = 1_000;
@@ -33,34 +37,38 @@ export function watchOutages(leader: LeaderContext, signal: AbortSignal): Promis
   let position = Math.max(0, events.last - eventsBefore);
   /** Times of the failures within the last `withinMs`, in Unix milliseconds. */
   let failuresWallMs: number[] = [];
-  let surveyedMs = 0;
+  let allNodesWallMs = 0;
+  /** The only nodes that can begin an outage now. Null if all failing nodes must be examined. */
+  let recentlyFailed: Set<string> | null = null;
   return every({ clock, signal, intervalMs }, async () => {
     const nowWallMs = clock.wallMs();
     const settings = notify.config()?.outage ?? outageDefaults;
-    const addedWallMs = failureTimesAfter(events, position);
+    const failures = failuresAfter(events, position);
+    const addedWallMs = failures.map(({ Time }) => Date.parse(Time));
+    const isAllNodesDue = Math.abs(nowWallMs - allNodesWallMs) >= allNodesMs;
+    if (isAllNodesDue) recentlyFailed = null;
+    for (const { Node } of failures) recentlyFailed?.add(Node);
     position = Math.max(position, events.last);
     failuresWallMs = [...failuresWallMs, ...addedWallMs].filter(
       (wallMs) => wallMs >= nowWallMs - settings.withinMs,
     );
     const mayBegin = addedWallMs.length > 0 && failuresWallMs.length >= settings.min;
-    const isLasting = state().outages.size > 0 && nowWallMs - surveyedMs >= lastingMs;
+    const isLasting = state().outages.size > 0 && isAllNodesDue;
     if (!mayBegin && !isLasting) return;
-    surveyedMs = nowWallMs;
-    await write(leader, await survey(leader, settings, nowWallMs), settings);
+    if (recentlyFailed === null) allNodesWallMs = nowWallMs;
+    const report = await finish(leader, surveyOutages(state(), settings, nowWallMs, recentlyFailed));
+    // The start or end of an outage changes which failures count toward the next outage.
+    recentlyFailed = report.begun.length + report.ended.length === 0 ? report.recentlyFailed : null;
+    await write(leader, report, settings);
   });
 }
 
 /**
- * Determines which outages begin and end, pausing regularly so that other work can run. It does not use the shared
+ * Runs the steps of `surveyOutages`, pausing regularly so that other work can run. It does not use the shared
  * queue of `runSliced`, because an outage wakes all blocking queries, and their reads would delay this function.
  */
-async function survey(
-  { clock, state }: LeaderContext,
-  settings: OutageSettings,
-  nowWallMs: number,
-): Promise<OutageReport> {
+async function finish({ clock }: LeaderContext, steps: Work<OutageReport>): Promise<OutageReport> {
   const slices = new TimeSlices(clock);
-  const steps = surveyOutages(state(), settings, nowWallMs);
   for (;;) {
     const step = slices.run(() => steps.next());
     if (step.done) return step.value;
@@ -89,16 +97,16 @@ async function write(
   }
 }
 
-/** Returns the times, in Unix milliseconds, of all failure events after this offset. */
-function failureTimesAfter(events: EventLog, offset: number): number[] {
-  const timesWallMs: number[] = [];
+/** Returns all failure events after this offset. */
+function failuresAfter(events: EventLog, offset: number): HealthEvent[] {
+  const failures: HealthEvent[] = [];
   let position = offset;
   while (position < events.last) {
     const found = readPage(events, position);
-    for (const { event } of found) if (isFailure(event)) timesWallMs.push(Date.parse(event.Time));
+    for (const { event } of found) if (isFailure(event)) failures.push(event);
     position = found.at(-1)?.offset ?? events.last;
   }
-  return timesWallMs;
+  return failures;
 }
 
 /**

@@ -44,6 +44,8 @@ export interface OutageReport {
   /** The outages that begin now. `members` lists the names of the failing nodes. */
   readonly begun: ReadonlyArray<{ scope: OutageScope; total: number; members: readonly string[] }>;
   readonly ended: ReadonlyArray<{ scope: OutageScope; total: number; failing: number }>;
+  /** The nodes whose failures count toward an outage that has not begun. */
+  readonly recentlyFailed: Set<string>;
 }
 
 type Input = Pick<State, 'catalog' | 'nodeExits' | 'outages'>;
@@ -51,29 +53,42 @@ type Input = Pick<State, 'catalog' | 'nodeExits' | 'outages'>;
 /**
  * Determines which outages begin and end now. To save work, it reads only the nodes that have a failure, and counts all
  * nodes of a datacenter or tag only if enough of them fail. It yields often, so that other work can run in between.
+ *
+ * With `onlyNodes`, it reads only the failures of these nodes and ends no outage. Pass `recentlyFailed` of the previous
+ * report, together with the nodes that have failed since.
  */
 export function* surveyOutages(
   input: Input,
   settings: OutageSettings,
   nowWallMs: number,
+  onlyNodes: ReadonlySet<string> | null = null,
 ): Work<OutageReport> {
   const { catalog, outages } = input;
   const { nodeState, checkStatus } = catalog.lookups;
-  const failingByScope = new Map([...outages.keys()].map((scope) => [scope, new Set<string>()]));
-  const names = new Set([...nodeState.nodes('failed').keys(), ...checkStatus.nodes('critical').keys()]);
+  const mayEnd = onlyNodes === null ? [...outages.values()] : [];
+  const failingByScope = new Map(mayEnd.map(({ scope }) => [scope, new Set<string>()]));
+  const recentlyFailed = new Set<string>();
+  const names =
+    onlyNodes ?? new Set([...nodeState.nodes('failed').keys(), ...checkStatus.nodes('critical').keys()]);
   yield* forEachSliced(names, (name) => {
     const node = catalog.node(name);
     if (node === undefined || node.state === 'left') return;
-    for (const scope of failingScopes(input, node, nowWallMs - settings.withinMs))
+    for (const scope of failingScopes(input, node, nowWallMs - settings.withinMs)) {
+      if (!outages.has(scope)) recentlyFailed.add(name);
+      else if (onlyNodes !== null) continue;
       failingByScope.set(scope, (failingByScope.get(scope) ?? new Set<string>()).add(name));
+    }
   });
   const found = new Map<OutageScope, Members>();
   for (const [scope, failing] of failingByScope) {
     if (failing.size < settings.min && !outages.has(scope)) continue;
-    found.set(scope, { total: yield* countNodes(catalog, scope), failing });
+    // 100 failing nodes are less than 30 % as soon as 334 nodes are counted, so the others need not be counted.
+    const isTooMany = (total: number) => !outages.has(scope) && failing.size < settings.share * total;
+    const total = yield* countNodes(catalog, scope, isTooMany);
+    if (!isTooMany(total)) found.set(scope, { total, failing });
   }
   const needed = ({ total }: Members) => Math.max(settings.min, settings.share * total);
-  const ended = [...outages.values()].flatMap(({ scope, startWallMs }) => {
+  const ended = mayEnd.flatMap(({ scope, startWallMs }) => {
     const { total, failing } = found.get(scope) ?? { total: 0, failing: new Set() };
     const isOver = failing.size < needed({ total, failing: new Set() }) * endShare;
     return isOver || nowWallMs - startWallMs > outageMsMax ? [{ scope, total, failing: failing.size }] : [];
@@ -91,7 +106,7 @@ export function* surveyOutages(
     // Nodes that belong to this outage must not count toward a second outage.
     for (const other of found.values()) for (const member of members) other.failing.delete(member);
   }
-  return { begun, ended };
+  return { begun, ended, recentlyFailed };
 }
 
 /**
@@ -132,22 +147,29 @@ function failingScopes(
     .map(([scope]) => scope);
 }
 
-/** Counts the nodes in a datacenter or with a tag, except nodes that have left. */
-function* countNodes(catalog: Catalog, scope: OutageScope): Work<number> {
+/** How many nodes `countNodes` reads before it yields. */
+const nodesPerStep = 64;
+
+/** Counts the nodes in a datacenter or with a tag, except nodes that have left. Stops early when `shouldStop` says so. */
+function* countNodes(
+  catalog: Catalog,
+  scope: OutageScope,
+  shouldStop: (total: number) => boolean,
+): Work<number> {
   const name = scope.slice(scope.indexOf(' ') + 1);
   const isTag = scope === scopeOfTag(name);
   // The tag index ignores case, so it only yields candidates. The loop below compares the exact tag.
   const names = isTag ? [...catalog.lookups.serviceTag.nodes(name.toLowerCase()).keys()] : catalog.names();
   let total = 0;
-  yield* forEachSliced(names, (each) => {
-    const node = catalog.node(each);
-    if (node === undefined || node.state === 'left') return;
+  for (let at = 0; at < names.length && !shouldStop(total); at++) {
+    if (at % nodesPerStep === 0) yield;
+    const node = catalog.node(names[at]!);
+    if (node === undefined || node.state === 'left') continue;
     const isMember = isTag
-      ? catalog.servicesOf(each).some(({ tags }) => tags.includes(name))
+      ? catalog.servicesOf(node.name).some(({ tags }) => tags.includes(name))
       : scopeOfNode(node) === scope;
     if (isMember) total += 1;
-  });
-  yield;
+  }
   return total;
 }
 
@@ -167,7 +189,7 @@ function failuresOf(
   let anyWallMs = nodeWallMs;
   /** Time at which a check of the service last became critical, by service id. */
   const failedWallMs = new Map<string, number>();
-  for (const check of catalog.checksOf(node.name)) {
+  for (const check of catalog.nodeHealth.notPassing(node.name)) {
     if (!isCritical(check)) continue;
     const changedWallMs = Date.parse(check.lastChange);
     anyWallMs = Math.max(anyWallMs, changedWallMs);

@@ -12,7 +12,7 @@
  *         rate         the highest rate at which 99 % of the events reach the subscriber within 1 s
  *     --products A,B   `rollcall`, `consul`, `bare` (see bare-server.ts), or the path of another built checkout;
  *                      default: rollcall,consul
- *     --nodes 5000  --changes 50 (a second)  --warm-up 20 (seconds)  --seconds 30  --port 19000
+ *     --nodes 5000  --changes 50 (a second)  --warm-up 40 (seconds)  --seconds 30  --port 19000
  *     --subscriber leader   or `follower`: the server to which the subscriber connects
  *     --profile FOLDER      writes a CPU profile of each server there, which makes the figures worse
  */
@@ -27,6 +27,7 @@ import { Catalog } from '../large-catalog/catalog.ts';
 import { nodeFlagsOfService } from '../service-flags.ts';
 import type { Block } from '../support/block-meter.ts';
 import { cpuMs, machineLine, median, quantile, rssMiB } from '../support/figures.ts';
+import { send } from '../support/http-request.ts';
 import { Program, temporaryFolder, until } from '../support/program.ts';
 import { healAfterMs, type Result, Workload } from './workload.ts';
 
@@ -36,7 +37,8 @@ const { values } = parseArgs({
     products: { type: 'string', default: 'rollcall,consul' },
     nodes: { type: 'string', default: '5000' },
     changes: { type: 'string', default: '50' },
-    'warm-up': { type: 'string', default: '20' },
+    // With the defaults, the servers take a snapshot after about 25 s. The next is due minutes later.
+    'warm-up': { type: 'string', default: '40' },
     seconds: { type: 'string', default: '30' },
     port: { type: 'string', default: '19000' },
     subscriber: { type: 'string', default: 'leader' },
@@ -123,9 +125,11 @@ async function measureCost({ cluster, leader, workload, webhook, report }: Run):
     await pause(3_000);
     return;
   }
-  // The timer that measures blocks costs CPU time, so it runs afterwards.
+  // The timer that measures blocks costs CPU time, so it runs afterwards. That time includes a snapshot.
   leader.program.signal('SIGUSR2');
-  await workload.run(perSecond, durationMs);
+  const saveSnapshot = pause(5_000).then(() => send({ host, port: leader.port, path: '/v1/snapshot' }));
+  await workload.run(perSecond, durationMs / 2);
+  if ((await saveSnapshot).status !== 200) throw new Error('the leader has not sent a snapshot');
   leader.program.signal('SIGUSR2');
   const read = async () => JSON.parse(readFileSync(`${folder}/${leader.program.pid}`, 'utf8')) as Block;
   report('longest block of the leader, ms of CPU time', (await until('the block is saved', read)).cpuMs);

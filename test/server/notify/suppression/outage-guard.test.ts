@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import {
   outageDefaults,
   outageOf,
@@ -31,12 +31,16 @@ class Fleet extends FsmHarness {
     this.#put(node, 'disk', status, '');
   }
 
-  /** Applies what the survey finds, and returns it. */
-  survey() {
-    const steps = surveyOutages(this.fsm.state, outageDefaults, this.wallMs);
+  report(onlyNodes: ReadonlySet<string> | null = null) {
+    const steps = surveyOutages(this.fsm.state, outageDefaults, this.wallMs, onlyNodes);
     let step = steps.next();
     while (!step.done) step = steps.next();
-    const found = step.value;
+    return step.value;
+  }
+
+  /** Applies what the survey finds, and returns it. */
+  survey() {
+    const found = this.report();
     for (const { scope, total, members } of found.begun) {
       const counts = { failing: members.length, total, withinMs: outageDefaults.withinMs };
       this.commit({ kind: 'outage.begin', v: 1, scope, members: [...members], ...counts });
@@ -129,4 +133,39 @@ test('maintenance is no failure', () => {
     fleet.journal(node, [put(3, check)]);
   }
   expect(fleet.survey().begun).toEqual([]);
+});
+
+test('an outage that builds up is found among the nodes of the last report and the new failures', () => {
+  const fleet = new Fleet(20);
+  for (const node of names(16, 20)) fleet.disk(node, 'critical');
+  fleet.wallMs += 600_000;
+  let report = fleet.report();
+  for (const node of names(0, 6)) {
+    expect(report.begun).toEqual([]);
+    fleet.failed(node);
+    report = fleet.report(report.recentlyFailed.add(node));
+  }
+  expect(report.begun).toEqual([{ scope: 'datacenter dc1', total: 20, members: names(0, 6) }]);
+});
+
+test('a survey of some nodes does not end an outage because it has not seen the others', () => {
+  const fleet = new Fleet(20);
+  for (const node of names(0, 8)) fleet.failed(node);
+  fleet.survey();
+  expect(fleet.report(new Set(['n0']))).toEqual({ begun: [], ended: [], recentlyFailed: new Set() });
+});
+
+test('a few new failures do not make the survey read all nodes, or all old failures', () => {
+  const fleet = new Fleet(400);
+  for (const node of names(100, 400)) fleet.disk(node, 'critical');
+  fleet.wallMs += 600_000;
+  const { recentlyFailed } = fleet.report();
+  for (const node of names(0, 6)) {
+    fleet.disk(node, 'critical');
+    recentlyFailed.add(node);
+  }
+  const reads = vi.spyOn(fleet.fsm.state.catalog, 'node');
+  expect(fleet.report(recentlyFailed).begun).toEqual([]);
+  // The 6 failing nodes, and the 21 nodes of which 6 are less than 30 %.
+  expect(reads).toHaveBeenCalledTimes(27);
 });
