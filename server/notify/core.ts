@@ -42,6 +42,12 @@ const pace = { minMs: 250, perItemMs: 0.2, maxMs: 2_000, aheadMs: 2_000 };
 const pollMs = 1_000;
 
 /**
+ * Interval at which a pass looks at all open problems and incidents, and not only at those that have changed. If a bug
+ * keeps a change from being noticed, its notification is then late instead of missing.
+ */
+export const reviewMs = 300_000;
+
+/**
  * Stand-in settings for a receiver that was removed from the configuration and therefore has no routes. Its incidents
  * are kept until they end, because the operator may add the receiver again.
  */
@@ -69,6 +75,8 @@ export class NotifyCore {
   #dueClusterMs = 0;
   /** The time up to which the passes so far count. See `pace`. */
   #pacedClusterMs = -never;
+  /** The first pass from this cluster time on looks at all open problems. A pass runs at least once a minute. */
+  #reviewClusterMs: number;
 
   /** Loads the notification state that the previous leader saved in Raft, and continues from there. */
   constructor(options: CoreOptions, now: Now) {
@@ -76,6 +84,7 @@ export class NotifyCore {
     const { notify, events } = state;
     const records = withCurrentNames(notify, options.receivers, this.#changes);
     this.#options = options;
+    this.#reviewClusterMs = now.clusterMs + reviewMs;
     const notified = notifiedOf(records);
     this.#offset = (records.get('position') as Position | undefined)?.offset ?? events.last;
     this.deliveries = new Deliveries(options, records, this.#changes, now);
@@ -161,6 +170,10 @@ export class NotifyCore {
     if (changes === null) {
       this.#feed = new ChangeFeed(state);
       this.#reconciler = this.#reconciler.anew(input);
+    }
+    if (now.clusterMs >= this.#reviewClusterMs && !this.#reconciler.isInPass) {
+      this.#reconciler.reviewAll(state);
+      this.#reviewClusterMs = now.clusterMs + reviewMs;
     }
     const result = this.#reconciler.step(input, changes ?? noChanges());
     if (result === null) return;

@@ -13,8 +13,8 @@
 import { isSameData } from '../../fsm/plain-data.ts';
 import type { ProblemChanges } from '../../fsm/problems/change-feed.ts';
 import { inputKinds } from '../../fsm/problems/counted-problems.ts';
-import { allRows } from '../../fsm/problems/state.ts';
-import { tableIndex } from '../../fsm/state.ts';
+import { allRows, rowWithKey } from '../../fsm/problems/state.ts';
+import { type State, tableIndex } from '../../fsm/state.ts';
 import type { Incident, Member } from '../../fsm/tables/notify.ts';
 import { never } from '../now.ts';
 import { type Flap, updateFlap } from '../suppression/flapping.ts';
@@ -120,6 +120,28 @@ export class Reconciler {
     return next;
   }
 
+  /**
+   * Makes the next pass look at all open problems, incidents and waiting failures, whether or not a change was reported for
+   * them. Unlike `anew`, this keeps the indexes and skips the finished problems. Call it only between two passes.
+   */
+  reviewAll(state: Readonly<State>): void {
+    const review = (stored: StoredProblem) => {
+      if (this.#problems.get(stored.id) !== stored) this.#problems.set(stored);
+      this.#keys.add(stored.key);
+    };
+    for (const row of state.problemIndex.open) review(row);
+    for (const id of this.#progress.keys()) {
+      const known = this.#problems.get(id)!;
+      review(state.earlierProblems.get(id) ?? rowWithKey(state, known.key) ?? known);
+    }
+    for (const holder of this.#incidents.values()) {
+      this.#toFollowUp.add(holder);
+      for (const { member } of holder.memberships) this.#keys.add(member.key);
+    }
+    for (const { queue } of this.#receivers.values())
+      for (const lane of queue.lanes.keys()) queue.review(lane);
+  }
+
   /** Returns a copy of what the receivers were told. */
   notified(): Notified {
     const incident = new Map([...this.#incidents.values()].map((each) => [nameOf(each.head), each.incident]));
@@ -138,7 +160,7 @@ export class Reconciler {
    * Begins or continues a pass. `changes` is what has changed since the last call. Returns the result of the pass, or
    * null if the pass needs another step. Changes that arrive during a pass do not add steps.
    */
-  step(input: ReconcileInput, changes: ProblemChanges): Reconciled | null {
+  step(input: ReconcileInput, changes: ProblemChanges, keysMax = keysPerStep): Reconciled | null {
     const known = {
       problems: this.#problems,
       incidents: this.#incidents,
@@ -147,7 +169,7 @@ export class Reconciler {
     };
     const pass = new Pass(input, known);
     this.#findChangedKeys(input, changes, this.isInPass ? this.#lateKeys : this.#keys);
-    const keys = this.#takeKeys(input);
+    const keys = this.#takeKeys(input, keysMax);
     const isLastStep = this.#keys.size === 0;
     const members = keys.flatMap((key) => this.#evaluate(pass, key));
     for (const [{ holder }] of members) this.#toFollowUp.add(holder);
@@ -227,10 +249,10 @@ export class Reconciler {
   }
 
   /** Removes the keys for this step from `#keys`, and returns them. */
-  #takeKeys({ previous }: ReconcileInput): string[] {
+  #takeKeys({ previous }: ReconcileInput, keysMax: number): string[] {
     const keys: string[] = [];
     for (const key of this.#keys) {
-      if (keys.length === keysPerStep) return keys;
+      if (keys.length === keysMax) return keys;
       this.#keys.delete(key);
       if (!this.#isFinished(key, previous.offset)) keys.push(key);
     }

@@ -15,7 +15,7 @@ export function setCheck(
   node: string,
   status: string,
   { output = `${node} is ${status}`, meta = {} }: CheckFields = {},
-): CatalogCommand {
+): Extract<CatalogCommand, { kind: 'catalog.register' }> {
   const host = { id: '', address: '10.1.0.1', datacenter: 'dc1', taggedAddresses: null, meta };
   return {
     kind: 'catalog.register',

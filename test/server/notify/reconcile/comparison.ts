@@ -1,19 +1,24 @@
 /**
  * Runs a random history, and compares each pass of one long-lived `Reconciler` with the first pass of a new one, which
- * looks at everything. The histories of `test/sim/histories` get 14 more nodes for dependencies, bursts and outages.
+ * looks at everything in one step. The long-lived one takes steps of a few keys. The histories of `test/sim/histories` get 14 more nodes for dependencies, bursts and outages.
  */
 import assert from 'node:assert/strict';
+import { nodeMaintenance } from '../../../../proto/schema/constants.ts';
 import { notifyConfigOf } from '../../../../proto/schema/notify/settings.ts';
 import type { CommandBody } from '../../../../server/fsm/command.ts';
 import { ChangeFeed, noChanges } from '../../../../server/fsm/problems/change-feed.ts';
 import { dueCommand } from '../../../../server/fsm/problems/deadlines.ts';
 import { Reconciler } from '../../../../server/notify/reconcile/reconcile.ts';
-import { notifiedOf, type ReceiverInput } from '../../../../server/notify/reconcile/types.ts';
+import {
+  notifiedOf,
+  type ReceiverInput,
+  type Reconciled,
+} from '../../../../server/notify/reconcile/types.ts';
 import { AgentCommands, settingsOf, silenceCommand } from '../../../sim/histories/commands.ts';
 import { randomHistory } from '../../../sim/histories/random-history.ts';
 import { wallStartMs } from '../../../sim/machine/clock.ts';
 import { SeededRandom } from '../../../sim/machine/random.ts';
-import { FsmHarness } from '../../fsm-harness.ts';
+import { checkOf, FsmHarness, serviceOf } from '../../fsm-harness.ts';
 import { acknowledge, setCheck } from '../commands.ts';
 
 const durationS = 300;
@@ -72,16 +77,27 @@ export function compareOnHistory(seed: number): Set<string> {
     const input = { state, config, receivers, logId: 'log-1', now: { ...now }, previous };
     const full = new Reconciler(input, before);
     const expected = full.step(input, noChanges())!;
-    const actual = incremental.step(input, feed.take(state)!)!;
-    const where = `seed ${seed} at ${now.clusterMs} ms`;
-    assert.deepEqual(
-      [where, actual.notices, actual.refreshes],
-      [where, expected.notices, expected.refreshes],
-    );
-    assert.deepEqual([where, incremental.notified()], [where, full.notified()]);
-    assert.ok(actual.dueClusterMs <= expected.dueClusterMs, `${where}: the next pass is too late`);
-    const isAsleep = state.index === quiet.index && now.clusterMs < quiet.untilClusterMs;
-    assert.ok(!isAsleep || expected.notices.length === 0, `${where}: no pass was due for a notification`);
+    const { index } = state;
+    const keysMax = random.pick([1, 3, 400]);
+    if (random.chance(0.02)) incremental.reviewAll(state);
+    let actual: Reconciled | null;
+    for (;;) {
+      actual = incremental.step(input, feed.take(state)!, keysMax);
+      if (actual !== null) break;
+      if (random.chance(0.05)) for (const body of randomCommands(random, incidents)) commit(body);
+    }
+    // If the state has changed between two steps, `expected` is out of date. The next pass shows whether a change was missed.
+    if (state.index === index) {
+      const where = `seed ${seed} at ${now.clusterMs} ms`;
+      assert.deepEqual(
+        [where, actual.notices, actual.refreshes],
+        [where, expected.notices, expected.refreshes],
+      );
+      assert.deepEqual([where, incremental.notified()], [where, full.notified()]);
+      assert.ok(actual.dueClusterMs <= expected.dueClusterMs, `${where}: the next pass is too late`);
+      const isAsleep = index === quiet.index && now.clusterMs < quiet.untilClusterMs;
+      assert.ok(!isAsleep || expected.notices.length === 0, `${where}: no pass was due for a notification`);
+    }
 
     for (const { receiver, lane, kind } of [...actual.notices, ...actual.refreshes]) {
       queued.get(receiver)!.add(lane);
@@ -126,6 +142,10 @@ function randomCommands(random: SeededRandom, incidents: readonly string[]): Com
     [set(node)],
     [set(node)],
     [set('host-0')],
+    [setInstance(random, status)],
+    [setInstance(random, status)],
+    [setMaintenance(random)],
+    [deregister(random)],
     nodes.filter(() => random.chance(0.6)).map(set),
     [
       acknowledge(
@@ -142,4 +162,44 @@ function randomCommands(random: SeededRandom, incidents: readonly string[]): Com
     ],
   ];
   return random.pick(choices);
+}
+
+/** These nodes can also run an instance of the services `db` and `shop`. */
+const instanceNodes = nodes.slice(0, 4);
+
+/** Registers an instance with the check `ready`, whose `depends_on` changes from one registration to the next. */
+function setInstance(random: SeededRandom, status: string): CommandBody {
+  const node = random.pick(instanceNodes);
+  const name = random.pick(['db', 'shop']);
+  const other = random.pick(instanceNodes);
+  const DependsOn = random.pick([[], [{ Service: 'db' }], [{ Node: other }], [{ Node: other, Check: 'up' }]]);
+  const check = checkOf('ready', { status, serviceId: name, definition: { StartPeriodMs: 0, DependsOn } });
+  const command = setCheck(node, status);
+  return {
+    ...command,
+    node: { ...command.node, skipUpdate: true },
+    service: serviceOf(name),
+    checks: [{ ...check, node, serviceName: name, serviceTags: [] }],
+  };
+}
+
+function setMaintenance(random: SeededRandom): CommandBody {
+  const node = random.pick(instanceNodes);
+  if (random.chance(0.6))
+    return { kind: 'catalog.deregister', v: 1, node, serviceId: '', checkId: nodeMaintenance };
+  const check = checkOf(nodeMaintenance, { status: 'critical', type: 'maintenance' });
+  return { ...setCheck(node, 'passing'), checks: [{ ...check, node, serviceName: '', serviceTags: [] }] };
+}
+
+/** Removes a node, an instance or a check. */
+function deregister(random: SeededRandom): CommandBody {
+  const part = random.pick([{}, { serviceId: 'db' }, { checkId: 'ready' }]);
+  return {
+    kind: 'catalog.deregister',
+    v: 1,
+    node: random.pick(instanceNodes),
+    serviceId: '',
+    checkId: '',
+    ...part,
+  };
 }

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { ChangeFeed, feedSizeMax } from '../../../../server/fsm/problems/change-feed.ts';
 import { feeds } from '../../../../server/fsm/problems/state.ts';
+import { reviewMs } from '../../../../server/notify/core.ts';
 import { keysPerStep } from '../../../../server/notify/reconcile/reconcile.ts';
 import { isLongRun } from '../../../sim/servers/test-seeds.ts';
 import { setCheck } from '../commands.ts';
@@ -76,6 +77,30 @@ test('a feed that nobody reads closes itself, and the next pass then looks at ev
   expect(feeds.get(state)).toBeUndefined();
   harness.pass(20_000);
   expect(harness.take()).toEqual(['ops firing 1: old-0 (1)']);
+});
+
+test('changes that the feed has not reported are notified late, but are not lost', () => {
+  const harness = new CoreHarness({
+    receivers: [{ name: 'ops', type: 'webhook', url: 'http://ops.test/' }],
+    routes: [{ receiver: 'ops' }],
+  });
+  harness.write(
+    setCheck('router', 'critical'),
+    setCheck('web', 'critical', { meta: { depends_on: 'router' } }),
+  );
+  harness.pass(60_000);
+  expect(harness.take()).toEqual(['ops firing 1: router (1)']);
+  harness.write(setCheck('router', 'passing'), setCheck('db', 'critical'));
+  const { state } = harness.fsm.fsm;
+  (feeds.get(state) as ChangeFeed).take(state);
+  harness.pass(60_000);
+  expect(harness.take()).toEqual([]);
+  harness.pass(reviewMs + 60_000);
+  expect(harness.take().sort()).toEqual([
+    'ops firing 1: db (1)',
+    'ops firing 1: web (1)',
+    'ops resolved 2: router (1)',
+  ]);
 });
 
 test('a core that is closed collects no changes, and leaves the feed of its successor open', () => {
