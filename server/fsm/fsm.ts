@@ -129,7 +129,7 @@ export class Fsm {
         writeProblemEvents(change, {
           changes: [informTables(change)],
           recurringSilences: null,
-          hasNewSilences: false,
+          silencesBefore: this.#state.silences,
           isExpiry: false,
         });
         return { ...nothing, events: change.events };
@@ -164,8 +164,7 @@ export class Fsm {
     writeProblemEvents(change, {
       changes,
       recurringSilences,
-      // Commands and restores replace the whole map of silences.
-      hasNewSilences: state.silences !== silences,
+      silencesBefore: silences,
       isExpiry: body.kind === 'problems.expire',
     });
     const result = { kind: body.kind, index: entry.index, offset: state.events.last, error: null, ...fields };

@@ -8,13 +8,15 @@
 import { afterParentMs, stoppingMs } from '../../../proto/schema/constants.ts';
 import type { EventDraft, HealthEvent, ProblemEvidence } from '../../../proto/schema/event.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
+import type { Silence } from '../../../proto/schema/rpc/silences.ts';
 import { durationText } from '../../../proto/text/duration.ts';
 import { isoTime } from '../../../proto/text/iso-time.ts';
 import { problemSentence } from '../../../proto/text/problem-sentence.ts';
 import { withoutMiddle } from '../../../proto/text/shorten.ts';
 import type { CatalogChanges } from '../../catalog/catalog.ts';
 import type { Change } from '../change.ts';
-import { activeSilenceIds } from '../silences/planned-suppression.ts';
+import { matchesSubject } from '../silences/match.ts';
+import { activeSilenceIds, namedOf, subjectOf } from '../silences/planned-suppression.ts';
 import type { State } from '../state.ts';
 import { openWarnings } from '../tables/server-warnings.ts';
 import type { CountedProblem } from './counted-problems.ts';
@@ -33,8 +35,8 @@ interface EntryEffects {
   readonly changes: readonly CatalogChanges[];
   /** The ids of the recurring silences that are active, according to the leader. Null if the entry is not a command and does not say. */
   readonly recurringSilences: readonly string[] | null;
-  /** True if a silence was added, replaced or removed, or a snapshot was restored. */
-  readonly hasNewSilences: boolean;
+  /** The silences before the entry. The commands that change a silence, and restores, replace the whole map. */
+  readonly silencesBefore: State['silences'];
   /**
    * True for the command `problems.expire`. Only that command lets a problem count merely because time has passed. A new leader waits
    * some seconds before it sends the command, so that the agents can first report the checks that passed while there was no leader.
@@ -53,9 +55,11 @@ export function writeProblemEvents(change: Change<State>, effects: EntryEffects)
     return;
   }
 
-  const { recurringSilences } = effects;
+  const { recurringSilences, silencesBefore } = effects;
+  const idsBefore = state.activeSilences;
   const active = recurringSilences && activeSilenceIds(state, change.wallMs, recurringSilences);
-  const haveSilencesChanged = effects.hasNewSilences || (active !== null && !isActiveList(state, active));
+  const haveSilencesChanged =
+    state.silences !== silencesBefore || (active !== null && !isActiveList(state, active));
   if (active !== null && haveSilencesChanged) state.activeSilences = active;
 
   const hasChanges = change.events.length > 0 || effects.changes.some(({ nodes }) => nodes.length > 0);
@@ -75,7 +79,16 @@ export function writeProblemEvents(change: Change<State>, effects: EntryEffects)
     for (const row of dueRows(state, state.problemIndex.open, state.clusterMs)) updateRow(row, '');
   if (hasServerChanged) for (const problem of serverProblems(state)) writer.update(problem, null, '');
 
-  const affected = haveSilencesChanged ? countedProblems.values() : countedProblems.affectedBy(inputs);
+  let affected = change.restored === null ? countedProblems.affectedBy(inputs) : countedProblems.values();
+  if (haveSilencesChanged) {
+    const before = new Set(idsBefore.flatMap((id) => silencesBefore.get(id) ?? []));
+    const after = new Set(state.activeSilences.flatMap((id) => state.silences.get(id) ?? []));
+    const changed = [...before, ...after].filter((silence) => before.has(silence) !== after.has(silence));
+    const byInputs = new Set(affected);
+    affected = countedProblems
+      .values()
+      .filter((known) => byInputs.has(known) || mayMatch(state, known, changed));
+  }
   const ended = hasServerChanged ? countedProblems.values().filter(({ place }) => place === null) : [];
   const released = effects.isExpiry
     ? countedProblems.releasedAt(state.clusterMs).slice(0, deadlinesPerCommandMax)
@@ -101,6 +114,14 @@ export function isProblemEventDue(
   if (state.countedProblems.size === 0) return false;
   if (state.countedProblems.releasedAt(now.clusterMs).length > 0) return true;
   return !isActiveList(state, activeSilenceIds(state, now.wallMs, recurringSilences));
+}
+
+/** Whether one of the silences can apply to the problem. A whole service can also be silenced through its instances. */
+function mayMatch(state: Readonly<State>, { place }: CountedProblem, silences: readonly Silence[]): boolean {
+  const row = place === null ? undefined : state.problems.get(place[0])?.get(place[1]);
+  if (row === undefined || row.subject.node === '') return true;
+  const subject = subjectOf(state, namedOf(row.subject));
+  return silences.some(({ match }) => matchesSubject(match, subject));
 }
 
 function isActiveList({ activeSilences }: Readonly<State>, ids: readonly string[]): boolean {

@@ -6,7 +6,7 @@ import type { Dependency } from '../../../proto/schema/check-labels.ts';
 import type { Problem, ProblemSubject } from '../../../proto/schema/rpc/problems.ts';
 import type { CatalogChanges } from '../../catalog/catalog.ts';
 import type { Change } from '../change.ts';
-import { suppressedText } from '../silences/planned-suppression.ts';
+import { namedOf, suppressedText } from '../silences/planned-suppression.ts';
 import type { State } from '../state.ts';
 import type { CountedProblem, Inputs } from './counted-problems.ts';
 import { type DependencySearch, searchCause } from './dependencies.ts';
@@ -62,9 +62,8 @@ export class Suppressions {
 
   #own(subject: ProblemSubject, inputs: Inputs): string {
     const state = this.#state;
-    const { node, service, serviceName, tags, check, checkName: name, labels, datacenter } = subject;
-    const named = { node, service, serviceName, tags, check, name, labels, datacenter };
-    const planned = suppressedText(state, named, state.activeSilences);
+    const { node } = subject;
+    const planned = suppressedText(state, namedOf(subject), state.activeSilences);
     if (node === '') return planned;
     inputs.nodeSettings.add(node);
     if (planned !== '') return planned;

@@ -5,6 +5,7 @@
 import { labelsOf } from '../../../proto/schema/check-labels.ts';
 import { nodeMaintenance, serviceMaintenancePrefix } from '../../../proto/schema/constants.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
+import type { ProblemSubject } from '../../../proto/schema/rpc/problems.ts';
 import type { Silence } from '../../../proto/schema/rpc/silences.ts';
 import type { State } from '../state.ts';
 import { activeUntil, matchesSubject, type Subject } from './match.ts';
@@ -22,6 +23,11 @@ export interface PlannedSuppression {
  */
 export type Named = Pick<Subject, 'node' | 'service' | 'check' | 'labels'> &
   Partial<Pick<Subject, 'serviceName' | 'tags'>> & { readonly name: string; readonly datacenter?: string };
+
+export function namedOf(subject: ProblemSubject): Named {
+  const { node, service, serviceName, tags, check, checkName: name, labels, datacenter } = subject;
+  return { node, service, serviceName, tags, check, name, labels, datacenter };
+}
 
 /**
  * Returns the maintenance or silence that applies at `nowWallMs` (Unix milliseconds), or null. The state machine must not

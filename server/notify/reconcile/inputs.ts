@@ -6,7 +6,7 @@ import type { RouteConfig } from '../../../proto/schema/notify/settings.ts';
 import type { Silence } from '../../../proto/schema/rpc/silences.ts';
 import type { Inputs } from '../../fsm/problems/counted-problems.ts';
 import { matchesSubject, statusOf } from '../../fsm/silences/match.ts';
-import { subjectOf as silenceSubjectOf } from '../../fsm/silences/planned-suppression.ts';
+import { namedOf, subjectOf as silenceSubjectOf } from '../../fsm/silences/planned-suppression.ts';
 import { type State, tableIndex } from '../../fsm/state.ts';
 import type { Acknowledgement } from '../../fsm/tables/acknowledgements.ts';
 import { earliest, never } from '../now.ts';
@@ -92,26 +92,7 @@ export class SilenceWatch {
     if (isFirstCall || changed.length === 0) return [];
     const keys: string[] = [];
     for (const stored of problems.values()) {
-      const {
-        node,
-        service,
-        serviceName,
-        tags,
-        check,
-        checkName: name,
-        labels,
-        datacenter,
-      } = subjectOf(stored);
-      const subject = silenceSubjectOf(state, {
-        node,
-        service,
-        serviceName,
-        tags,
-        check,
-        name,
-        labels,
-        datacenter,
-      });
+      const subject = silenceSubjectOf(state, namedOf(subjectOf(stored)));
       if (changed.some(({ match }) => matchesSubject(match, subject))) keys.push(stored.key);
     }
     return keys;

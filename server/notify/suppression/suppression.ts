@@ -6,7 +6,7 @@ import { labelsOf } from '../../../proto/schema/check-labels.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import type { Inputs } from '../../fsm/problems/counted-problems.ts';
 import { causeOf } from '../../fsm/problems/dependencies.ts';
-import { type Named, plannedOf } from '../../fsm/silences/planned-suppression.ts';
+import { type Named, namedOf, plannedOf } from '../../fsm/silences/planned-suppression.ts';
 import type { State } from '../../fsm/state.ts';
 import { ackKey } from '../../fsm/tables/acknowledgements.ts';
 import type { Incident, Member } from '../../fsm/tables/notify.ts';
@@ -37,9 +37,7 @@ export function suppressionOf(
   nowWallMs: number,
   inputs?: Inputs,
 ): Suppression | null {
-  const { node, service, serviceName, tags, check, checkName: name, labels, datacenter } = problem;
-  const named = { node, service, serviceName, tags, check, name, labels, datacenter };
-  return suppressedBy(state, named, nowWallMs, inputs) ?? (problem.isStarting ? starting : null);
+  return suppressedBy(state, namedOf(problem), nowWallMs, inputs) ?? (problem.isStarting ? starting : null);
 }
 
 /**
