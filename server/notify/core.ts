@@ -13,11 +13,13 @@ import type { ReceiverStatus } from '../../proto/rpc.ts';
 import type { NotifyConfig } from '../../proto/schema/notify/settings.ts';
 import { ChangeFeed, noChanges } from '../fsm/problems/change-feed.ts';
 import type { State } from '../fsm/state.ts';
-import type { Incident, RecordBatch } from '../fsm/tables/notify.ts';
+import { type Incident, type RecordBatch, recordsOf } from '../fsm/tables/notify.ts';
 import { Deliveries, type DeliveriesOptions } from './deliveries.ts';
 import { alertsMax } from './notification.ts';
 import { type Now, never } from './now.ts';
+import { groupBy } from './reconcile/multi-map.ts';
 import { Reconciler } from './reconcile/reconcile.ts';
+import type { Steps } from './reconcile/steps.ts';
 import { notifiedOf, type ReceiverInput, type Reconciled } from './reconcile/types.ts';
 import { type Position, RecordChanges } from './records.ts';
 import { withCurrentNames } from './renamed-receivers.ts';
@@ -67,6 +69,8 @@ export class NotifyCore {
   readonly #changes = new RecordChanges();
   #reconciler: Reconciler;
   #feed: ChangeFeed;
+  /** The remaining steps of the work that `#reconciler` has begun; null if there are none. */
+  #steps: Steps | null = null;
   #offset: number;
   /** Raft index at the last pass. */
   #index = 0;
@@ -95,10 +99,8 @@ export class NotifyCore {
       ...[...names].filter((name) => !outboxes.has(name)).map((name) => ({ ...removedReceiver, name })),
     ];
     this.#feed = new ChangeFeed(state);
-    this.#reconciler = new Reconciler(
-      { state, config: options.config, receivers: this.#receivers },
-      notified,
-    );
+    this.#reconciler = new Reconciler({ config: options.config, receivers: this.#receivers });
+    this.#runStep(this.#reconciler.load(state, notified));
   }
 
   /** Stops collecting the changes of the state. Call it when this core is no longer used. */
@@ -116,8 +118,8 @@ export class NotifyCore {
    * state that must be written to Raft, or null if there are none. After writing the changes, the caller must call
    * `deliveries.saved` before it calls `run` again.
    */
-  run(now: Now): readonly RecordBatch[] | null {
-    if (this.passClusterMs() <= now.clusterMs) this.#reconcile(now);
+  run(now: Now): Iterable<RecordBatch> | null {
+    if (this.passClusterMs() <= now.clusterMs) this.#runStep(this.#steps ?? this.#reconcile(now));
     this.deliveries.combine(now);
     const position: Position = { offset: this.#offset, sequence: this.deliveries.sequence };
     if (!this.#changes.isEmpty) this.#changes.put('position', position);
@@ -128,7 +130,7 @@ export class NotifyCore {
    * Returns the changes that must be written to Raft, such as delivery results, or null if there are none. Unlike
    * `run`, this method creates no new notifications.
    */
-  takeChanges(): readonly RecordBatch[] | null {
+  takeChanges(): Iterable<RecordBatch> | null {
     return this.#changes.isEmpty ? null : this.#changes.take();
   }
 
@@ -140,15 +142,19 @@ export class NotifyCore {
   }
 
   status(): ReceiverStatus[] {
-    const open = this.#reconciler.openIncidents();
+    const incidents = recordsOf<Incident>(this.#options.state().notify, 'incident');
+    const open = groupBy(
+      incidents.filter(({ hasEnded }) => !hasEnded),
+      ({ receiver }) => receiver,
+    );
     return this.deliveries
       .status()
-      .map((status) => ({ ...status, openIncidents: open.get(status.name) ?? 0 }));
+      .map((status) => ({ ...status, openIncidents: open.get(status.name)?.length ?? 0 }));
   }
 
   /** Returns the cluster time at which the next pass, or the next step of the current pass, is due. */
   passClusterMs(): number {
-    if (this.#reconciler.isInPass) return 0;
+    if (this.#steps !== null || this.#reconciler.isInPass) return 0;
     const { events, index } = this.#options.state();
     const dueClusterMs = Math.min(
       this.#dueClusterMs,
@@ -157,7 +163,11 @@ export class NotifyCore {
     return Math.max(events.last === this.#offset ? dueClusterMs : 0, this.#pacedClusterMs - pace.aheadMs);
   }
 
-  #reconcile(now: Now): void {
+  #runStep(steps: Steps): void {
+    this.#steps = steps.next().done ? null : steps;
+  }
+
+  *#reconcile(now: Now): Steps {
     const { config, logId } = this.#options;
     const state = this.#options.state();
     const previous = {
@@ -175,11 +185,13 @@ export class NotifyCore {
       this.#reconciler.reviewAll(state);
       this.#reviewClusterMs = now.clusterMs + reviewMs;
     }
-    const result = this.#reconciler.step(input, changes ?? noChanges());
+    // The pass does not see what is applied between its remaining steps.
+    const seen = { offset: state.events.last, index: state.index };
+    const result = yield* this.#reconciler.advance(input, changes ?? noChanges());
     if (result === null) return;
     this.#record(result, now);
-    this.#offset = state.events.last;
-    this.#index = state.index;
+    this.#offset = seen.offset;
+    this.#index = seen.index;
     this.#reconciledClusterMs = now.clusterMs;
     this.#dueClusterMs = result.dueClusterMs;
     const countedMs = Math.min(Math.max(pace.minMs, result.work * pace.perItemMs), pace.maxMs);

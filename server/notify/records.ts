@@ -64,9 +64,9 @@ export interface ReceiverRecord extends Pick<ReceiverStatus, 'delivered' | 'fail
 
 /**
  * Maximum size of the changes to the notification state that go into one Raft command. It is well below the size limit
- * of a command.
+ * of a command, because a server decodes and validates a command in one step.
  */
-const batchBytesMax = 2 * 1024 * 1024;
+const batchBytesMax = 512 * 1024;
 
 /**
  * Collects changes to the notification state that have not been written to Raft yet. The caller can give several
@@ -77,7 +77,7 @@ export class RecordChanges {
    * The pending changes, by unit (a set of changes that must be written atomically) and then by key. The value
    * undefined means that the key is removed.
    */
-  readonly #units = new Map<string, Map<string, unknown>>();
+  #units = new Map<string, Map<string, unknown>>();
 
   get isEmpty(): boolean {
     return this.#units.size === 0;
@@ -96,25 +96,31 @@ export class RecordChanges {
 
   /**
    * Returns the pending changes in order and clears them. The changes are split into batches that each fit into one
-   * Raft command. There are several batches only when thousands of keys have changed.
+   * Raft command. There are several batches only when hundreds of keys have changed. Each batch is built when the caller
+   * asks for it, so that Raft can run in between.
    */
-  take(): RecordBatch[] {
-    const batches: RecordBatch[] = [];
-    let bytes = Number.POSITIVE_INFINITY;
-    for (const changes of this.#units.values()) {
-      const size = Buffer.byteLength(JSON.stringify([...changes]));
-      bytes += size;
-      if (bytes > batchBytesMax) {
-        batches.push({ put: [], remove: [] });
-        bytes = size;
-      }
-      const { put, remove } = batches.at(-1)!;
-      for (const [key, value] of changes) {
-        if (value === undefined) remove.push(key);
-        else put.push([key, value]);
-      }
-    }
-    this.#units.clear();
-    return batches;
+  take(): Iterable<RecordBatch> {
+    const units = this.#units;
+    this.#units = new Map();
+    return inBatches(units.values());
   }
+}
+
+function* inBatches(units: Iterable<ReadonlyMap<string, unknown>>): Generator<RecordBatch> {
+  let batch: RecordBatch = { put: [], remove: [] };
+  let bytes = 0;
+  for (const changes of units) {
+    const size = Buffer.byteLength(JSON.stringify([...changes]));
+    if (bytes > 0 && bytes + size > batchBytesMax) {
+      yield batch;
+      batch = { put: [], remove: [] };
+      bytes = 0;
+    }
+    bytes += size;
+    for (const [key, value] of changes) {
+      if (value === undefined) batch.remove.push(key);
+      else batch.put.push([key, value]);
+    }
+  }
+  if (bytes > 0) yield batch;
 }

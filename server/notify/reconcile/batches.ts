@@ -13,6 +13,7 @@ import { hasReturned, joiningFinder, planForReturned, recentNodeFailures } from 
 import { groupBy } from './multi-map.ts';
 import type { NewsQueue } from './news-queue.ts';
 import type { Pass } from './pass.ts';
+import { recordCost, type Steps } from './steps.ts';
 import type { ReceiverInput } from './types.ts';
 
 export interface Batch extends Pick<Incident, 'kind' | 'lane' | 'scope'> {
@@ -55,9 +56,10 @@ export const membersMax = 2_000;
  * Groups the receiver's new problems into batches, each of which becomes one notification. Returns the batches that
  * should be sent now. No two batches belong to the same incident.
  */
-export function batchesOf(pass: Pass, receiver: ReceiverInput, queue: NewsQueue): Batch[] {
+export function* batchesOf(pass: Pass, receiver: ReceiverInput, queue: NewsQueue): Steps<Batch[]> {
   const hasNews = queue.lanes.size > 0;
-  const ready = readyBatches(pass, receiver, queue);
+  const ready = yield* readyBatches(pass, receiver, queue);
+  yield* pass.budget.spend(ready.reduce((cost, { news }) => cost + news.length * recordCost, 0));
   if (ready.length === 0 && (hasNews || pass.input.state.outages.size === 0)) return [];
   const combined = joinable(pass, receiver, combinedLane);
   const updates = ready.filter((batch) => batch.news.some(({ known }) => known !== undefined));
@@ -140,16 +142,18 @@ function ofMassFailure(
  * Groups the waiting failures as their routes say, and returns the batches whose `group_wait` or `group_interval` is
  * over. A lane that is not ready costs only its new failures.
  */
-function readyBatches(pass: Pass, receiver: ReceiverInput, queue: NewsQueue): Batch[] {
+function* readyBatches(pass: Pass, receiver: ReceiverInput, queue: NewsQueue): Steps<Batch[]> {
   const ready: Batch[] = [];
   for (const [name, lane] of queue.lanes) {
     if (lane.added.size === 0 && !pass.hasReached(lane.readyClusterMs)) continue;
+    yield* pass.budget.spend(lane.added.size * recordCost);
     const [incident] = joinable(pass, receiver, name);
     const batchOf = (news: News) => batchByRoute(receiver, incident, news);
     const addedClusterMs = earliest(lane.added, (news) => groupReadyClusterMs(pass, batchOf(news)));
     lane.readyClusterMs = Math.min(lane.readyClusterMs, addedClusterMs);
     lane.added.clear();
     if (!pass.hasReached(lane.readyClusterMs)) continue;
+    yield* pass.budget.spend(lane.news.size * recordCost);
     pass.work += lane.news.size;
     lane.readyClusterMs = never;
     for (const batch of merged(
@@ -195,10 +199,10 @@ function hasStartedOutage({ input }: Pass, { problem }: News): boolean {
 function merged(batches: readonly Batch[]): Batch[] {
   if (batches.length <= 1) return [...batches];
   const groups = groupBy(batches, ({ incident, lane, scope }) => incident ?? `${lane} ${scope}`);
-  return [...groups.values()].map((same) => ({
-    ...(same.find(({ scope }) => scope !== '') ?? same[0]!),
-    news: same.flatMap(({ news }) => news),
-  }));
+  return [...groups.values()].map((same) => {
+    const first = same.find(({ scope }) => scope !== '') ?? same[0]!;
+    return same.length === 1 ? first : { ...first, news: same.flatMap(({ news }) => news) };
+  });
 }
 
 function groupReadyClusterMs(pass: Pass, { kind, incident, news }: Batch): number {

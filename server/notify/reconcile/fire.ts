@@ -62,9 +62,10 @@ export function fire(pass: Pass, receiver: ReceiverInput, batch: Batch): Inciden
  * one full disk must not be hidden among 200 failed nodes.
  */
 function rareFirst(news: readonly News[]): News[] {
+  if (news.length === 1) return [...news];
   const byName = groupBy(news, ({ problem }) => problem.checkName);
   const sorted = [...byName.values()].sort((a, b) => a.length - b.length).flat();
-  return sorted.sort((a, b) => a.severity.localeCompare(b.severity));
+  return sorted.sort((a, b) => Number(a.severity === 'warning') - Number(b.severity === 'warning'));
 }
 
 function memberOf(pass: Pass, receiver: ReceiverInput, { kind }: Batch, news: News): Member {
@@ -85,7 +86,7 @@ function memberOf(pass: Pass, receiver: ReceiverInput, { kind }: Batch, news: Ne
     current: severity,
     changedClusterMs: pass.now.clusterMs,
     notifiedClusterMs: pass.now.clusterMs,
-    notifiedOffset: pass.input.state.events.last,
+    notifiedOffset: pass.offset,
     isAcknowledged: false,
     flapping:
       isFlapping && recipient.route.flapping && !receiver.ungrouped && kind !== 'combined' ? 'yes' : 'no',

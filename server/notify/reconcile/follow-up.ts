@@ -282,7 +282,9 @@ function acknowledge(pass: Pass, holder: IndexedIncident): Incident | null {
   if (!summary.hasNewAcknowledgement || summary.needsAttention) return null;
   const added = new Set(membersWith(holder, (each) => each.hasNewAcknowledgement));
   const [first] = added;
-  const note = pass.acknowledgedBy(problemOf(pass, first!))!;
+  const note = pass.acknowledgedBy(problemOf(pass, first!));
+  // The state machine can forget an acknowledgement between two steps of a pass. The next pass then updates the summary.
+  if (note === null) return null;
   const members = incident.members.map((member) =>
     added.has(member) ? { ...member, severity: member.current!, isAcknowledged: true } : member,
   );

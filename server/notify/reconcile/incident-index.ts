@@ -72,7 +72,7 @@ export class IncidentIndex {
   readonly #byKey = new MultiMap<Membership>();
   #order = 0;
 
-  constructor(incidents: Iterable<Incident>) {
+  constructor(incidents: Iterable<Incident> = []) {
     for (const incident of incidents) this.put(incident, true, () => {});
   }
 

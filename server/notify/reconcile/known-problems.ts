@@ -30,7 +30,7 @@ export class KnownProblems {
   /** The problems of nodes. */
   readonly ofNodes = new Set<StoredProblem>();
 
-  constructor(problems: Iterable<StoredProblem>) {
+  constructor(problems: Iterable<StoredProblem> = []) {
     for (const problem of problems) this.set(problem);
   }
 

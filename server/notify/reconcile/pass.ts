@@ -1,5 +1,5 @@
 /**
- * Gives the rules their view of one step of a pass (see `reconcile.ts`), and collects their results. The rules read
+ * Gives the rules their view of one call of `Reconciler.advance` (see `reconcile.ts`), and collects their results. The rules read
  * problems, routes and times through this class, which notes what they have read and until when their result holds.
  */
 import type { Severity } from '../../../proto/schema/notify/settings.ts';
@@ -14,6 +14,7 @@ import { acknowledgedBy, type Suppression, suppressionOf } from '../suppression/
 import type { IncidentIndex, Membership } from './incident-index.ts';
 import { inputOf } from './inputs.ts';
 import { isRow, type KnownProblems, oldestFirst, problemAt, type StoredProblem } from './known-problems.ts';
+import { StepBudget } from './steps.ts';
 import type { NewNotice, Notified, Progress, ReconcileInput } from './types.ts';
 
 /** The problems, and what the receivers were told before this step. */
@@ -30,6 +31,9 @@ export class Pass {
   readonly changedFlaps = new Map<string, Flap>();
   readonly notices: NewNotice[] = [];
   readonly refreshes: NewNotice[] = [];
+  readonly budget: StepBudget;
+  /** Offset of the newest event that the problems in `before` reflect. */
+  readonly offset: number;
   /** See `Reconciled.work`. */
   work = 0;
   /** Offset of the newest event at the time when the current key was last evaluated. */
@@ -43,10 +47,12 @@ export class Pass {
   readonly #suppressions = new Map<Problem, Suppression | null>();
   readonly #dependencies: Inputs = { nodes: new Set(), nodeSettings: new Set(), services: new Set() };
 
-  constructor(input: ReconcileInput, before: Known) {
+  constructor(input: ReconcileInput, before: Known, budget = new StepBudget()) {
+    this.budget = budget;
     this.input = input;
     this.now = input.now;
     this.before = before;
+    this.offset = input.state.events.last;
     this.seenOffset = input.previous.offset;
   }
 

@@ -9,6 +9,9 @@
  *    changed, or if its deadline has come. See `inputs.ts`.
  * 2. It notifies the failures that have waited long enough. See `batches.ts`.
  * 3. It follows up on an incident if one of its members was evaluated, or if its deadline has come. See `follow-up.ts`.
+ *
+ * A large pass takes several steps (see `steps.ts`). It takes in changes of the problems only until all keys are
+ * evaluated. A change that arrives while the notifications are created is left to the next pass.
  */
 import { isSameData } from '../../fsm/plain-data.ts';
 import type { ProblemChanges } from '../../fsm/problems/change-feed.ts';
@@ -29,6 +32,7 @@ import { isFailedStart, isRow, KnownProblems, type StoredProblem, subjectOf } fr
 import { groupBy } from './multi-map.ts';
 import { NewsQueue } from './news-queue.ts';
 import { Pass } from './pass.ts';
+import { costPerStep, recordCost, runAtOnce, StepBudget, type Steps } from './steps.ts';
 import type {
   Notified,
   Progress,
@@ -44,8 +48,6 @@ const minuteMs = 60_000;
  * previous one was delivered.
  */
 const sendingMs = 1_000;
-/** A pass that begins with more keys than this evaluates them in several steps, so that Raft can run in between. */
-export const keysPerStep = 400;
 
 type Setup = Pick<ReconcileInput, 'state' | 'config' | 'receivers'>;
 
@@ -55,11 +57,11 @@ interface Receiver extends ReceiverInput {
 
 export class Reconciler {
   readonly #receivers: ReadonlyMap<string, Receiver>;
-  readonly #problems: KnownProblems;
-  readonly #incidents: IncidentIndex;
-  readonly #progress: Map<string, Progress>;
+  readonly #problems = new KnownProblems();
+  readonly #incidents = new IncidentIndex();
+  readonly #progress = new Map<string, Progress>();
   /** The flap detection states, in the order of their last change. That is also the order in which they expire. */
-  readonly #flap: Map<string, Flap>;
+  readonly #flap = new Map<string, Flap>();
   /** What each key has added to the queues of the receivers. */
   readonly #found = new Map<string, ReadonlyArray<readonly [NewsQueue, FoundNews]>>();
   readonly #readers = new Readers();
@@ -83,23 +85,30 @@ export class Reconciler {
   #updates = noUpdates();
   #work = 0;
 
-  /** Continues from what the receivers were told. `setup.config` and `setup.receivers` must stay the same in all passes. */
-  constructor({ state, config, receivers }: Setup, notified: Notified) {
+  /** `config` and `receivers` must stay the same in all passes. Call `load` before the first pass. */
+  constructor({ config, receivers }: Omit<Setup, 'state'>) {
     this.#receivers = new Map(receivers.map((each) => [each.name, { ...each, queue: new NewsQueue() }]));
     this.#hours = new HoursWatch(config.routes);
-    this.#progress = new Map(notified.progress);
-    this.#flap = new Map([...notified.flap].sort(([, a], [, b]) => a.atClusterMs - b.atClusterMs));
-    this.#incidents = new IncidentIndex(notified.incident.values());
-    this.#problems = new KnownProblems(allRows(state));
-    for (const id of notified.progress.keys()) if (this.#problems.get(id) === undefined) this.#onDeleted(id);
-    for (const { key } of this.#problems.values()) this.#keys.add(key);
-    for (const holder of this.#incidents.values()) {
-      this.#toFollowUp.add(holder);
-      for (const { member } of holder.memberships) this.#keys.add(member.key);
-    }
   }
 
-  /** Whether a pass has begun and needs further calls of `step`. */
+  /** Continues from what the receivers were told, and from the problems as they are in the first of these steps. */
+  *load(state: Readonly<State>, notified: Notified): Steps {
+    const rows = [...allRows(state)];
+    const budget = new StepBudget();
+    yield* budget.forEach(rows, costOfRecord, (row) => this.#problems.set(row));
+    yield* budget.forEach(notified.progress, costOfRecord, ([id, progress]) => {
+      this.#progress.set(id, progress);
+      if (this.#problems.get(id) === undefined) this.#onDeleted(id);
+    });
+    const flaps = [...notified.flap].sort(([, a], [, b]) => a.atClusterMs - b.atClusterMs);
+    for (const [name, flap] of flaps) this.#flap.set(name, flap);
+    for (const { key } of this.#problems.values()) this.#keys.add(key);
+    yield* budget.forEach(notified.incident.values(), costOfIncident, (incident) => {
+      this.#toFollowUp.add(this.#incidents.put(incident, true, (key) => this.#keys.add(key)));
+    });
+  }
+
+  /** Whether a pass has begun and needs further calls of `advance`. */
   get isInPass(): boolean {
     return this.#seenOffsets.size > 0;
   }
@@ -109,7 +118,8 @@ export class Reconciler {
    * when the changes since the last step are unknown.
    */
   anew(setup: Setup): Reconciler {
-    const next = new Reconciler(setup, this.notified());
+    const next = new Reconciler(setup);
+    runAtOnce(next.load(setup.state, this.notified()));
     for (const [key, offset] of this.#seenOffsets) next.#seenOffsets.set(key, offset);
     const { incident, progress, flap } = this.#updates;
     for (const [name, { before, holder }] of incident)
@@ -148,49 +158,54 @@ export class Reconciler {
     return { incident, progress: new Map(this.#progress), flap: new Map(this.#flap) };
   }
 
-  /** Returns the number of open incidents of each receiver that has any. */
-  openIncidents(): Map<string, number> {
-    const counts = new Map<string, number>();
-    for (const { head } of this.#incidents.values())
-      if (!head.hasEnded) counts.set(head.receiver, (counts.get(head.receiver) ?? 0) + 1);
-    return counts;
-  }
-
   /**
    * Begins or continues a pass. `changes` is what has changed since the last call. Returns the result of the pass, or
-   * null if the pass needs another step. Changes that arrive during a pass do not add steps.
+   * null if keys are left for another call. Changes that arrive during a pass do not add calls. The caller must run all
+   * returned steps before the next call.
    */
-  step(input: ReconcileInput, changes: ProblemChanges, keysMax = keysPerStep): Reconciled | null {
+  *advance(input: ReconcileInput, changes: ProblemChanges, costMax = costPerStep): Steps<Reconciled | null> {
     const known = {
       problems: this.#problems,
       incidents: this.#incidents,
       progress: this.#progress,
       flap: this.#flap,
     };
-    const pass = new Pass(input, known);
+    const pass = new Pass(input, known, new StepBudget(costMax));
     this.#findChangedKeys(input, changes, this.isInPass ? this.#lateKeys : this.#keys);
-    const keys = this.#takeKeys(input, keysMax);
-    const isLastStep = this.#keys.size === 0;
+    const keys = this.#takeKeys(input, costMax);
+    const isLastCall = this.#keys.size === 0;
+    // Read this now, because an outbox can become empty between two steps, after its incidents were looked at.
+    const isSending = input.receivers.some(({ outbox }) => outbox.count > 0);
+    // This first work of a step never waits, so the keys are evaluated with the state that `changes` describes.
+    yield* pass.budget.spend(keys.length);
     const members = keys.flatMap((key) => this.#evaluate(pass, key));
     for (const [{ holder }] of members) this.#toFollowUp.add(holder);
-    const incidents = isLastStep ? this.#notify(pass) : [];
+    const incidents = isLastCall ? yield* this.#notify(pass) : [];
     const { dueClusterMs, notices, refreshes } = pass;
-    // Only now store the results, because every rule reads the records as they were before the step.
+    // Only now store the results, because every rule reads the records as they were before this call.
     for (const [membership, member] of members) this.#storeMember(membership, member);
-    for (const change of incidents) this.#storeIncident(change);
-    for (const [id, progress] of pass.changedProgress) this.#storeProgress(id, progress);
+    yield* pass.budget.forEach(
+      incidents,
+      ({ incident }) => costOfIncident(incident),
+      (change) => this.#storeIncident(change),
+    );
+    yield* pass.budget.forEach(pass.changedProgress, costOfRecord, ([id, progress]) =>
+      this.#storeProgress(id, progress),
+    );
     this.#storeFlaps(pass);
     this.#work += keys.length + pass.work;
-    if (!isLastStep) {
-      for (const key of keys) this.#seenOffsets.set(key, input.state.events.last);
+    if (!isLastCall) {
+      for (const key of keys) this.#seenOffsets.set(key, pass.offset);
       return null;
     }
+    // The caller records all results in one step.
+    yield* pass.budget.spend((this.#updates.incident.size + this.#updates.progress.size) * recordCost);
     const result = {
       updates: this.#updates,
       notices,
       refreshes,
       work: this.#work,
-      dueClusterMs: Math.min(dueClusterMs, this.#dueClusterMs(pass)),
+      dueClusterMs: Math.min(dueClusterMs, this.#dueClusterMs(pass, isSending || refreshes.length > 0)),
     };
     this.#updates = noUpdates();
     this.#work = 0;
@@ -326,13 +341,17 @@ export class Reconciler {
   }
 
   /** Creates the notifications, and returns the changes to the incidents. */
-  #notify(pass: Pass): IncidentChange[] {
+  *#notify(pass: Pass): Steps<IncidentChange[]> {
     pass.begin();
     const changes: IncidentChange[] = [];
     const holders = this.#incidentsToFollowUp(pass);
     const handled = new Set<IndexedIncident | undefined>();
     for (const receiver of this.#receivers.values()) {
-      const fired = batchesOf(pass, receiver, receiver.queue).flatMap((batch) => fire(pass, receiver, batch));
+      const fired: Incident[] = [];
+      for (const batch of yield* batchesOf(pass, receiver, receiver.queue)) {
+        yield* pass.budget.spend(1 + batch.news.length * recordCost);
+        fired.push(...fire(pass, receiver, batch));
+      }
       for (const incident of fired) {
         handled.add(this.#incidents.get(incident));
         changes.push({ kind: 'fired', incident });
@@ -345,8 +364,11 @@ export class Reconciler {
         }
       }
       const { dueClusterMs } = pass;
-      for (const holder of holders.get(receiver.name) ?? [])
-        if (!handled.has(holder)) changes.push(...this.#followUp(pass, receiver, holder));
+      for (const holder of holders.get(receiver.name) ?? []) {
+        if (handled.has(holder)) continue;
+        yield* pass.budget.spend(1);
+        changes.push(...this.#followUp(pass, receiver, holder));
+      }
       pass.dueClusterMs = dueClusterMs;
     }
     return changes;
@@ -440,11 +462,10 @@ export class Reconciler {
   }
 
   /** Returns the cluster time at which the next pass must run even if the state does not change. */
-  #dueClusterMs({ input: { receivers }, now, notices, refreshes }: Pass): number {
+  #dueClusterMs({ now, notices }: Pass, isSending: boolean): number {
     // After a notification, run again at once. The problem may have ended already, in which case its `resolved`
     // notification must follow.
     if (notices.length > 0) return now.clusterMs;
-    const isSending = refreshes.length > 0 || receivers.some(({ outbox }) => outbox.count > 0);
     return Math.min(
       this.#keyDeadlines.nextClusterMs,
       this.#incidentDeadlines.nextClusterMs,
@@ -462,6 +483,14 @@ interface IncidentChange {
 }
 
 const noInputs: ReadonlySet<string> = new Set();
+
+function costOfRecord(): number {
+  return recordCost;
+}
+
+function costOfIncident({ members }: Incident): number {
+  return (1 + members.length) * recordCost;
+}
 
 function noUpdates(): RecordUpdates {
   return { incident: new Map(), progress: new Map(), flap: new Map() };

@@ -9,6 +9,7 @@ import type { CommandBody } from '../../../../server/fsm/command.ts';
 import { ChangeFeed, noChanges } from '../../../../server/fsm/problems/change-feed.ts';
 import { dueCommand } from '../../../../server/fsm/problems/deadlines.ts';
 import { Reconciler } from '../../../../server/notify/reconcile/reconcile.ts';
+import { runAtOnce } from '../../../../server/notify/reconcile/steps.ts';
 import {
   notifiedOf,
   type ReceiverInput,
@@ -43,7 +44,8 @@ export function compareOnHistory(seed: number): Set<string> {
   const queued = new Map(config.receivers.map(({ name }) => [name, new Set<string>()]));
   const receivers = [...queued].map(([name, lanes]) => randomReceiver(random, name, lanes));
   const feed = new ChangeFeed(state);
-  const incremental = new Reconciler({ state, config, receivers }, notifiedOf(new Map()));
+  const incremental = new Reconciler({ config, receivers });
+  runAtOnce(incremental.load(state, notifiedOf(new Map())));
   const agents = new Map<string, AgentCommands>();
   const waiting = [...steps];
   const kinds = new Set<string>();
@@ -75,16 +77,24 @@ export function compareOnHistory(seed: number): Set<string> {
     }
 
     const input = { state, config, receivers, logId: 'log-1', now: { ...now }, previous };
-    const full = new Reconciler(input, before);
-    const expected = full.step(input, noChanges())!;
+    const full = new Reconciler(input);
+    runAtOnce(full.load(state, before));
+    const expected = runAtOnce(full.advance(input, noChanges()))!;
     const { index } = state;
-    const keysMax = random.pick([1, 3, 400]);
+    const costMax = random.pick([1, 3, 400]);
     if (random.chance(0.02)) incremental.reviewAll(state);
-    let actual: Reconciled | null;
-    for (;;) {
-      actual = incremental.step(input, feed.take(state)!, keysMax);
-      if (actual !== null) break;
-      if (random.chance(0.05)) for (const body of randomCommands(random, incidents)) commit(body);
+    let actual: Reconciled | null = null;
+    let seen = { offset: 0, index };
+    const changeState = (chance: number) => {
+      if (random.chance(chance)) for (const body of randomCommands(random, incidents)) commit(body);
+    };
+    while (actual === null) {
+      seen = { offset: state.events.last, index: state.index };
+      const steps = incremental.advance(input, feed.take(state)!, costMax);
+      let step = steps.next();
+      for (; !step.done; step = steps.next()) changeState(0.02);
+      actual = step.value;
+      if (actual === null) changeState(0.05);
     }
     // If the state has changed between two steps, `expected` is out of date. The next pass shows whether a change was missed.
     if (state.index === index) {
@@ -104,10 +114,10 @@ export function compareOnHistory(seed: number): Set<string> {
       kinds.add(kind);
     }
     const sequence = previous.sequence + actual.notices.length;
-    previous = { atClusterMs: now.clusterMs, offset: state.events.last, sequence };
+    previous = { atClusterMs: now.clusterMs, offset: seen.offset, sequence };
     // Saving records raises the Raft index, which leads to another pass.
     const hasSaved = Object.values(actual.updates).some(({ size }) => size > 0);
-    quiet = { index: hasSaved ? -1 : state.index, untilClusterMs: actual.dueClusterMs };
+    quiet = { index: hasSaved ? -1 : seen.index, untilClusterMs: actual.dueClusterMs };
   }
   return kinds;
 }

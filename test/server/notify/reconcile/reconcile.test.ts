@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { ChangeFeed, feedSizeMax } from '../../../../server/fsm/problems/change-feed.ts';
 import { feeds } from '../../../../server/fsm/problems/state.ts';
 import { reviewMs } from '../../../../server/notify/core.ts';
-import { keysPerStep } from '../../../../server/notify/reconcile/reconcile.ts';
+import { costPerStep } from '../../../../server/notify/reconcile/steps.ts';
 import { isLongRun } from '../../../sim/servers/test-seeds.ts';
 import { setCheck } from '../commands.ts';
 import { CoreHarness } from '../core-harness.ts';
@@ -59,14 +59,72 @@ test('a failure stops waiting for `group_interval` when the incident of its grou
 });
 
 test('a pass in several steps ends although changes keep coming', () => {
-  const harness = withFailures(keysPerStep / 2);
+  const harness = withFailures(costPerStep / 2);
   const { core, fsm } = harness;
-  let steps = 0;
-  for (; steps < 10 && core.offset !== fsm.fsm.state.events.last; steps++) {
-    for (let n = 0; n < keysPerStep; n++) harness.write(setCheck(`new-${steps}-${n}`, 'warning'));
+  const { offset } = core;
+  for (let steps = 0; steps < 6 && core.offset === offset; steps++) {
+    for (let n = 0; n < costPerStep; n++) harness.write(setCheck(`new-${steps}-${n}`, 'warning'));
     core.run(fsm);
   }
-  expect(steps).toBe(2);
+  expect(core.offset).toBeGreaterThan(offset);
+});
+
+/** Lets checks fail that each get their own notification. Calls `onStep` with the number of nodes that a step has read. */
+function failSeparately(count: number, onStep: (harness: CoreHarness, nodes: number) => void): CoreHarness {
+  const harness = new CoreHarness({
+    receivers: [{ name: 'ops', type: 'webhook', url: 'http://ops.test/' }],
+    routes: [{ receiver: 'ops' }],
+  });
+  harness.traits = { ungrouped: true };
+  harness.restart();
+  for (let n = 0; n < count; n++) harness.write(setCheck(`web-${n}`, 'critical'));
+  const { catalog } = harness.fsm.fsm.state;
+  const read = new Set<string>();
+  const servicesOf = catalog.servicesOf.bind(catalog);
+  // Only the text of a notification needs the services of a node.
+  catalog.servicesOf = (name) => {
+    read.add(name);
+    return servicesOf(name);
+  };
+  const run = harness.core.run.bind(harness.core);
+  harness.core.run = (now) => {
+    read.clear();
+    const changes = run(now);
+    onStep(harness, read.size);
+    return changes;
+  };
+  harness.pass(20_000);
+  return harness;
+}
+
+test('many notifications are created in several steps, and a new leader repeats none of them', () => {
+  let most = 0;
+  const harness = failSeparately(2 * costPerStep, (_, nodes) => {
+    most = Math.max(most, nodes);
+  });
+  expect(most).toBeGreaterThan(0);
+  expect(most).toBeLessThanOrEqual(costPerStep);
+  expect(harness.take()).toHaveLength(2 * costPerStep);
+  harness.restart();
+  expect(harness.core.status()[0]!.openIncidents).toBe(2 * costPerStep);
+  harness.write(setCheck('web-0', 'passing'));
+  harness.pass(20_000);
+  expect(harness.take()).toEqual(['ops resolved 2: web-0 (1)']);
+});
+
+test('a check that passes while the notifications are being created is notified as resolved by the next pass', () => {
+  const last = `web-${costPerStep - 1}`;
+  let hasPassed = false;
+  const harness = failSeparately(costPerStep, (each, nodes) => {
+    if (nodes === 0 || hasPassed) return;
+    hasPassed = true;
+    expect(nodes).toBeLessThan(costPerStep);
+    each.write(setCheck(last, 'passing'));
+  });
+  expect(harness.take().filter((line) => line.includes(last))).toEqual([
+    `ops firing 1: ${last} (1)`,
+    `ops resolved 2: ${last} (1)`,
+  ]);
 });
 
 test('a feed that nobody reads closes itself, and the next pass then looks at everything', () => {
