@@ -179,6 +179,27 @@ test('Suppressed follows silences, maintenance and parents, also after a snapsho
   ]);
 });
 
+test('a replaced silence changes the problems of its old and its new pattern, and no other problem is reviewed', () => {
+  const { cluster, heard } = clusterOf('web-1', 'db-1', 'lab-1');
+  for (const node of ['web-1', 'db-1', 'lab-1']) {
+    cluster.addCheck(node, 'disk');
+    cluster.set(node, 'disk', 'critical');
+  }
+  const unrelated = () => cluster.fsm.state.countedProblems.values().at(-1);
+  const before = unrelated();
+  cluster.apply(silenceCommand('s', 'web-*', 60_000));
+  cluster.apply(silenceCommand('s', 'db-*', 60_000));
+  cluster.apply({ kind: 'silence.remove', v: 1, id: 's' });
+  expect(heard().slice(3)).toEqual([
+    'changed web-1/disk critical silence: upgrade (ann)',
+    'changed web-1/disk critical',
+    'changed db-1/disk critical silence: upgrade (ann)',
+    'changed db-1/disk critical',
+  ]);
+  // A review stores a new object.
+  expect(unrelated()).toBe(before);
+});
+
 test("a host's rate limit counts a failure once, and of many problem events only those of that host", () => {
   const { cluster } = clusterOf('web-1', 'db-1');
   const costOf = (act: () => void) => {
