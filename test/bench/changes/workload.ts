@@ -61,7 +61,8 @@ export class Workload {
     let failAtMs = performance.now();
     while (failAtMs < endMs) {
       const dueMs = Math.min(failAtMs, this.#failing[0]?.healAtMs ?? failAtMs);
-      if (dueMs > performance.now()) await pause(dueMs - performance.now());
+      const waitMs = dueMs - performance.now();
+      if (waitMs > 0) await pause(waitMs);
       // A timer is up to a millisecond late. More than that means that the driver is behind, which counts as delay.
       const startMs = Math.min(performance.now(), dueMs + 1);
       if (dueMs < failAtMs) {
