@@ -99,7 +99,9 @@ export class Deliveries {
       };
       if (notice.total > 0) this.add(notice, now);
       outbox.drop(summary.replaced);
-      for (const each of summary.replaced) this.#changes.remove(noticeKey(each.sequence), unitOf(each));
+      // Remove the notifications in the Raft command that saves their summary. If an earlier command removed them, a
+      // change of the leader between the two commands would lose them.
+      for (const each of summary.replaced) this.#changes.remove(noticeKey(each.sequence), unitOf(notice));
     }
   }
 
@@ -141,8 +143,9 @@ export class Deliveries {
     );
     for (const { notice } of failed) {
       this.#failed.delete(notice.sequence);
-      this.#changes.remove(failedKey(notice.sequence));
+      // Save first, because the two changes can end up in different Raft commands.
       this.#save(notice);
+      this.#changes.remove(failedKey(notice.sequence));
       this.outboxes.get(notice.receiver)!.add(notice);
     }
     return failed.length;
@@ -230,7 +233,7 @@ export class Deliveries {
  * Returns the key of the notification's incident. `RecordChanges` puts all changes with the same key into one Raft
  * entry, so that a notification and its incident are saved atomically.
  */
-function unitOf({ receiver, incident }: Notice): string {
+function unitOf({ receiver, incident }: Pick<Notice, 'receiver' | 'incident'>): string {
   return incidentKey({ receiver, id: incident });
 }
 

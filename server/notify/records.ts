@@ -107,20 +107,27 @@ export class RecordChanges {
 }
 
 function* inBatches(units: Iterable<ReadonlyMap<string, unknown>>): Generator<RecordBatch> {
-  let batch: RecordBatch = { put: [], remove: [] };
+  // If two units of a batch change the same key, the later change replaces the earlier one.
+  let batch = new Map<string, unknown>();
   let bytes = 0;
   for (const changes of units) {
     const size = Buffer.byteLength(JSON.stringify([...changes]));
     if (bytes > 0 && bytes + size > batchBytesMax) {
-      yield batch;
-      batch = { put: [], remove: [] };
+      yield batchOf(batch);
+      batch = new Map();
       bytes = 0;
     }
     bytes += size;
-    for (const [key, value] of changes) {
-      if (value === undefined) batch.remove.push(key);
-      else batch.put.push([key, value]);
-    }
+    for (const [key, value] of changes) batch.set(key, value);
   }
-  if (bytes > 0) yield batch;
+  if (bytes > 0) yield batchOf(batch);
+}
+
+function batchOf(changes: ReadonlyMap<string, unknown>): RecordBatch {
+  const batch: RecordBatch = { put: [], remove: [] };
+  for (const [key, value] of changes) {
+    if (value === undefined) batch.remove.push(key);
+    else batch.put.push([key, value]);
+  }
+  return batch;
 }

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { recordsOf } from '../../../server/fsm/tables/notify.ts';
-import type { Notice } from '../../../server/notify/records.ts';
+import { Deliveries } from '../../../server/notify/deliveries.ts';
+import { type Notice, RecordChanges } from '../../../server/notify/records.ts';
 import { webhook } from './receivers.ts';
 import { Scenario, settingsOf } from './scenario.ts';
 
@@ -74,6 +75,30 @@ test.each(['disk', 'c99'])(
     expect(recordsOf(run.fsm.fsm.state.notify, 'notice')).toEqual([]);
   },
 );
+
+test('after each Raft command, a saved incident has either its notification or the summary that replaces it', () => {
+  const run = new Scenario();
+  run.disk('critical', 10);
+  const first: Notice = { ...run.sent[0]!, severity: 'warning' };
+  const now = { clusterMs: 0, wallMs: 0 };
+  const traits = { refreshMs: null, refreshResolvedMs: 0, ungrouped: false, isForPeople: true };
+  const options = { receivers: [{ ...traits, name: 'chat', waitingMax: 3 }], logId: 'log', random: () => 0 };
+  const records = new Map<string, unknown>();
+  const changes = new RecordChanges();
+  const deliveries = new Deliveries(options, records, changes, now);
+  for (const id of ['a', 'b', 'c']) {
+    // Two of these incidents do not fit into one command.
+    changes.put(`incident/chat/${id}`, 'x'.repeat(300_000));
+    deliveries.add({ ...first, receiver: 'chat', incident: id, lane: id }, now);
+  }
+  deliveries.combine(now);
+  const waiting = Array.from(changes.take(), ({ put, remove }) => {
+    for (const key of remove) records.delete(key);
+    for (const [key, value] of put) records.set(key, value);
+    return recordsOf<Notice>(records, 'notice').map(({ lane }) => lane);
+  });
+  expect(waiting).toEqual([['a'], ['a', 'b'], ['(summary)']]);
+});
 
 test('after HTTP 401 the whole receiver is probed minutes apart', () => {
   const run = new Scenario();
