@@ -43,10 +43,10 @@ export function watchOutages(leader: LeaderContext, signal: AbortSignal): Promis
   return every({ clock, signal, intervalMs }, async () => {
     const nowWallMs = clock.wallMs();
     const settings = notify.config()?.outage ?? outageDefaults;
-    const failures = failuresAfter(events, position);
+    const { failures, isComplete } = failuresAfter(events, position);
     const addedWallMs = failures.map(({ Time }) => Date.parse(Time));
     const isAllNodesDue = Math.abs(nowWallMs - allNodesWallMs) >= allNodesMs;
-    if (isAllNodesDue) recentlyFailed = null;
+    if (isAllNodesDue || !isComplete) recentlyFailed = null;
     for (const { Node } of failures) recentlyFailed?.add(Node);
     position = Math.max(position, events.last);
     failuresWallMs = [...failuresWallMs, ...addedWallMs].filter(
@@ -97,21 +97,22 @@ async function write(
   }
 }
 
-/** Returns all failure events after this offset. */
-function failuresAfter(events: EventLog, offset: number): HealthEvent[] {
+/** Returns the failure events after this offset. `isComplete` is false if some events could not be read from memory. */
+function failuresAfter(events: EventLog, offset: number): { failures: HealthEvent[]; isComplete: boolean } {
   const failures: HealthEvent[] = [];
   let position = offset;
   while (position < events.last) {
     const found = readPage(events, position);
+    if (found.length === 0) return { failures, isComplete: false };
     for (const { event } of found) if (isFailure(event)) failures.push(event);
-    position = found.at(-1)?.offset ?? events.last;
+    position = found.at(-1)!.offset;
   }
-  return failures;
+  return { failures, isComplete: true };
 }
 
 /**
- * Reads the next events from memory. Events that are no longer in memory are skipped, because they are too old to
- * matter.
+ * Reads the next events from memory. Returns an empty list if they are no longer in memory, because they are old or
+ * because thousands of events have followed them.
  */
 function readPage(events: EventLog, after: number): readonly StoredEvent[] {
   try {

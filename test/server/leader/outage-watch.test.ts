@@ -1,6 +1,10 @@
 import { expect, test } from 'vitest';
 import type { CommandBody } from '../../../server/fsm/command.ts';
+import type { LeaderContext } from '../../../server/leader/context.ts';
+import { watchOutages } from '../../../server/leader/outage-watch.ts';
+import { VirtualClock } from '../../sim/machine/clock.ts';
 import { TestCluster, type TestServer, until } from '../cluster.ts';
+import { FsmHarness } from '../fsm-harness.ts';
 
 function register(node: string, status: string): CommandBody {
   const check = { node, id: 'ping', name: 'ping', notes: '', status, output: '', type: '', definition: {} };
@@ -50,4 +54,43 @@ test('an outage is found and ended also by the next leader, and agents can ask f
     ['outage.started', 0],
     ['outage.ended', events[0]!.Offset],
   ]);
+});
+
+test('failures count toward an outage even if their events left the memory before they were read', async () => {
+  const cluster = new FsmHarness();
+  const clock = new VirtualClock();
+  const set = (status: string, from: number, to: number) => {
+    for (let n = from; n < to; n++) {
+      cluster.wallMs = clock.wallMs() - 1_000;
+      cluster.commit(register(`n${n}`, status));
+    }
+  };
+  let isInMemory = true;
+  const leader = {
+    clock,
+    events: {
+      get last() {
+        return cluster.log.length;
+      },
+      readRecent: (after: number) =>
+        isInMemory ? cluster.log.slice(after).map((event) => ({ event, offset: event.Offset })) : undefined,
+    },
+    notify: { config: () => null },
+    state: () => cluster.fsm.state,
+    propose: async (body: CommandBody) => cluster.commit(body),
+  };
+  set('passing', 0, 40);
+  const stop = new AbortController();
+  void watchOutages(leader as unknown as LeaderContext, stop.signal);
+  set('critical', 0, 5);
+  await clock.settleFor(1_500);
+  expect(cluster.fsm.state.outages.size).toBe(0);
+  set('critical', 5, 20);
+  isInMemory = false;
+  await clock.settleFor(1_000);
+  isInMemory = true;
+  set('critical', 20, 21);
+  await clock.settleFor(1_000);
+  stop.abort();
+  expect([...cluster.fsm.state.outages.keys()]).toEqual(['datacenter dc1']);
 });
