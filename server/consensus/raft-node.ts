@@ -80,8 +80,10 @@ const pendingWritesMax = 16;
 /**
  * After applying entries for this long, the server lets the event loop run before it applies more. The limit is a time
  * because entries differ: a change of one check takes 0.05 ms, and the failure of a host with ten checks 0.5 ms.
+ * The limit is much longer than a time slice of a snapshot or of the notifications. With equal slices, those tasks took
+ * most of the thread under load, and events were seconds late.
  */
-const applyMsMax = 5;
+const applyMsMax = 20;
 
 /** The longest election timeout, in ticks. */
 const electionTicksMax = 20;
