@@ -142,7 +142,11 @@ async function measureHighestRate({ cluster, workload, report }: Run): Promise<v
   for (let rate = 400; ; rate *= 1.25) {
     await workload.run(rate, healAfterMs);
     const { changes, failedWrites, delaysMs } = await workload.run(rate, 8_000);
-    if (failedWrites > 0 || quantile(delaysMs, 0.99) >= 1_000) break;
+    const delayMs = quantile(delaysMs, 0.99);
+    console.log(
+      `  at ${Math.round(rate)} a second: p99 ${Math.round(delayMs)} ms, ${failedWrites} failed writes`,
+    );
+    if (failedWrites > 0 || delayMs >= 1_000) break;
     highest = changes / 8;
   }
   report('changes a second', highest);

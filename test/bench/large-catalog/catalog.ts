@@ -3,6 +3,7 @@
  * run the service `large`; the other instances belong to the services `small-N`, one for every five nodes. One node in a hundred has a
  * critical check.
  */
+import { Agent } from 'node:http';
 import { host } from '../consul/cluster.ts';
 import { send } from '../support/http-request.ts';
 
@@ -100,7 +101,10 @@ function nodeFields(node: number) {
   };
 }
 
+/** All writes share 64 connections that stay open. Otherwise a short pause of a server would cause hundreds of new connections. */
+const agent = new Agent({ keepAlive: true, maxSockets: 64, scheduling: 'fifo' });
+
 async function register(port: number, body: unknown): Promise<boolean> {
-  const { status } = await send({ host, port, method: 'PUT', path: '/v1/catalog/register' }, body);
+  const { status } = await send({ agent, host, port, method: 'PUT', path: '/v1/catalog/register' }, body);
   return status === 200;
 }
