@@ -106,9 +106,9 @@ test('slow entries are applied over several turns, so that other work runs in be
   const cluster = new TestCluster('slow entries');
   const leader = await cluster.grow(1);
   const { raftNode, fsm } = leader.consensus;
-  // Each entry takes 3 ms, so two fit into one turn.
+  // Each entry takes 12 ms, so two fit into one turn.
   const nowMs = leader.process.nowMs.bind(leader.process);
-  vi.spyOn(leader.process, 'nowMs').mockImplementation(() => nowMs() + 3 * fsm.state.keys.rows.size);
+  vi.spyOn(leader.process, 'nowMs').mockImplementation(() => nowMs() + 12 * fsm.state.keys.rows.size);
   const turns = vi.spyOn(leader.consensus.snapshotter, 'applied');
   const writes = ['a', 'b', 'c', 'd', 'e'].map((key) => {
     const operations = [operationOf('set', key)];
