@@ -29,7 +29,9 @@ for (const run of runs) {
     for (const test of file.assertionResults) {
       if (test.status === 'pending' || test.status === 'skipped') console.log(`skipped: ${test.fullName}`);
       if (test.status === 'failed') {
-        failures.push(`failed: ${name}: ${test.fullName}\n${shortened(test.failureMessages.at(-1))}`);
+        // The error of a second attempt may only be a consequence of the first.
+        const errors = [...new Set([test.failureMessages[0], test.failureMessages.at(-1)])];
+        failures.push(`failed: ${name}: ${test.fullName}\n${errors.map(shortened).join('\nlast error:\n')}`);
       }
       // A test that passed in the second attempt has the error of the first one.
       if (test.status === 'passed' && test.failureMessages.length > 0) {

@@ -1,7 +1,7 @@
 /** Nomad 1.11.3 runs jobs with rollcall in the place of Consul, while a webhook counts the notifications. */
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterEach, beforeEach, expect, test } from 'vitest';
 import type { HealthEvent } from '../../proto/schema/event.ts';
 import { type TestAgent, TestFleet, until } from '../e2e/agents.ts';
 import { CountingWebhook } from '../e2e/counting-webhook.ts';
@@ -69,13 +69,15 @@ function shopJob(version: number): string {
 }
 
 describeWithPeers('Nomad', ['nomad'], () => {
-  const webhook = new CountingWebhook();
+  let webhook: CountingWebhook;
   let fleet: TestFleet;
   let agent: TestAgent;
   let nomad: NomadProcess;
 
-  beforeAll(async () => {
+  // CI repeats a failed test, and the second attempt must not see the jobs and notifications of the first.
+  beforeEach(async () => {
     fleet = await TestFleet.create();
+    webhook = new CountingWebhook();
     const url = await webhook.start();
     const receivers = ['default', 'delayed'].map((name) => ({ name, type: 'webhook', url }));
     const routes = [{ receiver: 'default' }, { receiver: 'delayed', delay: '30s' }];
@@ -85,7 +87,7 @@ describeWithPeers('Nomad', ['nomad'], () => {
     nomad = await NomadProcess.start(fleet.folder, agent.ports.http);
   });
 
-  afterAll(async () => {
+  afterEach(async () => {
     await nomad?.stop();
     await fleet.stop();
     webhook.stop();
