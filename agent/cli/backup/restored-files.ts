@@ -130,7 +130,8 @@ export class RestoredFiles {
       ];
       // With root in place of a missing account, nobody can read a secret who could not read it on the old server.
       await chown(path, uid ?? 0, gid ?? 0);
-      const note = `${path} belonged to ${saved.user}:${saved.group}, but this host lacks that user or group, so root takes its place. If the agent cannot read it, change its owner with chown.`;
+      const owner = [saved.user, saved.group].map((name) => name || '(an id without a name)').join(':');
+      const note = `${path} belonged to ${owner}, but this host lacks that user or group, so root takes its place. If the agent cannot read it, change its owner with chown.`;
       if ((uid === undefined || gid === undefined) && !this.notes.includes(note)) this.notes.push(note);
     }
     await chmod(path, saved?.mode ?? 0o755);

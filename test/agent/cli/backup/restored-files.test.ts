@@ -42,10 +42,16 @@ test('existing files get the modes that they had on the old server, and undo giv
   expect(modes()).toEqual([0o755, 0o644]);
 });
 
-test('existing files become private even if the old owner has no account here, and root is told about that owner', async () => {
-  const { files, paths, modes } = await restoreOverExisting({ ...thisUser, user: 'no-such-user' });
-  expect(modes()).toEqual([0o750, 0o640]);
-  expect(files.notes).toEqual(
-    isRoot ? paths.map((path) => expect.stringContaining(`${path} belonged to no-such-user:`)) : [],
-  );
-});
+test.each([
+  ['no-such-user', 'no-such-user'],
+  ['', '(an id without a name)'],
+])(
+  'existing files become private even if the old owner "%s" has no account here, and root is told about that owner',
+  async (user, shown) => {
+    const { files, paths, modes } = await restoreOverExisting({ ...thisUser, user });
+    expect(modes()).toEqual([0o750, 0o640]);
+    expect(files.notes).toEqual(
+      isRoot ? paths.map((path) => expect.stringContaining(`${path} belonged to ${shown}:`)) : [],
+    );
+  },
+);
