@@ -340,6 +340,8 @@ export class RaftNode {
   }
 
   transferLeadership(to: ServerId): ReturnType<Raft['transferLeadership']> {
+    // Raft refuses commands during a transfer. Those that are already queued must not be lost if the transfer fails.
+    this.#input(() => this.#appendAll());
     return this.#call((raft) => raft.transferLeadership(to));
   }
 

@@ -23,6 +23,8 @@ export function watchClock(
       await propose({ kind: 'availability.gap', v: 1, ageMs: Math.round(ageMs) });
       recordedUntilMs = pause.untilMs;
     }
+    // `leader.elected` names a time on the clock as it was before the step, so that command must come first.
+    if (state().electedTerm !== raftNode.softState.term) return;
     const stepMs = raftNode.wallClock.neededStepMs();
     if (stepMs === 0) return;
     await propose({ kind: 'clock.step', v: 1, stepMs });

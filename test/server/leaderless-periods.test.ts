@@ -112,6 +112,23 @@ test.each([1, 2])(
   },
 );
 
+test('a correction of the clock is matched with the wrong start, and not with a longer outage after it', async () => {
+  const cluster = new TestCluster('an hour ahead');
+  const server = await cluster.grow(1);
+  await cluster.settle(15_000);
+  const stoppedWallMs = cluster.clock.wallMs();
+  for (const downMs of [10_000, 90 * 60_000]) {
+    server.crash(false);
+    await cluster.settle(downMs);
+    server.wallOffsetMs = 3_600_000;
+    await startUntilElected(cluster, [server]);
+    await cluster.settle(60_000);
+  }
+  server.wallOffsetMs = 0;
+  const times = [5_000, 40_000, 30 * 60_000, 90 * 60_000].map((ms) => stoppedWallMs + ms);
+  expect(await areLeaderless(cluster, ...times)).toEqual([true, false, true, true]);
+});
+
 test('a correction of the clock is matched with the wrong start, and not with a longer outage before it', async () => {
   const cluster = new TestCluster('an hour ahead');
   const server = await cluster.grow(1);
@@ -132,18 +149,38 @@ test('a correction of the clock is matched with the wrong start, and not with a 
   expect(await areLeaderless(cluster, ...times)).toEqual([false, true]);
 });
 
-test('a new leader logs its election even if it first tries in vain to transfer its leadership', async () => {
-  const cluster = new TestCluster('x');
-  const old = await cluster.grow(3);
-  await cluster.settle(15_000);
-  for (const { consensus } of cluster.servers.filter((server) => server !== old)) {
+/** Makes the next leader try to transfer its leadership to the stopped server, right after its election. */
+function transferAfterElection(cluster: TestCluster, stopped: TestServer): void {
+  for (const { consensus } of cluster.servers.filter((server) => server !== stopped)) {
     let hasTried = false;
     consensus.raftNode.onSoftState(({ role }) => {
       if (role !== 'leader' || hasTried) return;
       hasTried = true;
-      queueMicrotask(() => consensus.raftNode.transferLeadership(old.id));
+      queueMicrotask(() => consensus.raftNode.transferLeadership(stopped.id));
     });
   }
+}
+
+test('a leader that has just restarted skips indexes even if it first tries in vain to transfer its leadership', async () => {
+  const cluster = new TestCluster('x');
+  await cluster.grow(3);
+  await cluster.settle(15_000);
+  const indexOffset = async () => (await cluster.leader()).consensus.fsm.state.indexOffset;
+  const before = await indexOffset();
+  const [stopped, ...others] = cluster.servers;
+  for (const server of cluster.servers) server.crash(false);
+  for (const server of others) await server.start();
+  transferAfterElection(cluster, stopped!);
+  cluster.updateGossip();
+  await cluster.settle(10_000);
+  expect(await indexOffset()).toBeGreaterThan(before);
+});
+
+test('a new leader logs its election even if it first tries in vain to transfer its leadership', async () => {
+  const cluster = new TestCluster('x');
+  const old = await cluster.grow(3);
+  await cluster.settle(15_000);
+  transferAfterElection(cluster, old);
   old.crash(false);
   cluster.updateGossip();
   await cluster.settle(10_000);
@@ -152,3 +189,20 @@ test('a new leader logs its election even if it first tries in vain to transfer 
     Term: leader.raft!.term,
   });
 });
+
+test.each([1, 2, 4])(
+  'a step of the clocks during an election with a failed transfer does not count as time without a leader (seed %i)',
+  async (seed) => {
+    const cluster = new TestCluster(`x${seed}`);
+    const old = await cluster.grow(3);
+    await cluster.settle(15_000);
+    transferAfterElection(cluster, old);
+    old.crash(false);
+    cluster.updateGossip();
+    for (const server of cluster.servers) server.wallOffsetMs = 3_600_000;
+    await cluster.settle(20_000);
+    const { leaderless, clock } = (await cluster.leader()).consensus.fsm.state;
+    expect(clock.steps).toBe(1);
+    expect(Math.max(0, ...leaderless.map(([from, to]) => to - from))).toBeLessThan(20_000);
+  },
+);

@@ -26,7 +26,7 @@ const clockHistory = z
     steppedMs: z.number(),
     /** The time to which the last step has set the clock. */
     steppedToWallMs: z.number(),
-    /** The latest times in which no server ran since the last step, oldest first. */
+    /** The recent times in which no server ran since the last step, shortest first. */
     stops: z.array(z.object({ untilWallMs: z.number(), lengthMs: z.number() }).readonly()).readonly(),
   })
   .readonly();
@@ -59,7 +59,11 @@ export const clockTable = defineTable({
 export function noteStop(state: CoreState & ClockState, wallMs: number, clusterMs: number): void {
   const lengthMs = wallMs - state.events.wallMs - (clusterMs - state.clusterMs);
   if (state.events.wallMs === 0 || lengthMs <= 2 * clockToleranceMs) return;
-  const stops = [...state.clock.stops, { untilWallMs: wallMs, lengthMs }].slice(-stopsMax);
+  const recent = state.clock.stops.filter(({ untilWallMs }) => wallMs - untilWallMs < correctionMs);
+  // The shortest stops are dropped, because a wrong clock that is mistaken for one of them does the least harm.
+  const stops = [...recent, { untilWallMs: wallMs, lengthMs }]
+    .sort((a, b) => a.lengthMs - b.lengthMs)
+    .slice(-stopsMax);
   state.clock = { ...state.clock, stops };
 }
 
@@ -67,8 +71,9 @@ export function noteStop(state: CoreState & ClockState, wallMs: number, clusterM
 function applyClockStep(change: Change<ClockState>, { stepMs }: { stepMs: number }): ApplyResult {
   const { steps, steppedMs, steppedToWallMs, stops } = change.state.clock;
   // A server that is off for a minute and starts with its clock a year ahead seems to have been off for a year. When
-  // that clock is corrected, the times from before the stop are right again and must not move.
-  const falseStop = stops.findLast(
+  // that clock is corrected, the times from before the stop are right again and must not move. Of several stops that are
+  // long enough, the shortest is nearest to the size of the step.
+  const falseStop = stops.find(
     ({ untilWallMs, lengthMs }) =>
       change.wallMs - stepMs - untilWallMs < correctionMs &&
       -stepMs > lengthMs / 2 &&

@@ -92,6 +92,17 @@ test('a stop of all servers counts, unless a step back shows that it was a wrong
   ]);
 });
 
+test('a start with a wrong clock is recognized even after many more restarts', () => {
+  const harness = started();
+  for (const stopMs of [yearMs, ...Array<number>(40).fill(5_000)]) {
+    harness.wallMs += stopMs;
+    harness.alive('web-1');
+  }
+  step(harness, -yearMs);
+  // The 40 restarts took 6 s each, with the second that the harness adds for a command.
+  expect(minutesLeft(harness)).toEqual([56, 56, 56]);
+});
+
 test('a snapshot that was taken while the clock was wrong extends nothing', () => {
   const harness = started();
   step(harness, yearMs);
