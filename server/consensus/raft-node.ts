@@ -340,8 +340,9 @@ export class RaftNode {
   }
 
   transferLeadership(to: ServerId): ReturnType<Raft['transferLeadership']> {
-    // Raft refuses commands during a transfer. Those that are already queued must not be lost if the transfer fails.
-    this.#input(() => this.#appendAll());
+    // Raft refuses commands during a transfer, and their senders try again. But the `indexes.skip` of a new leader must be the first
+    // command of its term even if the transfer fails, so a leader that has not logged its election yet appends its queue first.
+    if (this.#ports.fsm.state.electedTerm !== this.#softState.term) this.#input(() => this.#appendAll());
     return this.#call((raft) => raft.transferLeadership(to));
   }
 

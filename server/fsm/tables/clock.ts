@@ -72,7 +72,7 @@ function applyClockStep(change: Change<ClockState>, { stepMs }: { stepMs: number
   const { steps, steppedMs, steppedToWallMs, stops } = change.state.clock;
   // A server that is off for a minute and starts with its clock a year ahead seems to have been off for a year. When
   // that clock is corrected, the times from before the stop are right again and must not move. Of several stops that are
-  // long enough, the shortest is nearest to the size of the step.
+  // long enough, the shortest is nearest to the size of the step. A real stop of almost that size cannot be told from a false one.
   const falseStop = stops.find(
     ({ untilWallMs, lengthMs }) =>
       change.wallMs - stepMs - untilWallMs < correctionMs &&
