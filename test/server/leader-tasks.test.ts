@@ -3,7 +3,7 @@ import { LeaderTasks, type LeaderTasksOptions } from '../../server/leader-tasks.
 import type { SoftState } from '../../server/raft/ready.ts';
 import { VirtualClock } from '../sim/machine/clock.ts';
 
-test('a new leader accepts no journal before it has compared the nodes (system seed 8037)', () => {
+test('a new leader accepts no journal before it has compared the nodes', () => {
   const lastLeader = { moment: { wallMs: 0 } };
   const consensus = { raftNode: { readBarrier: () => new Promise(() => {}) }, lastLeader };
   const tasks = new LeaderTasks(

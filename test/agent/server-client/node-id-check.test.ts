@@ -218,7 +218,7 @@ test('a server starts when enough others have confirmed its node id, and then ke
   expect(server.check.answer(older)).toEqual({ holder: { node: 's1', address: 's1.example' } });
 });
 
-test('a delayed claim of the previous process is not reported as a copy (system seed 251)', async () => {
+test('a delayed claim of the previous process is not reported as a copy', async () => {
   const cluster = new Cluster();
   const claim = { nodeId, node: 'web', address: 'old', instance: 'previous', runningMs: 5_000 };
   const atWallMs = cluster.clock.wallMs();

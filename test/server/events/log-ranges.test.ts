@@ -64,7 +64,7 @@ test('missing events are reported from the newest range to the oldest and backfi
   expect((await open(disk, 1)).ranges.missing(1, [])).toEqual({ from: 11, to: 14 });
 });
 
-test('a backfill and a new live range at the same time use different files (npm run sim -- --seed 62)', async () => {
+test('a backfill and a new live range at the same time use different files', async () => {
   const disk = newDisk();
   const { ranges } = await open(disk, 10);
   await Promise.all([ranges.backfill({ from: 1, to: 9 }, events(1, 3)), ranges.begin(21)]);

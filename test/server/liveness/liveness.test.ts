@@ -380,7 +380,7 @@ test('other members report failures that this leader did not see', async () => {
 });
 
 test.each(['failed', 'left'] as const)(
-  'a new leader that missed the return of a %s node probes it and writes no event (system seed 6104)',
+  'a new leader that missed the return of a %s node probes it and writes no event',
   async (state) => {
     harness.commit({ kind: 'node.alive', v: 1, identity: identityOf('web-1'), incarnation: 2 });
     gossip.setMember('web-1', { state, incarnation: 1, sinceWallMs: 0 });
@@ -408,7 +408,7 @@ test('a new leader that missed the failure of a node does not report it as recov
   expect(proposed).toEqual(['node.alive']);
 });
 
-test('an agent that gives up a copied node id has not failed, and the other agent gets the id (system seed 8021)', async () => {
+test('an agent that gives up a copied node id has not failed, and the other agent gets the id', async () => {
   harness.alive('web-1');
   harness.newEvents();
   gossip.setMember('web-1');
@@ -439,7 +439,7 @@ test.each([
   expect(stateOf('web-1')).toBe(state);
 });
 
-test('a node that misses one verification, as under packet loss, does not fail (system seed 310)', async () => {
+test('a node that misses one verification, as under packet loss, does not fail', async () => {
   harness.alive('web-1');
   results['web-1'] = ['timeout', 'timeout', 'down'];
   gossip.setMember('web-1', { state: 'failed' });

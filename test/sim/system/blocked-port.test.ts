@@ -112,7 +112,7 @@ test('an agent that has moved and gossips with one server only does not fail whe
   expect(failedNodes(system).slice(before)).toEqual([used.name]);
 });
 
-test('an agent connects to the servers that its gossip has as failed when they are a majority (system seed 879)', async () => {
+test('an agent connects to the servers that its gossip has as failed when they are a majority', async () => {
   const system = await WholeSystem.create({ seed: 'minority', servers: 3, agents: 3 });
   system.start();
   await system.clock.settleFor(30_000);

@@ -172,7 +172,7 @@ test('a name moves to another address only if the member is dead or left, or has
   expect(core.members.incarnation(core.records.numberOf('web')!)).toBe(1);
 });
 
-test('a member that is dead in a push/pull is only suspected, as is a left one that has just joined (system seed 8044)', () => {
+test('a member that is dead in a push/pull is only suspected, as is a left one that has just joined', () => {
   const { memberUpdates, stateOf, clock } = make();
   for (const name of ['a', 'b', 'c', 'd']) memberUpdates.aliveNode(aliveOf(name));
   clock.runFor(10_000);

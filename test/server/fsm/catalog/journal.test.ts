@@ -196,7 +196,7 @@ test('the event of a check that the catalog has lost still names its service', (
   expect(harness.events.at(-1)).toMatchObject({ Check: 'http', Service: 'shop-1', ServiceName: 'shop' });
 });
 
-test('a check that fails right after its agent returns keeps its labels and start period (system seed 25)', () => {
+test('a check that fails right after its agent returns keeps its labels and start period', () => {
   const harness = new FsmHarness();
   const definition = { StartPeriodMs: 0, Labels: { team: 'shop' } };
   const records: JournalRecord[] = [];
