@@ -234,6 +234,31 @@ test.each([
   expect(harness.events.at(-1)).toMatchObject({ Kind: kind, Node: 'web-1' });
 });
 
+test('a replaced leader passes an announced leave that it could not log to the next leader', async () => {
+  const passedOn: Observation[] = [];
+  harness.alive('web-1');
+  gossip.setMember('web-1');
+  lead({ reportToLeader: async (observations) => passedOn.push(...observations) });
+  await clock.settleFor(10_000);
+  harness.newEvents();
+  // Gossip is blocked, so only this leader learns of the leave.
+  isDeposed = true;
+  results['web-1'] = ['refused', 'refused', 'refused'];
+  report({ node: 'web-1', observer: 'web-1', state: 'left' });
+  await clock.settleFor(500);
+  term.abort();
+  await clock.settleFor(500);
+  expect(harness.newEvents()).toEqual([]);
+
+  term = new AbortController();
+  isDeposed = false;
+  lead();
+  liveness.observe(passedOn);
+  gossip.setMember('web-1', { state: 'failed' }, declaredBy('s1'));
+  await clock.settleFor(5_000);
+  expect(harness.newEvents()).toEqual(['node.left alive>left']);
+});
+
 test('when a name moves to another node id, the previous node has failed', async () => {
   harness.alive('web-1', 'old');
   harness.newEvents();

@@ -6,7 +6,7 @@ import { ProbeLoop } from '../../../../agent/gossip/detector/probe-loop.ts';
 import { LocalNodeUpdates } from '../../../../agent/gossip/detector/refute.ts';
 import type { ReapedNode } from '../../../../agent/gossip/members/member-table.ts';
 import type { Ping } from '../../../../proto/gossip/messages.ts';
-import { type HarnessOptions, setup } from '../harness.ts';
+import { type HarnessOptions, setup, suspectOf } from '../harness.ts';
 
 function make(options: HarnessOptions = {}) {
   const sim = setup(options);
@@ -47,7 +47,7 @@ function make(options: HarnessOptions = {}) {
         core.ackHandlers.receiveAck((messages[0] as Ping).seqNo, null);
     }
   };
-  return { ...sim, probeLoop, answered, reaped, pings, runAnswering };
+  return { ...sim, probeLoop, memberUpdates, failureConfirmation, answered, reaped, pings, runAnswering };
 }
 
 test('every member is probed once per round, in a new order each round', () => {
@@ -115,4 +115,23 @@ test('dead and left members are reaped after half a minute, and the probe round 
   );
   expect(requests.size).toBe(7);
   probeLoop.stop();
+});
+
+test.each([
+  ['is declared if another member answers over TCP', true, 'dead'],
+  ['is postponed if no member answers', false, 'suspect'],
+])('after 10 s without any packet, a failure %s', (_, isAnswering, state) => {
+  const { addMember, clock, core, failureConfirmation, memberUpdates, requests } = make();
+  const { number } = addMember('gone');
+  addMember('other');
+  memberUpdates.suspectNode(suspectOf('gone', 'me'), null);
+  clock.runFor(10_000);
+  failureConfirmation.onSuspicionTimeout(memberUpdates.suspicion(number)!);
+  clock.runFor(200);
+  for (const { to, message, respond } of requests) {
+    if (isAnswering && to === 'other')
+      respond({ type: 'ackResp', seqNo: (message as Ping).seqNo, payload: null });
+  }
+  clock.runFor(3_000);
+  expect(core.members.state(number)).toBe(state);
 });

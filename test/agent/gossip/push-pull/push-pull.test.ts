@@ -79,3 +79,16 @@ test('an encrypted stream to an agent without keys gets an error', () => {
   expect(step.done && step.reply?.[0]).toBe(13);
   expect(one!.gossip.stats()['rejected_no-keys']).toBe(1);
 });
+
+test('a member that misses a join just after its own learns of it within 6 s', () => {
+  const sim = new GossipCluster({ seed: 'join' });
+  // Without UDP no broadcast arrives, so members learn of each other only by push/pull.
+  sim.network.firewall.add({ traffic: ['gossip-udp'] });
+  const [, early] = sim.grow(2);
+  sim.runFor(100);
+  const late = sim.grow(1).at(-1)!;
+  sim.runFor(100);
+  expect(early!.stateOf(late.name)).toBeUndefined();
+  sim.runFor(6_000);
+  expect(early!.stateOf(late.name)).toBe('alive');
+});

@@ -39,6 +39,33 @@ test.each([
   expect(cluster.list('check')).toMatchObject([{ isStarting: false, criticalMs: 60_000, ended: null }]);
 });
 
+test('a new instance continues the problem of the removed instance that failed last', () => {
+  const cluster = new ProblemsHarness();
+  for (const id of ['a', 'b', 'c']) cluster.register('web', id, 'critical');
+  const problemOf = (id: string) => cluster.open('check').find(({ check }) => check === id)!.id;
+  const newest = problemOf('b');
+  for (const id of ['a', 'c', 'b']) {
+    cluster.wait(5);
+    cluster.deregister('web', id);
+  }
+  cluster.register('web', 'd', 'critical');
+  expect(problemOf('d')).toBe(newest);
+});
+
+test('a check that has continued the problem of a removed check keeps that key for its next problem', () => {
+  const cluster = new ProblemsHarness();
+  cluster.register('web', 'a', 'critical');
+  const { id, key } = cluster.open('check')[0]!;
+  cluster.wait(5);
+  cluster.deregister('web', 'a');
+  cluster.register('web', 'b', 'critical');
+  cluster.set('web', 'b', 'passing');
+  cluster.wait(100);
+  cluster.set('web', 'b', 'critical');
+  expect(cluster.open('check')).toMatchObject([{ check: 'b', key }]);
+  expect(cluster.open('check')[0]!.id).not.toBe(id);
+});
+
 test('failed starts are kept in a snapshot, and those on several nodes at once count as one', () => {
   const cluster = new ProblemsHarness();
   const nodes = ['web-1', 'web-2', 'web-3', 'web-4', 'web-5'];

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { outageDefaults, surveyOutages } from '../../../../server/notify/suppression/outage-guard.ts';
+import { silenceNodes } from '../commands.ts';
 import { type Route, Scenario } from '../scenario.ts';
 
 function detectOutages(run: Scenario): void {
@@ -88,6 +89,23 @@ test('an outage is notified once when its nodes have failed too slowly to be com
     run.seconds(10);
   }
   expect(run.sent.filter(({ kind }) => kind === 'outage')).toMatchObject([{ total: 5 }]);
+});
+
+test('an outage does not list a notified check that has failed again during a silence', () => {
+  const names = namesOf('room', 8);
+  const { run, fail } = fleetOf(names, 'checks', { receiver: 'ops', group: 'datacenter' });
+  // room-1 keeps the incident of the group open while room-0 passes.
+  for (const node of names.slice(0, 2)) fail(node);
+  run.seconds(10);
+  expect(run.sent).toMatchObject([{ kind: 'firing', total: 2 }]);
+  run.check('up', { status: 'passing' }, 'room-0');
+  run.seconds(5);
+  run.write(silenceNodes('room-0'));
+  for (const node of names) fail(node);
+  detectOutages(run);
+  run.seconds(20);
+  const { alerts } = run.sent.find(({ kind }) => kind === 'outage')!;
+  expect(alerts.map(({ node }) => node).sort()).toEqual(names.slice(1));
 });
 
 test('a later node joins the open outage within a minute, and a full disk does not wait for that', () => {

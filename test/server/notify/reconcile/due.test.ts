@@ -141,6 +141,20 @@ test('a service without instances in discovery is notified only to receivers tha
   expect(run.sent.map(({ kind }) => kind)).toEqual(['resolved', 'resolved']);
 });
 
+test('a route for services gets the service, although another route escalates the cause to its receiver sooner', () => {
+  const run = new Scenario(
+    { receiver: 'ops', escalate_after: '15s', escalate_to: 'boss' },
+    { receiver: 'boss', match: { kind: 'service' }, delay: '30s' },
+  );
+  run.instance('a', 'passing');
+  run.disk('critical', 40);
+  expect(run.titles().sort()).toEqual([
+    'boss shop: service is critical',
+    'boss web: disk is critical',
+    critical,
+  ]);
+});
+
 function withStoppedParent(parent: object, isInMaintenance: boolean): Scenario {
   const run = new Scenario();
   const definition = withLabels({ dependsOn: [{ node: '', service: '', check: '', ...parent }] });

@@ -73,6 +73,34 @@ test.each([2, 90])(
   },
 );
 
+test('the acknowledgement of a flapping check does not cover a later failure that lasts', () => {
+  const run = new Scenario();
+  for (let n = 0; n < 4; n++) for (const status of ['passing', 'critical'] as const) run.disk(status, 10);
+  run.write(acknowledge(disk));
+  run.settle();
+  run.titles();
+  run.disk('passing', 100);
+  run.disk('critical', 55);
+  expect(run.titles()).toEqual([]);
+  run.seconds(10);
+  expect(run.titles()).toEqual([critical]);
+});
+
+test('the incident of a flapping check ends as soon as its passing instance is deregistered', () => {
+  const run = new Scenario();
+  run.instance('a', 'passing');
+  for (let n = 0; n < 4; n++) {
+    for (const status of ['critical', 'passing'] as const) {
+      run.instance('a', status);
+      run.seconds(10);
+    }
+  }
+  expect(run.sent.splice(0).at(-1)).toMatchObject({ kind: 'flapping' });
+  run.record({ kind: 'service.remove', service: 'a' });
+  run.seconds(1);
+  expect(run.sent).toMatchObject([{ kind: 'steady' }]);
+});
+
 test('a critical problem that stays a warning is notified as one, and again when it gets worse', () => {
   const run = new Scenario({ receiver: 'ops' });
   for (const status of ['critical', 'warning', 'critical'] as const) run.disk(status, 40);

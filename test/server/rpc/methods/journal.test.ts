@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import type { Rpc } from '../../../../proto/rpc.ts';
 import type { OwnCheck, OwnService } from '../../../../proto/schema/catalog.ts';
 import { hashRows } from '../../../../proto/schema/rows-digest.ts';
@@ -61,6 +61,23 @@ test('a removed row is a difference', async () => {
   const { cluster, leader, ask } = await setUp();
   const body = { kind: 'catalog.deregister', v: 1, node: 'web-1', serviceId: '', checkId: 'door' } as const;
   await until(cluster, leader.rpc.call('catalog.write', { body, idempotencyKey: null }));
+  expect(await ask()).toBe(false);
+});
+
+test('the leader compares the rows only after its read barrier, which may apply the removal of a row', async () => {
+  const { leader, ask } = await setUp();
+  const { raftNode } = leader.consensus;
+  // A new leader applies the entries of earlier terms while a read waits at the barrier.
+  vi.spyOn(raftNode, 'readBarrier').mockImplementationOnce(async (mode) => {
+    await raftNode.propose({
+      kind: 'catalog.deregister',
+      v: 1,
+      node: 'web-1',
+      serviceId: '',
+      checkId: 'door',
+    });
+    return raftNode.readBarrier(mode);
+  });
   expect(await ask()).toBe(false);
 });
 
