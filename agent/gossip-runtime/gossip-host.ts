@@ -91,6 +91,7 @@ export class GossipHost {
       label,
       config,
       keyring,
+      afterKeysSaved: (onSaved) => void this.#keysSaved().then(onSaved),
       clock: ports.clock,
       random: ports.random,
       advertise: { host: advertise.host, port: advertise.port || transport.local.port },
@@ -207,6 +208,7 @@ export class GossipHost {
     changeKeyring: async ({ operation, key, version, server }) => {
       this.#parts.keyring.change(operation, keyFromBase64(key), version);
       this.#onKeysChanged(`the server ${server}`);
+      await this.#keysSaved();
       return null;
     },
     replaceKeyring: async ({ keys, version, server }) => {
@@ -338,6 +340,11 @@ export class GossipHost {
         const message = `cannot write the gossip keyring ${path}: ${messageOf(error)}`;
         channel.post({ message: { kind: 'disk', message } });
       });
+  }
+
+  /** Resolves when the keyring file has all changes so far, or when the disk has failed or hangs. */
+  #keysSaved(): Promise<void> {
+    return this.#parts.ports.disk.unlessHanging?.(this.#saving) ?? this.#saving;
   }
 
   async #stop(): Promise<void> {

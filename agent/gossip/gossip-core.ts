@@ -19,6 +19,7 @@ import type { Timers } from './timers.ts';
 export interface GossipCore {
   readonly config: GossipConfig;
   readonly keyring: Keyring;
+  readonly afterKeysSaved: (onSaved: () => void) => void;
   readonly timers: Timers;
   readonly random: Random;
   readonly counters: Counters;

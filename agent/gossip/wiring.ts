@@ -92,6 +92,7 @@ export function makeCore(options: GossipOptions, onQueued: () => void): GossipCo
   return {
     config,
     keyring,
+    afterKeysSaved: options.afterKeysSaved ?? ((onSaved) => onSaved()),
     timers,
     random,
     counters,

@@ -73,7 +73,10 @@ export class InternalQueries {
       keys: null,
       primaryKey: '',
     };
-    respond(operation === 'list' && error === '' ? this.#encodeKeys(response) : encodeSerf(response));
+    const encoded = operation === 'list' && error === '' ? this.#encodeKeys(response) : encodeSerf(response);
+    // A rotation goes on when all members have confirmed or listed a key. If this agent responded first and then crashed, it would
+    // start with a key that the other members no longer accept.
+    this.#core.afterKeysSaved(() => respond(encoded));
   }
 
   /** Runs a key operation on the local keyring. Returns an error message, or '' on success. */

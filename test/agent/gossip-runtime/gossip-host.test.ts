@@ -1,12 +1,13 @@
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, expect, test } from 'vitest';
+import { afterEach, expect, onTestFinished, test, vi } from 'vitest';
 import {
   type GossipMembership,
   type GossipStart,
   startGossip,
 } from '../../../agent/gossip-runtime/gossip-client.ts';
+import { RealDisk } from '../../../agent/host/disk.ts';
 
 const running: GossipMembership[] = [];
 const folders: string[] = [];
@@ -67,6 +68,31 @@ test('a rotated key is saved', async () => {
   // The file replaces the configured key.
   const again = await start('one', { keys: [old], keyringPath });
   expect((await again.keys('list', '')).primaryKeys).toEqual({ [next]: 1 });
+});
+
+test('a key is confirmed and listed only after it is saved, so that a crash after a rotation does not lose it', async () => {
+  const keyringPath = join(folder(), 'keyring.json');
+  const [old, next] = ['AAECAwQFBgcICQoLDA0ODw==', 'EBESExQVFhcYGRobHB0eHw=='];
+  const one = await start('one', { keys: [old], keyringPath });
+  const two = await start('two', { keys: [old, next] });
+  let continueSaving = () => {};
+  const blocked = new Promise<void>((resolve) => (continueSaving = resolve));
+  const makeFolder = vi.spyOn(RealDisk.prototype, 'makeFolder').mockReturnValueOnce(blocked);
+  onTestFinished(() => makeFolder.mockRestore());
+
+  const onResponse = vi.fn();
+  const requests = [
+    one.keys('install', next),
+    one.keys('list', ''),
+    one.changeKeyring({ operation: 'use', key: next, version: 9, server: 's1' }),
+  ].map((request) => request.then(onResponse));
+  // The agent sends its responses to its own port, so they would arrive before the ack of this ping.
+  await one.ping('two', two.local);
+  const earlyResponses = onResponse.mock.calls.length;
+  continueSaving();
+  await Promise.all(requests);
+  expect(earlyResponses).toBe(0);
+  expect(JSON.parse(readFileSync(keyringPath, 'utf8')).keys).toEqual([next, old]);
 });
 
 test('a host name is resolved, and one reachable address is enough', async () => {
