@@ -71,7 +71,8 @@ test('hosts that were shut down, killed or not started yet during two rotations 
   for (const host of [stopped, killed, unstarted]) {
     await expectState(s1, host.name, 'alive');
     await expect.poll(host.log).toContain('connected to server');
-    expect(keysOf(host)).toEqual(keysOf(s1));
+    // A host uses the key that it has fetched while it is still writing the file.
+    await expect.poll(() => keysOf(host)).toEqual(keysOf(s1));
     expect(host.log()).not.toContain('`encrypt`');
   }
 });
@@ -90,7 +91,7 @@ test('a server that missed a rotation restores the quorum, and its old key does 
   expect(await s1.run('members')).toMatch(/^0 /);
   s2.start();
   await expect.poll(() => s1.run('operator', 'raft', 'list-peers')).toContain('leader');
-  expect([keysOf(s1), keysOf(s2)]).toEqual([rotated, rotated]);
+  await expect.poll(() => [keysOf(s1), keysOf(s2)]).toEqual([rotated, rotated]);
 });
 
 test('a server without a leader gives the key to an enrolled host, but not to a removed one', async () => {

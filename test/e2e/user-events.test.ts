@@ -22,15 +22,20 @@ beforeAll(async () => {
   const joining = ['--join', server.gossip, ...config];
   web = await fleet.start('web', joining);
   shop = await fleet.start('shop', joining);
+  await allAreAlive();
+});
+
+afterAll(() => fleet.stop());
+
+/** A key operation counts the members that its agent knows, and each agent has its own member list. */
+async function allAreAlive(): Promise<void> {
   for (const agent of [server, web, shop]) {
-    await until(`${agent.name} knows all three`, async () => {
+    await fleet.until(`${agent.name} knows all three`, async () => {
       const members = await agent.get<Array<{ Status: number }>>('/v1/agent/members');
       return members?.filter(({ Status }) => Status === 1).length === 3;
     });
   }
-});
-
-afterAll(() => fleet.stop());
+}
 
 interface ListedEvent {
   readonly Name: string;
@@ -47,6 +52,10 @@ test('user events of Serf and Consul reach all agents and blocking queries', asy
   await web.fetch('PUT', '/v1/event/fire/only-shop?node=^shop$', 'now');
   await until('the event is at the shop', async () => {
     const events = await shop.get<ListedEvent[]>('/v1/event/list?name=only-shop');
+    return events?.length === 1;
+  });
+  await until('the first event is at the server', async () => {
+    const events = await server.get<ListedEvent[]>('/v1/event/list?name=deploy');
     return events?.length === 1;
   });
   const elsewhere = await server.get<ListedEvent[]>('/v1/event/list');
@@ -94,7 +103,7 @@ test('without a server, other agents see the failed check of an agent', async ()
   const reported = async () => (await local()).reduce((sum, { Omitted }) => sum + 1 + Omitted, 0);
   await expect.poll(reported, { timeout: 30_000 }).toBe(flips + 1);
   server.restart();
-  await until('the server is back', () => web.get<string>('/v1/status/leader'));
+  await until('the server is back', () => web.get<string>('/v1/status/leader').then(Boolean));
 });
 
 interface Pool {
@@ -103,10 +112,7 @@ interface Pool {
 }
 
 test('a key rotation waits for a failed member, and then all members have only the new key', async () => {
-  await until('all members are alive', async () => {
-    const members = await web.get<Array<{ Status: number }>>('/v1/agent/members');
-    return members?.every(({ Status }) => Status === 1);
-  });
+  await allAreAlive();
   shop.process.signal('SIGSTOP');
   await until('the shop has failed', async () => {
     const { lines } = await command(web, 'members', '--status', 'failed');
@@ -119,6 +125,7 @@ test('a key rotation waits for a failed member, and then all members have only t
   });
   shop.process.signal('SIGCONT');
   expect((await rotating).exitCode).toBe(0);
+  await allAreAlive();
   const [pool] = (await shop.get<Pool[]>('/v1/operator/keyring'))!;
   const [key] = Object.keys(pool!.Keys);
   expect(key).not.toBe(oldKey);
@@ -133,6 +140,8 @@ test('after a key rotation, a restarted agent uses the stored key for gossip and
     const info = await web.get<{ Servers: { Current: string } }>('/v1/agent/info');
     return info?.Servers.Current === 'server';
   });
+  // The agent connects to the servers of its last run without waiting for gossip.
+  await allAreAlive();
   const refused = await command(web, 'keyring', 'remove', oldKey);
   expect(refused.exitCode).toBe(0);
   const bad = await command(web, 'keyring', 'use', oldKey);
