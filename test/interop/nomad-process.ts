@@ -8,8 +8,7 @@ import { freePort } from '../ports.ts';
 
 export interface Allocation {
   readonly ID: string;
-  readonly ClientStatus: string;
-  readonly TaskStates: Readonly<Record<string, { readonly Restarts: number }>> | null;
+  readonly DesiredStatus: string;
 }
 
 export class NomadProcess {

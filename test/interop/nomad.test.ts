@@ -1,7 +1,7 @@
 /** Nomad 1.11.3 runs jobs with rollcall in the place of Consul, while a webhook counts the notifications. */
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { HealthEvent } from '../../proto/schema/event.ts';
 import { type TestAgent, TestFleet, until } from '../e2e/agents.ts';
 import { CountingWebhook } from '../e2e/counting-webhook.ts';
@@ -47,6 +47,7 @@ function jobOf(name: string, count: number, script: string, checks: readonly str
       }
       task "main" {
         driver = "raw_exec"
+        kill_timeout = "30s"
         config {
           command = "${process.execPath}"
           args = ["-e", "${script}"]
@@ -61,11 +62,17 @@ function jobOf(name: string, count: number, script: string, checks: readonly str
   }`;
 }
 
-/** Two instances that need three seconds to listen. */
-function shopJob(version: number): string {
+/**
+ * Two instances that need three seconds to listen, and that exit only after their deregistration. Nomad signals and deregisters an
+ * instance concurrently. On a busy machine, an instance that exits at once can stay registered for more than 3 s, which rollcall notifies.
+ */
+function shopJob(version: number, agentUrl: string): string {
   const server = `http.createServer((_, response) => response.end('${version}'))`;
   const listen = `${server}.listen(process.env.NOMAD_PORT_http, process.env.NOMAD_IP_http)`;
-  return jobOf('shop', 2, `setTimeout(() => ${listen}, 3000)`, [httpCheck, scriptCheck]);
+  const services = `(await (await fetch('${agentUrl}/v1/agent/services')).text())`;
+  const wait = `while (${services}.includes(process.env.NOMAD_ALLOC_ID)) await timers.promises.setTimeout(100)`;
+  const stop = `process.on('SIGINT', async () => { ${wait}; process.exit() })`;
+  return jobOf('shop', 2, `${stop}; setTimeout(() => ${listen}, 3000)`, [httpCheck, scriptCheck]);
 }
 
 describeWithPeers('Nomad', ['nomad'], () => {
@@ -74,8 +81,7 @@ describeWithPeers('Nomad', ['nomad'], () => {
   let agent: TestAgent;
   let nomad: NomadProcess;
 
-  // CI repeats a failed test, and the second attempt must not see the jobs and notifications of the first.
-  beforeEach(async () => {
+  beforeAll(async () => {
     fleet = await TestFleet.create();
     webhook = new CountingWebhook();
     const url = await webhook.start();
@@ -87,7 +93,7 @@ describeWithPeers('Nomad', ['nomad'], () => {
     nomad = await NomadProcess.start(fleet.folder, agent.ports.http);
   });
 
-  afterEach(async () => {
+  afterAll(async () => {
     await nomad?.stop();
     await fleet.stop();
     webhook.stop();
@@ -103,31 +109,38 @@ describeWithPeers('Nomad', ['nomad'], () => {
       const found = await nomad.call<Deployment | null>('GET', 'job/shop/deployment');
       return found?.JobVersion === version && isReached(found) && found;
     });
-  const restarts = async (job: string) =>
-    Math.max(...(await nomad.allocations(job)).map(({ TaskStates }) => TaskStates?.main?.Restarts ?? 0));
+  const events = (query: string) =>
+    fleet.until(`the events with ${query}`, () =>
+      agent.get<HealthEvent[]>(`/v1/events?${query}&limit=1000&wait=0s`),
+    );
+  const lastOffset = async () => (await events('after=0')).at(-1)!.Offset;
+  /** Waits for `count` events after an offset, and returns the offset of the last. Polling the catalog could miss a short state. */
+  const logged = (service: string, kind: string, after: number, count = 1) =>
+    fleet.until(`${count} events ${kind} of ${service}`, async () => {
+      const found = await events(`after=${after}&kind=${kind}`);
+      return found.filter(({ ServiceName }) => ServiceName === service)[count - 1]?.Offset;
+    });
 
   async function deployRestartAndStop(): Promise<void> {
-    await nomad.run(shopJob(0));
+    await nomad.run(shopJob(0, agent.url));
     await deployment(0, ({ Status }) => Status === 'successful');
     await instances('shop?passing', 2);
     // rollcall waits 3 s for the checks of instances with this key, because they may fail while Nomad stops them.
     const [instance] = (await agent.get<object[]>('/v1/catalog/service/shop'))!;
     expect(instance).toMatchObject({ ServiceMeta: { 'external-source': 'nomad' } });
 
-    await nomad.run(shopJob(1));
+    await nomad.run(shopJob(1, agent.url));
     const { ID } = await deployment(1, ({ TaskGroups }) => TaskGroups.app.HealthyAllocs === 1);
     await instances('shop?passing', 3);
     await nomad.call('POST', `deployment/promote/${ID}`, { DeploymentID: ID, All: true });
     await deployment(1, ({ Status }) => Status === 'successful');
     await instances('shop', 2);
 
-    const running = (await nomad.allocations('shop')).filter(
-      ({ ClientStatus }) => ClientStatus === 'running',
-    );
-    await Promise.all([
-      instances('shop?passing', 0),
-      ...running.map((each) => nomad.call('POST', `client/allocation/${each.ID}/restart`, {})),
-    ]);
+    // The `ClientStatus` of a replaced allocation is still `running` for a moment after its deregistration.
+    const running = (await nomad.allocations('shop')).filter(({ DesiredStatus }) => DesiredStatus === 'run');
+    const beforeRestart = await lastOffset();
+    await Promise.all(running.map((each) => nomad.call('POST', `client/allocation/${each.ID}/restart`, {})));
+    await logged('shop', 'service.deregistered', beforeRestart, 2);
     await instances('shop?passing', 2);
 
     await nomad.call('DELETE', 'job/shop');
@@ -145,11 +158,11 @@ describeWithPeers('Nomad', ['nomad'], () => {
   test('a crash loop is one notification, and a deployment, a canary, a restart and a stop are none', async () => {
     await nomad.run(jobOf('broken', 1, 'setTimeout(() => process.exit(1), 15000)', [httpCheck]));
     await deployRestartAndStop();
-    await until('the crash loop is notified', () => webhook.histories('delayed').size > 0);
-    const before = await restarts('broken');
-    await until('it crashes again', async () => (await restarts('broken')) > before);
-    await instances('broken', 0);
-    await instances('broken', 1);
+    for (const receiver of ['default', 'delayed'])
+      await until(`the receiver ${receiver} is notified`, () => webhook.histories(receiver).size > 0);
+    // One more crash, and the failure of the next run.
+    const crash = await logged('broken', 'service.deregistered', await lastOffset());
+    await logged('broken', 'check.changed', crash);
 
     const received = [...webhook.accepted.values()].map(
       ({ Receiver, Kind, Title }) => `${Receiver} ${Kind} ${Title}`,
