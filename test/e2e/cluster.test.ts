@@ -57,7 +57,7 @@ test('a stopped leader transfers leadership, stays a voter and can be started ag
   expect(peers).toHaveLength(3);
   await until('node.left', () => eventOf(next, 'node.left', old.name));
   old.restart();
-  await until('the old leader follows', () => old.get<string>('/v1/status/leader'));
+  await until('the old leader follows', () => old.get<string>('/v1/status/leader').then(Boolean));
   await until('the events show that it left and joined', async () =>
     (await events(next)).some(
       (event) => event.Kind === 'node.joined' && event.Node === old.name && event.From === 'left',
@@ -69,6 +69,7 @@ test('no change of status is lost while all servers are down', async () => {
   const servers = await fleet.startServers(3);
   const web = await fleet.start('web', ['--join', servers[0]!.gossip]);
   await until('web is in the catalog', () => eventOf(servers[0]!, 'node.joined', 'web'));
+  await until('web answers', () => web.get('/v1/agent/self'));
   await web.fetch('PUT', '/v1/agent/check/register', { Name: 'job', TTL: '10m' });
   await web.fetch('PUT', '/v1/agent/check/pass/job');
   await until('the check passes', async () =>
@@ -104,10 +105,11 @@ test('a fourth server joins an existing cluster', async () => {
     async () => (await late.get<string[]>('/v1/status/peers'))?.length === 4,
     40_000,
   );
-  const [own, others] = await Promise.all([
-    until('the new server has the log', () => events(late)),
-    events(servers[0]!),
-  ]);
+  const others = await events(servers[0]!);
+  const own = await until('the new server has the log', async () => {
+    const found = await events(late);
+    return found.length >= others.length && found;
+  });
   expect(own.slice(0, others.length)).toEqual(others);
 });
 

@@ -13,7 +13,11 @@ beforeEach(async () => {
 afterEach(() => fleet.stop());
 
 async function copyFolder(from: TestAgent, name: string): Promise<void> {
-  await cp(from.folder, join(fleet.folder, name), { recursive: true });
+  // A running agent could rename a temporary file after `cp` has listed it.
+  await cp(from.folder, join(fleet.folder, name), {
+    recursive: true,
+    filter: (path) => !path.endsWith('.tmp'),
+  });
 }
 
 interface Member {

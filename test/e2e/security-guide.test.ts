@@ -64,7 +64,7 @@ status_page: {groups: [{name: All, services: [{service: payroll}]}]}
 watches:
   - {type: service, service: payroll, token: ${secretIn('viewer.txt')}, args: [/bin/sh, -c, "cat > ${fleet.folder}/watched"]}`;
     client = await start('web-1', 'web-1', await freePorts(), more);
-    await fleet.until('the client agent has a server', () => client.get('/v1/status/leader'));
+    await fleet.until('the client agent has a server', () => client.get('/v1/status/leader').then(Boolean));
   });
   afterAll(() => fleet.stop());
 

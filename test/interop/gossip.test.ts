@@ -332,7 +332,7 @@ describeWithPeers('in one cluster with stock Serf', ['serf'], () => {
     await agent.join([serf.hostPort]);
     const victims = [await ours('one', sealed), await ours('two', sealed)] as const;
     for (const victim of victims) await victim.join([serf.hostPort]);
-    await bothSee(agent, serf, 'two', 'alive');
+    for (const name of ['one', 'two']) await bothSee(agent, serf, name, 'alive');
     await Promise.all(victims.map((victim) => victim.stop()));
     await bothSee(agent, serf, 'one', 'failed');
     await bothSee(agent, serf, 'two', 'failed');

@@ -146,7 +146,7 @@ test('operator recover continues with one of three servers, and the old servers 
     const body = { Node: 'ext', Address: '10.0.0.1', Check: check };
     expect((await second.fetch('PUT', '/v1/catalog/register', body)).status).toBe(200);
   }
-  await until('web is known', () => survivor.get('/v1/catalog/node/web'));
+  await until('web is known', () => survivor.get('/v1/catalog/node/web').then(Boolean));
   const before = await survivor.get<Array<{ Offset: number }>>('/v1/events?after=0&limit=1000&wait=0s');
   const last = before!.at(-1)!.Offset;
   const recover = (...words: string[]) => run('operator', 'recover', '--data-dir', survivor.folder, ...words);
@@ -203,7 +203,8 @@ test('after a recovery with an older log, lost events are a gap and their offset
   );
   survivor.process.signal('SIGSTOP');
   for (const status of ['passing', 'warning', 'critical', 'passing']) await setStatus(status);
-  const lost = (await until('the other servers have more events', () => events(other))).at(-1)!.Offset;
+  // A follower may not have applied the last changes yet.
+  const lost = (await until('the leader has more events', () => events(leader))).at(-1)!.Offset;
   await Promise.all([leader, other].map((server) => server.process.kill()));
   await survivor.process.kill();
 

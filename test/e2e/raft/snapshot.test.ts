@@ -48,7 +48,10 @@ async function position(server: TestAgent): Promise<{ offset: number; log: strin
 
 test('a snapshot is restored although the leader is killed during the upload, and also into another cluster', async () => {
   const servers = await fleet.startServers(3);
-  const address = await until('a leader', () => servers[0]!.get<string>('/v1/status/leader'));
+  const address = await until(
+    'a leader',
+    async () => (await servers[0]!.get<string>('/v1/status/leader')) || undefined,
+  );
   const leader = servers.find(({ ports }) => address.endsWith(`:${ports.server}`))!;
   const [first, second] = servers.filter((server) => server !== leader) as [TestAgent, TestAgent];
   for (let n = 0; n < nodes; n++) await register(first, `ext-${n}`, '10.0.0.1', checksPerNode);
