@@ -2,18 +2,18 @@
 import { Resolver } from 'node:dns/promises';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { HealthEvent } from '../../proto/schema/event.ts';
 import { type TestAgent, TestFleet } from './agents.ts';
 
 let fleet: TestFleet;
 let server: TestAgent;
 
-beforeEach(async () => {
+beforeAll(async () => {
   fleet = await TestFleet.create();
   server = (await fleet.startServers(1))[0]!;
 });
-afterEach(() => fleet.stop());
+afterAll(() => fleet.stop());
 
 /** Resolves when the servers have its check `backup`. */
 async function start(name: string, config: object): Promise<TestAgent> {

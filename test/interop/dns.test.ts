@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { execa } from 'execa';
-import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { type TestAgent, TestFleet, until } from '../e2e/agents.ts';
 import { describeWithPeers, findProgram } from '../peers.ts';
 import { freePort } from '../ports.ts';
@@ -14,13 +14,13 @@ let fleet: TestFleet;
 let server: TestAgent;
 let folder: string;
 
-beforeEach(async () => {
+beforeAll(async () => {
   folder = await mkdtemp(join(tmpdir(), 'rollcall-dns-'));
   fleet = await TestFleet.create();
   [server] = (await fleet.startServers(1)) as [TestAgent];
 });
 
-afterEach(async () => {
+afterAll(async () => {
   await fleet.stop();
   await rm(folder, { recursive: true, force: true });
 });

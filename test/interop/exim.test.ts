@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { chown, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir, userInfo } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, test } from 'vitest';
 import { hostClock } from '../../proto/host-clock.ts';
 import { PartialDeliveries } from '../../server/notify/senders/partial-deliveries.ts';
 import { until } from '../e2e/agents.ts';
@@ -64,7 +64,7 @@ describeWithPeers('mail through Exim', ['exim4'], () => {
   let port: number;
   let exim: ChildProcess;
 
-  beforeEach(async () => {
+  beforeAll(async () => {
     folder = await mkdtemp(join(tmpdir(), 'rollcall-exim-'));
     port = await freePort();
     await chown(folder, uid, gid);
@@ -89,7 +89,7 @@ describeWithPeers('mail through Exim', ['exim4'], () => {
     });
   });
 
-  afterEach(async () => {
+  afterAll(async () => {
     if (exim.kill()) await once(exim, 'exit');
     await rm(folder, { recursive: true, force: true, maxRetries: 5 });
   });

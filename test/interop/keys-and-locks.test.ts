@@ -1,6 +1,6 @@
 /** Vault, OpenTofu, Traefik and Consul's command line use keys and sessions. Failures of hosts and servers are in `failover/`. */
 import { execa } from 'execa';
-import { beforeEach, expect, onTestFinished, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { until } from '../e2e/agents.ts';
 import { describeWithPeers, findProgram } from '../peers.ts';
 import { Cluster } from './programs/cluster.ts';
@@ -11,11 +11,10 @@ import { Vault } from './programs/vault.ts';
 
 let cluster: Cluster;
 
-beforeEach(async () => {
+beforeAll(async () => {
   cluster = await Cluster.start(1, 2);
-  // Unlike `afterEach`, this runs after the test has stopped its own programs.
-  onTestFinished(() => cluster.fleet.stop());
 });
+afterAll(() => cluster?.fleet.stop());
 
 describeWithPeers('Vault', ['vault'], () => {
   test('the standby takes over after a step-down, with all secrets and the tag "active"', async () => {

@@ -5,7 +5,7 @@ import { copyFileSync, existsSync, mkdirSync, mkdtempSync, rmSync, symlinkSync }
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { hostLookup } from '../../checks/host/dns/lookup.ts';
 import { hostHttp } from '../../checks/host/network/http.ts';
 import { containerCheck } from '../../checks/types/container.ts';
@@ -67,7 +67,7 @@ const wait = '/busybox sleep 600';
 
 describeWithPeers('container checks with Podman', ['podman', 'runc', 'busybox'], () => {
   describe.runIf(process.getuid?.() === 0)('as root, which Podman needs here', () => {
-    beforeEach(async () => {
+    beforeAll(async () => {
       folder = mkdtempSync(join(tmpdir(), 'podman-'));
       mkdirSync(join(folder, 'image/bin'), { recursive: true });
       symlinkSync('/busybox', join(folder, 'image/bin/sh'));
@@ -79,7 +79,7 @@ describeWithPeers('container checks with Podman', ['podman', 'runc', 'busybox'],
       await vi.waitUntil(() => existsSync(socketPath()), 60_000);
     });
 
-    afterEach(async () => {
+    afterAll(async () => {
       if (service?.kill()) await once(service, 'exit');
       await podman('rm', '--all', '--force', '--time=0');
       // Podman's helpers may still be cleaning up.

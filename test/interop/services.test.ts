@@ -5,7 +5,7 @@ import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { execa, type ResultPromise } from 'execa';
-import { afterEach, beforeEach, test } from 'vitest';
+import { afterAll, afterEach, beforeAll, test } from 'vitest';
 import { TestFleet, until } from '../e2e/agents.ts';
 import { describeWithPeers, findProgram } from '../peers.ts';
 import { freePort } from '../ports.ts';
@@ -14,13 +14,16 @@ let fleet: TestFleet;
 let folder: string;
 const children: ResultPromise[] = [];
 
-beforeEach(async () => {
+beforeAll(async () => {
   folder = await mkdtemp(join(tmpdir(), 'rollcall-services-'));
   fleet = await TestFleet.create();
 });
 
 afterEach(async () => {
   for (const child of children.splice(0)) await stop(child);
+});
+
+afterAll(async () => {
   await fleet.stop();
   await rm(folder, { recursive: true, force: true });
 });
