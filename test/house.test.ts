@@ -1,17 +1,15 @@
 /** Checks the rules for imports between folders, for packages, and for the cores, which do no I/O. */
-import { execFileSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, normalize } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
-const sources = execFileSync('git', ['ls-files', '-co', '--exclude-standard', '*.ts', '*.tsx'], {
-  cwd: root,
-  encoding: 'utf8',
-})
-  .split('\n')
-  .filter((path) => /^(agent|server|checks|proto)\//.test(path));
+const filesIn = (folder: string) =>
+  readdirSync(join(root, folder), { recursive: true, encoding: 'utf8' }).map((path) => `${folder}/${path}`);
+const sources = ['agent', 'server', 'checks', 'proto']
+  .flatMap(filesIn)
+  .filter((path) => /\.tsx?$/.test(path));
 const texts = new Map(sources.map((path) => [path, readFileSync(join(root, path), 'utf8')]));
 
 interface Import {

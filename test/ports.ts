@@ -7,10 +7,10 @@ import { createServer } from 'node:net';
 
 const first = 20_000;
 const portsPerWorker = 2_000;
-/** Keeps all ports below 32768, the start of the ephemeral range. */
-const workers = 6;
+/** The number of ranges. It keeps all ports below 32768, the start of the ephemeral range. */
+export const workersMax = 6;
 
-const worker = Number(process.env.VITEST_POOL_ID ?? process.pid) % workers;
+const worker = Number(process.env.VITEST_POOL_ID ?? process.pid) % workersMax;
 let next = Math.floor(Math.random() * portsPerWorker);
 
 /** A port that is free for TCP and UDP. The next calls return other ports. */
@@ -20,7 +20,7 @@ export async function freePort(host = '127.0.0.1'): Promise<number> {
     const port = first + worker * portsPerWorker + next;
     if ((await isFreeForTcp(host, port)) && (await isFreeForUdp(host, port))) return port;
   }
-  throw new Error(`no port of ${host} is free between ${first} and ${first + workers * portsPerWorker}`);
+  throw new Error(`no port of ${host} is free between ${first} and ${first + workersMax * portsPerWorker}`);
 }
 
 function isFreeForTcp(host: string, port: number): Promise<boolean> {

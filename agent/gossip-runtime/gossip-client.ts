@@ -7,6 +7,7 @@ import { ExpectedError } from '../../proto/errors.ts';
 import type { KeyReport, KeyringOperation } from '../../proto/gossip/keyring-operations.ts';
 import type { Coordinate } from '../../proto/gossip/serf/coordinate.ts';
 import type { Endpoint } from '../../proto/host.ts';
+import { lazyImport } from '../../proto/lazy-import.ts';
 import type { PingResult } from '../../proto/schema/member-report.ts';
 import type {
   JoinResult,
@@ -74,6 +75,9 @@ export interface GossipMembership extends Membership {
  * Whether gossip can run in a worker thread. Workers can only load the compiled program, not the TypeScript sources.
  */
 const canRunWorker = import.meta.url.endsWith('.js');
+
+/** Imported lazily, because the main thread does not need the gossip core when gossip runs in its own thread. */
+export const loadGossipHost = lazyImport(() => import('./gossip-host.ts'));
 
 /** Options with which the simulator runs gossip in the calling thread, on a simulated host. */
 export interface InProcess {
@@ -145,8 +149,7 @@ function startInProcess(settings: GossipSettings, inProcess?: InProcess): Thread
       toThread = listener;
     },
   };
-  // Imported lazily, because the main thread does not need the gossip core when gossip runs in its own thread.
-  void import('./gossip-host.ts').then(({ GossipHost }) =>
+  void Promise.resolve(loadGossipHost()).then(({ GossipHost }) =>
     GossipHost.start(channel, settings, inProcess?.ports),
   );
   return {

@@ -36,7 +36,7 @@ export class GuideCluster {
   /** Sets up and starts the first server, and waits until it is the leader. */
   async init(name: string, replacements: Replacements = {}): Promise<EnrolledWalkthrough> {
     const host = await this.#hosts.add(name);
-    expect(await host.run('init', ...host.flags)).toMatch(/^0 /);
+    expect(await host.runInProcess('init', ...host.flags)).toMatch(/^0 /);
     return this.#start(host, replacements);
   }
 
@@ -60,7 +60,7 @@ export class GuideCluster {
     const guide = new EnrolledWalkthrough(host, await freePort(), replacements);
     this.#guides.push(guide);
     await guide.systemctl('start');
-    await expect.poll(() => host.run('checks', host.name)).toMatch(/^0 .*serfHealth/s);
+    await expect.poll(() => host.runInProcess('checks', host.name)).toMatch(/^0 .*serfHealth/s);
     return guide;
   }
 }
@@ -102,11 +102,11 @@ export class EnrolledWalkthrough extends Walkthrough {
   async systemctl(action: string): Promise<void> {
     const { host } = this;
     if (!this.#serviceManager.listening) await once(this.#serviceManager, 'listening');
-    if (action === 'reload') expect(await host.run('reload')).toMatch(/^0 /);
+    if (action === 'reload') expect(await host.runInProcess('reload')).toMatch(/^0 /);
     if (action === 'stop' || action === 'restart') await host.agent?.stop();
     if (action === 'start' || action === 'restart') {
       host.start();
-      await expect.poll(() => host.run('members')).toMatch(/^0 /);
+      await expect.poll(() => host.runInProcess('members')).toMatch(/^0 /);
     }
   }
 

@@ -7,7 +7,8 @@ import { expect } from 'vitest';
 import { type Ports, program } from '../e2e/agents.ts';
 import { blocksOf, read, sectionOf } from './documents.ts';
 
-const patience = { timeout: 90_000, interval: 200 };
+/** Each repetition starts processes, so a shorter interval would keep a core busy. */
+const patience = { timeout: 90_000, interval: 1_000 };
 
 export class Walkthrough {
   /** Blocks with these commands are not run, because they change the machine. `npm run test:hosts` runs those with sudo. */
@@ -112,6 +113,7 @@ export class Walkthrough {
       cwd: this.#folder,
       env: {
         PATH: `${join(this.#folder, 'bin')}:${process.env.PATH}`,
+        NODE_COMPILE_CACHE: process.env.NODE_COMPILE_CACHE,
         HOME: this.#folder,
         // Not the place where `rollcall init` has left the links to its tokens: only root may use those.
         XDG_CONFIG_HOME: join(this.#folder, 'user-config'),

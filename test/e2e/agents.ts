@@ -18,19 +18,24 @@ export interface Ports {
   readonly dns: number;
 }
 
+/** Variables that a process gets in addition to those of the test. */
+type Environment = Readonly<Record<string, string>>;
+
 /** An agent that can be killed and started again with the same data directory and ports. */
 export class TestAgent {
   readonly name: string;
   readonly ports: Ports;
   readonly folder: string;
   readonly #args: readonly string[];
+  readonly #env: Environment;
   process: ManagedProcess;
 
-  constructor(name: string, ports: Ports, folder: string, args: readonly string[]) {
+  constructor(name: string, ports: Ports, folder: string, args: readonly string[], env: Environment = {}) {
     this.name = name;
     this.ports = ports;
     this.folder = folder;
     this.#args = args;
+    this.#env = env;
     this.process = this.#start();
   }
 
@@ -67,7 +72,7 @@ export class TestAgent {
   }
 
   #start(): ManagedProcess {
-    return new ManagedProcess(this.name, [program, 'agent', ...this.#args]);
+    return new ManagedProcess(this.name, [program, 'agent', ...this.#args], this.#env);
   }
 }
 
@@ -85,10 +90,15 @@ export class TestFleet {
   }
 
   /** Starts an agent on the loopback interface. */
-  async start(name: string, flags: readonly string[] = [], ports?: Partial<Ports>): Promise<TestAgent> {
+  async start(
+    name: string,
+    flags: readonly string[] = [],
+    ports?: Partial<Ports>,
+    env?: Environment,
+  ): Promise<TestAgent> {
     const own = { ...(await freePorts()), ...ports };
     const folder = join(this.folder, name);
-    const agent = new TestAgent(name, own, folder, [
+    const args = [
       ...['--node', name, '--bind', '127.0.0.1', '--client', '127.0.0.1', '--data-dir', folder],
       ...[
         '--http-port',
@@ -101,7 +111,8 @@ export class TestFleet {
         `${own.server}`,
       ],
       ...flags,
-    ]);
+    ];
+    const agent = new TestAgent(name, own, folder, args, env);
     this.agents.push(agent);
     return agent;
   }

@@ -26,9 +26,9 @@ async function startCluster() {
   const hosts = new EnrolledHosts();
   onTestFinished(() => hosts.stop());
   const s1 = await hosts.add('s1');
-  await s1.run('init', ...s1.flags);
+  await s1.runInProcess('init', ...s1.flags);
   s1.start();
-  await expect.poll(() => s1.run('checks', 's1')).toContain('serfHealth');
+  await expect.poll(() => s1.runInProcess('checks', 's1')).toContain('serfHealth');
   const addClient = async (name: string) => {
     const host = await hosts.add(name);
     expect(await host.enroll(s1)).toMatch(/^0 /);
@@ -67,7 +67,9 @@ async function expectWorking(client: EnrolledHost, server: EnrolledHost): Promis
   const id = `after-${server.name}`;
   writeFileSync(`${client.home}/etc/new.yaml`, `checks: [{id: ${id}, ttl: 1h, status: passing}]`);
   client.agent!.signal('SIGHUP');
-  await expect.poll(() => client.run('checks', client.name), { message: client.log() }).toContain(id);
+  await expect
+    .poll(() => client.runInProcess('checks', client.name), { message: client.log() })
+    .toContain(id);
 }
 
 describeWithPeers('the guide to backups', ['curl'], () => {
@@ -86,7 +88,7 @@ describeWithPeers('the guide to backups', ['curl'], () => {
       'Go back to a backup in a running cluster',
     ])
       await old.follow(guide, step);
-    expect(await s1.run('cron-jobs')).not.toContain('rollcall-backup');
+    expect(await s1.runInProcess('cron-jobs')).not.toContain('rollcall-backup');
     const nightly = readdirSync(`${s1.home}/backups/rollcall`).find((name) => name !== 'first.backup');
     await s1.agent!.kill();
     const s9 = await hosts.add('s9');
@@ -95,7 +97,7 @@ describeWithPeers('the guide to backups', ['curl'], () => {
       'enable --now': 'start',
     });
     await restored.follow(guide, 'Restore after the loss of all servers');
-    expect(await s9.run('cron-jobs')).toContain('rollcall-backup');
+    expect(await s9.runInProcess('cron-jobs')).toContain('rollcall-backup');
     await expectWorking(web, s9);
   });
 });
@@ -115,7 +117,17 @@ test('a new host replaces the lost server: clients return with a newer gossip ke
   await call(s1, s1, '/v1/kv/saved', 'yes');
   expect(await s1.run('backup', file)).toMatch(/^0 .*this file is secret/s);
   expect(statSync(file).mode & 0o777).toBe(0o600);
-  const follow = ['events', '--follow', '--format', 'json', '--token-file', `${s1.home}/etc/operator.token`];
+  // From the first event on, because the key may be rotated before the subscriber has connected.
+  const follow = [
+    'events',
+    '--follow',
+    '--after',
+    '0',
+    '--format',
+    'json',
+    '--token-file',
+    `${s1.home}/etc/operator.token`,
+  ];
   const subscriber = new ManagedProcess('events', [
     program,
     ...follow,
@@ -123,7 +135,7 @@ test('a new host replaces the lost server: clients return with a newer gossip ke
     `127.0.0.1:${web.ports.http}`,
   ]);
   onTestFinished(() => subscriber.kill().then(() => {}));
-  await expect.poll(() => s1.run('keyring', 'rotate')).toMatch(/^0 /);
+  await expect.poll(() => s1.runInProcess('keyring', 'rotate')).toMatch(/^0 /);
   await expect.poll(() => subscriber.lines.join()).toContain('security.keyring_changed');
   const before = await positionOf(s1);
   await s1.agent!.kill();
@@ -140,7 +152,7 @@ test('a new host replaces the lost server: clients return with a newer gossip ke
   expect((await call(web, s1, '/v1/kv/saved?raw')).text).toBe('yes');
   await expect.poll(() => subscriber.lines.join('\n')).toMatch(/restored from a backup.*after-s9/s);
   expect(subscriber.lines.join('\n')).not.toMatch(/node\.failed|problem\.opened/);
-  expect(await s9.run('problems', '--format', 'json')).toContain('"Problems": []');
+  expect(await s9.runInProcess('problems', '--format', 'json')).toContain('"Problems": []');
   expect(s9.log()).not.toContain('Start the servers');
   const after = await positionOf(s9);
   expect([after.index > before.index, after.offset > before.offset]).toEqual([true, true]);
@@ -154,7 +166,7 @@ test('a backup of the second of three servers is enough, and more servers can en
     host.start();
     return host;
   };
-  const peers = (host: EnrolledHost) => host.run('operator', 'raft', 'list-peers');
+  const peers = (host: EnrolledHost) => host.runInProcess('operator', 'raft', 'list-peers');
   const [s2, s3, web] = await Promise.all([addServer('s2', s1), addServer('s3', s1), addClient('web-1')]);
   await expect.poll(async () => (await peers(s2)).match(/ true\b/g)).toHaveLength(3);
   expect(await s2.run('backup', file)).toMatch(/^0 /);
@@ -166,14 +178,14 @@ test('a backup of the second of three servers is enough, and more servers can en
   const again = await addServer('s3', s9);
   await expect.poll(() => peers(again)).toMatch(/s3 /);
   expect(await peers(s9)).not.toMatch(/s1 |s2 /);
-  expect(await s9.run('problems', '--format', 'json')).not.toMatch(/"s1"|"s2"|web-1/);
+  expect(await s9.runInProcess('problems', '--format', 'json')).not.toMatch(/"s1"|"s2"|web-1/);
 });
 
 test.runIf(process.geteuid?.() === 0)(
   'root leaves all restored data to the owner of the data directory, as the systemd service needs it',
   async () => {
     const { hosts, s1, file } = await startCluster();
-    await s1.run('backup', file);
+    await s1.runInProcess('backup', file);
     await s1.agent!.kill();
     const s9 = await hosts.add('s9');
     const data = `${s9.home}/data`;
@@ -191,7 +203,7 @@ test.runIf(process.geteuid?.() === 0)(
 test('clients that enrolled after the backup return, also when the same file is restored a second time', async () => {
   const { hosts, s1, addClient, file } = await startCluster();
   const web = await addClient('web-1');
-  await s1.run('backup', file);
+  await s1.runInProcess('backup', file);
   const late = await addClient('late-1');
   await s1.agent!.kill();
   // The first new server has the name and the addresses of the lost one.
@@ -210,7 +222,7 @@ test('clients that enrolled after the backup return, also when the same file is 
 test('the only server stops if it returns after a restore has replaced it, and so does the server of an earlier restore', async () => {
   const { hosts, s1, addClient, file } = await startCluster();
   const web = await addClient('web-1');
-  await s1.run('backup', file);
+  await s1.runInProcess('backup', file);
   let lost = s1;
   for (const name of ['s8', 's9']) {
     await lost.agent!.kill();
@@ -220,7 +232,7 @@ test('the only server stops if it returns after a restore has replaced it, and s
     expect(await lost.start().ended).toBe(78);
     expect(lost.log()).toContain(`from before the cluster of ${name} was recovered or restored`);
     // The backup does not know s8, so s8 is reported like any other host that joins and then exits.
-    expect(await server.run('problems', '--format', 'json')).toMatch(/^0 (?!.*"(s1|web-1)")/s);
+    expect(await server.runInProcess('problems', '--format', 'json')).toMatch(/^0 (?!.*"(s1|web-1)")/s);
     lost = server;
   }
 });
@@ -228,7 +240,7 @@ test('the only server stops if it returns after a restore has replaced it, and s
 test('an interrupted restore keeps the server from starting until the restore is repeated', async () => {
   const { hosts, s1, file } = await startCluster();
   await call(s1, s1, '/v1/kv/saved', 'yes');
-  await s1.run('backup', file);
+  await s1.runInProcess('backup', file);
   await s1.agent!.kill();
   const s9 = await hosts.add('s9');
   // A folder in place of the temporary file makes a write in the middle of the restore fail.
@@ -250,7 +262,7 @@ test('a backup or restore that cannot work says why, and changes nothing', async
   expect(existsSync(file)).toBe(false);
   symlinkSync('nowhere', `${file}.link`);
   expect(await s1.run('backup', `${file}.link`)).toMatch(/^2 .*name a regular file/);
-  await s1.run('backup', file);
+  await s1.runInProcess('backup', file);
   const s9 = await hosts.add('s9');
   expect(await s9.run('restore', file, ...s9.flags)).toMatch(/^1 .*a server of this cluster still runs/);
   await s1.agent!.stop();
@@ -269,7 +281,7 @@ test('a restore into a running cluster lists the tokens and silences that return
     return JSON.parse((await call(s1, s1, '/v1/acl/token', body)).text).AccessorID;
   };
   const deleted = await create('former admin');
-  await s1.run('silence', 'add', '--node', 'db-*', '--for', '1h', '--reason', 'new disk');
+  await s1.runInProcess('silence', 'add', '--node', 'db-*', '--for', '1h', '--reason', 'new disk');
   await Promise.all([s1.run('backup', file), s1.run('snapshot', 'save', `${file}.snap`)]);
   const headers = { 'X-Consul-Token': s1.read('etc/operator.token') };
   const [{ ID }] = JSON.parse((await call(s1, s1, '/v1/silences')).text);

@@ -123,13 +123,3 @@ test('a server refuses to leave if that would lose the quorum', async () => {
   expect(lines.join('\n')).toMatch(/quorum/);
   expect(second!.process.running).toBe(true);
 });
-
-test('rollcall agent --dev is a working cluster of one server', async () => {
-  const agent = await fleet.start('dev', ['--dev']);
-  await until('it is the leader', async () => Boolean(await agent.get<string>('/v1/status/leader')));
-  await agent.fetch('PUT', '/v1/agent/check/register', { Name: 'job', TTL: '10m', Status: 'passing' });
-  await until('its check is in the catalog', async () => {
-    const passing = await agent.get<Array<{ CheckID: string }>>('/v1/health/state/passing');
-    return passing?.some((check) => check.CheckID === 'job');
-  });
-});

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { expect } from 'vitest';
 import { ManagedProcess } from '../../examples/demo/process.ts';
 import type { Role } from '../../proto/enrollment/join-token.ts';
+import { rollcall } from '../agent/cli/harness.ts';
 import { freePorts, type Ports, program } from './agents.ts';
 
 export class EnrolledHost {
@@ -33,9 +34,21 @@ export class EnrolledHost {
 
   /** Runs a command on this host. Returns the exit code and the output, such as `0 Reloaded without changes.` */
   async run(...args: string[]): Promise<string> {
-    const env = { HOME: this.home, XDG_CONFIG_HOME: '', ROLLCALL_HTTP_ADDR: `127.0.0.1:${this.ports.http}` };
-    const command = new ManagedProcess(this.name, [program, ...args], env);
+    const command = new ManagedProcess(this.name, [program, ...args], this.#commandEnv);
     return `${await command.ended} ${command.lines.join('\n')}`;
+  }
+
+  /**
+   * Like `run`, but inside the process of the test. Use it to set up a cluster, and to read or wait for its state: each new process
+   * takes up to a second of CPU time away from the agents. Use `run` for the commands that a test is about.
+   */
+  async runInProcess(...args: string[]): Promise<string> {
+    const { code, out, error } = await rollcall(args, this.#commandEnv);
+    return `${code} ${`${out}${error}`.split('\n').filter(Boolean).join('\n')}`;
+  }
+
+  get #commandEnv(): Record<string, string> {
+    return { HOME: this.home, XDG_CONFIG_HOME: '', ROLLCALL_HTTP_ADDR: `127.0.0.1:${this.ports.http}` };
   }
 
   start(env: Record<string, string> = {}): ManagedProcess {
@@ -54,13 +67,13 @@ export class EnrolledHost {
   }
 
   async joinToken(role: Role = 'client'): Promise<string> {
-    await expect.poll(() => this.run('operator', 'raft', 'list-peers')).toContain('leader');
-    return /rollcall1-\S+/.exec(await this.run('join-token', 'create', '--role', role))![0];
+    await expect.poll(() => this.runInProcess('operator', 'raft', 'list-peers')).toContain('leader');
+    return /rollcall1-\S+/.exec(await this.runInProcess('join-token', 'create', '--role', role))![0];
   }
 
   /** With a new token from `server`. */
   async enroll(server: EnrolledHost, role: Role = 'client', ...more: string[]): Promise<string> {
-    return this.run('enroll', await server.joinToken(role), ...this.flags, '--wait', '60s', ...more);
+    return this.runInProcess('enroll', await server.joinToken(role), ...this.flags, '--wait', '60s', ...more);
   }
 }
 

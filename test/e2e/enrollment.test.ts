@@ -105,7 +105,7 @@ test('a removed node loses its open connection and its tokens, and comes back on
 });
 
 test('after `rollcall leave` the agent does not start again', async () => {
-  await expect.poll(() => server.run('checks')).toContain('web-1');
+  await expect.poll(() => server.runInProcess('checks')).toContain('web-1');
   const secret = client.read('data/enrollment/agent.token');
   expect(await client.run('leave')).toMatch(/^0 /);
   await clientAgent.ended;

@@ -16,7 +16,7 @@ let s1: EnrolledHost;
 beforeEach(async () => {
   hosts = new EnrolledHosts();
   s1 = await hosts.add('s1');
-  await s1.run('init', ...s1.flags);
+  await s1.runInProcess('init', ...s1.flags);
   s1.start();
 });
 afterEach(() => hosts.stop());
@@ -30,18 +30,20 @@ async function addHost(name: string, role: Role = 'client', server = s1): Promis
   if (role === 'client') await expect.poll(host.log).toContain('connected to server');
   else
     await expect
-      .poll(() => server.run('operator', 'raft', 'list-peers'))
+      .poll(() => server.runInProcess('operator', 'raft', 'list-peers'))
       .toMatch(new RegExp(`${name} .* true`));
   return host;
 }
 
 function expectState(server: EnrolledHost, name: string, state: string): Promise<void> {
-  return expect.poll(() => server.run('members')).toMatch(new RegExp(`^${name} +\\S+ +${state}`, 'm'));
+  return expect
+    .poll(() => server.runInProcess('members'))
+    .toMatch(new RegExp(`^${name} +\\S+ +${state}`, 'm'));
 }
 
 async function rotate(server = s1): Promise<string> {
-  await expect.poll(() => server.run('keyring', 'list')).not.toContain('no answer');
-  const output = await server.run('keyring', 'rotate');
+  await expect.poll(() => server.runInProcess('keyring', 'list')).not.toContain('no answer');
+  const output = await server.runInProcess('keyring', 'rotate');
   expect(output).toMatch(/^0 /);
   return output;
 }
@@ -80,7 +82,7 @@ test('hosts that were shut down, killed or not started yet during two rotations 
 test('a server that missed a rotation restores the quorum, and its old key does not return', async () => {
   const [s2, s3] = [await addHost('s2', 'server'), await addHost('s3', 'server')];
   await s1.agent!.stop();
-  await expect.poll(() => s2.run('operator', 'raft', 'list-peers')).toMatch(/s[23] .* leader/);
+  await expect.poll(() => s2.runInProcess('operator', 'raft', 'list-peers')).toMatch(/s[23] .* leader/);
   await rotate(s2);
   const rotated = keysOf(s2);
   await Promise.all([s2.agent!.kill(), s3.agent!.kill()]);
@@ -88,9 +90,9 @@ test('a server that missed a rotation restores the quorum, and its old key does 
   await s2.changePorts();
   s1.start();
   await expect.poll(s1.log).toMatch(/No other server answers.*retry_join/);
-  expect(await s1.run('members')).toMatch(/^0 /);
+  expect(await s1.runInProcess('members')).toMatch(/^0 /);
   s2.start();
-  await expect.poll(() => s1.run('operator', 'raft', 'list-peers')).toContain('leader');
+  await expect.poll(() => s1.runInProcess('operator', 'raft', 'list-peers')).toContain('leader');
   await expect.poll(() => [keysOf(s1), keysOf(s2)]).toEqual([rotated, rotated]);
 });
 
@@ -99,7 +101,7 @@ test('a server without a leader gives the key to an enrolled host, but not to a 
   await web.agent!.stop();
   stolen.agent!.signal('SIGSTOP');
   await expectState(s1, 'web-2', 'failed');
-  await s1.run('force-leave', '--revoke', 'web-2');
+  await s1.runInProcess('force-leave', '--revoke', 'web-2');
   await rotate();
   await s2.agent!.kill();
   await expect.poll(() => s1.run('doctor')).toMatch(/^1 critical +servers/);
@@ -115,7 +117,7 @@ test('a server without a leader gives the key to an enrolled host, but not to a 
 
 test('a host that was removed while it runs can neither change the gossip key nor learn the next one', async () => {
   const [web, stolen] = [await addHost('web-1'), await addHost('web-2')];
-  await s1.run('force-leave', '--revoke', 'web-2');
+  await s1.runInProcess('force-leave', '--revoke', 'web-2');
   const oldKey = stolen.read('data/enrollment/gossip.key');
   const ownKey = Buffer.alloc(32, 7).toString('base64');
   const intruder = await startGossip({
@@ -125,7 +127,7 @@ test('a host that was removed while it runs can neither change the gossip key no
   });
   try {
     expect(await intruder.join([`127.0.0.1:${s1.ports.serf}`])).toEqual({ joined: 1, failures: [] });
-    await expect.poll(() => web.run('members')).toContain('intruder');
+    await expect.poll(() => web.runInProcess('members')).toContain('intruder');
     for (const operation of ['install', 'use', 'list'] as const) {
       const { failures } = await intruder.keys(operation, operation === 'use' ? oldKey : ownKey);
       expect(Object.keys(failures)).toEqual(expect.arrayContaining(['s1', 'web-1']));
@@ -137,10 +139,10 @@ test('a host that was removed while it runs can neither change the gossip key no
   }
   await expect.poll(() => keysOf(web)).toEqual([expect.not.stringContaining(oldKey)]);
   expect(await web.run('doctor')).toContain('the same gossip keys as the server s1');
-  expect(await web.run('keyring', 'list')).toContain('Permission denied');
+  expect(await web.runInProcess('keyring', 'list')).toContain('Permission denied');
   expect(existsSync(`${stolen.home}/data/local/gossip.keyring`)).toBe(false);
   await expect
-    .poll(() => s1.run('events', '--kind', 'security.keyring_changed', '--node', 'web-1'))
+    .poll(() => s1.runInProcess('events', '--kind', 'security.keyring_changed', '--node', 'web-1'))
     .toMatch(
       /installed the gossip key (\w{8}), at the request of the server s1.*made \1 the primary.*removed the/s,
     );
@@ -154,7 +156,7 @@ test('after its server was replaced, a host finds a server that it has seen, or 
   await late.agent!.stop();
   expect(await s1.run('leave')).toMatch(/^0 /);
   await s1.agent!.ended;
-  await expect.poll(() => s2.run('operator', 'raft', 'list-peers')).toMatch(/s2 .* leader/);
+  await expect.poll(() => s2.runInProcess('operator', 'raft', 'list-peers')).toMatch(/s2 .* leader/);
   await rotate(s2);
   late.start();
   await expectState(s2, 'web-2', 'alive');
@@ -179,7 +181,7 @@ test('after the only server got new addresses while a host was off, `retry_join`
   web.start();
   await expect.poll(web.log).toContain('put `retry_join: [ADDRESS]` into');
   writeFileSync(`${web.home}/etc/servers.yaml`, `retry_join: ["127.0.0.1:${s1.ports.serf}"]`);
-  expect(await web.run('reload')).toMatch(/^0 /);
+  expect(await web.runInProcess('reload')).toMatch(/^0 /);
   await expect.poll(web.log).toContain('connected to server');
   expect(await web.run('doctor')).not.toContain('join address (');
 });
@@ -188,7 +190,7 @@ test('a host of a lost cluster is told to enroll in the new one, and that advice
   const web = await addHost('web-1');
   await s1.agent!.kill();
   const next = await hosts.add('s1', s1.ports);
-  await next.run('init', ...next.flags);
+  await next.runInProcess('init', ...next.flags);
   next.start();
   const advice = /belongs to another cluster than this host\..*If the cluster was set up again/s;
   await expect.poll(web.log).toMatch(advice);
@@ -229,7 +231,7 @@ test('a copy of a host is told that it is one and what to delete, and that advic
   expect(await copy.enroll(s1)).toMatch(/^0 web-2 is enrolled/);
   copy.start();
   await expectState(s1, 'web-2', 'alive');
-  expect(await original.run('checks')).toMatch(/^0 /);
+  expect(await original.runInProcess('checks')).toMatch(/^0 /);
 });
 
 test('`enroll` and `doctor` say so when the servers cannot reach the advertised address', async () => {

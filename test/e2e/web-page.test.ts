@@ -1,4 +1,4 @@
-/** The web page in a real browser. Screenshots are written to `screenshots/` beside the reports of CI, or in `.rollcall/`. */
+/** The web page in a real browser. Screenshots are written to `.rollcall/screenshots/`. */
 
 import { once } from 'node:events';
 import { readFile, writeFile } from 'node:fs/promises';
@@ -16,8 +16,7 @@ import { type TestAgent, TestFleet } from './agents.ts';
 
 /** For every step: a busy machine may take long. */
 const timeout = 120_000;
-const reports =
-  process.env.ROLLCALL_TEST_REPORT_DIR ?? fileURLToPath(new URL('../../.rollcall', import.meta.url));
+const screenshots = fileURLToPath(new URL('../../.rollcall/screenshots', import.meta.url));
 const markup = '<img src="x" onerror="document.title = 1">';
 const config = `
 enable_local_script_checks: true
@@ -70,7 +69,7 @@ describeWithPeers('the web page', ['chromium'], () => {
     });
   });
 
-  /** A test that is repeated finds the same state as the first time. */
+  /** Each test begins with running agents and a failed check. */
   beforeEach(async () => {
     for (const agent of [server, web]) if (!agent.process.running) agent.restart();
     await fleet.until('the failure is recorded', async () => {
@@ -102,7 +101,7 @@ describeWithPeers('the web page', ['chromium'], () => {
   async function photograph(name: string): Promise<void> {
     for (const [size, width, height] of [['desktop', 1440, 900] as const, ['phone', 390, 844] as const]) {
       await page.setViewportSize({ width, height });
-      await page.screenshot({ path: join(reports, 'screenshots', `${name}-${size}.png`), timeout });
+      await page.screenshot({ path: join(screenshots, `${name}-${size}.png`), timeout });
       const contentWidth = await page.evaluate('document.documentElement.scrollWidth');
       expect(contentWidth, `${name} on a ${size}`).toBe(width);
     }

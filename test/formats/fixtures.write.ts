@@ -35,14 +35,14 @@ test('write the data directories, a snapshot and a backup of this release', asyn
   client.start();
   const check = { Name: 'orders', TTL: '876000h', Status: 'passing' };
   await expect.poll(() => request(client, 'PUT', 'agent/check/register', check)).toBeNull();
-  await expect.poll(() => server.run('checks', 'client')).toContain('orders');
+  await expect.poll(() => server.runInProcess('checks', 'client')).toContain('orders');
 
   // Half of the content ends up in a Raft snapshot, and half in the Raft log after it.
   await fill(server, 1);
   await server.agent!.stop();
   await takeRaftSnapshot(server);
   server.start();
-  await expect.poll(() => server.run('operator', 'raft', 'list-peers')).toContain('leader');
+  await expect.poll(() => server.runInProcess('operator', 'raft', 'list-peers')).toContain('leader');
   await fill(server, 2);
   await expect.poll(() => request(client, 'GET', 'agent/checks')).toHaveProperty('disk-2');
 

@@ -3,7 +3,7 @@ import { defineConfig } from 'vitest/config';
 
 export default defineConfig({
   test: {
-    globalSetup: ['test/global-setup.ts'],
+    globalSetup: ['test/global-setup.js'],
     include: ['test/formats/*.write.ts'],
     testTimeout: 300_000,
     expect: { poll: { timeout: 60_000 } },

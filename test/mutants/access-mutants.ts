@@ -6,7 +6,7 @@ const callers: readonly Mutant[] = [
   {
     name: 'gossip-takes-node',
     bug: 'a member gets the name or the id of a failed node without a token for it',
-    test: 'test/server/rpc/caller.test.ts',
+    test: 'test/server/rpc/caller.slow.test.ts',
     file: 'server/leader-tasks.ts',
     from: 'Boolean(limits.acl)',
     to: 'false',
@@ -14,7 +14,7 @@ const callers: readonly Mutant[] = [
   {
     name: 'role-from-hello',
     bug: 'a host with a client certificate joins as a server',
-    test: 'test/proto/rpc/tls.test.ts',
+    test: 'test/proto/rpc/tls.slow.test.ts',
     file: 'proto/rpc/handshake/handshake.ts',
     from: 'stream.mayBeServer?.() !== false',
     to: 'stream !== undefined',
@@ -22,7 +22,7 @@ const callers: readonly Mutant[] = [
   {
     name: 'server-name-of-any-ca',
     bug: 'a certificate of another CA counts if it has the name of a server',
-    test: 'test/proto/rpc/tls.test.ts',
+    test: 'test/proto/rpc/tls.slow.test.ts',
     file: 'proto/rpc/tls.ts',
     from: ' || !socket.authorized',
     to: '',
@@ -30,7 +30,7 @@ const callers: readonly Mutant[] = [
   {
     name: 'unverified-agent-answers',
     bug: 'any connection with a node id answers for that node',
-    test: 'test/server/rpc/caller.test.ts',
+    test: 'test/server/rpc/caller.slow.test.ts',
     file: 'server/rpc/caller.ts',
     from: "  if (!isVerified()) throw new ExpectedError('PERMISSION_DENIED');\n",
     to: '',
@@ -38,7 +38,7 @@ const callers: readonly Mutant[] = [
   {
     name: 'claim-verifies-itself',
     bug: 'a caller without a token causes a name conflict on another agent',
-    test: 'test/server/rpc/caller.test.ts',
+    test: 'test/server/rpc/caller.slow.test.ts',
     file: 'server/rpc/methods/node-claim.ts',
     from: 'wasForwarded ? params.isVerified :',
     to: 'params.isVerified ||',
@@ -82,7 +82,7 @@ const reads: readonly Mutant[] = [
   {
     name: 'index-of-hidden-service',
     bug: 'the rows that a filter tests show where a hidden service runs',
-    test: 'test/server/catalog/candidates.test.ts',
+    test: 'test/server/catalog/candidates.slow.test.ts',
     file: 'server/catalog/candidates.ts',
     from: "!access.allows('service:read', value)",
     to: 'false',
@@ -90,7 +90,7 @@ const reads: readonly Mutant[] = [
   {
     name: 'filtered-header-after-selection',
     bug: 'the header for hidden rows shows whether they match a filter',
-    test: 'test/server/catalog/candidates.test.ts',
+    test: 'test/server/catalog/candidates.slow.test.ts',
     file: 'server/reads/catalog.ts',
     from: 'hidesRows(catalog, query, access)',
     to: 'false',
@@ -98,7 +98,7 @@ const reads: readonly Mutant[] = [
   {
     name: 'changes-for-other-rights',
     bug: 'a view is updated although its token has other rights now',
-    test: 'test/agent/reads/views-property.test.ts',
+    test: 'test/agent/reads/views-property.slow.test.ts',
     file: 'server/reads/read.ts',
     from: ' && have.rights === rights',
     to: '',
@@ -146,7 +146,7 @@ const reads: readonly Mutant[] = [
   {
     name: 'feed-with-agent-token',
     bug: 'subscribers get the events that the agent may read',
-    test: 'test/agent/acl/limited-tokens.test.ts',
+    test: 'test/agent/acl/limited-tokens.slow.test.ts',
     file: 'agent/http/events/event-fan-out.ts',
     from: 'withToken(rpc, token)',
     to: 'rpc',
@@ -154,7 +154,7 @@ const reads: readonly Mutant[] = [
   {
     name: 'alias-with-agent-token',
     bug: 'an alias check reads with the rights of the agent',
-    test: 'test/agent/acl/limited-tokens.test.ts',
+    test: 'test/agent/acl/limited-tokens.slow.test.ts',
     file: 'agent/http/consul/local-access.ts',
     from: 'token: token || anonymousSecret',
     to: "token: ''",
@@ -190,7 +190,7 @@ const checks: readonly Mutant[] = [
   {
     name: 'stall-not-verified',
     bug: 'a gossip event writes a critical check',
-    test: 'test/server/leader/agent-watch.test.ts',
+    test: 'test/server/leader/agent-watch.slow.test.ts',
     file: 'server/leader/agent-watch.ts',
     from: '!isStalled || ',
     to: '',

@@ -4,7 +4,7 @@ import type { Mutant } from './mutant.ts';
 const transaction = 'server/fsm/kv/transaction.ts';
 const sessions = 'server/fsm/kv/sessions.ts';
 const expiry = 'server/leader/session-expiry.ts';
-const test = 'test/sim/system/sessions.test.ts';
+const test = 'test/sim/system/sessions.slow.test.ts';
 
 export const lockMutants: readonly Mutant[] = [
   {

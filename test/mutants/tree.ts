@@ -45,7 +45,7 @@ export class MutantTree {
     await symlink(join(root, 'node_modules'), join(path, 'node_modules'));
     const config = {
       extends: './tsconfig.json',
-      compilerOptions: { noEmit: false, noCheck: true, declaration: false, outDir: 'dist' },
+      compilerOptions: { noEmit: false, noCheck: true, outDir: 'dist' },
       include: [],
       files: ['test/mutants/run-mutants.ts'],
     };

@@ -36,6 +36,8 @@ if (values.consul && spawnSync(consul, ['version']).status !== 0)
 requireNamespaces();
 
 const failed: string[] = [];
+/** One for each scenario, with the fields of a Vitest report that `.ci/report.mjs` reads. */
+const testResults: object[] = [];
 const running = new Set<Promise<unknown>>();
 for (const name of names) {
   if (running.size >= Number(values.jobs)) await Promise.race(running);
@@ -49,16 +51,8 @@ await Promise.all(running);
 
 const passed = names.length - failed.length;
 console.log(`network: ${passed} ${values.consul ? 'measured' : 'passed'}, ${failed.length} failed`);
-if (process.env.ROLLCALL_TEST_REPORT_DIR) {
-  // The fields of a Vitest report that `.ci/count.mjs` reads.
-  const report = {
-    numPassedTests: passed,
-    numFailedTests: failed.length,
-    numPendingTests: 0,
-    testResults: [],
-  };
-  writeFileSync(join(process.env.ROLLCALL_TEST_REPORT_DIR, 'network.json'), JSON.stringify(report));
-}
+const report = process.env.ROLLCALL_TEST_REPORT;
+if (report) writeFileSync(report, JSON.stringify({ testResults }));
 process.exitCode = failed.length > 0 ? 1 : 0;
 
 async function run(name: string, onStarted: () => void): Promise<void> {
@@ -70,6 +64,7 @@ async function run(name: string, onStarted: () => void): Promise<void> {
   const script = fileURLToPath(
     new URL(`${ownScripts.includes(name) ? name : 'run-scenario'}.js`, import.meta.url),
   );
+  const startTime = Date.now();
   const child = spawnInNamespaces([script, name, product, folder]);
   for (const stream of [child.stdout, child.stderr]) stream.on('data', (data) => appendFileSync(file, data));
   child.stdout.once('data', onStarted);
@@ -81,6 +76,12 @@ async function run(name: string, onStarted: () => void): Promise<void> {
   clearTimeout(timer);
   onStarted();
   console.log(`${status === 0 ? 'ok' : 'FAILED'} ${name} (${file})`);
+  const result = {
+    fullName: name,
+    status: status === 0 ? 'passed' : 'failed',
+    failureMessages: readFileSync(file, 'utf8').match(/PROBLEM.*/g) ?? [],
+  };
+  testResults.push({ name, startTime, endTime: Date.now(), assertionResults: [result] });
   if (status === 0) return;
   failed.push(name);
   console.log(readFileSync(file, 'utf8'));

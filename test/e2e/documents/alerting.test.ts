@@ -58,7 +58,7 @@ describeWithPeers('guides to notifications, events and uptime', ['curl'], () => 
     client.save(file, client.localized(`services: [{name: shop, check: ${check}}]`));
     await client.run(`${status === 'passing' ? 'touch' : 'rm -f'} /etc/shop; sudo rollcall reload`);
     await expect
-      .poll(() => server.host.run('checks', 'shop'))
+      .poll(() => server.host.runInProcess('checks', 'shop'))
       .toMatch(new RegExp(`${status} +web-1 +shop +cart`));
   }
 

@@ -32,7 +32,7 @@ describeWithPeers('the guides to operating a cluster', ['curl', 'dig'], () => {
   }
 
   async function waitForThreeVoters() {
-    const peers = () => server.host.run('operator', 'raft', 'list-peers');
+    const peers = () => server.host.runInProcess('operator', 'raft', 'list-peers');
     await expect.poll(peers).toMatch(/^0 (.*(leader|follower) +true){3}/s);
   }
 
@@ -109,7 +109,7 @@ describeWithPeers('the guides to operating a cluster', ['curl', 'dig'], () => {
     await web2.host.agent!.kill();
     await follow(web, 'Remove a host that is running');
     await follow(server, 'Remove a host that is down');
-    await expect.poll(() => server.host.run('problems')).toContain('3 of 3 hosts alive');
+    await expect.poll(() => server.host.runInProcess('problems')).toContain('3 of 3 hosts alive');
   });
 
   test('a server is replaced', async () => {

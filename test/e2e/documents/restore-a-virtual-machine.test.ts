@@ -23,7 +23,7 @@ async function restore(name: string): Promise<void> {
   cpSync(`${s1.home}/${name}`, `${s1.home}/data`, { recursive: true });
 }
 
-const peers = (host: EnrolledHost) => host.run('operator', 'raft', 'list-peers');
+const peers = (host: EnrolledHost) => host.runInProcess('operator', 'raft', 'list-peers');
 const expectVoters = (host: EnrolledHost, count: number) =>
   expect.poll(async () => (await peers(host)).match(/ true/g)?.length).toBe(count);
 
@@ -40,7 +40,7 @@ async function guideOn(host: EnrolledHost, replacements = {}): Promise<EnrolledW
 
 test('images are taken while a cluster grows from one server to three', async () => {
   [s1, s2, s3] = [await hosts.add('s1'), await hosts.add('s2'), await hosts.add('s3')];
-  await s1.run('init', ...s1.flags);
+  await s1.runInProcess('init', ...s1.flags);
   takeImage('before-start');
   s1.start();
   await expectVoters(s1, 1);
@@ -53,8 +53,8 @@ test('images are taken while a cluster grows from one server to three', async ()
   }
   await expectVoters(s1, 3);
   // Neither image has the new gossip key.
-  expect(await s1.run('keyring', 'rotate')).toMatch(/^0 /);
-  expect(await s1.run('kv', 'put', 'real', 'kept')).toMatch(/^0 /);
+  expect(await s1.runInProcess('keyring', 'rotate')).toMatch(/^0 /);
+  expect(await s1.runInProcess('kv', 'put', 'real', 'kept')).toMatch(/^0 /);
 });
 
 afterAll(() => {
@@ -67,7 +67,7 @@ test('with an image from before the others joined, it catches up without an elec
   const elections = await electionsOfOthers();
   const before = elections();
   s1.start();
-  await expect.poll(() => s1.run('kv', 'get', '--stale', 'real')).toBe('0 kept');
+  await expect.poll(() => s1.runInProcess('kv', 'get', '--stale', 'real')).toBe('0 kept');
   await (await guideOn(s2)).follow(page, 'Start the host');
   expect(elections()).toBe(before);
 });
@@ -76,11 +76,11 @@ test('if it has led alone with that image, it stops when the others return', asy
   await restore('alone');
   await Promise.all([s2.agent!.kill(), s3.agent!.kill()]);
   s1.start();
-  await expect.poll(() => s1.run('kv', 'put', 'real', 'overwritten')).toMatch(/^0 /);
+  await expect.poll(() => s1.runInProcess('kv', 'put', 'real', 'overwritten')).toMatch(/^0 /);
   for (const host of [s2, s3]) host.start();
   expect(await s1.agent!.ended).toBe(78);
   expect(s1.log()).toMatch(/restored from an old disk.*`rollcall force-leave s1`/);
-  await expect.poll(() => s2.run('kv', 'get', 'real')).toBe('0 kept');
+  await expect.poll(() => s2.runInProcess('kv', 'get', 'real')).toBe('0 kept');
 });
 
 test('with an image from before its first start, it stops for good, and the guide adds it again', async () => {
@@ -92,7 +92,9 @@ test('with an image from before its first start, it stops for good, and the guid
   expect(await s1.start().ended).toBe(78);
   expect(s1.log()).not.toContain('now leader');
 
-  await expect.poll(() => s2.run('checks', 's1')).toMatch(/serfHealth.*critical|critical.*serfHealth/);
+  await expect
+    .poll(() => s2.runInProcess('checks', 's1'))
+    .toMatch(/serfHealth.*critical|critical.*serfHealth/);
   const [onOther, onRestored] = blocksOf(sectionOf(read(page), 'Add a server again that has stopped'));
   await (await guideOn(s2)).run(`{\n${onOther!.text}} >output`);
   const token = /rollcall1-\S+/.exec(s2.read('output'))![0];
@@ -100,7 +102,7 @@ test('with an image from before its first start, it stops for good, and the guid
   await (await guideOn(s1, { TOKEN: `${token} ${flags}` })).run(onRestored!.text);
   s1.start();
   await expectVoters(s2, 3);
-  expect([await s1.run('kv', 'get', '--stale', 'real'), elections()]).toEqual(['0 kept', before]);
+  expect([await s1.runInProcess('kv', 'get', '--stale', 'real'), elections()]).toEqual(['0 kept', before]);
 });
 
 test('a server from before `operator recover` stops, and the recovered server continues', async () => {
@@ -109,5 +111,5 @@ test('a server from before `operator recover` stops, and the recovered server co
   s2.start();
   expect(await s3.start().ended).toBe(78);
   expect(s3.log()).toContain('from before the cluster of s2 was recovered');
-  expect(await s2.run('kv', 'get', 'real')).toBe('0 kept');
+  expect(await s2.runInProcess('kv', 'get', 'real')).toBe('0 kept');
 });

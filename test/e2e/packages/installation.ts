@@ -1,7 +1,7 @@
 /** What the tests of the packages share: running commands, and trying an installed rollcall. */
 import { existsSync, readFileSync } from 'node:fs';
-import { mkdtemp, readdir, readFile } from 'node:fs/promises';
-import { join } from 'node:path';
+import { mkdir, mkdtemp, readdir, readFile, writeFile } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { execa } from 'execa';
 import { expect } from 'vitest';
@@ -17,6 +17,32 @@ export const manifest: { version: string; man: string[]; dependencies: Record<st
 export async function shell(folder: string, line: string, env: Record<string, string> = {}): Promise<string> {
   const { stdout } = await execa('bash', ['-eo', 'pipefail', '-c', line], { cwd: folder, env });
   return stdout;
+}
+
+/** Copies the files that Git does not ignore into a new folder, so that a test also sees changes that are not committed. */
+export async function copyWorkingTree(target: string): Promise<void> {
+  await mkdir(target);
+  await shell(
+    repository,
+    'git ls-files -z -co --exclude-standard | tar -c --null -T - --ignore-failed-read | tar -x -C "$TARGET"',
+    { TARGET: target },
+  );
+}
+
+/** Files that earlier builds could have left in a clone. */
+const staleFiles = [
+  'dist/agent/stale.js',
+  'dist/agent/chunks/stale.js',
+  'dist/proto/stale.js',
+  'dist/share/man/man1/stale.1',
+  'dist/package/rollcall_0.0.1_amd64.deb',
+];
+
+export async function addStaleFiles(clone: string): Promise<void> {
+  for (const path of staleFiles) {
+    await mkdir(dirname(join(clone, path)), { recursive: true });
+    await writeFile(join(clone, path), 'stale');
+  }
 }
 
 export interface Installation {

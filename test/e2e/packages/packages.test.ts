@@ -1,22 +1,15 @@
 /**
- * Builds all packages once, unpacks or installs them without root, and runs the program in them. The build works in a copy of the
+ * Builds all packages once, unpacks them without root, and runs the program in them. The build works in a copy of the
  * sources, so it leaves `dist/` to the other tests. It needs the npm registry, for Node.js and the dependencies.
  */
 import { createHash } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
-import { mkdtemp, rm } from 'node:fs/promises';
+import { cp, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { describeWithPeers } from '../../peers.ts';
-import {
-  expectManPages,
-  expectWorkingServer,
-  manifest,
-  npmInstallation,
-  repository,
-  shell,
-} from './installation.ts';
+import { expectManPages, expectWorkingServer, manifest, repository, shell } from './installation.ts';
 
 interface Component {
   readonly name: string;
@@ -37,7 +30,10 @@ function readJson(path: string) {
 
 beforeAll(async () => {
   folder = await mkdtemp(join(tmpdir(), 'rollcall-packages-'));
-  await shell(repository, 'npm run package -- --fast --output "$OUTPUT"', { OUTPUT: folder });
+  // CI has already built the packages, for the hosts with systemd.
+  const built = process.env.ROLLCALL_TEST_PACKAGES;
+  if (built) await cp(built, folder, { recursive: true });
+  else await shell(repository, 'npm run package -- --fast --output "$OUTPUT"', { OUTPUT: folder });
   await shell(folder, 'tar -xzf rollcall-*-linux-*.tar.gz');
   unpacked = join(folder, `rollcall-${manifest.version}-linux-${process.arch}`);
 });
@@ -51,23 +47,13 @@ test('SHA256SUMS has the checksum of every package', async () => {
   );
 });
 
-describe('the npm package', () => {
-  const installation = () => npmInstallation(join(folder, 'prefix'));
-
-  beforeAll(() => shell(folder, 'npm install --global --prefix "$PWD/prefix" --no-audit ./rollcall-*.tgz'));
-
-  test('runs a server, and has its man pages', async () => {
-    await expectWorkingServer(installation(), folder);
-    expectManPages(installation().root);
-  });
-
-  test('has an SBOM with versions only for the libraries that it contains', () => {
-    const components: Component[] = readJson(join(installation().root, 'dist/sbom.cdx.json')).components;
-    const namesOf = (hasVersion: boolean) =>
-      components.filter(({ version }) => (version !== undefined) === hasVersion).map(({ name }) => name);
-    expect(namesOf(true)).toEqual(librariesOfThePage);
-    expect(namesOf(false)).toEqual(Object.keys(manifest.dependencies));
-  });
+test('the npm package has an SBOM with versions only for the libraries that it contains', async () => {
+  const text = await shell(folder, 'tar -xzOf rollcall-*.tgz package/dist/sbom.cdx.json');
+  const components: Component[] = JSON.parse(text).components;
+  const namesOf = (hasVersion: boolean) =>
+    components.filter(({ version }) => (version !== undefined) === hasVersion).map(({ name }) => name);
+  expect(namesOf(true)).toEqual(librariesOfThePage);
+  expect(namesOf(false)).toEqual(Object.keys(manifest.dependencies));
 });
 
 describe('the tarball', () => {
@@ -176,4 +162,18 @@ describeWithPeers('the Debian package', ['dpkg-deb'], () => {
       );
     });
   });
+});
+
+test('the build fails if the download of Node.js does not have the pinned checksum', async () => {
+  const copy = join(folder, 'wrong-checksum');
+  for (const path of ['agent/package', 'package.json'])
+    await cp(join(repository, path), join(copy, path), { recursive: true });
+  const pinnedNode = JSON.parse(await readFile(join(copy, 'agent/package/node.json'), 'utf8'));
+  const integrity = { x64: pinnedNode.integrity.arm64, arm64: pinnedNode.integrity.x64 };
+  await writeFile(join(copy, 'agent/package/node.json'), JSON.stringify({ ...pinnedNode, integrity }));
+
+  await expect(shell(copy, 'npm run --silent package')).rejects.toMatchObject({
+    stderr: expect.stringContaining('does not have the checksum in agent/package/node.json'),
+  });
+  expect(existsSync(join(copy, 'dist/package'))).toBe(false);
 });

@@ -5,8 +5,8 @@
  */
 import { createSocket, type Socket as UdpSocket } from 'node:dgram';
 import { once } from 'node:events';
-import { readdir, readFile, readlink } from 'node:fs/promises';
 import { connect, createServer, type Server, type Socket } from 'node:net';
+import { fileURLToPath } from 'node:url';
 import type { Ports, TestAgent } from '../agents.ts';
 
 interface Host {
@@ -18,7 +18,6 @@ interface Host {
   readonly ports: Ports;
   readonly udp: UdpSocket;
   readonly listeners: Server[];
-  agent: TestAgent | null;
 }
 
 /** One connection through the proxy. */
@@ -37,8 +36,8 @@ export class Partition {
   /** `from>to` */
   readonly #cuts = new Set<string>();
 
-  /** Returns the address options of an agent with these ports. */
-  async add(name: string, ports: Ports): Promise<string[]> {
+  /** Returns the options and the environment of an agent with these ports. */
+  async add(name: string, ports: Ports): Promise<{ flags: string[]; env: Record<string, string> }> {
     const number = this.#hosts.length + 1;
     const host: Host = {
       name,
@@ -47,7 +46,6 @@ export class Partition {
       ports,
       udp: createSocket('udp4'),
       listeners: [],
-      agent: null,
     };
     this.#hosts.push(host);
     host.udp.bind(ports.serf, host.advertised);
@@ -56,25 +54,21 @@ export class Partition {
     host.udp.on('error', () => {});
     await once(host.udp, 'listening');
     for (const port of [ports.serf, ports.server]) {
-      const listener = createServer(
-        { pauseOnConnect: true },
-        (socket) => void this.#accept(socket, host, port),
-      );
+      const listener = createServer({ pauseOnConnect: true }, (socket) => this.#accept(socket, host, port));
       host.listeners.push(listener.listen(port, host.advertised));
       await once(listener, 'listening');
     }
-    return ['--bind', host.bind, '--advertise', host.advertised];
+    const preload = fileURLToPath(new URL('source-address.cjs', import.meta.url));
+    return {
+      flags: ['--bind', host.bind, '--advertise', host.advertised],
+      env: { NODE_OPTIONS: `--require "${preload}"`, TEST_SOURCE_ADDRESS: host.bind },
+    };
   }
 
   /** Address for `--join`. */
   addressOf(name: string): string {
     const { advertised, ports } = this.#host(name);
     return `${advertised}:${ports.serf}`;
-  }
-
-  /** The process id is needed to find the agent to which a connection belongs. */
-  watch(agent: TestAgent): void {
-    this.#host(agent.name).agent = agent;
   }
 
   /** Drops everything from one host to the other, but not in the opposite direction. */
@@ -126,14 +120,14 @@ export class Partition {
     if (from !== undefined && this.#isOpen(from, to)) from.udp.send(packet, to.ports.serf, to.bind);
   }
 
-  async #accept(client: Socket, to: Host, port: number): Promise<void> {
+  #accept(client: Socket, to: Host, port: number): void {
     client.on('error', () => {});
-    let from: Host | null = null;
-    // While other connections open and close, a read of `/proc/net/tcp` can miss a line.
-    for (let tries = 0; from === null && tries < 3; tries++) from = await this.#ownerOf(client);
-    // No partition would cut a connection without an owner. The agent connects again.
-    if (from === null) client.destroy();
-    if (from === null || client.destroyed) return;
+    const from = this.#hosts.find(({ bind }) => bind === client.remoteAddress);
+    // A connection that is already closed has no remote address.
+    if (from === undefined) {
+      client.destroy();
+      return;
+    }
     const flow: Flow = { from, to, client, upstream: null, isOver: false };
     this.#flows.add(flow);
     client.on('data', (bytes) => flow.upstream?.write(bytes));
@@ -174,35 +168,4 @@ export class Partition {
     flow.client.destroy();
     flow.upstream?.destroy();
   }
-
-  /** Finds the host whose process opened the connection, in `/proc`. */
-  async #ownerOf(client: Socket): Promise<Host | null> {
-    const table = await readFile('/proc/net/tcp', 'utf8');
-    // The kernel uses one source port for connections to several addresses, so the ports alone do not identify a connection.
-    const ends = [
-      procAddress(client.remoteAddress, client.remotePort),
-      procAddress(client.localAddress, client.localPort),
-    ].join(' ');
-    const line = table.split('\n').find((each) => each.includes(ends));
-    const inode = line?.trim().split(/\s+/)[9];
-    if (inode === undefined) return null;
-    for (const host of this.#hosts) {
-      if (host.agent !== null && (await holds(host.agent.process.pid, `socket:[${inode}]`))) return host;
-    }
-    return null;
-  }
-}
-
-/** An IPv4 address and a port as `/proc/net/tcp` has them on a little-endian machine. */
-function procAddress(address = '', port = 0): string {
-  const bytes = Buffer.from(address.split('.').map(Number).reverse());
-  return `${bytes.toString('hex')}:${port.toString(16).padStart(4, '0')}`.toUpperCase();
-}
-
-async function holds(pid: number, target: string): Promise<boolean> {
-  const folder = `/proc/${pid}/fd`;
-  for (const fd of await readdir(folder).catch(() => [])) {
-    if ((await readlink(`${folder}/${fd}`).catch(() => '')) === target) return true;
-  }
-  return false;
 }

@@ -44,14 +44,14 @@ export class RaftCluster {
     for (let number = 1; number <= count; number++) {
       const name = `server-${number}`;
       const ports = await freePorts();
-      const hosts = await cluster.network.add(name, ports);
+      const host = await cluster.network.add(name, ports);
       const joins = number === 1 ? [] : ['--join', cluster.network.addressOf('server-1')];
       const server = await cluster.fleet.start(
         name,
-        ['--server', '--bootstrap-expect', `${count}`, ...hosts, ...joins, ...flags],
+        ['--server', '--bootstrap-expect', `${count}`, ...host.flags, ...joins, ...flags],
         ports,
+        host.env,
       );
-      cluster.network.watch(server);
       cluster.servers.push(server);
     }
     await cluster.converge().catch(async (error: unknown) => {

@@ -2,7 +2,7 @@
  * The playbook of examples/ansible sets up three servers and a client agent over SSH. Under load, the servers are then upgraded
  * by hand to a version with a new Raft command, and go back. The playbook upgrades all hosts again, and the upgrade is finalized.
  */
-import { mkdtempSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { readFile, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { setTimeout } from 'node:timers/promises';
@@ -300,13 +300,20 @@ function changedHosts(output: string): string[] {
 async function commandLinesUntil(end: Promise<unknown>): Promise<string> {
   // Other scenarios run at the same time, and do have tokens in their arguments. Their network namespaces tell them apart.
   const namespaces = await Promise.all([
-    run(router.inside(['sh', '-c', 'ps -o netns= $$'])),
-    ...hosts.map((host) => host.run('ps -o netns= $$')),
+    run(router.inside(['readlink', '/proc/self/ns/net'])),
+    ...hosts.map((host) => host.run('readlink /proc/self/ns/net')),
   ]);
   const lines = new Set<string>();
   do {
-    for (const line of (await run(['ps', '-e', '-ww', '-o', 'netns=,args='])).split('\n'))
-      if (namespaces.some((namespace) => line.startsWith(namespace))) lines.add(line);
+    // Starting `ps` ten times a second would take a large part of a core.
+    for (const pid of readdirSync('/proc').filter(Number)) {
+      try {
+        if (namespaces.includes(readlinkSync(`/proc/${pid}/ns/net`)))
+          lines.add(readFileSync(`/proc/${pid}/cmdline`, 'utf8').replaceAll('\0', ' '));
+      } catch {
+        // The process has ended.
+      }
+    }
   } while (await Promise.race([end.then(() => false), setTimeout(100, true)]));
   return [...lines].join('\n');
 }

@@ -51,8 +51,8 @@ test('changes in quick succession are reported once, with the last index', async
 });
 
 test('an index stream for an unknown node id reports the node when it appears', async () => {
-  for (const of of ['node', 'nodeChecks'] as const) {
-    const { harness, indexes, index, change, abort, done } = watched({ of, node: 'id-new-1' });
+  for (const table of ['node', 'nodeChecks'] as const) {
+    const { harness, indexes, index, change, abort, done } = watched({ of: table, node: 'id-new-1' });
     await change(() => harness.journal('new-1', [put(1, checkOf('http'))]));
     expect(indexes).toEqual([index()]);
     abort.abort();

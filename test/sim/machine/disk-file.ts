@@ -38,6 +38,14 @@ export class SimFile {
     this.#changes.push(change);
   }
 
+  /** A new file in which the visible content of this file is durable. */
+  copy(): SimFile {
+    const file = new SimFile();
+    file.#visible.copyFrom(this.#visible);
+    file.#durable.copyFrom(this.#visible);
+    return file;
+  }
+
   /** Changes that are not durable yet. */
   changes(): Change[] {
     return [...this.#changes];

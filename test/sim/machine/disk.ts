@@ -147,7 +147,10 @@ export class SimDisk implements Disk {
   copyFrom(source: SimDisk, except?: RegExp): void {
     const kept = [...this.#names].filter(([path]) => except?.test(path));
     const copied = source.paths().filter((path) => !except?.test(path));
-    this.#names = new Map([...kept, ...copied.map((path) => [path, fileOf(source.content(path)!)] as const)]);
+    this.#names = new Map([
+      ...kept,
+      ...copied.map((path) => [path, source.#names.get(path)!.copy()] as const),
+    ]);
     this.#durableNames = new Map(this.#names);
     this.#nameChanges = [];
   }
@@ -332,12 +335,6 @@ export class SimDisk implements Disk {
     const [injected] = this.injectedErrors.splice(at, 1);
     throw failure(injected!.code, path);
   }
-}
-
-function fileOf(content: Uint8Array): SimFile {
-  const file = new SimFile();
-  file.persist(file.write(0, content));
-  return file;
 }
 
 function failure(code: string, path: string): Error {

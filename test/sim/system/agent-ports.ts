@@ -1,8 +1,9 @@
 /** The simulated host of an agent, in place of the real one of `openHost`. */
 
-import { startGossip } from '../../../agent/gossip-runtime/gossip-client.ts';
+import { loadGossipHost, startGossip } from '../../../agent/gossip-runtime/gossip-client.ts';
 import type { HttpContext } from '../../../agent/http/context.ts';
 import type { AgentHost } from '../../../agent/start/context.ts';
+import { type CheckHost, checkTypes } from '../../../checks/types/index.ts';
 import { NetworkError } from '../../../proto/check-host.ts';
 import type { Disk, Endpoint } from '../../../proto/host.ts';
 import type { SimHost } from '../machine/host.ts';
@@ -12,9 +13,9 @@ import type { SeededRandom } from '../machine/random.ts';
 import type { VirtualTcp } from '../machine/tcp.ts';
 import { VirtualTransport } from './gossip-transport.ts';
 
-// The agent imports these when it needs them. They are loaded in advance, because virtual time does not wait for files.
-import '../../../agent/gossip-runtime/gossip-host.ts';
-import '../../../checks/types/tcp.ts';
+// The agent imports these when it needs them. They are loaded in advance, because virtual time does not wait for `import()`.
+await loadGossipHost();
+await checkTypes({} as CheckHost).load('tcp');
 
 export interface AgentPortsOptions {
   readonly host: SimHost;

@@ -201,7 +201,7 @@ test('a restore brings back the rows of every table that is restored, and raises
   harness.fsm.replace({ ...harness.fsm.state, caFingerprint: state.caFingerprint });
   restore(harness, state);
   const changedByRestore = new Set(['index', 'createIndex', 'modifyIndex', 'journalId', 'revision']);
-  // These are merged by time: see `test/server/fsm/availability/record.test.ts`.
+  // These are merged by time: see `test/server/fsm/availability/record.slow.test.ts`.
   // A cluster keeps its own steps of the clock: see `clock.test.ts`.
   const isCopied = ([kind]: StateRecord) =>
     !['availability', 'clock'].includes(recordKinds.get(kind)!.table.name);

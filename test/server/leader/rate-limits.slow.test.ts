@@ -203,7 +203,7 @@ test('with the default limits, 2,000 checks with full outputs can fail and recov
   while (records.length > 0) expect(await done(deliver('web', records.splice(0, 250)))).toBe('ok');
   expect(eventsOf('web').filter(({ Output }) => Output === output)).toHaveLength(4_000);
   expect(state.catalog.sizeOf('web').rows).toBe(2_001);
-}, 30_000);
+});
 
 test('a cron URL is limited, and many successes do not keep a failure out', async () => {
   const { cluster, state, call, done, eventsOf } = await start({});

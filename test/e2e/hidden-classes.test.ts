@@ -1,8 +1,9 @@
+/** This file looks into V8, where earlier tests would leave traces. It is in this folder because each file here gets its own process. */
 import { setFlagsFromString } from 'node:v8';
 import { expect, test } from 'vitest';
-import { shapeInstance } from '../../../proto/schema/consul-shapes.ts';
-import { allRows } from '../../../server/fsm/problems/state.ts';
-import { ProblemsHarness } from '../fsm/problems/harness.ts';
+import { shapeInstance } from '../../proto/schema/consul-shapes.ts';
+import { allRows } from '../../server/fsm/problems/state.ts';
+import { ProblemsHarness } from '../server/fsm/problems/harness.ts';
 
 setFlagsFromString('--allow-natives-syntax');
 const haveSameClass = new Function('a', 'b', 'return %HaveSameMap(a, b)') as (

@@ -1,14 +1,12 @@
-/** Follows the README and the quick start with real agents, as a new user would. The tests in documents/ follow the other pages. */
+/** Follows the README and the quick start with real agents, as a new user would. The tests in ../documents/ follow the other pages. */
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { text } from 'node:stream/consumers';
-import { expect, onTestFinished, test } from 'vitest';
-import { read } from '../docs/documents.ts';
-import { Walkthrough } from '../docs/walkthrough.ts';
-import { describeWithPeers } from '../peers.ts';
-import { freePort } from '../ports.ts';
-import { sizingRow } from '../sim/gossip/sizing.ts';
-import { freePorts, TestFleet, until } from './agents.ts';
+import { onTestFinished, test } from 'vitest';
+import { Walkthrough } from '../../docs/walkthrough.ts';
+import { describeWithPeers } from '../../peers.ts';
+import { freePort } from '../../ports.ts';
+import { freePorts, TestFleet, until } from '../agents.ts';
 
 /** An empty folder and free ports, without an agent. */
 async function prepare(replacements: Readonly<Record<string, string | number>>) {
@@ -53,14 +51,4 @@ describeWithPeers('commands of the documents', ['python3'], () => {
     const user = await prepare({ 8080: await freePort(), 8311: await freePort() });
     await user.follow('docs/tutorials/quick-start.md');
   });
-});
-
-test('the sizing table has the figures of the simulator', () => {
-  const numbersOf = (row: string) => row.match(/\d+/g)!.map(Number);
-  const documented = numbersOf(/^\| 100 \| \d+ bytes.*/m.exec(read('docs/reference/sizing.md'))![0]);
-  const row = sizingRow('11', 100);
-  // Any change of the gossip code changes the random choices of the seed.
-  for (const [index, value] of numbersOf(row).entries()) {
-    expect(Math.abs(value - documented[index]!), row).toBeLessThanOrEqual(Math.max(2, value / 10));
-  }
 });

@@ -1,4 +1,5 @@
-/** Checks that all mutants match the sources, and runs nine of them. `run.ts` runs all. */
+/** Checks that all mutants match the sources, and runs three of them. `run.ts` runs all. */
+import { existsSync } from 'node:fs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { failedTest } from './failed-test.ts';
 import { mutants } from './mutants.ts';
@@ -18,15 +19,13 @@ test('every mutant matches its source file once and has a unique name', async ()
   expect(new Set(mutants.map(({ name }) => name)).size).toBe(mutants.length);
 });
 
+test('the test file that a mutant names exists', () => {
+  expect(mutants.filter((mutant) => mutant.test !== undefined && !existsSync(mutant.test))).toEqual([]);
+});
+
 test.each([
   ['two-votes-in-one-term', 'one vote a term'],
-  ['no-deduplication', 'first answer'],
-  ['notices-out-of-order', 'notifications'],
-  ['no-sync-after-connect', 'convergence'],
-  ['key-read-without-barrier', 'linearizability'],
-  ['refused-transaction-writes', 'linearizability'],
   ['held-lock-granted', 'one holder'],
-  ['expiry-at-ttl', 'one holder'],
 ])('the simulator finds %s by the rule: %s', async (name, rule) => {
   const mutant = mutants.find((each) => each.name === name)!;
   // The search ends at the first seed that finds the mutant. Which seed that is changes with the code.

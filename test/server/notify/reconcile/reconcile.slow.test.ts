@@ -3,13 +3,12 @@ import { ChangeFeed, feedSizeMax } from '../../../../server/fsm/problems/change-
 import { feeds } from '../../../../server/fsm/problems/state.ts';
 import { reviewMs } from '../../../../server/notify/core.ts';
 import { costPerStep } from '../../../../server/notify/reconcile/steps.ts';
-import { isLongRun } from '../../../sim/servers/test-seeds.ts';
 import { setCheck } from '../commands.ts';
 import { CoreHarness } from '../core-harness.ts';
 import { compareOnHistory } from './comparison.ts';
 
 test('a pass over what has changed gives the same result as a pass over everything', () => {
-  const seeds = [...Array(isLongRun ? 20 : 8).keys()];
+  const seeds = [...Array(Number(process.env.ROLLCALL_RECONCILE_SEEDS ?? 8)).keys()];
   const kinds = seeds.flatMap((seed) => [...compareOnHistory(seed)]);
   expect(kinds).toEqual(
     expect.arrayContaining(['firing', 'outage', 'acknowledged', 'flapping', 'partly_resolved', 'resolved']),

@@ -182,21 +182,17 @@ test('an agent connects although silent connections from its address fill the po
   expect(listener.stats()).toMatchObject({ rejected_too_many_connections: 33, rejected_incomplete: 0 });
 });
 
-// So many handshakes take seconds, so only CI runs this.
-test.runIf(process.env.ROLLCALL_LONG_ROUNDS)(
-  'more agents than there is room for handshakes connect at once from one address',
-  async () => {
-    // No handshake becomes old enough to be closed for another one, however busy the machine is.
-    vi.useFakeTimers({ toFake: ['performance'] });
-    onTestFinished(() => void vi.useRealTimers());
-    const { listener, dial } = await listening(() => material('server'));
-    const own = material('member');
-    // As agents do, they try again after a timeout.
-    const connect = (name: string): Promise<unknown> => dial(own, 'agent', name).catch(() => connect(name));
-    await Promise.all(Array.from({ length: 300 }, (_, at) => connect(`agent-${at}`)));
-    expect(listener.stats()).toMatchObject({ connections: 300, rejected_too_many_connections: 0 });
-  },
-);
+test('more agents than there is room for handshakes connect at once from one address', async () => {
+  // No handshake becomes old enough to be closed for another one, however busy the machine is.
+  vi.useFakeTimers({ toFake: ['performance'] });
+  onTestFinished(() => void vi.useRealTimers());
+  const { listener, dial } = await listening(() => material('server'));
+  const own = material('member');
+  // As agents do, they try again after a timeout.
+  const connect = (name: string): Promise<unknown> => dial(own, 'agent', name).catch(() => connect(name));
+  await Promise.all(Array.from({ length: 300 }, (_, at) => connect(`agent-${at}`)));
+  expect(listener.stats()).toMatchObject({ connections: 300, rejected_too_many_connections: 0 });
+});
 
 test('a caller that does not trust our CA is reported once, with its address', async () => {
   const { refused, dial } = await listening(() => material('server'));

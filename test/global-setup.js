@@ -1,16 +1,20 @@
 /**
  * Keeps the commands under test away from the developer's own cluster. They would otherwise find it through variables such as
  * CONSUL_HTTP_ADDR, or through the link to the tokens that `rollcall init` leaves in `~/.config/rollcall`.
+ *
+ * This file is JavaScript because the main process of Vitest imports it, without `strip-types.js`.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-export default function setUp(): () => void {
+export default function setUp() {
   for (const name of Object.keys(process.env))
     if (/^(ROLLCALL|CONSUL)_(HTTP_|CACERT|CAPATH|CLIENT_|TLS_|JOIN_TOKEN)/.test(name))
       delete process.env[name];
   const folder = mkdtempSync(join(tmpdir(), 'rollcall-user-config-'));
   process.env.XDG_CONFIG_HOME = folder;
+  // The workers, agents and commands of a run load the same modules hundreds of times. Node.js 20 ignores this variable.
+  process.env.NODE_COMPILE_CACHE = join(folder, 'compile-cache');
   return () => rmSync(folder, { recursive: true, force: true });
 }

@@ -1,4 +1,4 @@
-/** Targets without an agent, checked by whole agents in virtual time. `ROLLCALL_SYSTEM_SEEDS` is the number of seeds, 70 in CI. */
+/** Targets without an agent, checked by whole agents in virtual time. */
 
 import { expect, test } from 'vitest';
 import { withoutProblems } from '../../server/fsm-harness.ts';
@@ -6,7 +6,6 @@ import { toldOf } from '../checkers/targets.ts';
 import { apply, callLeader, targetIntervalMs, targetOf } from './applying.ts';
 import { WholeSystem, type WholeSystemOptions } from './cluster.ts';
 import type { SystemHost } from './host.ts';
-import { runTargetsSeed } from './run-targets.ts';
 
 /** Client agents have the metadata `role: probe`, and a zone. */
 const onClients = (agents = 3) => ({ from: { agents, select: { meta: { role: 'probe' } } } });
@@ -237,15 +236,4 @@ test('an agent with the name of a target does not replace it, and the target say
   expect(statuses()).toEqual(['pending', 'passing', 'critical']);
   expect(notified()).toEqual(['firing _agent_name_conflict', 'firing port']);
   expect(system.violations.list).toEqual([]);
-});
-
-const seeds = Array.from(
-  { length: Math.ceil(Number(process.env.ROLLCALL_SYSTEM_SEEDS ?? 1) / 10) },
-  (_, index) => index + 1,
-);
-
-test.each(seeds)('seed %i: the statuses of targets are true under all kinds of faults', async (seed) => {
-  const { violations, counts } = await runTargetsSeed({ seed, minutes: 3 });
-  expect(violations, `repeat with: npm run sim -- --targets --seed ${seed} --minutes 3`).toEqual([]);
-  expect(counts.compared).toBeGreaterThan(0);
 });

@@ -161,7 +161,7 @@ function figuresOf(cluster: AvailabilityHarness, from: number, until: number) {
   return cluster.report({ kind: 'service', ...period }).rows[0]?.figures ?? expected([], 0, 0);
 }
 
-const seeds = Number(process.env.ROLLCALL_AVAILABILITY_SEEDS ?? 8);
+const seeds = Number(process.env.ROLLCALL_AVAILABILITY_SEEDS ?? 2);
 
 test.each(Array.from({ length: seeds }, (_, n) => n + 1))(
   'seed %i: the figures of any period are exact',

@@ -1,0 +1,69 @@
+# What `.ci/run` and `npm run test:release` share: installing other programs, running steps, and the closing report.
+# Both source this file in the root of the repository, with the folder for the output of the steps in $reports.
+
+# A missing program is a failure, not a skip.
+export ROLLCALL_REQUIRE_PEERS=1
+rm -rf "$reports"
+mkdir -p "$reports"
+
+# step NAME COMMAND…: runs the command, and keeps its output, its time, its exit status and its test report for `report`.
+step() {
+  local name=$1 started=$SECONDS status
+  shift
+  ROLLCALL_TEST_REPORT=$reports/$name.json "$@" 2>&1 | tee "$reports/$name.log" | sed --unbuffered "s/^/[$name] /"
+  status=${PIPESTATUS[0]}
+  echo "$name $status $((SECONDS - started))" >>"$reports/steps.txt"
+  return "$status"
+}
+
+# report STEP…: prints the times, the failures and the total, and fails if anything has failed. The named steps must have run tests.
+report() {
+  node .ci/report.mjs "$reports" "$SECONDS" "$@"
+}
+
+# The Node.js of the packages, and the oldest one that the npm package supports.
+shipped_node=$(node --print 'require("./agent/package/node.json").version')
+oldest_node=$(node --print 'require("./package.json").engines.node.replace(">=", "")')
+node_package=node-linux-$(node --print process.arch)
+
+node_folder() {
+  echo "$PWD/.rollcall/node-$1/node_modules/$node_package/bin"
+}
+
+install_node() {
+  for version in "$shipped_node" "$oldest_node"; do
+    npm install --loglevel error --no-save --no-audit --prefix ".rollcall/node-$version" "$node_package@$version" || return
+    "$(node_folder "$version")/node" --version || return
+  done
+}
+
+# on_oldest_node COMMAND…
+on_oldest_node() {
+  PATH=$(node_folder "$oldest_node"):$PATH "$@"
+}
+
+# install_debian PACKAGE…
+install_debian() {
+  local missing=() sudo=()
+  for package in "$@"; do
+    dpkg-query -W -f '${Status}' "$package" 2>/dev/null | grep -q 'install ok installed' || missing+=("$package")
+  done
+  [ "${#missing[@]}" -gt 0 ] || return 0
+  [ "$(id -u)" = 0 ] || sudo=(sudo)
+  "${sudo[@]}" apt-get update -qq &&
+    "${sudo[@]}" env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "${missing[@]}" >/dev/null
+}
+
+# The programs in `describeWithPeers`, and those that `npm run test:hosts` needs.
+install_peers() {
+  install_debian serf nginx redis-server redis-tools monitoring-plugins-basic python3 curl jq bind9-dnsutils haproxy prometheus \
+    prometheus-alertmanager chromium tmux zsh fish mandoc iproute2 nftables faketime strace exim4-daemon-light rpm binutils bindfs \
+    snmpd dovecot-imapd dovecot-pop3d vsftpd slapd postgresql podman runc busybox-static \
+    debootstrap systemd-container ansible-core openssh-client openssl procps || return
+  command -v consul || .ci/install-consul .rollcall/peers || return
+  type nomad vault tofu traefik 2>/dev/null ||
+    micromamba create --yes --quiet --prefix "$PWD/.rollcall/conda" --channel conda-forge \
+      nomad=1.11.3 vault=2.0.1 opentofu=1.11.5 traefik=3.7.1
+}
+
+PATH=$(node_folder "$shipped_node"):$PATH:$PWD/.rollcall/peers:$PWD/.rollcall/conda/bin

@@ -1,0 +1,7 @@
+/** One seed of each simulation. `seeds.slow.test.ts` runs more. */
+import { test } from 'vitest';
+import { simulations } from './simulations.ts';
+
+test.each(simulations)('$name: the first seed violates no rule', async ({ run }) => {
+  await run(1);
+});

@@ -1,4 +1,0 @@
-/** The seeds that `raft-seeds.test.ts` leaves out. */
-import { testEverySecondSeed } from './test-seeds.ts';
-
-testEverySecondSeed(2);

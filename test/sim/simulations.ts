@@ -1,0 +1,131 @@
+/** The simulations whose seeds the tests run. `npm test` runs seed 1 of each, and CI the following ones. */
+import { expect } from 'vitest';
+import { repeatCommand, runGossipSeed } from './gossip/run-gossip.ts';
+import { randomHistory } from './histories/random-history.ts';
+import { runHistory } from './histories/run-history.ts';
+import { repeatLocksRun, runLocksSeed } from './locks/run-locks.ts';
+import { repeatNotifyRun, runNotifySeed } from './notify/run-notify.ts';
+import { repeatServerRun, runServerSeed, type ServerRunOptions } from './servers/run-servers.ts';
+import { hostFaultKinds } from './system/faults.ts';
+import { repeatSystemRun, runSystemSeed, type SystemRunOptions } from './system/run-system.ts';
+import { runTargetsSeed } from './system/run-targets.ts';
+
+export interface Simulation {
+  readonly name: string;
+  /** CI runs the seeds up to this one, and further seeds until all `cases` have occurred. */
+  readonly lastSeed: number;
+  /** What must happen in at least one seed. A simulation in which nothing happens would violate no rule either. */
+  readonly cases?: readonly string[];
+  /** Rejects if the seed violates a rule. Resolves with the cases that have occurred. */
+  run(seed: number): Promise<readonly string[]>;
+}
+
+export const simulations: readonly Simulation[] = [
+  { name: 'servers with frequent elections', lastSeed: 30, run: servers({ minutes: 0.2 }) },
+  { name: 'servers with a minute of faults', lastSeed: 6, run: servers({ minutes: 1 }) },
+  { name: 'servers with many small appends', lastSeed: 3, run: servers({ minutes: 0.2, earlyBatch: 1 }) },
+  {
+    // Each change in the journal of an agent must be in the event log once and in order, and every subscriber must receive it.
+    name: 'servers with ten subscribers',
+    lastSeed: 2,
+    async run(seed) {
+      const options = {
+        seed,
+        nodes: 5,
+        minutes: 0.25,
+        agents: 10,
+        transitionsPerSecond: 20,
+        subscribers: 10,
+      };
+      const { violations, counts } = await runServerSeed(options);
+      expectNone(violations, repeatServerRun(options));
+      expect(counts.transitions).toBeGreaterThan(100);
+      return [];
+    },
+  },
+  {
+    name: 'gossip of fifty members',
+    lastSeed: 5,
+    async run(seed) {
+      const options = { seed, nodes: 50, minutes: 1.75 };
+      expectNone(runGossipSeed(options).failures, repeatCommand(options));
+      return [];
+    },
+  },
+  { name: 'the system with all kinds of faults', lastSeed: 7, run: system({ minutes: 3 }) },
+  {
+    name: 'the system with faults of hosts',
+    lastSeed: 7,
+    run: system({ minutes: 0.5, faults: hostFaultKinds }),
+  },
+  {
+    name: 'targets',
+    lastSeed: 2,
+    async run(seed) {
+      const { violations, counts } = await runTargetsSeed({ seed, minutes: 3 });
+      expectNone(violations, `npm run sim -- --targets --seed ${seed} --minutes 3`);
+      expect(counts.compared).toBeGreaterThan(0);
+      return [];
+    },
+  },
+  {
+    name: 'keys and locks',
+    lastSeed: 2,
+    cases: [
+      'unknown outcomes',
+      'refused transactions',
+      'read-only transactions',
+      'woken queries',
+      'locks refused in the lock delay',
+      'locks ended by expiry',
+      'locks ended by a check',
+    ],
+    async run(seed) {
+      const options = { seed, minutes: 0.5 };
+      const { violations, counts } = await runLocksSeed(options);
+      expectNone(violations, repeatLocksRun(options));
+      return Object.keys(counts);
+    },
+  },
+  {
+    name: 'delivery of notifications',
+    lastSeed: 2,
+    cases: ['kill', 'partition', 'quorum loss', 'restore', 'outage', 'flapping'],
+    async run(seed) {
+      const options = { seed, minutes: 1 };
+      const { violations, counts } = await runNotifySeed(options);
+      expectNone(violations, repeatNotifyRun(options));
+      return Object.keys(counts);
+    },
+  },
+  {
+    name: 'random histories of failures',
+    lastSeed: 40,
+    cases: ['firing', 'repeat', 'acknowledged', 'flapping', 'steady', 'partly_resolved', 'resolved'],
+    async run(seed) {
+      const { violations, messages } = await runHistory(randomHistory(seed, 600));
+      expectNone(violations, `npm run sim -- --history --seed ${seed}`);
+      return messages.map(({ kind }) => kind);
+    },
+  },
+];
+
+function servers(settings: Omit<ServerRunOptions, 'seed' | 'nodes'>): Simulation['run'] {
+  return async (seed) => {
+    const options = { seed, nodes: 5, ...settings };
+    expectNone((await runServerSeed(options)).violations, repeatServerRun(options));
+    return [];
+  };
+}
+
+function system(settings: Omit<SystemRunOptions, 'seed'>): Simulation['run'] {
+  return async (seed) => {
+    const options = { seed, ...settings };
+    expectNone((await runSystemSeed(options)).violations, repeatSystemRun(options));
+    return [];
+  };
+}
+
+function expectNone(violations: readonly unknown[], command: string): void {
+  expect(violations, `repeat with: ${command}`).toEqual([]);
+}
