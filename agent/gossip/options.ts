@@ -21,7 +21,10 @@ export interface GossipOptions {
   readonly send: Send;
   readonly streams: Streams;
   readonly onEvent: (event: GossipEvent) => void;
-  /** Calls `onSaved` when all changes of the keyring so far are on disk. By default, the keyring is not saved and the call is immediate. */
+  /**
+   * Calls `onSaved` when all changes of the keyring so far are on disk, or when the disk has failed or hangs. By default, the keyring
+   * is not saved and the call is immediate.
+   */
   readonly afterKeysSaved?: (onSaved: () => void) => void;
   /** Lamport times from before the restart; older events and queries are not delivered again. */
   readonly lastClocks?: ClockTimes;

@@ -31,6 +31,8 @@ const agentTimeoutMs = 1_500;
  * agent's disk.
  */
 const workTimeoutMs = 60_000;
+/** Timeout for a change of the gossip keys, which the agent saves before it answers. The command waits 30 s for all agents together. */
+const keyChangeTimeoutMs = 5_000;
 /** Extra timeout when the request goes through another server. */
 const detourMs = 500;
 
@@ -118,7 +120,7 @@ export async function askAgent<M extends AgentMethod>(
   params: AgentParams<M>,
   context: MethodContext,
 ): Promise<RpcCalls[M]['answer']> {
-  const timeoutMs = timeoutOf(method);
+  const timeoutMs = timeoutOf(method, params);
   const { nodeId, agent } = await findAgent(params, context);
   if (agent !== null) return agent.call(method, params, { timeoutMs });
   // If the node is a server, ask only that server, because its agent is connected to no other.
@@ -137,10 +139,12 @@ export async function askConnectedAgent<M extends AgentMethod>(
 ): Promise<RpcCalls[M]['answer']> {
   const { agent } = await findAgent(params, context);
   if (agent === null) throw noConnection(params.node);
-  return agent.call(method, params, { timeoutMs: timeoutOf(method) });
+  return agent.call(method, params, { timeoutMs: timeoutOf(method, params) });
 }
 
-function timeoutOf(method: AgentMethod): number {
+function timeoutOf(method: AgentMethod, params: object): number {
+  if (method === 'agent.keyring' && 'operation' in params && params.operation !== 'list')
+    return keyChangeTimeoutMs;
   return method === 'agent.run' || method === 'agent.maintenance' ? workTimeoutMs : agentTimeoutMs;
 }
 
