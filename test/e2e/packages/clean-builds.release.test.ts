@@ -1,3 +1,4 @@
+/** Builds the packages in two clones that differ in all that must not matter. */
 import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -71,40 +71,36 @@ test.each([
   ['Europe/Berlin', '2025-10-26T01:00Z', 60],
   ['America/Santiago', '2025-04-06T03:00Z', 60],
   ['Australia/Lord_Howe', '2025-04-05T15:00Z', 30],
-])(
-  "a year in %s has exactly the runs of Debian's cron",
-  (zone, change, minutes) => {
-    const back = Date.parse(change);
-    const isInSecondPass = (time: number) => time >= back && time < back + minutes * minuteMs;
-    const iso = (time: number | null = null) =>
-      time === null || time >= yearEnd ? 'none' : new Date(time).toISOString();
-    const differences: string[] = [];
-    const lines = recorded.filter(([name]) => name === zone);
-    for (const [, expression, gaps] of lines) {
-      let last = yearStart;
-      // A gap of 0 means that cron has made up for several skipped runs at once. One report counts for all of them.
-      const runs = gaps
-        .split(' ')
-        .map(Number)
-        .filter((gap) => gap > 0)
-        .map((gap) => (last += gap * minuteMs));
-      const compare = (find: NextTime, after: number, wanted: number | undefined) => {
-        const found = find(after);
-        if (found !== wanted && iso(found) !== iso(wanted))
-          differences.push(`${expression} after ${iso(after)}: ${iso(found)} instead of ${iso(wanted)}`);
-      };
-      const { next, nextInFirstPass } = parsed(expression, zone);
-      for (const [index, after] of [yearStart, ...runs].entries()) compare(next, after, runs[index]);
-      // A job reports at any time, not only at the start of a run. So also ask from other times around the repeated hour.
-      const firstPass = runs.filter((time) => !isInSecondPass(time));
-      for (let after = back - 150 * minuteMs; after < back + 150 * minuteMs; after += 7.4 * minuteMs) {
-        const isLater = (time: number) => time > after;
-        compare(next, after, runs.find(isLater));
-        compare(nextInFirstPass, after, firstPass.find(isLater));
-      }
+])("a year in %s has exactly the runs of Debian's cron", (zone, change, minutes) => {
+  const back = Date.parse(change);
+  const isInSecondPass = (time: number) => time >= back && time < back + minutes * minuteMs;
+  const iso = (time: number | null = null) =>
+    time === null || time >= yearEnd ? 'none' : new Date(time).toISOString();
+  const differences: string[] = [];
+  const lines = recorded.filter(([name]) => name === zone);
+  for (const [, expression, gaps] of lines) {
+    let last = yearStart;
+    // A gap of 0 means that cron has made up for several skipped runs at once. One report counts for all of them.
+    const runs = gaps
+      .split(' ')
+      .map(Number)
+      .filter((gap) => gap > 0)
+      .map((gap) => (last += gap * minuteMs));
+    const compare = (find: NextTime, after: number, wanted: number | undefined) => {
+      const found = find(after);
+      if (found !== wanted && iso(found) !== iso(wanted))
+        differences.push(`${expression} after ${iso(after)}: ${iso(found)} instead of ${iso(wanted)}`);
+    };
+    const { next, nextInFirstPass } = parsed(expression, zone);
+    for (const [index, after] of [yearStart, ...runs].entries()) compare(next, after, runs[index]);
+    // A job reports at any time, not only at the start of a run. So also ask from other times around the repeated hour.
+    const firstPass = runs.filter((time) => !isInSecondPass(time));
+    for (let after = back - 150 * minuteMs; after < back + 150 * minuteMs; after += 7.4 * minuteMs) {
+      const isLater = (time: number) => time > after;
+      compare(next, after, runs.find(isLater));
+      compare(nextInFirstPass, after, firstPass.find(isLater));
     }
-    expect(lines.length).toBeGreaterThan(50);
-    expect(differences.slice(0, 20)).toEqual([]);
-  },
-  60_000,
-);
+  }
+  expect(lines.length).toBeGreaterThan(50);
+  expect(differences.slice(0, 20)).toEqual([]);
+});

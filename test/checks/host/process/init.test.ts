@@ -20,7 +20,7 @@ test('init.sh forwards signals and waits for the program', async () => {
     output += chunk;
     if (output === 'ready\n') child.kill('SIGTERM');
   });
-  const [code] = await once(child, 'exit');
+  const [code] = await once(child, 'close');
   expect([code, output]).toEqual([5, 'ready\nbye\n']);
 });
 

@@ -13,7 +13,7 @@ test('a pass over what has changed gives the same result as a pass over everythi
   expect(kinds).toEqual(
     expect.arrayContaining(['firing', 'outage', 'acknowledged', 'flapping', 'partly_resolved', 'resolved']),
   );
-}, 120_000);
+});
 
 function withFailures(count: number): CoreHarness {
   const harness = new CoreHarness({
