@@ -1,5 +1,5 @@
 import { createServer } from 'node:net';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { MessageReader, withLength } from '../../../agent/dns/tcp-messages.ts';
 import { closedPort, closeServers, dnsServer, udpServer } from '../../checks/host/servers.ts';
 import { DnsHarness } from './dns-harness.ts';
@@ -20,16 +20,19 @@ test('other domains are answered by the first name server that responds', async 
   expect((await dns.ask('web.test')).rcode).toBe('SERVFAIL');
 });
 
-test('a response with another id is ignored', async () => {
+test('a response with another id is ignored, and the next name server is asked after the timeout', async () => {
   const forged = await udpServer((query) => {
     const response = Buffer.from(query);
     response.writeUInt16BE(0x8180, 2);
     response.writeUInt16BE(query.readUInt16BE(0) ^ 1, 0);
     return response;
   });
-  const dns = await harness(forged, await dnsServer());
+  // This server does not answer, because on a busy machine no answer is sure to come before the short timeout.
+  const askNext = vi.fn(() => null);
+  const dns = await harness(forged, await dnsServer(askNext));
   dns.configure({ dns: { ...dns.config.dns, recursorTimeoutMs: 50 } });
-  expect((await dns.ask('web.test')).answers).toEqual(['web.test 60 A 192.0.2.7']);
+  expect((await dns.ask('web.test')).rcode).toBe('SERVFAIL');
+  await expect.poll(() => askNext.mock.calls).toEqual([['web.test A']]);
 });
 
 test('a response that has only a header is passed on', async () => {

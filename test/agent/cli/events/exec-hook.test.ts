@@ -2,6 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setImmediate } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { runEventCommand } from '../../../../agent/cli/events/exec-hook.ts';
@@ -54,8 +55,13 @@ function isGone(pid: string): boolean {
 
 test('a command that times out is killed with its child processes', async () => {
   const file = join(folder, 'pid');
-  const result = await runEventCommand(`sleep 300 & echo $! > ${file}; wait`, event, 300);
-  expect(result).toEqual({ kind: 'failed', message: 'was killed after 300 ms' });
+  // The first command loads execa, so the second one starts within one turn of the event loop.
+  await runEventCommand('true', event, 10_000);
+  const result = runEventCommand(`sleep 300 & echo $! > ${file}; wait`, event, 300);
+  await setImmediate();
+  // While this process is blocked, its timer cannot kill the shell before the child has started.
+  execFileSync('sh', ['-c', `until [ -s ${file} ]; do sleep 0.01; done`], { timeout: 60_000 });
+  expect(await result).toEqual({ kind: 'failed', message: 'was killed after 300 ms' });
   const pid = readFileSync(file, 'utf8').trim();
   // The shell may exit a moment before its child.
   await expect.poll(() => isGone(pid), { timeout: 20_000 }).toBe(true);

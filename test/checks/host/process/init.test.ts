@@ -24,20 +24,26 @@ test('init.sh forwards signals and waits for the program', async () => {
   expect([code, output]).toEqual([5, 'ready\nbye\n']);
 });
 
+/**
+ * Starts a process that becomes a child of PID 1, and ends that process. Then waits until the process is a zombie or is gone,
+ * and leaves its folder of /proc in `$orphan`.
+ */
+const endOrphan = `pid=$(sleep 300 >/dev/null & echo $!); kill -KILL $pid; orphan=/proc/$pid
+  while grep -qs '^State:.[^Z]' $orphan/status; do sleep 0.01; done`;
+
+/** Runs the command as PID 1, and returns its output. The time limit only ends a command that hangs. */
+function runAsInit(...command: string[]): string {
+  const options = { encoding: 'utf8', timeout: 60_000, killSignal: 'SIGKILL' } as const;
+  return spawnSync('unshare', ['-pf', '--kill-child', '--mount-proc', ...command], options).stdout;
+}
+
 test.runIf(canUnshare)('init.sh as PID 1 reaps orphaned processes', () => {
-  // The parent of the orphan ends first, so the orphan becomes a child of PID 1.
-  const program = `(sleep 0.05 & exit) ; sleep 0.2; cat /proc/[0-9]*/stat | awk '{ print $3 }' | grep -c Z; exit 0`;
-  const run = spawnSync('unshare', ['-pf', '--mount-proc', '/bin/sh', init, '/bin/sh', '-c', program]);
-  expect(run.stdout.toString()).toBe('0\n');
+  const script = `${endOrphan}; while [ -e $orphan ]; do sleep 0.01; done; echo reaped`;
+  expect(runAsInit('/bin/sh', init, '/bin/sh', '-c', script)).toBe('reaped\n');
 });
 
 test.runIf(canUnshare)('Node.js as PID 1 does not reap them, so the test above can fail', () => {
-  const program = `require('child_process').spawn('/bin/sh', ['-c', '(sleep 0.05 & exit); exit']);
-    setTimeout(() => {
-      const fs = require('fs');
-      const stats = fs.readdirSync('/proc').filter((n) => /^[0-9]+$/.test(n)).map((n) => fs.readFileSync('/proc/' + n + '/stat', 'latin1'));
-      console.log(stats.filter((s) => /\\) Z /.test(s)).length);
-    }, 250);`;
-  const run = spawnSync('unshare', ['-pf', '--mount-proc', process.execPath, '-e', program]);
-  expect(run.stdout.toString()).toBe('1\n');
+  const script = `${endOrphan}; sleep 0.2; grep State $orphan/status`;
+  const program = "child_process.spawn('/bin/sh', ['-c', process.argv[1]], { stdio: 'inherit' })";
+  expect(runAsInit(process.execPath, '-e', program, script)).toContain('zombie');
 });
