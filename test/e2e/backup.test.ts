@@ -1,4 +1,5 @@
 /** `rollcall backup` and `rollcall restore` with real processes, in clusters made by `init` and `enroll`. */
+
 import {
   chmodSync,
   chownSync,
@@ -18,59 +19,10 @@ import { EnrolledWalkthrough } from '../docs/enrolled-walkthrough.ts';
 import { describeWithPeers } from '../peers.ts';
 import { freePort } from '../ports.ts';
 import { program } from './agents.ts';
-import { type EnrolledHost, EnrolledHosts } from './enrolled-hosts.ts';
+import { call, expectWorking, positionOf, restoreOn, startCluster } from './backup-cluster.ts';
+import type { EnrolledHost } from './enrolled-hosts.ts';
 
 const guide = 'docs/how-to/back-up-and-restore.md';
-
-async function startCluster() {
-  const hosts = new EnrolledHosts();
-  onTestFinished(() => hosts.stop());
-  const s1 = await hosts.add('s1');
-  await s1.runInProcess('init', ...s1.flags);
-  s1.start();
-  await expect.poll(() => s1.runInProcess('checks', 's1')).toContain('serfHealth');
-  const addClient = async (name: string) => {
-    const host = await hosts.add(name);
-    expect(await host.enroll(s1)).toMatch(/^0 /);
-    host.start();
-    await expect.poll(host.log).toContain('connected to server');
-    return host;
-  };
-  return { hosts, s1, addClient, file: `${s1.home}/saved.backup` };
-}
-
-/** Sends a request to the agent of `host`, with the operator token of `server`. */
-async function call(host: EnrolledHost, server: EnrolledHost, path: string, body?: string) {
-  const headers = { 'X-Consul-Token': server.read('etc/operator.token') };
-  const options = body === undefined ? { headers } : { headers, method: 'PUT', body };
-  const response = await fetch(`http://127.0.0.1:${host.ports.http}${path}`, options);
-  return { status: response.status, text: await response.text(), headers: response.headers };
-}
-
-/** Returns the newest Raft index and event offset after a write. */
-async function positionOf(server: EnrolledHost) {
-  await expect.poll(async () => (await call(server, server, '/v1/kv/position', 'x')).text).toMatch(/^true/);
-  const { headers } = await call(server, server, '/v1/kv/position');
-  const offset = (await call(server, server, '/v1/catalog/nodes')).headers.get('x-rollcall-offset');
-  return { index: Number(headers.get('x-consul-index')), offset: Number(offset) };
-}
-
-async function restoreOn(host: EnrolledHost, file: string): Promise<string> {
-  const output = await host.run('restore', file, ...host.flags);
-  expect(output).toMatch(/^0 /);
-  host.start();
-  return output;
-}
-
-/** Waits until the client's own token works at the servers, and its agent has passed on a new check. */
-async function expectWorking(client: EnrolledHost, server: EnrolledHost): Promise<void> {
-  const id = `after-${server.name}`;
-  writeFileSync(`${client.home}/etc/new.yaml`, `checks: [{id: ${id}, ttl: 1h, status: passing}]`);
-  client.agent!.signal('SIGHUP');
-  await expect
-    .poll(() => client.runInProcess('checks', client.name), { message: client.log() })
-    .toContain(id);
-}
 
 describeWithPeers('the guide to backups', ['curl'], () => {
   test('its commands write a watched backup, restore it into the cluster, and restore it on a new host', async () => {
@@ -158,29 +110,6 @@ test('a new host replaces the lost server: clients return with a newer gossip ke
   expect([after.index > before.index, after.offset > before.offset]).toEqual([true, true]);
 });
 
-test('a backup of the second of three servers is enough, and more servers can enroll afterwards', async () => {
-  const { hosts, s1, addClient, file } = await startCluster();
-  const addServer = async (name: string, inviter: EnrolledHost) => {
-    const host = await hosts.add(name);
-    expect(await host.enroll(inviter, 'server')).toMatch(/^0 /);
-    host.start();
-    return host;
-  };
-  const peers = (host: EnrolledHost) => host.runInProcess('operator', 'raft', 'list-peers');
-  const [s2, s3, web] = await Promise.all([addServer('s2', s1), addServer('s3', s1), addClient('web-1')]);
-  await expect.poll(async () => (await peers(s2)).match(/ true\b/g)).toHaveLength(3);
-  expect(await s2.run('backup', file)).toMatch(/^0 /);
-  await Promise.all([s1, s2, s3].map(({ agent }) => agent!.kill()));
-  const s9 = await hosts.add('s9');
-  expect(await restoreOn(s9, file)).toContain('The old servers were removed: s1, s2, s3');
-  await expectWorking(web, s9);
-  // The name of a lost server is free again.
-  const again = await addServer('s3', s9);
-  await expect.poll(() => peers(again)).toMatch(/s3 /);
-  expect(await peers(s9)).not.toMatch(/s1 |s2 /);
-  expect(await s9.runInProcess('problems', '--format', 'json')).not.toMatch(/"s1"|"s2"|web-1/);
-});
-
 test.runIf(process.geteuid?.() === 0)(
   'root leaves all restored data to the owner of the data directory, as the systemd service needs it',
   async () => {
@@ -199,43 +128,6 @@ test.runIf(process.geteuid?.() === 0)(
     expect(statSync(`${s9.home}/etc/operator.token`).uid).toBe(0);
   },
 );
-
-test('clients that enrolled after the backup return, also when the same file is restored a second time', async () => {
-  const { hosts, s1, addClient, file } = await startCluster();
-  const web = await addClient('web-1');
-  await s1.runInProcess('backup', file);
-  const late = await addClient('late-1');
-  await s1.agent!.kill();
-  // The first new server has the name and the addresses of the lost one.
-  const again = await hosts.add('s1', s1.ports);
-  await restoreOn(again, file);
-  await Promise.all([expectWorking(web, again), expectWorking(late, again)]);
-  const first = await positionOf(again);
-  await again.agent!.kill();
-  const s9 = await hosts.add('s9');
-  await restoreOn(s9, file);
-  await Promise.all([expectWorking(web, s9), expectWorking(late, s9)]);
-  const second = await positionOf(s9);
-  expect([second.index > first.index, second.offset > first.offset]).toEqual([true, true]);
-});
-
-test('the only server stops if it returns after a restore has replaced it, and so does the server of an earlier restore', async () => {
-  const { hosts, s1, addClient, file } = await startCluster();
-  const web = await addClient('web-1');
-  await s1.runInProcess('backup', file);
-  let lost = s1;
-  for (const name of ['s8', 's9']) {
-    await lost.agent!.kill();
-    const server = await hosts.add(name);
-    await restoreOn(server, file);
-    await expectWorking(web, server);
-    expect(await lost.start().ended).toBe(78);
-    expect(lost.log()).toContain(`from before the cluster of ${name} was recovered or restored`);
-    // The backup does not know s8, so s8 is reported like any other host that joins and then exits.
-    expect(await server.runInProcess('problems', '--format', 'json')).toMatch(/^0 (?!.*"(s1|web-1)")/s);
-    lost = server;
-  }
-});
 
 test('an interrupted restore keeps the server from starting until the restore is repeated', async () => {
   const { hosts, s1, file } = await startCluster();

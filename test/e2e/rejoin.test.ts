@@ -1,54 +1,16 @@
 /** An enrolled host that has lost contact with its cluster returns by itself, or says what repairs it. */
+
 import { execFileSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { startGossip } from '../../agent/gossip-runtime/gossip-client.ts';
 import { ManagedProcess } from '../../examples/demo/process.ts';
-import type { Role } from '../../proto/enrollment/join-token.ts';
 import { keyToBase64 } from '../../proto/gossip/encryption.ts';
 import { describeWithPeers } from '../peers.ts';
 import { program } from './agents.ts';
-import { type EnrolledHost, EnrolledHosts } from './enrolled-hosts.ts';
+import { addHost, expectState, hosts, keysOf, rotate, s1, useNewClusters } from './rejoin-cluster.ts';
 
-let hosts: EnrolledHosts;
-let s1: EnrolledHost;
-
-beforeEach(async () => {
-  hosts = new EnrolledHosts();
-  s1 = await hosts.add('s1');
-  await s1.runInProcess('init', ...s1.flags);
-  s1.start();
-});
-afterEach(() => hosts.stop());
-
-async function addHost(name: string, role: Role = 'client', server = s1): Promise<EnrolledHost> {
-  const host = await hosts.add(name);
-  // Without a warning: the server has reached the ports of the host.
-  expect(await host.enroll(server, role)).toMatch(/^0 (?!.*(Warning|not tested))/s);
-  host.start();
-  await expectState(server, name, 'alive');
-  if (role === 'client') await expect.poll(host.log).toContain('connected to server');
-  else
-    await expect
-      .poll(() => server.runInProcess('operator', 'raft', 'list-peers'))
-      .toMatch(new RegExp(`${name} .* true`));
-  return host;
-}
-
-function expectState(server: EnrolledHost, name: string, state: string): Promise<void> {
-  return expect
-    .poll(() => server.runInProcess('members'))
-    .toMatch(new RegExp(`^${name} +\\S+ +${state}`, 'm'));
-}
-
-async function rotate(server = s1): Promise<string> {
-  await expect.poll(() => server.runInProcess('keyring', 'list')).not.toContain('no answer');
-  const output = await server.runInProcess('keyring', 'rotate');
-  expect(output).toMatch(/^0 /);
-  return output;
-}
-
-const keysOf = (host: EnrolledHost): string[] => JSON.parse(host.read('data/local/gossip.keyring')).keys;
+useNewClusters();
 
 /** Runs the command in a piece of advice that deletes files. */
 function deleteAsAdvised(advice: string): void {
@@ -77,23 +39,6 @@ test('hosts that were shut down, killed or not started yet during two rotations 
     await expect.poll(() => keysOf(host)).toEqual(keysOf(s1));
     expect(host.log()).not.toContain('`encrypt`');
   }
-});
-
-test('a server that missed a rotation restores the quorum, and its old key does not return', async () => {
-  const [s2, s3] = [await addHost('s2', 'server'), await addHost('s3', 'server')];
-  await s1.agent!.stop();
-  await expect.poll(() => s2.runInProcess('operator', 'raft', 'list-peers')).toMatch(/s[23] .* leader/);
-  await rotate(s2);
-  const rotated = keysOf(s2);
-  await Promise.all([s2.agent!.kill(), s3.agent!.kill()]);
-  // The first server has no `retry_join`, neither of the two has a leader, and the one with the new key has new addresses.
-  await s2.changePorts();
-  s1.start();
-  await expect.poll(s1.log).toMatch(/No other server answers.*retry_join/);
-  expect(await s1.runInProcess('members')).toMatch(/^0 /);
-  s2.start();
-  await expect.poll(() => s1.runInProcess('operator', 'raft', 'list-peers')).toContain('leader');
-  await expect.poll(() => [keysOf(s1), keysOf(s2)]).toEqual([rotated, rotated]);
 });
 
 test('a server without a leader gives the key to an enrolled host, but not to a removed one', async () => {
@@ -146,44 +91,6 @@ test('a host that was removed while it runs can neither change the gossip key no
     .toMatch(
       /installed the gossip key (\w{8}), at the request of the server s1.*made \1 the primary.*removed the/s,
     );
-});
-
-test('after its server was replaced, a host finds a server that it has seen, or is repaired by `enroll` without a restart', async () => {
-  const [early, late] = [await addHost('web-1'), await addHost('web-2')];
-  await early.agent!.stop();
-  const s2 = await addHost('s2', 'server');
-  await expect.poll(() => late.read('data/enrollment/servers')).toContain(`:${s2.ports.server}`);
-  await late.agent!.stop();
-  expect(await s1.run('leave')).toMatch(/^0 /);
-  await s1.agent!.ended;
-  await expect.poll(() => s2.runInProcess('operator', 'raft', 'list-peers')).toMatch(/s2 .* leader/);
-  await rotate(s2);
-  late.start();
-  await expectState(s2, 'web-2', 'alive');
-
-  early.start();
-  const advice = /No server answers: .*connection refused.*If they were replaced.*`rollcall enroll TOKEN`/s;
-  await expect.poll(early.log).toMatch(advice);
-  expect(await early.run('doctor')).toMatch(advice);
-  expect(await early.enroll(s2)).toMatch(/^0 web-1 is already enrolled .* list of servers was updated/);
-  await expectState(s2, 'web-1', 'alive');
-  expect(early.read('etc/enrollment.yaml')).toContain(`retry_join:\n  - 127.0.0.1:${s2.ports.serf}\n`);
-  expect(await early.enroll(s2)).toContain('Nothing was changed');
-});
-
-test('after the only server got new addresses while a host was off, `retry_join` and a reload repair it', async () => {
-  const web = await addHost('web-1');
-  await web.agent!.stop();
-  await s1.agent!.stop();
-  await s1.changePorts();
-  s1.start();
-  await expect.poll(s1.log).toContain('agent s1 started');
-  web.start();
-  await expect.poll(web.log).toContain('put `retry_join: [ADDRESS]` into');
-  writeFileSync(`${web.home}/etc/servers.yaml`, `retry_join: ["127.0.0.1:${s1.ports.serf}"]`);
-  expect(await web.runInProcess('reload')).toMatch(/^0 /);
-  await expect.poll(web.log).toContain('connected to server');
-  expect(await web.run('doctor')).not.toContain('join address (');
 });
 
 test('a host of a lost cluster is told to enroll in the new one, and that advice works', async () => {

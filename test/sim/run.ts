@@ -4,7 +4,12 @@ import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
 import { isMainThread, parentPort, Worker, workerData } from 'node:worker_threads';
 import { runSeed, type SeedOptions, type SeedResult } from './run-seed.ts';
-import { isSystemFaultKind, type SystemFaultKind, systemFaultKinds } from './system/faults.ts';
+import {
+  hostFaultKinds,
+  isSystemFaultKind,
+  type SystemFaultKind,
+  systemFaultKinds,
+} from './system/faults.ts';
 
 const usage = `Simulates a cluster in virtual time, with random faults that depend on the seed only, and checks it.
 
@@ -22,7 +27,8 @@ npm run sim -- --history [OPTIONS]  who is notified of what, compared with a mod
 --minutes MINUTES   virtual time with faults; default 1, with --gossip 2, with --history 10
 --nodes COUNT       servers, default 5; with --gossip members, default 50
 --agents COUNT      agents that are not servers
---faults KIND,…     only with --system: ${systemFaultKinds.join(', ')}
+--faults KIND,…     only with --system: ${systemFaultKinds.join(', ')};
+                    "hosts" means all kinds that leave the network working
 --transitions N     only for servers: status changes of checks per second
 --subscribers COUNT only for servers: readers of the event log
 --early-batch N     only for servers: commands that a leader appends without waiting for earlier ones`;
@@ -166,7 +172,8 @@ function report({ seed, failures, summary, repeat }: SeedResult): void {
 }
 
 function faultKinds(text: string): SystemFaultKind[] {
-  return text.split(',').map((kind) => {
+  return text.split(',').flatMap((kind) => {
+    if (kind === 'hosts') return hostFaultKinds;
     if (isSystemFaultKind(kind)) return kind;
     return exitWithUsageError(`--faults: unknown kind "${kind}"; known are ${systemFaultKinds.join(', ')}`);
   });
