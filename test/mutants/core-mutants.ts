@@ -159,6 +159,7 @@ export const coreMutants: readonly Mutant[] = [
   {
     name: 'install-old-snapshot',
     bug: 'a follower installs a snapshot that is older than its commit index',
+    test: 'test/server/raft/follower.test.ts',
     file: 'server/raft/follower.ts',
     from: 'if (meta.index > log.commit && log.term(meta.index) !== meta.term) {',
     to: 'if (log.term(meta.index) !== meta.term) {',
@@ -166,6 +167,7 @@ export const coreMutants: readonly Mutant[] = [
   {
     name: 'accept-old-session',
     bug: 'acknowledgements from before a server was removed count after it was added again',
+    test: 'test/server/raft/propose.test.ts',
     file: 'server/raft/leader.ts',
     from: '  if (answer.session !== undefined && answer.session !== peer.session) return;\n',
     to: '',
@@ -180,6 +182,7 @@ export const coreMutants: readonly Mutant[] = [
   {
     name: 'old-heartbeat-confirms-read',
     bug: 'a heartbeat round that started before the read confirms it',
+    test: 'test/server/raft/known-bugs.test.ts',
     file: 'server/raft/read-index.ts',
     from: 'round: this.round + 1 });',
     to: 'round: this.round });',

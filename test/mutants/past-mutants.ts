@@ -5,6 +5,7 @@ export const pastMutants: readonly Mutant[] = [
   {
     name: 'trimmed-segment-as-damage',
     bug: 'a segment that is trimmed while it is read counts as a disk error',
+    test: 'test/proto/store/segment-reader.test.ts',
     file: 'proto/store/segment-reader.ts',
     from: "if ((error as { code?: unknown }).code !== 'ENOENT') return readError(path, error);",
     to: "if ((error as { code?: unknown }).code !== 'no such code') return readError(path, error);",
@@ -12,6 +13,7 @@ export const pastMutants: readonly Mutant[] = [
   {
     name: 'missing-gap-record',
     bug: 'a subscriber that changes to another server is not told about trimmed events',
+    test: 'test/server/events/backfill.test.ts',
     file: 'server/events/backfill.ts',
     from: "        if ('Gap' in record) break;\n",
     to: '',
@@ -19,6 +21,7 @@ export const pastMutants: readonly Mutant[] = [
   {
     name: 'remove-hint-last',
     bug: 'a crash while a log is deleted leaves its hint file without the segments',
+    test: 'test/proto/store/segment-log.test.ts',
     file: 'proto/store/segment-log.ts',
     from: 'for (const path of [hint, ...segments]) {',
     to: 'for (const path of [...segments, hint]) {',

@@ -12,6 +12,11 @@ const historiesMax = 1_000;
 const minutes = 0.5;
 
 const names = process.argv.slice(2);
+const unknown = names.find((name) => !mutants.some((mutant) => mutant.name === name));
+if (unknown !== undefined) {
+  console.error(`There is no mutant "${unknown}". test/mutants/README.md lists the names.`);
+  process.exit(2);
+}
 const chosen = names.length === 0 ? mutants : mutants.filter(({ name }) => names.includes(name));
 const tree = await MutantTree.copy(process.cwd());
 let missed = 0;

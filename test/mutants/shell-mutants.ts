@@ -61,6 +61,7 @@ export const shellMutants: readonly Mutant[] = [
   {
     name: 'snapshot-before-events',
     bug: 'a snapshot is written before the events before it are on disk',
+    test: 'test/server/consensus/snapshotter.test.ts',
     file: 'server/consensus/snapshotter.ts',
     from: '    await events.flushed();\n',
     to: '',
@@ -117,6 +118,7 @@ export const shellMutants: readonly Mutant[] = [
   {
     name: 'read-before-apply',
     bug: 'a read is answered before the entries committed before it are applied',
+    test: 'test/server/consensus/read-barrier.test.ts',
     file: 'server/consensus/read-barrier.ts',
     from: 'else if (index <= applied) barrier.resolve();\n      else this',
     to: 'else if (index <= Number.MAX_SAFE_INTEGER) barrier.resolve();\n      else this',

@@ -261,6 +261,16 @@ describe('snapshots', () => {
     expect(server.fetch).toBeNull();
   });
 
+  test('a delayed offer of a snapshot does not replace a newer snapshot', () => {
+    const server = follower({ log: [1], term: 2 });
+    server.step(message('snapshot', { term: 2, meta }));
+    filled(server);
+    expect(server.step(message('snapshot', { term: 2, meta: { ...meta, index: 4 } }))).toMatchObject([
+      { rejected: false, index: 5 },
+    ]);
+    expect(server.fetch).toBeNull();
+  });
+
   test('if the log has the last entry of the snapshot, only the commit index changes', () => {
     const server = follower({ log: [1, 1, 1, 1, 2, 2], commit: 1 });
     expect(server.step(message('snapshot', { term: 2, meta }))).toMatchObject([
