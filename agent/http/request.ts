@@ -136,9 +136,27 @@ export class ApiRequest {
     if (this.#findAccess !== undefined) this.#access = await this.#findAccess();
   }
 
-  /** True if the parameter is present, whatever its value: `?stale`, `?stale=`, `?stale=0`. */
-  has(flag: string): boolean {
-    return this.query.has(flag);
+  /**
+   * True if the parameter is present, whatever its value: `?stale`, `?stale=`, `?stale=0`. Consul reads its flags in this way. For a
+   * flag that Consul does not have, use `flag`.
+   */
+  has(name: string): boolean {
+    return this.query.has(name);
+  }
+
+  /**
+   * Parses a flag that Consul does not have. `?prune`, `?prune=1` and `?prune=true` are true. `?prune=0`, `?prune=false` and a missing
+   * parameter are false. Throws BAD_REQUEST for a value such as `no`.
+   */
+  flag(name: string): boolean {
+    this.#requireOneValue(name);
+    return this.boolean(name, () => `Invalid ${name}: it must be true or false`) ?? this.has(name);
+  }
+
+  /** Throws BAD_REQUEST for a query such as `?prune=1&prune=0`, because nobody knows which value the client has meant. */
+  #requireOneValue(name: string): void {
+    if (new Set(this.all(name)).size > 1)
+      throw new ExpectedError('BAD_REQUEST', `Invalid ${name}: it is given with different values`);
   }
 
   get(name: string): string {
@@ -174,6 +192,7 @@ export class ApiRequest {
 
   /** Parses a query parameter as a whole number of at least `min`. Returns null if it is missing or empty. */
   count(name: string, min: number): number | null {
+    this.#requireOneValue(name);
     const value = this.get(name);
     if (value === '') return null;
     if (/^\d{1,9}$/.test(value) && Number(value) >= min) return Number(value);

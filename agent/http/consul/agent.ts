@@ -98,7 +98,7 @@ async function forceLeave(
   // alive. The catalog learns of a failure a few seconds after gossip does, so revoke anyway if gossip already knows
   // that the node is gone.
   const evenIfAlive =
-    request.has('revoke') || (Boolean(config().enrollment) && ['left', 'failed', undefined].includes(state));
+    request.flag('revoke') || (Boolean(config().enrollment) && ['left', 'failed', undefined].includes(state));
   const isMember = await membership.forceLeave(name, { prune: request.has('prune') });
   const params = { node: name, ...(evenIfAlive && { evenIfAlive }) };
   // A gossip pool without rollcall servers, as during a move from Serf, has no catalog to change.

@@ -82,7 +82,7 @@ async function fireSerfEvent(request: ApiRequest, context: RouteContext): Promis
   if (reserved !== undefined) {
     throw new ExpectedError('BAD_REQUEST', `event names that begin with "${reserved}" are reserved`);
   }
-  const coalesce = request.has('coalesce');
+  const coalesce = request.flag('coalesce');
   await send(context, name, request.body, coalesce);
   return json({ Name: name, Payload: payloadText(request.body), Coalesce: coalesce });
 }

@@ -60,7 +60,7 @@ async function list(request: ApiRequest, context: RouteContext): Promise<ApiResp
       Keys: report.keys,
       PrimaryKeys: report.primaryKeys,
       NumNodes: report.members,
-      ...(request.has('rings') ? { Rings: report.rings } : {}),
+      ...(request.flag('rings') ? { Rings: report.rings } : {}),
     },
   ]);
 }
@@ -90,7 +90,7 @@ async function startRotation(
   request: ApiRequest,
   { keyRotation }: RouteContext,
 ): Promise<ApiResponse<Rotation>> {
-  if (request.has('resume')) return statusJson(keyRotation.resume(request.token));
+  if (request.flag('resume')) return statusJson(keyRotation.resume(request.token));
   const { Key = null } = request.body.length === 0 ? {} : parseJsonBody(request);
   if (Key !== null && typeof Key !== 'string') {
     throw new ExpectedError('BAD_REQUEST', 'Key must be a string');

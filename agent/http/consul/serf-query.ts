@@ -37,7 +37,7 @@ async function query(
     payload: new Uint8Array(request.body),
     nodes: request.all('node'),
     tags: parseTags(request),
-    ack: request.has('ack'),
+    ack: request.flag('ack'),
     relayFactor: parseRelayFactor(request),
     timeoutMs: parseTimeout(request),
   });

@@ -42,7 +42,7 @@ async function create(
 
 async function revoke(request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse<ApiRevokedHosts>> {
   const id = request.required('Missing join token id');
-  const withHosts = request.has('hosts') && request.get('hosts') !== 'false';
+  const withHosts = request.flag('hosts');
   const { revoked, revokedCount, servers } = await rpc.call('joinToken.revoke', { id, withHosts });
   return json({ Revoked: [...revoked], RevokedCount: revokedCount, Servers: [...servers] });
 }

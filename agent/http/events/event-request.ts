@@ -33,7 +33,7 @@ export function parseEventRequest(request: ApiRequest): EventRequest {
     logId: request.get('log'),
     filter: parseEventFilter(request),
     cursor: request.has('cursor') ? parseCursorName(request.get('cursor')) : undefined,
-    confirms: request.has('confirms'),
+    confirms: request.flag('confirms'),
   };
 }
 

@@ -29,8 +29,8 @@ async function report(request: ApiRequest, { rpc, clock }: RouteContext): Promis
   const [sinceWallMs, untilWallMs] = periodOf(request, calendar, nowWallMs);
   const kind = (['', ...reportKinds] as const).find((each) => each === request.get('kind'));
   if (kind === undefined) throw invalid('kind', 'service, host, target or job');
-  const isDaily = flagOf(request, 'daily');
-  const withIncidents = flagOf(request, 'incidents');
+  const isDaily = request.flag('daily');
+  const withIncidents = request.flag('incidents');
   const dayStartsWallMs = isDaily
     ? recordedDays(calendar, sinceWallMs, Math.min(untilWallMs ?? nowWallMs, nowWallMs), nowWallMs)
     : [];
@@ -72,11 +72,6 @@ function periodOf(
   if (period[0] > nowWallMs) throw new ExpectedError('BAD_REQUEST', 'The period begins in the future');
   if (period[1] !== null && period[1] <= period[0]) throw invalid('until', 'later than since');
   return period;
-}
-
-/** Parses a boolean query parameter. It is true if it is present without a value (`?daily`) or with a true value. */
-function flagOf(request: ApiRequest, name: string): boolean {
-  return request.boolean(name, () => `Invalid ${name}: it must be true or false`) ?? request.has(name);
 }
 
 function* rowsJson(

@@ -36,7 +36,7 @@ async function apply(request: ApiRequest, { rpc }: RouteContext): Promise<ApiRes
   const definitions = fleetKinds.flatMap((kind) =>
     (body[kind] ?? []).map((definition) => ({ kind, source: JSON.stringify(definition) })),
   );
-  const [prune, dryRun] = [flag(request, 'prune'), flag(request, 'dry-run')];
+  const [prune, dryRun] = [request.flag('prune'), request.flag('dry-run')];
   if (prune && fleetKinds.every((kind) => body[kind] === undefined)) {
     const text = 'prune without any list would remove everything: if that is intended, write `targets: []`';
     throw new ExpectedError('BAD_REQUEST', text);
@@ -44,14 +44,6 @@ async function apply(request: ApiRequest, { rpc }: RouteContext): Promise<ApiRes
   const params = { definitions, prune, dryRun, by: request.get('by') };
   const { changes, unchanged, warnings, offset } = await rpc.call('fleet.put', params, { timeoutMs });
   return json({ Changes: changes.map(changeJson), Unchanged: unchanged, Warnings: warnings, Offset: offset });
-}
-
-/**
- * Parses a boolean query parameter. Consul treats a flag as true whatever its value, but here `prune=false` must be
- * false, or it would remove definitions.
- */
-function flag(request: ApiRequest, name: string): boolean {
-  return request.boolean(name, () => `Invalid ${name}: it must be true or false`) ?? request.has(name);
 }
 
 function changeJson({ kind, name, before, after, hosts }: FleetChange): ApiApplyResult['Changes'][number] {

@@ -41,8 +41,8 @@ export const listRoutes = defineRoutes(schemas, {
     handler: async (request, { rpc }) => {
       const { counts, matching, entries } = await rpc.call('lists.problems', {
         ...pageQuery(request),
-        expected: request.boolean('expected', () => 'Invalid expected: it must be true or false') ?? null,
-        grouped: request.has('grouped'),
+        expected: request.get('expected') === '' ? null : request.flag('expected'),
+        grouped: request.flag('grouped'),
         inGroup: request.get('in-group'),
       });
       const Rows = entries.map(({ problem, nodeKind, group, related, relatedCount }) => ({
@@ -94,12 +94,12 @@ function listQuery(request: ApiRequest): ListQuery {
     // The cast is safe because the servers reject unknown kinds.
     kind: request.get('kind') as ListQuery['kind'],
     named: request.get('named'),
-    recorded: request.has('recorded'),
+    recorded: request.flag('recorded'),
     statuses: request.all('status'),
     tag: request.get('tag'),
     label: request.get('label'),
     group: request.get('group'),
     inGroup: request.get('in-group'),
-    withChoices: request.has('choices'),
+    withChoices: request.flag('choices'),
   };
 }

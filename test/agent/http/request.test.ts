@@ -21,11 +21,20 @@ function words(run: () => unknown): string {
   }
 }
 
-test('a flag is set if it is present, whatever its value', () => {
+test('a flag of Consul is set if it is present, whatever its value', () => {
   for (const query of ['pretty', 'pretty=', 'pretty=0', 'a=b&pretty=false']) {
     expect(call(query).has('pretty')).toBe(true);
   }
   expect(call('prettyprint').has('pretty')).toBe(false);
+});
+
+test('a flag of rollcall follows its value, and an unclear value is refused', () => {
+  const flag = (query: string) => call(query).flag('hosts');
+  for (const query of ['hosts', 'hosts=', 'hosts=1', 'hosts=true&hosts=true']) expect(flag(query)).toBe(true);
+  for (const query of ['', 'hosts=0', 'hosts=False']) expect(flag(query)).toBe(false);
+  expect(words(() => flag('hosts=no'))).toBe('400 Invalid hosts: it must be true or false');
+  expect(words(() => flag('hosts&hosts=0'))).toBe('400 Invalid hosts: it is given with different values');
+  expect(words(() => call('limit=1&limit=2').count('limit', 0))).toMatch(/^400 Invalid limit/);
 });
 
 test('booleans are parsed like in Consul', () => {

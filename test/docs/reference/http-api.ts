@@ -48,6 +48,8 @@ export function httpApiPage(): string {
 header \`X-Consul-Token\`. [Errors](errors.md) lists the responses to requests that fail.`,
     `For requests and responses in JSON, this page lists only the outer keys. Each agent serves the complete schemas at \`/v1/openapi.json\`. In a
 request, you can also spell a key as Consul does, such as \`ServiceID\` for \`service_id\`.`,
+    `A flag in a query, such as \`hosts\`, is true without a value or with \`true\` or \`1\`, and false with \`false\` or \`0\`. An unclear value such as \`no\` gives status 400.
+Flags that Consul also has are read as Consul reads them. Most of those are true with any value, so \`?recurse=false\` means the same as \`?recurse\`.`,
     groups.map((group) => `[${group}](#${group})`).join(' · '),
     '## Blocking queries',
     'As in Consul, a blocking query waits until its result has changed. Every endpoint that supports blocking queries accepts these parameters:',

@@ -132,6 +132,22 @@ test('force-leave fails if the servers cannot retire the node', async () => {
   expect([response.status, response.text]).toEqual([500, 'No cluster leader']);
 });
 
+test.each([
+  ['PUT', '/v1/agent/force-leave/web?revoke', 'evenIfAlive'],
+  ['DELETE', '/v1/join-tokens/abc?hosts', 'withHosts'],
+] as const)('%s %s revokes hosts only with a true value', async (method, path, parameter) => {
+  const api = await startApi();
+  api.members.push(member('s1', { tags: { rc_port: '8300' } }), member('web'));
+  const revokes: boolean[] = [];
+  api.server.call = (_method, params) => {
+    revokes.push((params as Record<string, unknown>)[parameter] === true);
+    return Promise.reject(new ExpectedError('NO_LEADER'));
+  };
+  for (const value of ['', '=1', '=0', '=false']) await api.request(path + value, { method });
+  expect((await api.request(`${path}=no`, { method })).status).toBe(400);
+  expect(revokes).toEqual([true, true, false, false]);
+});
+
 test('reload returns its changes, or the error in the configuration', async () => {
   const api = await startApi();
   expect((await api.request('/v1/agent/reload', { method: 'PUT' })).json()).toMatchObject({
