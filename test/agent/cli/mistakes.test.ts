@@ -150,7 +150,9 @@ test.each([
     'no errors, no warnings',
   ],
 ])('validate answers %s', async (text, code, advice) => {
-  expect(await validate(text)).toMatchObject({ code, out: expect.stringContaining(advice) });
+  // Without `bind_addr`, the result would depend on the network interfaces of this machine.
+  const result = await validate(`${text}\nbind_addr: 127.0.0.1`);
+  expect(result).toMatchObject({ code, out: expect.stringContaining(advice) });
 });
 
 test('validate names a file that is skipped', async () => {
