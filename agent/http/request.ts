@@ -145,7 +145,7 @@ export class ApiRequest {
   }
 
   /**
-   * Parses a flag that Consul does not have. `?prune`, `?prune=1` and `?prune=true` are true. `?prune=0`, `?prune=false` and a missing
+   * Parses a flag that Consul does not have. `?hosts`, `?hosts=1` and `?hosts=true` are true. `?hosts=0`, `?hosts=false` and a missing
    * parameter are false. Throws BAD_REQUEST for a value such as `no`.
    */
   flag(name: string): boolean {
@@ -153,7 +153,7 @@ export class ApiRequest {
     return this.boolean(name, () => `Invalid ${name}: it must be true or false`) ?? this.has(name);
   }
 
-  /** Throws BAD_REQUEST for a query such as `?prune=1&prune=0`, because nobody knows which value the client has meant. */
+  /** Throws BAD_REQUEST for a query such as `?hosts=1&hosts=0`, because nobody knows which value the client has meant. */
   #requireOneValue(name: string): void {
     if (new Set(this.all(name)).size > 1)
       throw new ExpectedError('BAD_REQUEST', `Invalid ${name}: it is given with different values`);
