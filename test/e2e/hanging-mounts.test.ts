@@ -1,4 +1,4 @@
-import { writeFile } from 'node:fs/promises';
+import { readFile, writeFile } from 'node:fs/promises';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { describeWithFuse, type FuseMount, mountFuse } from '../fuse.ts';
 import { type TestAgent, TestFleet } from './agents.ts';
@@ -7,6 +7,17 @@ interface Row {
   readonly CheckID: string;
   readonly RollcallStatus: string;
   readonly Output: string;
+}
+
+/**
+ * Whether the process is gone, or the kernel is ending it (`PF_EXITING` in the flags of proc_pid_stat(5)). If bindfs was stopped in the
+ * middle of a request, the kernel keeps the waiting thread even after SIGKILL, and the parent is not told of the end.
+ */
+async function hasEnded(pid: number): Promise<boolean> {
+  const stat = await readFile(`/proc/${pid}/stat`, 'utf8').catch(() => null);
+  if (stat === null) return true;
+  const flags = Number(stat.slice(stat.lastIndexOf(')') + 2).split(' ')[6]);
+  return (flags & 0x4) !== 0;
 }
 
 describeWithFuse('an agent with file systems that hang', () => {
@@ -133,6 +144,6 @@ describeWithFuse('an agent with file systems that hang', () => {
     await untilCatalog(server!, { job: 'passing' });
 
     client.process.signal('SIGTERM');
-    await fleet.until('the agent has ended', async () => !client.process.running);
+    await fleet.until('the agent has ended', () => hasEnded(client.process.pid));
   });
 });
