@@ -2,14 +2,6 @@
 import type { ProblemCounts } from './schema/lists.ts';
 import type { ListedProblem } from './schema/rpc/problems.ts';
 
-/**
- * Whether a problem needs no action right now, because the affected node, service or check is starting, stopping,
- * silenced or in maintenance. The answer follows from the `problem.*` events, so that subscribers and lists agree.
- */
-export function isExpectedProblem({ openedOffset, suppressed }: ListedProblem): boolean {
-  return openedOffset === 0 || suppressed.startsWith('silence:') || suppressed.startsWith('maintenance:');
-}
-
 export interface CountedProblem {
   readonly ID: string;
   readonly Kind: string;

@@ -184,7 +184,13 @@ export class LeaderTasks {
     this.rateLimits = new RateLimits(leader, nodeLimits);
     this.cursors = new CursorLeases(leader);
     this.lostHistory = new LostHistory(leader);
-    this.notify = new NotifyTask(leader, options.notify);
+    this.notify = new NotifyTask(
+      {
+        ...leader,
+        onSuppressionChange: (node) => this.rateLimits.countSuppression(node),
+      },
+      options.notify,
+    );
   }
 
   /**

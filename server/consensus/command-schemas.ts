@@ -38,7 +38,7 @@ import { silenceDraft } from '../../proto/schema/rpc/silences.ts';
 import type { Body, CommandBody, CommandKind } from '../fsm/command.ts';
 import { count } from '../fsm/table.ts';
 import { serverWarning } from '../fsm/tables/server-warnings.ts';
-import { notifyRecord, recordKey } from '../notify/record-schemas.ts';
+import { announcement, notifyRecord, recordKey } from '../notify/record-schemas.ts';
 
 const flag = z.boolean();
 const number = z.number();
@@ -121,7 +121,7 @@ const fields: { [Kind in Exclude<CommandKind, Declared>]: ShapeOf<Omit<Body<Kind
   'silence.put': { silence: silenceDraft },
   'silence.remove': { id: name },
   'notify.acknowledge': { incident: text, node: name, check: boundedCheckId, by: name },
-  'notify.save': { put: list(notifyRecord), remove: list(recordKey) },
+  'notify.save': { put: list(notifyRecord), remove: list(recordKey), announcements: list(announcement) },
   'notify.linkKey': { key: name },
   'outage.begin': { ...outage, members: list(name), withinMs: number },
   'outage.end': outage,

@@ -17,7 +17,6 @@ import type { Command, CommandBody, CommandResultOf } from '../fsm/command.ts';
 import { levelOf } from '../fsm/command.ts';
 import { notFinalizedText } from '../fsm/command-level.ts';
 import type { Applied, Fsm } from '../fsm/fsm.ts';
-import { rateLimitedCount } from '../fsm/outcome.ts';
 import { RecurringSilences } from '../fsm/silences/match.ts';
 import type { MembershipTarget, Raft } from '../raft/raft.ts';
 import type { RaftStatus, Ready, SoftState, Write } from '../raft/ready.ts';
@@ -487,7 +486,7 @@ export class RaftNode {
     if (firstKept != null) events.trim(firstKept).catch((error: unknown) => this.#halt(error));
     for (const [i, entry] of committed.entries()) {
       const { result, events: caused } = applied[i]!;
-      this.#proposals.applied(entry, result && withKeys(result, { eventCount: rateLimitedCount(caused) }));
+      this.#proposals.applied(entry, result && withKeys(result, { eventCount: caused.length }));
     }
     this.#barriers.applied(fsm.state.index);
     snapshotter.applied(committed);

@@ -124,6 +124,7 @@ function restoredState(identity: ClusterIdentity, saved: State, server: NewServe
     // Keep what each receiver was told and when, as after a restart of all servers. Otherwise every problem in the backup would be
     // notified again before its agent can report that the problem has ended.
     notify: saved.notify,
+    announced: saved.announced,
   };
   // With the time of the last saved command, the time since the backup counts as a stop of all servers.
   Object.assign(state.events, { last: next, wallMs: saved.events.wallMs });

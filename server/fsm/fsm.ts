@@ -7,7 +7,6 @@ import { decode } from '../../proto/codec.ts';
 import { isExpected } from '../../proto/errors.ts';
 import type { Entry, Membership } from '../../proto/raft.ts';
 import type { HealthEvent } from '../../proto/schema/event.ts';
-import type { CatalogChanges } from '../catalog/catalog.ts';
 import { applyMembership } from './catalog/servers.ts';
 import type { ClockStep } from './change.ts';
 import { Change } from './change.ts';
@@ -16,7 +15,6 @@ import { hourMs } from './core-state.ts';
 import { EntryFailure } from './entry-failure.ts';
 import { type Gap, repairGapOffsets } from './offset-gaps.ts';
 import { type CommandResult, reject } from './outcome.ts';
-import { writeProblemEvents } from './problems/events.ts';
 import { restoreSnapshot } from './restore-snapshot.ts';
 import { markOf } from './silences/planned-suppression.ts';
 import { captureState, encodeState, StateBuilder, stateOf } from './snapshot.ts';
@@ -136,12 +134,7 @@ export class Fsm {
         applyMembership(change, decode(entry.data) as Membership);
         if (votersOf(this.#state) !== votersBefore) this.#state.votersIndex = entry.index;
         change.markChanged('catalog');
-        writeProblemEvents(change, {
-          changes: [informTables(change)],
-          recurringSilences: null,
-          silencesBefore: this.#state.silences,
-          isExpiry: false,
-        });
+        informTables(change);
         return { ...nothing, events: change.events };
       }
       case 'command':
@@ -185,21 +178,12 @@ export class Fsm {
     const change = new Change(state, entry.index + state.indexOffset, wallMs, (event) =>
       markOf(state, event, wallMs, recurringSilences),
     );
-    const { silences } = state;
-    const changes: CatalogChanges[] = [];
-    change.informTables = () => void changes.push(informTables(change));
+    change.informTables = () => informTables(change);
     const fields = applyBody(change, body);
     const { restored, clockStep } = change;
     if (clockStep !== null) stepTables(change, clockStep);
     if (restored !== null) restoreSnapshot(change, { ...stateOf(restored.records), keys: restored.keys });
     change.informTables();
-    // The `problem.*` events come last and are not passed to the tables, because they only sum up what the other events have caused.
-    writeProblemEvents(change, {
-      changes,
-      recurringSilences,
-      silencesBefore: silences,
-      isExpiry: body.kind === 'problems.expire',
-    });
     const result = {
       kind: body.kind,
       index: change.index,
@@ -237,13 +221,12 @@ function markHour({ events, clusterMs }: State, event: HealthEvent | undefined):
   events.hours = [...events.hours, { offset: event.Offset, clusterMs }];
 }
 
-/** Passes the new events and changes of the catalog to the tables, and returns these changes. */
-function informTables(change: Change<State>): CatalogChanges {
+/** Passes the new events and changes of the catalog to the tables. */
+function informTables(change: Change<State>): void {
   passEventsToTables(change);
   const changes = change.catalog.takeChanges();
   for (const table of catalogFollowers) table.onCatalogChange!(change, changes);
   passEventsToTables(change);
-  return changes;
 }
 
 function passEventsToTables(change: Change<State>): void {

@@ -3,7 +3,6 @@
  * to its caller.
  */
 import type { ErrorCode } from '../../proto/errors.ts';
-import type { HealthEvent } from '../../proto/schema/event.ts';
 
 export interface CommandError {
   readonly code: ErrorCode;
@@ -20,28 +19,10 @@ export interface CommandResult {
   readonly index: number;
   /** Offset of the last event after the command. */
   readonly offset: number;
-  /** The result of `rateLimitedCount` for the command's events. Set only in the result that is returned to the proposer. */
+  /** The number of the command's events. Set only in the result that is returned to the proposer. */
   readonly eventCount?: number;
   /** Why the command was rejected; null when it was applied. */
   readonly error: CommandError | null;
-}
-
-/**
- * Returns how many of a command's events count against the rate limit of its writer.
- *
- * A failing check counts once, although it also opens a problem. The problems of other hosts do not count: one failed database can
- * suppress thousands of them, and that must not delay the next failure on the database's host. But if a host with 100 failing checks
- * enters maintenance, its 100 `problem.changed` events count. Otherwise that host could replace the whole event log in minutes.
- */
-export function rateLimitedCount(events: readonly HealthEvent[]): number {
-  if (events.length === 0) return 0;
-  const isOfProblem = ({ Kind }: HealthEvent) => Kind.startsWith('problem.');
-  const changes = events.filter((event) => !isOfProblem(event));
-  const nodes = new Set(changes.map(({ Node }) => Node));
-  const ofOwnProblems = events.filter(
-    (event) => isOfProblem(event) && event.Node !== '' && nodes.has(event.Node),
-  );
-  return Math.max(changes.length, ofOwnProblems.length);
 }
 
 /**

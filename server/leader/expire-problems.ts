@@ -1,8 +1,6 @@
-/** Proposes the changes to problems that are caused only by the passing of time, such as `node.missing` or the end of a start period. */
+/** Proposes the changes to problems that are caused only by the passing of time, such as `node.missing`. */
 import { every } from '../../proto/tasks.ts';
 import { dueCommand } from '../fsm/problems/deadlines.ts';
-import { isProblemEventDue } from '../fsm/problems/events.ts';
-import { RecurringSilences } from '../fsm/silences/match.ts';
 import type { LeaderContext } from './context.ts';
 
 /**
@@ -16,14 +14,7 @@ export function expireProblems(
   { clock, state, clusterMs, propose }: Pick<LeaderContext, 'clock' | 'state' | 'clusterMs' | 'propose'>,
   signal: AbortSignal,
 ): Promise<void> {
-  const recurring = new RecurringSilences();
-  const isDue = () => {
-    const now = { clusterMs: clusterMs(), wallMs: clock.wallMs() };
-    return (
-      dueCommand(state(), now) !== null ||
-      isProblemEventDue(state(), now, recurring.at(state().silences, now.wallMs))
-    );
-  };
+  const isDue = () => dueCommand(state(), { clusterMs: clusterMs() }) !== null;
   return every({ clock, signal, firstMs, intervalMs: 1_000 }, async () => {
     for (let commands = 0; commands < commandsMax && !signal.aborted && isDue(); commands++)
       await propose({ kind: 'problems.expire', v: 1 });

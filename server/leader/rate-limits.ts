@@ -118,6 +118,15 @@ export class RateLimits {
     this.#take(this.#account(writer), writer, cost);
   }
 
+  /**
+   * Counts an event that the leader writes because the suppression of one of the node's problems has changed. Otherwise a host with
+   * 2,000 failing checks could replace the whole event log in minutes, by turning maintenance on and off.
+   */
+  countSuppression(node: string): void {
+    const { balance } = this.#account({ kind: 'node', node });
+    balance.events -= 1;
+  }
+
   #take(account: Account, writer: Writer, cost: Cost): void {
     const { balance } = account;
     const empty = units.find((unit) => cost[unit] > 0 && balance[unit] < 1);

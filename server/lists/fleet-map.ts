@@ -1,5 +1,4 @@
 /** Builds the map of the fleet for the web page: the name and status of every host, grouped by a key of `node_meta`. */
-import { isExpectedProblem } from '../../proto/problem-summary.ts';
 import type { FleetMap, FleetMapGroup } from '../../proto/schema/lists.ts';
 import { nodeKindOf } from '../../proto/schema/node-kind.ts';
 import type { ListedProblem } from '../../proto/schema/rpc/problems.ts';
@@ -70,7 +69,7 @@ export function* fleetMap(
  */
 function tileStatus(host: Host, problems: readonly ListedProblem[]): string {
   const status = nodeStatus(host);
-  const open = problems.filter((problem) => !isExpectedProblem(problem));
+  const open = problems.filter((problem) => !problem.isExpected);
   if (open.length === 0) return problems.length > 0 && failingStatuses.includes(status) ? 'expected' : status;
   return host.node.state === 'alive' ? worstStatus(open.map((problem) => problem.status)) : status;
 }

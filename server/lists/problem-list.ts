@@ -7,7 +7,6 @@ import {
   type CountedProblem,
   combineProblems,
   countProblems,
-  isExpectedProblem,
   notificationsJson,
   notifiedText,
 } from '../../proto/problem-summary.ts';
@@ -62,7 +61,7 @@ export function* problemPage(list: ProblemList, nodeOf: NodeLookup, query: Probl
     ServiceName: problem.serviceName,
     Causes: causesOf(problem),
     listed: problem,
-    Expected: isExpectedProblem(problem),
+    Expected: problem.isExpected,
   }));
   const counts = countProblems({
     Problems: counted,

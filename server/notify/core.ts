@@ -13,6 +13,7 @@ import type { ReceiverStatus } from '../../proto/rpc.ts';
 import type { NotifyConfig } from '../../proto/schema/notify/settings.ts';
 import { ChangeFeed, noChanges } from '../fsm/problems/change-feed.ts';
 import type { State } from '../fsm/state.ts';
+import type { Announcement } from '../fsm/tables/announcements.ts';
 import { type Incident, type RecordBatch, recordsOf } from '../fsm/tables/notify.ts';
 import { Deliveries, type DeliveriesOptions } from './deliveries.ts';
 import { alertsMax } from './notification.ts';
@@ -85,12 +86,11 @@ export class NotifyCore {
   /** Loads the notification state that the previous leader saved in Raft, and continues from there. */
   constructor(options: CoreOptions, now: Now) {
     const state = options.state();
-    const { notify, events } = state;
-    const records = withCurrentNames(notify, options.receivers, this.#changes);
+    const records = withCurrentNames(state.notify, options.receivers, this.#changes);
     this.#options = options;
     this.#reviewClusterMs = now.clusterMs + reviewMs;
     const notified = notifiedOf(records);
-    this.#offset = (records.get('position') as Position | undefined)?.offset ?? events.last;
+    this.#offset = (records.get('position') as Position | undefined)?.offset ?? 0;
     this.deliveries = new Deliveries(options, records, this.#changes, now);
     const { outboxes } = this.deliveries;
     const names = new Set([...notified.incident.values()].map(({ receiver }) => receiver));
@@ -200,6 +200,9 @@ export class NotifyCore {
 
   #record({ updates, notices, refreshes }: Reconciled, now: Now): void {
     const changes = this.#changes;
+    // Subscribers hear of a whole service after the checks and nodes that are its causes.
+    const rank = ({ subject }: Announcement) => Number(subject?.Node === '');
+    for (const each of updates.announcements.sort(([a], [b]) => rank(a) - rank(b))) changes.announce(...each);
     for (const [name, { before, holder }] of updates.incident) {
       if (holder === null) changes.remove(`incident/${name}`);
       else if (before === null || !isSaved(before, holder.incident))

@@ -27,6 +27,7 @@ import { notifiedOf } from './reconcile/types.ts';
 import type { FailedNotice, Notice } from './records.ts';
 import type { Subject } from './route-match.ts';
 import { activeRecipient, recipientsOf } from './routing.ts';
+import { counts } from './subscribers/problem-events.ts';
 import { outageDefaults } from './suppression/outage-guard.ts';
 import { suppressedBy } from './suppression/suppression.ts';
 
@@ -75,8 +76,20 @@ export function notificationsOf(
     const warning = problem.kind === 'server' ? state.serverWarnings.get(problem.offset) : undefined;
     for (const { name, sent } of warning?.receivers ?? []) (sent > 0 ? notified : waiting).add(name);
     const withheld = withheldOf(pass, problem, notified, waiting, namesParents);
-    return { notified: [...notified].sort(), withheld, acknowledgedBy: pass.acknowledgedBy(problem) ?? '' };
+    return {
+      notified: [...notified].sort(),
+      withheld,
+      acknowledgedBy: pass.acknowledgedBy(problem) ?? '',
+      isExpected: isExpected(pass, problem),
+    };
   };
+}
+
+/** Applies the rules of the `problem.*` events anew, so that lists are right even if the task that writes these events is stuck. */
+function isExpected(pass: Pass, problem: Problem): boolean {
+  const suppressedBy = progressOf(pass, problem)?.suppressedBy;
+  if (suppressedBy === 'silence' || suppressedBy === 'maintenance') return true;
+  return !pass.input.state.announced.has(`problem ${problem.id}`) && !counts(pass, problem);
 }
 
 function withheldOf(

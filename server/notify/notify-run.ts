@@ -32,6 +32,8 @@ export interface NotifyRunPorts {
   clusterMs(): number;
   /** Writes a command to Raft. Rejects with an `ExpectedError` when this server is no longer the leader. */
   propose(body: CommandBody): Promise<unknown>;
+  /** Called for each event that only reports another suppression of a problem of this node. */
+  onSuppressionChange?(node: string): void;
 }
 
 /** Delay before retrying a Raft write that the servers did not accept. */
@@ -183,6 +185,10 @@ export class NotifyRun {
 
   async #write(batch: RecordBatch): Promise<void> {
     const { signal } = this.#stopped;
+    for (const { name, To } of batch.announcements) {
+      const known = this.#ports.state().announced.get(name);
+      if (known?.To === To) this.#ports.onSuppressionChange?.(known.Node);
+    }
     while (!signal.aborted) {
       try {
         await this.#ports.propose({ kind: 'notify.save', v: 1, ...batch });

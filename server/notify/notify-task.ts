@@ -1,9 +1,13 @@
 /**
- * Notifies the receivers about problems while this server is the leader. The next leader continues from the
+ * Tells receivers and subscribers about problems while this server is the leader. The next leader continues from the
  * notification state that is saved in Raft.
  */
 import { isExpected, messageOf } from '../../proto/errors.ts';
-import type { NotifyConfig, ReceiverConfig } from '../../proto/schema/notify/settings.ts';
+import {
+  type NotifyConfig,
+  notifyConfigOf,
+  type ReceiverConfig,
+} from '../../proto/schema/notify/settings.ts';
 import { onAbort } from '../../proto/tasks.ts';
 import type { NotifyCore } from './core.ts';
 import type { Receiver } from './notification.ts';
@@ -39,8 +43,7 @@ export class NotifyTask {
   }
 
   /**
-   * The `NotifyCore` that currently decides which notifications to send. Null while this server is not the leader or no
-   * receivers are configured.
+   * The `NotifyCore` that currently decides which notifications to send. Null while this server is not the leader.
    */
   get core(): NotifyCore | null {
     return this.#run?.core ?? null;
@@ -48,7 +51,7 @@ export class NotifyTask {
 
   /**
    * Milliseconds since the notification loop last completed an iteration. The value stays below about ten seconds,
-   * unless the loop hangs or keeps failing. It is 0 if no receivers are configured.
+   * unless the loop hangs or keeps failing.
    */
   get stalledMs(): number {
     return this.#run === null ? 0 : this.#ports.clock.nowMs() - this.#passedMs;
@@ -94,8 +97,8 @@ export class NotifyTask {
     if (this.#run === null) this.#passedMs = this.#ports.clock.nowMs();
     this.#run?.stop();
     this.#run = null;
-    const config = this.#agent.config();
-    if (this.#delivery === null || config === null || config.receivers.length === 0) return;
+    const config = this.#agent.config() ?? notifyConfigOf({});
+    if (this.#delivery === null) return;
     const run = new NotifyRun(this.#ports, config);
     this.#run = run;
     void this.#watch(run, config, this.#delivery);

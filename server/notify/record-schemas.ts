@@ -6,6 +6,7 @@
 import { z } from 'zod';
 import type { ShapeOf } from '../../proto/schema/bounded.ts';
 import type { Problem } from '../../proto/schema/rpc/problems.ts';
+import type { Announcement } from '../fsm/tables/announcements.ts';
 import { alertFields, incident, number, text, texts } from '../fsm/tables/notify.ts';
 import { type Alert, notificationKinds } from './notification.ts';
 import type { Due, Progress } from './reconcile/types.ts';
@@ -70,6 +71,7 @@ const problem = z.object({
   criticalMs: number,
   earlierMs: number,
   healthyMs: number.optional(),
+  reopenedWallMs: number.optional(),
   paused: z.enum(['', 'deregistered', 'left', 'pending']),
   isStarting: flag,
   startPeriodUntilWallMs: number.nullable(),
@@ -86,7 +88,33 @@ const due = z.object({
   isNotified: flag,
 } satisfies ShapeOf<Due>);
 
+const status = z.enum(['critical', 'warning', 'passing']);
+
+export const announcement = z.object({
+  name: text,
+  subject: z
+    .object({
+      Node: text,
+      Service: text,
+      ServiceName: text,
+      Check: text,
+      Evidence: z.object({
+        ID: text,
+        Kind: problem.shape.kind,
+        Since: text,
+        Tags: list(text),
+        Labels: texts,
+      }),
+    })
+    .nullable(),
+  To: status,
+  Output: text,
+  Suppressed: text,
+  ObservedAt: text,
+} satisfies ShapeOf<Announcement>);
+
 const progress = z.object({
+  announced: z.object({ status, suppressed: text, serviceName: text, offset: number }).nullable(),
   severity: severity.nullable(),
   suppressedBy: text.nullable() as z.ZodType<Progress['suppressedBy']>,
   isAcknowledged: flag,

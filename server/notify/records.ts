@@ -15,6 +15,7 @@
  */
 
 import type { NotificationResult, ReceiverStatus } from '../../proto/rpc.ts';
+import type { Announcement } from '../fsm/tables/announcements.ts';
 import type { RecordBatch } from '../fsm/tables/notify.ts';
 import type { Alert, NotificationKind } from './notification.ts';
 
@@ -68,6 +69,9 @@ export interface ReceiverRecord extends Pick<ReceiverStatus, 'delivered' | 'fail
  */
 const batchBytesMax = 512 * 1024;
 
+/** The key of a record, or an announcement, which has no value. */
+type Key = string | Announcement;
+
 /**
  * Collects changes to the notification state that have not been written to Raft yet. The caller can give several
  * changes the same `unit` name to have them written atomically, in one command.
@@ -77,7 +81,7 @@ export class RecordChanges {
    * The pending changes, by unit (a set of changes that must be written atomically) and then by key. The value
    * undefined means that the key is removed.
    */
-  #units = new Map<string, Map<string, unknown>>();
+  #units = new Map<string, Map<Key, unknown>>();
 
   get isEmpty(): boolean {
     return this.#units.size === 0;
@@ -88,6 +92,11 @@ export class RecordChanges {
     // unit, so the earlier change could otherwise be written last and overwrite this change.
     this.#units.get(key)?.delete(key);
     this.#units.set(unit, (this.#units.get(unit) ?? new Map()).set(key, value));
+  }
+
+  /** Adds an announcement to the command that writes the record `unit`, which says that the announcement was made. */
+  announce(announcement: Announcement, unit: string): void {
+    this.#units.set(unit, (this.#units.get(unit) ?? new Map()).set(announcement, null));
   }
 
   remove(key: string, unit = key): void {
@@ -106,9 +115,9 @@ export class RecordChanges {
   }
 }
 
-function* inBatches(units: Iterable<ReadonlyMap<string, unknown>>): Generator<RecordBatch> {
+function* inBatches(units: Iterable<ReadonlyMap<Key, unknown>>): Generator<RecordBatch> {
   // If two units of a batch change the same key, the later change replaces the earlier one.
-  let batch = new Map<string, unknown>();
+  let batch = new Map<Key, unknown>();
   let bytes = 0;
   for (const changes of units) {
     const size = Buffer.byteLength(JSON.stringify([...changes]));
@@ -123,10 +132,11 @@ function* inBatches(units: Iterable<ReadonlyMap<string, unknown>>): Generator<Re
   if (bytes > 0) yield batchOf(batch);
 }
 
-function batchOf(changes: ReadonlyMap<string, unknown>): RecordBatch {
-  const batch: RecordBatch = { put: [], remove: [] };
+function batchOf(changes: ReadonlyMap<Key, unknown>): RecordBatch {
+  const batch: RecordBatch = { put: [], remove: [], announcements: [] };
   for (const [key, value] of changes) {
-    if (value === undefined) batch.remove.push(key);
+    if (typeof key !== 'string') batch.announcements.push(key);
+    else if (value === undefined) batch.remove.push(key);
     else batch.put.push([key, value]);
   }
   return batch;

@@ -3,6 +3,7 @@
  * person must find out within two minutes: from a notification if a server can send one, and otherwise because the
  * heartbeat stops.
  */
+
 import { runSliced } from '../../proto/slices/scheduler.ts';
 import { every } from '../../proto/tasks.ts';
 import { namesOf } from '../fsm/problems/servers.ts';
@@ -15,6 +16,7 @@ import { findWarnings, type MonitorContext } from './find-warnings.ts';
 import { sendHeartbeats } from './heartbeat.ts';
 import { findLimitWarnings } from './limit-warnings.ts';
 import { ProgressProbes } from './progress-probes.ts';
+import { warningAnnouncements } from './warning-events.ts';
 import { WarningSender } from './warning-sender.ts';
 
 const intervalMs = 2_500;
@@ -53,6 +55,9 @@ export function startLeaderMonitor(
     if (signal.aborted) return;
     await recordWarnings(leader, [...findWarnings(context), ...ofLimits]);
     sender.run();
+    const announcements = warningAnnouncements(leader.state(), leader.clock.wallMs());
+    if (announcements.length > 0)
+      await leader.propose({ kind: 'notify.save', v: 1, put: [], remove: [], announcements });
   });
   return delivery;
 }

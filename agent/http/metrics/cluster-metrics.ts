@@ -1,6 +1,5 @@
 /** Metrics of the whole cluster. Only the leader reports them, so that a sum over all agents counts nothing twice. */
 import { isExpected } from '../../../proto/errors.ts';
-import { isExpectedProblem } from '../../../proto/problem-summary.ts';
 import type { ReceiverStatus, Rpc } from '../../../proto/rpc.ts';
 import { checkStatuses } from '../../../proto/schema/constants.ts';
 import type { NodeState } from '../../../proto/schema/status.ts';
@@ -93,7 +92,7 @@ async function catalogMetrics(rpc: Rpc): Promise<Metric[]> {
 
 async function problemMetrics(rpc: Rpc): Promise<Metric[]> {
   const { problems, nodes } = await rpc.call('problems.list', {});
-  const open = problems.filter((problem) => !isExpectedProblem(problem));
+  const open = problems.filter((problem) => !problem.isExpected);
   return [
     gauge(
       'rollcall_nodes_expected',

@@ -3,7 +3,7 @@
  */
 
 import { ExpectedError } from '../../../proto/errors.ts';
-import { isExpectedProblem, notificationsJson } from '../../../proto/problem-summary.ts';
+import { notificationsJson } from '../../../proto/problem-summary.ts';
 import type { ListedProblem } from '../../../proto/schema/rpc/problems.ts';
 import { isoTime } from '../../../proto/text/iso-time.ts';
 import { empty, json } from '../response.ts';
@@ -68,7 +68,7 @@ export function problemJson(problem: ListedProblem, causes: readonly string[]): 
     Output: problem.output,
     Causes: causes,
     Paused: problem.paused,
-    Expected: isExpectedProblem(problem),
+    Expected: problem.isExpected,
     Opened: problem.openedOffset,
     Suppressed: problem.suppressed,
     ...notificationsJson(problem),

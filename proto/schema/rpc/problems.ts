@@ -81,6 +81,8 @@ export interface Problem extends ProblemSubject {
    * again soon. Not set if it has failed only once.
    */
   readonly healthyMs?: number | undefined;
+  /** When the newest failure was noticed, if the problem was reopened after a recovery. */
+  readonly reopenedWallMs?: number | undefined;
   /** The reason why an open problem currently has no check result, or '' if it has a result. */
   readonly paused: '' | 'deregistered' | 'left' | 'pending';
   /**
@@ -121,6 +123,8 @@ export interface ProblemNotifications {
   } | null;
   /** Who has acknowledged the problem, or '' if nobody has. */
   readonly acknowledgedBy: string;
+  /** Whether the problem needs no action now, because its node, service or check is starting, stopping, silenced or in maintenance. */
+  readonly isExpected: boolean;
 }
 
 /** What the `problem.*` events have said about a problem. */

@@ -2,9 +2,23 @@
  * Tells the leader's notification task what the applied Raft entries have changed, so that the task does not have to look
  * at all problems. The feed is not replicated, and the state machine only writes to it.
  */
+
+import type { CatalogChanges } from '../../catalog/catalog.ts';
 import type { CoreState } from '../core-state.ts';
-import { type Inputs, inputKinds } from './counted-problems.ts';
-import { feeds, type ProblemRow, type ProblemsState } from './state.ts';
+import { feeds, type ProblemChange, type ProblemRow, type ProblemsState } from './state.ts';
+
+/** Names of nodes and of services. */
+export interface Inputs {
+  readonly nodes: Set<string>;
+  /**
+   * Nodes whose own row, services and maintenance mode matter, but not their ordinary checks. A check without `depends_on` has only this
+   * input, so that the 2,000th failure on a host does not review the 1,999 earlier problems.
+   */
+  readonly nodeSettings: Set<string>;
+  readonly services: Set<string>;
+}
+
+export const inputKinds = ['nodes', 'nodeSettings', 'services'] as const;
 
 export interface ProblemChanges extends Inputs {
   /** The problems that were stored, by id. Null stands for a problem that was deleted. */
@@ -31,8 +45,21 @@ export class ChangeFeed {
     this.#limit();
   }
 
-  addInputs(inputs: Inputs): void {
-    for (const kind of inputKinds) for (const name of inputs[kind]) this.#changes[kind].add(name);
+  /** Notes the nodes and services that a Raft entry has changed. A service has also changed if one of its hosts has. */
+  addInputs({ state, events }: ProblemChange, changed: CatalogChanges): void {
+    const { nodes, nodeSettings, services } = this.#changes;
+    for (const name of changed.nodeSettings) nodeSettings.add(name);
+    for (const name of changed.services) services.add(name);
+    // A node that was shut down can change without a change of the catalog, for example when it is retired.
+    const ofEvents = events.flatMap(({ Kind, Node }) =>
+      /^(node|maintenance|service)\./.test(Kind) ? Node : [],
+    );
+    for (const node of ofEvents) nodeSettings.add(node);
+    for (const node of new Set([...changed.nodes, ...ofEvents])) {
+      nodes.add(node);
+      for (const { name } of state.catalog.servicesOf(node)) services.add(name);
+      for (const name of state.absentNodes.get(node)?.services ?? []) services.add(name);
+    }
     this.#limit();
   }
 

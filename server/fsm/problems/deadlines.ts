@@ -18,8 +18,8 @@ import {
 } from './state.ts';
 
 /**
- * Maximum number of nodes or problems for which one `problems.expire` handles each kind of deadline that writes events. If the start
- * periods of 5,000 checks end in the same second, the leader proposes 25 commands, and other work can run between them.
+ * Maximum number of nodes or problems for which one `problems.expire` handles each kind of deadline that writes events. If 5,000
+ * nodes become missing in the same second, the leader proposes 25 commands, and other work can run between them.
  */
 export const deadlinesPerCommandMax = 200;
 

@@ -7,7 +7,7 @@ import { affectsDiscovery, type Dependency, dependenciesOf } from '../../../prot
 import type { Catalog } from '../../catalog/catalog.ts';
 import { maintenanceOf } from '../silences/planned-suppression.ts';
 import type { State } from '../state.ts';
-import type { Inputs } from './counted-problems.ts';
+import type { Inputs } from './change-feed.ts';
 
 /** Node metadata key whose value lists the nodes that this node depends on, separated by commas. */
 export const nodeDependenciesKey = 'depends_on';
@@ -26,46 +26,36 @@ export interface Failure {
   readonly isMaintenance?: boolean;
 }
 
+/** The root cause of a failure, with the entry in that failure's `depends_on` that leads to the cause. */
+interface Cause extends Failure {
+  readonly dependency: Dependency;
+}
+
+/**
+ * Caches the failures of each service until the Raft index changes, because thousands of checks can depend on one service with hundreds
+ * of instances.
+ */
+const caches = new WeakMap<
+  Readonly<State>,
+  { index: number; serviceFailures: Map<string, readonly Failure[]> }
+>();
+
 /**
  * Follows `depends_on` to the root cause of a failure: a dependency that is down and does not itself depend on anything
  * that is down. Returns null if there is no such cause, which includes failures that only depend on each other in a
  * cycle. If `inputs` is given, adds the names of the nodes and services whose state the search has read.
  */
-export function causeOf(state: Readonly<State>, failure: Failure, inputs?: Inputs): Failure | null {
-  if (caches.get(state)?.index !== state.index)
-    caches.set(state, { index: state.index, serviceFailures: new Map() });
-  const { serviceFailures } = caches.get(state)!;
-  return searchCause(state, failure, { serviceFailures, inputs })?.cause ?? null;
-}
-
-/** What the searches for causes share while the state does not change. */
-export interface DependencySearch {
-  /** Caches the failures of each service, because thousands of checks can depend on one service with hundreds of instances. */
-  readonly serviceFailures: Map<string, readonly Failure[]>;
-  /** If given, the search adds the names of the nodes and services whose state it has read. */
-  readonly inputs?: Inputs | undefined;
-}
-
-/** The cache of `causeOf`, which is valid until the Raft index changes. */
-const caches = new WeakMap<Readonly<State>, DependencySearch & { index: number }>();
-
-/**
- * Searches as `causeOf` does, and also returns the dependency of `failure` that leads to the cause. The state machine must call this
- * function with a cache of its own, because it changes the state before it changes the Raft index.
- */
-export function searchCause(
-  state: Readonly<State>,
-  failure: Failure,
-  search: DependencySearch,
-): { cause: Failure; dependency: Dependency } | null {
+export function causeOf(state: Readonly<State>, failure: Failure, inputs?: Inputs): Cause | null {
   const { catalog } = state;
   // Fast path for the usual case of no dependencies, because this function is called for every open problem.
   if (catalog.node(failure.node)?.state === 'alive' && !hasParent(catalog, failure)) return null;
+  if (caches.get(state)?.index !== state.index)
+    caches.set(state, { index: state.index, serviceFailures: new Map() });
   const seen = new Set([keyOf(failure)]);
   const causesOf = (each: Failure) => {
-    search.inputs?.nodes.add(each.node);
+    inputs?.nodes.add(each.node);
     return dependenciesOfFailure(catalog, each)
-      .map((dependency) => ({ dependency, causes: failuresOf(state, dependency, each.node, search) }))
+      .map((dependency) => ({ dependency, causes: failuresOf(state, dependency, each.node, inputs) }))
       .filter(({ causes }) => causes.length > 0);
   };
   const open = causesOf(failure);
@@ -76,7 +66,7 @@ export function searchCause(
       if (seen.size >= visitsMax) return null;
       seen.add(keyOf(cause));
       const next = causesOf(cause);
-      if (next.length === 0) return { cause, dependency };
+      if (next.length === 0) return { ...cause, dependency };
       open.push(...next.map((step) => ({ dependency, causes: step.causes })));
     }
   }
@@ -136,12 +126,13 @@ function failuresOf(
   state: Readonly<State>,
   dependency: Dependency,
   ownNode: string,
-  { serviceFailures: cache, inputs }: DependencySearch,
+  inputs: Inputs | undefined,
 ): readonly Failure[] {
   const { catalog } = state;
   const { node, service, check } = dependency;
   if (service !== '') {
     inputs?.services.add(service);
+    const cache = caches.get(state)!.serviceFailures;
     const key = JSON.stringify([service, node]);
     if (!cache.has(key)) cache.set(key, serviceFailures(state, service, node));
     return cache.get(key)!;

@@ -7,7 +7,7 @@
  */
 import type { ProblemSubject } from '../../../proto/schema/rpc/problems.ts';
 import { asCrashLoop, isStarting, restartsMax } from './start-period.ts';
-import { counted, isFailing, type ProblemChange, type ProblemRow, type ProblemsState } from './state.ts';
+import { counted, isFailing, type ProblemChange, type ProblemRow } from './state.ts';
 
 /** After a crash loop was notified, its runs are not counted for this long, so that a fast loop does not page every minute. */
 const quietMs = 10 * 60_000;
@@ -47,11 +47,6 @@ export function countFailedStart(
 /** Call this when a check passes for the first time after its start: the service can be started, so earlier failed starts no longer count. */
 export function forgetFailedStarts(change: ProblemChange, subject: ProblemSubject): void {
   if (change.state.failedStarts.delete(keyOf(subject))) change.markChanged('problems');
-}
-
-/** Whether a run of this check was deregistered in its start period, and no run has passed since. */
-export function hasFailedToStart(state: ProblemsState, subject: ProblemSubject): boolean {
-  return state.failedStarts.has(keyOf(subject));
 }
 
 /** The runs of a crash loop differ in their ids and nodes, but have the same service name and check name. */

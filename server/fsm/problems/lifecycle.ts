@@ -14,7 +14,6 @@ import { withKeys } from '../../../proto/with-keys.ts';
 import type { Change } from '../change.ts';
 import { afterSlowRestart, endClusterMsOf, isStarting } from './start-period.ts';
 import {
-  addToStep,
   counted,
   deleteRow,
   isFailing,
@@ -217,21 +216,18 @@ export function end(
   output = '',
 ): void {
   if (row?.ended !== null) return;
-  const ended = put(change, {
+  put(change, {
     ...counted(row, at.clusterMs),
     earlierMs: isFailing(row) && status === 'passing' ? 0 : row.earlierMs,
     paused: '',
     ended: { atWallMs: at.wallMs, status, output: storedOutput(output) },
     expiresClusterMs: change.state.clusterMs + keepEndedMs,
   });
-  addToStep(change.state, ended);
 }
 
 /** Stores `row` as the newest problem of its check, node or service, and returns `row`. */
 export function put(change: ProblemChange, row: ProblemRow): ProblemRow {
   storeRow(change.state, row);
-  // An ended problem can be stored again under a new name. Subscribers have heard of its end already, through `end`.
-  if (row.ended === null) addToStep(change.state, row);
   change.markChanged('problems');
   return row;
 }

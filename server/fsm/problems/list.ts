@@ -60,7 +60,7 @@ function toWallMsOf(state: Readonly<State>): number {
 }
 
 /** Converts a stored problem to a list entry. Adding `toWallMs` to a cluster time gives the wall clock time. */
-export function problemOf(row: ProblemRow, toWallMs: number): Problem {
+function problemOf(row: ProblemRow, toWallMs: number): Problem {
   const { subject, start } = row;
   const kindOnNode = subject.check === '' ? 'node' : 'check';
   // Listing every field is many times faster than spreading `subject` and `row` into one object.
@@ -87,6 +87,7 @@ export function problemOf(row: ProblemRow, toWallMs: number): Problem {
     criticalMs: row.criticalMs,
     earlierMs: row.earlierMs,
     healthyMs: row.healthyMs,
+    reopenedWallMs: row.reopenedWallMs,
     paused: row.paused,
     isMarked: row.isMarked,
     causes: row.causes,

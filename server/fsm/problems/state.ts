@@ -4,9 +4,9 @@
  */
 import { z } from 'zod';
 import { type ByNode, deleteIn, setIn } from '../../catalog/by-node.ts';
+import type { CatalogChanges } from '../../catalog/catalog.ts';
 import type { Change } from '../change.ts';
 import { count } from '../table.ts';
-import type { CountedProblems, Inputs } from './counted-problems.ts';
 import type { ProblemIndex } from './problem-index.ts';
 
 const texts = z.record(z.string(), z.string());
@@ -167,34 +167,6 @@ export interface ProblemsState {
   removedInstances: Map<string, RemovedInstances>;
   /** The nodes on which `rollcall leave` is running, each with a deadline in cluster time. A node that leaves by then is not expected back. */
   retiringNodes: Map<string, number>;
-  /** The problems that subscribers have been told about, and that `rollcall problems` counts. See `events.ts`. */
-  countedProblems: CountedProblems;
-  /** The ids of the silences that were active when the `Suppressed` texts in `countedProblems` were last brought up to date. */
-  activeSilences: readonly string[];
-  /**
-   * What the Raft entry that is being applied has done to problems; empty between two entries. There is one step for each event, because
-   * one entry can contain both a failure and its recovery, and subscribers must hear of both.
-   */
-  problemSteps: ProblemStep[];
-}
-
-/** The problems that one event has changed, by id, as they were after that event. */
-export interface ProblemStep {
-  readonly rows: Map<string, ProblemRow>;
-  /** The `ObservedAt` of the event, or ''. */
-  readonly observedAt: string;
-}
-
-/** Begins a new step in `ProblemsState.problemSteps`. */
-export function beginStep({ problemSteps }: ProblemsState, observedAt: string): void {
-  if (problemSteps.at(-1)?.rows.size === 0) problemSteps.pop();
-  problemSteps.push({ rows: new Map(), observedAt });
-}
-
-/** Adds a changed problem to the current step in `ProblemsState.problemSteps`. */
-export function addToStep(state: ProblemsState, row: ProblemRow): void {
-  if (state.problemSteps.length === 0) beginStep(state, '');
-  state.problemSteps.at(-1)!.rows.set(row.id, row);
 }
 
 /** The Raft command that is being applied, with access to the problems. */
@@ -217,10 +189,13 @@ export function counted(row: ProblemRow, clusterMs: number): ProblemRow {
   return { ...row, failingMs: row.failingMs + addedMs, criticalMs, countedClusterMs: clusterMs };
 }
 
-/** The open `ChangeFeed` of each state. There is one only on a leader that sends notifications. See `change-feed.ts`. */
+/** The open `ChangeFeed` of each state. There is one only on the leader. See `change-feed.ts`. */
 export const feeds = new WeakMap<
   ProblemsState,
-  { addRow(id: string, row: ProblemRow | null): void; addInputs(inputs: Inputs): void }
+  {
+    addRow(id: string, row: ProblemRow | null): void;
+    addInputs(change: ProblemChange, changed: CatalogChanges): void;
+  }
 >();
 
 /** Stores `row` as the newest problem of its check, node or service. */

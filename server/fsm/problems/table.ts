@@ -1,7 +1,7 @@
 /**
  * Connects problems to the state machine: what a snapshot contains, which Raft commands exist, and which code runs after other commands.
- * Start with `state.ts` for the data and `lifecycle.ts` for the states of a problem. `checks.ts`, `nodes.ts` and `services.ts` have the rules,
- * and `events.ts` tells the subscribers.
+ * Start with `state.ts` for the data and `lifecycle.ts` for the states of a problem. `checks.ts`, `nodes.ts` and `services.ts` have the rules.
+ * The state machine records only what fails and since when. The leader decides who is told, in `server/notify/`.
  */
 import { z } from 'zod';
 import { setIn } from '../../catalog/by-node.ts';
@@ -12,7 +12,6 @@ import { type ApplyResult, reject } from '../outcome.ts';
 import { defineTable } from '../table.ts';
 import type { NodeExitsState } from '../tables/node-exits.ts';
 import { onCheckStatus, onChecksRemoved, refreshChecks } from './checks.ts';
-import { CountedProblems, countedProblem } from './counted-problems.ts';
 import { applyExpire } from './deadlines.ts';
 import { servicesOfMissingNodes } from './missing-instances.ts';
 import { onNodeEvent, retireAbsent } from './nodes.ts';
@@ -22,8 +21,8 @@ import { restoreProblems } from './restore.ts';
 import { retireService, updateService } from './services.ts';
 import {
   absentNode,
-  beginStep,
   failedStarts,
+  feeds,
   newestRows,
   type ProblemsState,
   problemRow,
@@ -43,9 +42,6 @@ export const problemsTable = defineTable({
     absentNodes: new Map(),
     removedInstances: new Map(),
     retiringNodes: new Map(),
-    countedProblems: new CountedProblems(),
-    activeSilences: [],
-    problemSteps: [],
   }),
   records: {
     problem: {
@@ -101,21 +97,6 @@ export const problemsTable = defineTable({
       load: ({ retiringNodes }, row) => retiringNodes.set(...row),
       isRestored: false,
     },
-    // These two describe what the subscribers of this cluster have been told. After a restore, new events tell them the difference.
-    countedProblem: {
-      schema: countedProblem,
-      save: ({ countedProblems }) => countedProblems.values(),
-      load: ({ countedProblems }, row) => countedProblems.set(row),
-      isRestored: false,
-    },
-    activeSilence: {
-      schema: z.string(),
-      save: ({ activeSilences }) => activeSilences,
-      load(state, id) {
-        state.activeSilences = [...state.activeSilences, id];
-      },
-      isRestored: false,
-    },
   },
   restore: restoreProblems,
   commands: {
@@ -125,7 +106,6 @@ export const problemsTable = defineTable({
   },
   onEvent(change, event) {
     const { Kind } = event;
-    beginStep(change.state, event.ObservedAt);
     if (Kind === 'check.added' || Kind === 'check.changed') onCheckStatus(change, event);
     else if (Kind === 'check.removed' || Kind === 'service.deregistered') onChecksRemoved(change, event);
     else if (Kind.startsWith('node.')) onNodeEvent(change, event);
@@ -135,8 +115,9 @@ export const problemsTable = defineTable({
     // themselves, and only when they change a problem.
     return false;
   },
-  onCatalogChange(change, { nodes, services }) {
-    beginStep(change.state, '');
+  onCatalogChange(change, changed) {
+    const { nodes, services } = changed;
+    feeds.get(change.state)?.addInputs(change, changed);
     for (const node of nodes) refreshChecks(change, node);
     const ofMissingNodes = servicesOfMissingNodes(change);
     const names = ofMissingNodes.length === 0 ? services : new Set([...services, ...ofMissingNodes]);

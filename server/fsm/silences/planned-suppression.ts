@@ -92,29 +92,12 @@ export function markOf(
   const { Node: node, Service: service, Check: check } = event;
   const row = state.catalog.check(node, check);
   const alert = { node, service, check, name: row?.name ?? '', labels: labelsOf(row) };
-  return suppressedText(state, alert, activeSilenceIds(state, nowWallMs, recurring)) || null;
-}
-
-/** Returns the ids of the silences that are active at `nowWallMs`. `recurring` are the ids of the active recurring ones; see `markOf`. */
-export function activeSilenceIds(
-  { silences }: Readonly<State>,
-  nowWallMs: number,
-  recurring: readonly string[],
-): string[] {
-  const isActive = (silence: Silence) =>
-    silence.recurring === null ? activeUntil(silence, nowWallMs) !== null : recurring.includes(silence.id);
-  return [...silences.values()].filter(isActive).map(({ id }) => id);
-}
-
-/** Returns `maintenance: REASON`, `silence: REASON (WHO)` for one of the silences with these ids, or '' if neither applies. */
-export function suppressedText(state: Readonly<State>, alert: Named, activeIds: readonly string[]): string {
-  const endOf = ({ id, recurring, startWallMs, durationMs }: Silence) => {
-    if (!activeIds.includes(id)) return null;
-    return recurring === null ? startWallMs + durationMs : Number.POSITIVE_INFINITY;
+  const endOf = (silence: Silence) => {
+    if (silence.recurring === null) return activeUntil(silence, nowWallMs);
+    return recurring.includes(silence.id) ? Number.POSITIVE_INFINITY : null;
   };
-  const found =
-    maintenanceOf(state, alert) ?? (activeIds.length === 0 ? null : silenceOf(state, alert, endOf));
-  return found === null ? '' : `${found.kind}: ${found.reason}`;
+  const found = maintenanceOf(state, alert) ?? silenceOf(state, alert, endOf);
+  return found && `${found.kind}: ${found.reason}`;
 }
 
 export function subjectOf({ catalog }: Readonly<State>, alert: Named): Subject {

@@ -5,9 +5,11 @@
 
 import { z } from 'zod';
 import { boundedMap, customLimits, shortenedTo } from '../../../proto/schema/bounded.ts';
+import { healthEvent } from '../../../proto/schema/event.ts';
 import type { Change } from '../change.ts';
 import type { ApplyResult } from '../outcome.ts';
 import { count, defineTable, sortedEntries } from '../table.ts';
+import { type Announcement, type AnnouncementsState, announce } from './announcements.ts';
 
 /**
  * Schema of a text in the saved notification state. The length limit is generous, because only the leader writes this
@@ -111,19 +113,24 @@ const savedRecord: z.ZodType<[string, unknown]> = z.union([
   z.tuple([z.string().regex(/^(?!incident\/)/), z.unknown()]),
 ]);
 
-export interface NotifyState {
+export interface NotifyState extends AnnouncementsState {
   /** The saved notification state as key-value pairs. `server/notify/records.ts` lists the keys. */
   notify: Map<string, unknown>;
 }
 
 export const notifyTable = defineTable({
   name: 'notify',
-  empty: (): NotifyState => ({ notify: new Map() }),
+  empty: (): NotifyState => ({ notify: new Map(), announced: new Map() }),
   records: {
     notify: {
       schema: savedRecord,
       save: ({ notify }) => sortedEntries(notify),
       load: ({ notify }, [key, value]) => notify.set(key, value),
+    },
+    announced: {
+      schema: z.tuple([z.string(), healthEvent]),
+      save: ({ announced }) => announced,
+      load: ({ announced }, row) => announced.set(...row),
     },
   },
   restore({ state }, saved, { isSameLog }) {
@@ -138,9 +145,15 @@ export const notifyTable = defineTable({
 export interface RecordBatch {
   readonly put: Array<[string, unknown]>;
   readonly remove: string[];
+  readonly announcements: Announcement[];
 }
 
-function applyNotifySave({ state }: Change<NotifyState>, { put, remove }: RecordBatch): ApplyResult {
+function applyNotifySave(
+  change: Change<NotifyState>,
+  { put, remove, announcements }: RecordBatch,
+): ApplyResult {
+  const { state } = change;
+  for (const announcement of announcements) announce(change, announcement);
   for (const key of remove) state.notify.delete(key);
   for (const [key, value] of put) state.notify.set(key, value);
   return {};

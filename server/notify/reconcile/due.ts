@@ -87,6 +87,7 @@ export function progressOf(pass: Pass, problem: Problem): Progress | null {
     releasedClusterMs: isReleased ? pass.now.clusterMs + graceMs : (before?.releasedClusterMs ?? null),
     parent: suppression?.parent?.name ?? before?.parent ?? '',
     due: [],
+    announced: before?.announced ?? null,
     ended: isOpen ? null : problem,
   };
 }
@@ -276,13 +277,17 @@ function wasDue({ before }: Pass, { id }: Problem, receiver: string): boolean {
 function delayLeftMs(pass: Pass, problem: Problem, recipient: Recipient, severity: Severity): number {
   const { route, delayMs, escalatesAfterMs } = recipient;
   const { failingMs, criticalMs } = problem;
-  const waitsForParent =
-    problem.ended === null && problem.paused === '' && hasParent(pass.input.state.catalog, problem);
-  const failingLeftMs = Math.max(delayMs + escalatesAfterMs, waitsForParent ? beforeParentMs : 0) - failingMs;
+  const failingLeftMs = Math.max(delayMs + escalatesAfterMs, parentWaitMs(pass, problem)) - failingMs;
   if (severity === 'warning') return failingLeftMs;
   const selectsWarnings = route.match.severity?.includes('warning') ?? true;
   const criticalMinMs = selectsWarnings ? Math.min(delayMs, defaultDelayMs) : delayMs + escalatesAfterMs;
   return Math.max(failingLeftMs, criticalMinMs - criticalMs);
+}
+
+/** Returns how long the problem must last before it is clear that nothing in its `depends_on` has failed too. */
+export function parentWaitMs({ input }: Pass, problem: Problem): number {
+  const isFailing = problem.ended === null && problem.paused === '';
+  return isFailing && hasParent(input.state.catalog, problem) ? beforeParentMs : 0;
 }
 
 /**

@@ -4,7 +4,7 @@
  */
 import type { RouteConfig } from '../../../proto/schema/notify/settings.ts';
 import type { Silence } from '../../../proto/schema/rpc/silences.ts';
-import type { Inputs } from '../../fsm/problems/counted-problems.ts';
+import type { Inputs } from '../../fsm/problems/change-feed.ts';
 import { matchesSubject, statusOf } from '../../fsm/silences/match.ts';
 import { namedOf, subjectOf as silenceSubjectOf } from '../../fsm/silences/planned-suppression.ts';
 import { type State, tableIndex } from '../../fsm/state.ts';

@@ -4,7 +4,7 @@
  */
 import type { Severity } from '../../../proto/schema/notify/settings.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
-import { type Inputs, inputKinds } from '../../fsm/problems/counted-problems.ts';
+import { type Inputs, inputKinds } from '../../fsm/problems/change-feed.ts';
 import { endClusterMsOf } from '../../fsm/problems/start-period.ts';
 import type { Member } from '../../fsm/tables/notify.ts';
 import { earliest, type Now, never } from '../now.ts';

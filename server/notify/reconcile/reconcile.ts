@@ -13,13 +13,16 @@
  * A large pass takes several steps (see `steps.ts`). It takes in changes of the problems only until all keys are
  * evaluated. A change that arrives while the notifications are created is left to the next pass.
  */
+
 import { isSameData } from '../../fsm/plain-data.ts';
 import type { ProblemChanges } from '../../fsm/problems/change-feed.ts';
-import { inputKinds } from '../../fsm/problems/counted-problems.ts';
+import { inputKinds } from '../../fsm/problems/change-feed.ts';
 import { allRows, rowWithKey } from '../../fsm/problems/state.ts';
 import { type State, tableIndex } from '../../fsm/state.ts';
 import type { Incident, Member } from '../../fsm/tables/notify.ts';
 import { never } from '../now.ts';
+import { endWithoutProblem } from '../subscribers/event-content.ts';
+import { announceProblem } from '../subscribers/problem-events.ts';
 import { type Flap, updateFlap } from '../suppression/flapping.ts';
 import { batchesOf } from './batches.ts';
 import { Deadlines } from './deadlines.ts';
@@ -121,7 +124,9 @@ export class Reconciler {
     const next = new Reconciler(setup);
     runAtOnce(next.load(setup.state, this.notified()));
     for (const [key, offset] of this.#seenOffsets) next.#seenOffsets.set(key, offset);
-    const { incident, progress, flap } = this.#updates;
+    const { incident, progress, flap, announcements } = this.#updates;
+    for (const each of [...announcements, ...next.#updates.announcements.splice(0)])
+      next.#updates.announcements.push(each);
     for (const [name, { before, holder }] of incident)
       next.#updates.incident.set(name, { before, holder: holder && next.#incidents.get(holder.head)! });
     for (const [id, value] of progress)
@@ -190,7 +195,7 @@ export class Reconciler {
       (change) => this.#storeIncident(change),
     );
     yield* pass.budget.forEach(pass.changedProgress, costOfRecord, ([id, progress]) =>
-      this.#storeProgress(id, progress),
+      this.#storeProgress(id, progress, input.previous.offset),
     );
     this.#storeFlaps(pass);
     this.#work += keys.length + pass.work;
@@ -245,7 +250,10 @@ export class Reconciler {
     const copy = this.#progress.get(id)?.ended;
     if (stored !== undefined) this.#problems.delete(stored);
     if (copy) this.#problems.set(copy);
-    else if (this.#progress.delete(id)) this.#updates.progress.set(id, null);
+    else if (this.#progress.delete(id)) {
+      this.#updates.progress.set(id, null);
+      this.#updates.announcements.push([endWithoutProblem(`problem ${id}`), `progress/${id}`]);
+    }
   }
 
   #mark(key: string, keys: Set<string>): void {
@@ -292,7 +300,8 @@ export class Reconciler {
     pass.begin(this.#seenOffsets.get(key));
     const problems = pass.problemsWithKey(key).filter((problem) => {
       const progress = progressOf(pass, problem);
-      if (progress !== null) pass.changedProgress.set(problem.id, progress);
+      if (progress !== null)
+        pass.changedProgress.set(problem.id, announceProblem(pass, problem, progress, this.#updates));
       return progress !== null;
     });
     const members = this.#incidents
@@ -434,9 +443,15 @@ export class Reconciler {
     this.#updates.incident.set(name, { before, holder });
   }
 
-  #storeProgress(id: string, progress: Progress): void {
+  #storeProgress(id: string, progress: Progress, seenOffset: number): void {
     const before = this.#progress.get(id);
-    const isFinished = progress.ended !== null && progress.due.every(({ isNotified }) => isNotified);
+    const { ended, due, announced } = progress;
+    // Keep the record of a failure that began after the last pass until the next pass. If this pass is saved only in part, the next
+    // leader would otherwise announce that failure again.
+    const isFinished =
+      ended !== null &&
+      due.every(({ isNotified }) => isNotified) &&
+      (announced === null || ended.severityOffset <= seenOffset);
     if (!isFinished && isSameData(before, progress)) return;
     const stored = this.#problems.get(id)!;
     this.#nextKeys.add(stored.key);
@@ -493,5 +508,5 @@ function costOfIncident({ members }: Incident): number {
 }
 
 function noUpdates(): RecordUpdates {
-  return { incident: new Map(), progress: new Map(), flap: new Map() };
+  return { incident: new Map(), progress: new Map(), flap: new Map(), announcements: [] };
 }

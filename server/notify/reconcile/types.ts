@@ -1,7 +1,9 @@
 /** Input and output of a pass (see `reconcile.ts`). Times are cluster time in milliseconds. */
+
 import type { NotifyConfig, Severity } from '../../../proto/schema/notify/settings.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import type { State } from '../../fsm/state.ts';
+import type { Announcement } from '../../fsm/tables/announcements.ts';
 import { entriesOf, type Incident, type SavedRecords } from '../../fsm/tables/notify.ts';
 import type { Now } from '../now.ts';
 import type { Notice } from '../records.ts';
@@ -90,6 +92,13 @@ export interface Progress {
    */
   readonly parent: string;
   readonly due: readonly Due[];
+  /** What the `problem.*` events last said, with the offset of the newest event when that was decided. Null before the first event. */
+  readonly announced: {
+    readonly status: Announcement['To'];
+    readonly suppressed: string;
+    readonly serviceName: string;
+    readonly offset: number;
+  } | null;
   /**
    * A copy of the problem once it has ended; null before. The copy is needed because the server drops ended problems
    * after a while, possibly before this notification is created.
@@ -128,6 +137,8 @@ export interface RecordUpdates {
   >;
   readonly progress: Map<string, Progress | null>;
   readonly flap: Map<string, Flap | null>;
+  /** What subscribers must be told, in order, each with the key of the record with which it must be saved. */
+  readonly announcements: Array<readonly [Announcement, record: string]>;
 }
 
 export interface Reconciled {

@@ -2,9 +2,9 @@
  * Finds out why a problem must not be notified right now. A suppressed problem still writes its events to the event
  * log, and a receiver that was told about a failure is still told about its end.
  */
-import { labelsOf } from '../../../proto/schema/check-labels.ts';
+import { type Dependency, labelsOf } from '../../../proto/schema/check-labels.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
-import type { Inputs } from '../../fsm/problems/counted-problems.ts';
+import type { Inputs } from '../../fsm/problems/change-feed.ts';
 import { causeOf } from '../../fsm/problems/dependencies.ts';
 import { type Named, namedOf, plannedOf } from '../../fsm/silences/planned-suppression.ts';
 import type { State } from '../../fsm/state.ts';
@@ -22,6 +22,8 @@ export interface Suppression {
    * that dependency. Set only for the kind `parent`.
    */
   readonly parent?: { readonly name: string; readonly node: string; readonly isSilenced: boolean };
+  /** The entry of `depends_on` that leads to `parent`. */
+  readonly dependency?: Dependency;
 }
 
 const starting: Suppression = { kind: 'start_period', reason: 'it is new and has not passed yet' };
@@ -108,6 +110,7 @@ function dependencyOf(
     ? `, which is down; if it will not return, run \`rollcall force-leave ${node}\``
     : '';
   return {
+    dependency: cause.dependency,
     kind: 'parent',
     reason: `consequence of ${isMaintenance ? `maintenance on ${name}${advice}` : failure}`,
     parent: { name, node, isSilenced: isMaintenance || plannedOf(state, named, nowWallMs) !== null },

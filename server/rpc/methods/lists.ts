@@ -2,7 +2,6 @@
  * RPC methods that return paginated lists. Any server answers for the catalog, so that the web page shows data even
  * without a leader.
  */
-import { isExpectedProblem } from '../../../proto/problem-summary.ts';
 import type { PageQuery } from '../../../proto/rpc.ts';
 import { nodeKindOf } from '../../../proto/schema/node-kind.ts';
 import { listRpc } from '../../../proto/schema/rpc/lists.ts';
@@ -38,7 +37,7 @@ export const listMethods = defineMethods(listRpc, {
         query.node === ''
           ? await readProblems(request, ({ kind }) => kind === 'service')
           : { problems: [], services: [] };
-      const failing = problems.filter((each) => !isExpectedProblem(each)).map((each) => each.serviceName);
+      const failing = problems.filter((each) => !each.isExpected).map((each) => each.serviceName);
       return runSliced(request.context.clock, listServices(hosts, services, new Set(failing), query));
     },
   },

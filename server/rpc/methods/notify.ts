@@ -22,7 +22,7 @@ export const notifyMethods = defineMethods(notifyRpc, {
       const recent = recordsOf<RecentNotification>(notify, 'recent').sort((a, b) => b.atWallMs - a.atWallMs);
       const running = leaderTasksOf(context).notify.core;
       return {
-        configured: running !== null,
+        configured: (context.notify.config()?.receivers.length ?? 0) > 0,
         warnings: openWarnings(consensus.fsm.state)
           .filter(({ kind }) => kind === 'config')
           .map(({ output }) => output),

@@ -44,9 +44,9 @@ export const problemMethods = defineMethods(problemsRpc, {
     handle: async ({ filter }, { caller, consensus, context }) => {
       const access = caller.access();
       requireEventRead(access);
-      const { countedProblems, events } = consensus.fsm.state;
+      const { announced, events } = consensus.fsm.state;
       const position = { offset: events.last, logId: events.logId };
-      const opened = countedProblems.values().map(({ event }) => event);
+      const opened = [...announced.values()];
       const matches = compileEventFilter(filter, () => undefined);
       const wanted = filterSliced(opened, (event) => canReadEvent(access, event) && matches(event));
       return { events: await runSliced(context.clock, wanted), ...position };
@@ -131,7 +131,7 @@ export async function readProblems(
   const all = listOpenProblems(state, now);
   const open = all.filter((problem) => problem.ended === null && isWanted(problem));
   // Read these before the first pause, so that they belong to the offset in the result.
-  const opened = new Map(open.map(({ id }) => [id, state.countedProblems.get(id)?.event]));
+  const opened = new Map(open.map(({ id }) => [id, state.announced.get(`problem ${id}`)]));
   const eventsOf = ({ id }: Problem): ProblemEvents => ({
     openedOffset: opened.get(id)?.Offset ?? 0,
     suppressed: opened.get(id)?.Suppressed ?? '',

@@ -28,7 +28,6 @@ import { IndexNotifier } from '../../../server/reads/index-notifier.ts';
 import { epochOf, resultOf, versionOf } from '../../../server/reads/read.ts';
 import { eventMethods } from '../../../server/rpc/methods/events.ts';
 import { listMethods } from '../../../server/rpc/methods/lists.ts';
-import { withoutProblems } from '../../server/fsm-harness.ts';
 import { realClock } from './real-clock.ts';
 
 const realMethods = { ...eventMethods, ...listMethods };
@@ -73,10 +72,7 @@ export class FakeServer implements Rpc {
       kind: 'command',
       data,
     });
-    // The tests of streams count on one event for each change. The `problem.*` events come last, so their offsets can be taken back.
-    const kept = withoutProblems(events);
-    this.#fsm.state.events.last -= events.length - kept.length;
-    for (const event of kept) this.#events.set(event.Offset, event);
+    for (const event of events) this.#events.set(event.Offset, event);
     this.wake();
     this.#indexNotifier.notify();
     if (result?.error) throw new ExpectedError(result.error.code, result.error.message, { status: 500 });

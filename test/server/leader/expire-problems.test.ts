@@ -1,6 +1,5 @@
 import { expect, test, vi } from 'vitest';
 import { deadlinesPerCommandMax, dueCommand } from '../../../server/fsm/problems/deadlines.ts';
-import { isProblemEventDue } from '../../../server/fsm/problems/events.ts';
 import { allRows } from '../../../server/fsm/problems/state.ts';
 import { expireProblems } from '../../../server/leader/expire-problems.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
@@ -16,59 +15,45 @@ function withFailingChecks(count: number): ProblemsHarness {
   return cluster;
 }
 
-test('when many start periods end together, one run opens all problems in commands of a limited size', async () => {
+/** Removes all checks, and lets the 30 s pass after which their problems end. */
+function removeChecks(cluster: ProblemsHarness): void {
+  // A changed problem moves to the end of the indexes, but keeps its place in a snapshot.
+  for (const { node, check } of cluster.open().toReversed())
+    cluster.send(node, { kind: 'check.remove', check });
+  cluster.clusterMs += 30_000;
+}
+
+test('when many deadlines pass together, one run ends all problems in commands of a limited size', async () => {
   const cluster = withFailingChecks(2 * deadlinesPerCommandMax + 50);
-  cluster.clusterMs += 60_000;
-  cluster.newEvents();
+  removeChecks(cluster);
   const clock = new VirtualClock();
   const stop = new AbortController();
-  const opened: number[] = [];
+  const ended: number[] = [];
   const leader = {
     clock,
     state: () => cluster.fsm.state,
     clusterMs: () => cluster.clusterMs,
     propose: async (body: Parameters<typeof cluster.apply>[0]) => {
-      const before = cluster.fsm.state.countedProblems.size;
+      const before = cluster.open().length;
       cluster.apply(body);
-      opened.push(cluster.fsm.state.countedProblems.size - before);
+      ended.push(before - cluster.open().length);
     },
   };
   void expireProblems(leader, stop.signal);
   await clock.settleFor(5_500);
   stop.abort();
-  expect(opened).toEqual([deadlinesPerCommandMax, deadlinesPerCommandMax, 50]);
+  expect(ended).toEqual([deadlinesPerCommandMax, deadlinesPerCommandMax, 50]);
 });
 
-test('a server that has loaded a snapshot opens and ends the same problems in each command', () => {
+test('a server that has loaded a snapshot ends the same problems in each command', () => {
   const [leader, follower] = [false, true].map((loadsSnapshots) => {
     const cluster = withFailingChecks(deadlinesPerCommandMax + 50);
-    const nodes = cluster.fsm.state.catalog.names().toReversed();
-    const expireAfter = (delayMs: number) => {
-      cluster.clusterMs += delayMs;
-      return [0, 1].map(() => {
-        // Only the leader asks whether an event is due, which changes its index.
-        if (loadsSnapshots) cluster.loadOwnSnapshot();
-        else isProblemEventDue(cluster.fsm.state, cluster, []);
-        cluster.log.length = 0;
-        cluster.apply({ kind: 'problems.expire', v: 1 });
-        return cluster.log.map(({ Kind, Node, Check }) => `${Kind} ${Node}/${Check}`);
-      });
-    };
-    // A changed problem moves to the end of the indexes, but keeps its place in a snapshot.
-    for (const node of nodes) cluster.set(node, 'check-0', 'warning');
-    const opened = expireAfter(60_000);
-    for (const node of nodes) {
-      for (let check = 0; check < 10; check++)
-        cluster.send(node, { kind: 'check.remove', check: `check-${check}` });
-    }
-    return [...opened, ...expireAfter(30_000)];
+    removeChecks(cluster);
+    if (loadsSnapshots) cluster.loadOwnSnapshot();
+    cluster.apply({ kind: 'problems.expire', v: 1 });
+    return cluster.open().map(({ key }) => key);
   });
-  expect(leader!.map(({ length }) => length)).toEqual([
-    deadlinesPerCommandMax,
-    50,
-    deadlinesPerCommandMax,
-    50,
-  ]);
+  expect(leader).toHaveLength(50);
   expect(follower).toEqual(leader);
 });
 
@@ -86,8 +71,7 @@ test('while no deadline has passed, the leader reads no stored problem, whether 
       Object.defineProperty(row, key, { get: () => read(value) });
   }
   expect(dueCommand(state, cluster)).toBeNull();
-  expect(isProblemEventDue(state, cluster, [])).toBe(false);
   expect(read).not.toHaveBeenCalled();
-  expect(isProblemEventDue(state, { ...cluster, clusterMs: cluster.clusterMs + 60_000 }, [])).toBe(true);
+  expect(dueCommand(state, { clusterMs: cluster.clusterMs + 700_000 })).not.toBeNull();
   expect(read).toHaveBeenCalled();
 });

@@ -15,7 +15,7 @@ function host(name: string, node: Partial<Host['node']> = {}, checkStatus = 'pas
 }
 
 const problem = (node: string, status: string, isStarting = false) =>
-  ({ node, status, openedOffset: isStarting ? 0 : 1, suppressed: '' }) as ListedProblem;
+  ({ node, status, isExpected: isStarting }) as ListedProblem;
 
 test('tiles follow the problems; targets are only counted; groups with problems are first', () => {
   const [a, b] = [{ meta: { rack: 'a' } }, { meta: { rack: 'b' } }];

@@ -13,7 +13,7 @@ function problem(node: string, fields: Partial<ListedProblem> = {}): ListedProbl
     ...names,
     ...notifications,
     ...state,
-    openedOffset: 1,
+    isExpected: false,
     suppressed: '',
     ...fields,
   } as ListedProblem;
@@ -68,7 +68,7 @@ test('the same failure on many nodes becomes one entry, also if the checks have 
 });
 
 test('the counts include what is on other pages, or does not match; expected problems are last', () => {
-  const problems = [problem('new', { openedOffset: 0 }), problem('a'), problem('b', { output: 'refused' })];
+  const problems = [problem('new', { isExpected: true }), problem('a'), problem('b', { output: 'refused' })];
   const nodes = (query: Partial<ProblemQuery>) =>
     pageOf(problems, query).entries.map((each) => each.problem.node);
   expect([nodes({}), nodes({ expected: true }), nodes({ text: 'refused' })]).toEqual([

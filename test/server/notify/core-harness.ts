@@ -76,11 +76,10 @@ export class CoreHarness {
     if (due !== null) this.write(due);
     for (;;) {
       const changes = core.run(this.#now);
-      for (const { put, remove } of changes ?? []) {
+      for (const batch of changes ?? []) {
         // Throws for a command that Raft would reject.
-        encode({ put, remove }, { bytesMax: commandBytesMax });
-        for (const key of remove) fsm.fsm.state.notify.delete(key);
-        for (const [key, value] of put) fsm.fsm.state.notify.set(key, value);
+        encode(batch, { bytesMax: commandBytesMax });
+        this.write({ kind: 'notify.save', v: 1, ...batch });
       }
       core.deliveries.saved();
       const attempts = core.deliveries.toSend(this.#now);

@@ -1,4 +1,5 @@
 /** All views of the list of problems, with a real server and access control. */
+
 import { setTimeout as pause } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { run as runProgram } from '../../../../agent/cli/program.ts';
@@ -6,8 +7,10 @@ import { problemJson } from '../../../../agent/http/notify/problems.ts';
 import type { ApiProblemList } from '../../../../agent/http/notify/problems-schemas.ts';
 import { stoppingMs } from '../../../../proto/schema/constants.ts';
 import type { StatusPage } from '../../../../proto/schema/status-page.ts';
+import { notificationsOf } from '../../../../server/notify/explain.ts';
 import { until } from '../../../e2e/agents.ts';
 import { ProblemsHarness } from '../../../server/fsm/problems/harness.ts';
+import { JudgedCluster } from '../../../server/notify/subscribers/harness.ts';
 import { AgentHarness } from '../../agent-harness.ts';
 import { rollcall, Terminal } from '../../cli/harness.ts';
 
@@ -157,14 +160,14 @@ test.each([
   [1, true],
   [15, false],
 ])('a failure of %i s before a deregistration is expected: %s', (seconds, isExpected) => {
-  const cluster = new ProblemsHarness();
+  const cluster = new JudgedCluster();
   cluster.register('web', 'a', 'passing', { meta: { 'external-source': 'nomad' } });
   cluster.set('web', 'a', 'critical');
   cluster.wait(seconds);
   cluster.deregister('web', 'a');
   cluster.wait(10);
-  const { countedProblems } = cluster.fsm.state;
-  expect(cluster.open().map(({ id }) => !countedProblems.has(id))).toEqual([isExpected, isExpected]);
+  const details = notificationsOf(cluster.fsm.state, cluster.list(), null, cluster);
+  expect(cluster.open().map((problem) => details(problem).isExpected)).toEqual([isExpected, isExpected]);
 });
 
 test('a service stays a problem after its failed instance is deregistered, until `rollcall retire`', async () => {
@@ -186,7 +189,14 @@ test('a problem that has recovered and failed again has the time in between as H
   const healthySeconds = () => {
     cluster.set('web', 'disk', 'critical');
     cluster.wait(5);
-    const rest = { notified: [], withheld: null, acknowledgedBy: '', openedOffset: 0, suppressed: '' };
+    const rest = {
+      notified: [],
+      withheld: null,
+      acknowledgedBy: '',
+      isExpected: true,
+      openedOffset: 0,
+      suppressed: '',
+    };
     return problemJson({ ...cluster.open('check')[0]!, ...rest }, []).HealthySeconds;
   };
   expect(healthySeconds()).toBeUndefined();

@@ -5,7 +5,6 @@ import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
 import type { CheckStatus } from '../../../../proto/schema/status.ts';
 import type { CommandBody } from '../../../../server/fsm/command.ts';
 import { dueCommand } from '../../../../server/fsm/problems/deadlines.ts';
-import { isProblemEventDue } from '../../../../server/fsm/problems/events.ts';
 import { listProblems } from '../../../../server/fsm/problems/list.ts';
 import { encodeState, StateBuilder, viewState } from '../../../../server/fsm/snapshot.ts';
 import { checkOf, FsmHarness, identityOf, serviceOf } from '../../fsm-harness.ts';
@@ -67,8 +66,7 @@ export class ProblemsHarness extends FsmHarness {
     for (let second = 0; second < seconds; second++) {
       this.wallMs += 1_000;
       this.clusterMs += 1_000;
-      if (dueCommand(this.fsm.state, this) !== null || isProblemEventDue(this.fsm.state, this, []))
-        this.apply({ kind: 'problems.expire', v: 1 });
+      if (dueCommand(this.fsm.state, this) !== null) this.apply({ kind: 'problems.expire', v: 1 });
     }
   }
 

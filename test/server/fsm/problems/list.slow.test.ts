@@ -2,13 +2,7 @@ import { createHash } from 'node:crypto';
 import { expect, test } from 'vitest';
 import { notifyConfigOf } from '../../../../proto/schema/notify/settings.ts';
 import { listOpenProblems, listProblems } from '../../../../server/fsm/problems/list.ts';
-import {
-  allRows,
-  isFailing,
-  newestRows,
-  type ProblemRow,
-  problemRow,
-} from '../../../../server/fsm/problems/state.ts';
+import { allRows, newestRows, type ProblemRow, problemRow } from '../../../../server/fsm/problems/state.ts';
 import { notificationsOf } from '../../../../server/notify/explain.ts';
 import { settingsOf } from '../../notify/scenario.ts';
 import { ProblemsHarness } from './harness.ts';
@@ -65,21 +59,19 @@ test('in a random history the indexes have the same problems as a scan of all pr
   for (let step = 0; step < 1_500; step++) {
     randomStep(cluster, step);
     if (step % 100 === 0) cluster.loadOwnSnapshot();
-    const { problemIndex, countedProblems } = cluster.fsm.state;
-    const { open, removed, ended, paused, uncounted } = problemIndex;
+    const { problemIndex } = cluster.fsm.state;
+    const { open, removed, ended, paused } = problemIndex;
     const rows = allRows(cluster.fsm.state);
     const expectSame = (indexed: Iterable<ProblemRow>, isWanted: (row: ProblemRow) => boolean) => {
       const [found, wanted] = [new Set(indexed), rows.filter(isWanted)];
       expect([found.size, wanted.every((row) => found.has(row))]).toEqual([wanted.length, true]);
     };
-    const isUncounted = (row: ProblemRow) => !countedProblems.has(row.id);
     const laterMs = cluster.clusterMs + 20_500;
     const isExpired = (row: ProblemRow) => (row.expiresClusterMs ?? Infinity) <= laterMs;
     expectSame(open, (row) => row.ended === null);
     expectSame(removed, (row) => row.ended?.status === '');
     expectSame(ended.dueAt(Infinity), (row) => row.ended !== null);
     expectSame(paused.dueAt(laterMs), (row) => row.ended === null && isExpired(row));
-    expectSame(uncounted.dueAt(Infinity).filter(isUncounted), (row) => isFailing(row) && isUncounted(row));
   }
 });
 

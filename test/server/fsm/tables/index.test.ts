@@ -5,6 +5,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { encode } from '../../../../proto/codec.ts';
 import { commandLevels } from '../../../../proto/version.ts';
 import type { StateRecord } from '../../../../server/fsm/core-state.ts';
+import { listProblems } from '../../../../server/fsm/problems/list.ts';
 import { isRestored, recordsIn } from '../../../../server/fsm/restore-snapshot.ts';
 import {
   encodeState,
@@ -15,6 +16,7 @@ import {
 } from '../../../../server/fsm/snapshot.ts';
 import { emptyState, type State, type TableName, tableIndex, tables } from '../../../../server/fsm/state.ts';
 import { clientIndex } from '../../../../server/fsm/tables/skipped-indexes.ts';
+import { announcementOf } from '../../../../server/notify/subscribers/event-content.ts';
 import { silenceCommand } from '../../../sim/histories/commands.ts';
 import { loginOf, methodOf, roleOf, ruleOf } from '../../acl/fixtures.ts';
 import { applicant, hostOf, joinTokenOf, tokenFields } from '../../enrollment/fixtures.ts';
@@ -121,7 +123,16 @@ function filled(): FsmHarness {
     notifiedClusterMs: 0,
     members: [],
   };
-  harness.commit({ kind: 'notify.save', v: 1, put: [['incident/ops/1', incident]], remove: [] });
+  const announcements = [
+    announcementOf('problem 1', listProblems(harness.fsm.state, harness)[0]!, 'critical'),
+  ];
+  harness.commit({
+    kind: 'notify.save',
+    v: 1,
+    put: [['incident/ops/1', incident]],
+    remove: [],
+    announcements,
+  });
   harness.define({ targets: [{ name: 'blog', checks: [{ id: 'port', tcp: 'blog:80', interval: '5s' }] }] });
   harness.define({ cron_jobs: [{ name: 'backup', every: '24h' }] });
   harness.commit({ kind: 'targets.assign', v: 1, moves: [['blog', ['db-1']]] });
@@ -181,13 +192,8 @@ test('every field of every table is saved and loaded', () => {
   const stillEmpty = tables
     .flatMap((table) => Object.entries(table.empty()))
     .filter(([field, empty]) => isDeepStrictEqual(state[field as keyof State], empty));
-  // Private fields of classes cannot be compared; the bytes below cover them. `problemSteps` is empty between commands.
-  expect(stillEmpty.map(([field]) => field)).toEqual([
-    'catalog',
-    'idempotencyKeys',
-    'countedProblems',
-    'problemSteps',
-  ]);
+  // Private fields of classes cannot be compared; the bytes below cover them.
+  expect(stillEmpty.map(([field]) => field)).toEqual(['catalog', 'idempotencyKeys']);
   const builder = new StateBuilder();
   for (const piece of encodeState(viewState(state))) builder.addPiece(piece);
   expect(builder.finish()).toEqual(state);

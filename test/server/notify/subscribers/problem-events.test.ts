@@ -2,12 +2,11 @@ import { expect, test } from 'vitest';
 import { compileEventFilter, everyEvent } from '../../../../proto/filter/event-filter.ts';
 import { nodeMaintenance } from '../../../../proto/schema/constants.ts';
 import { healthEvent } from '../../../../proto/schema/event.ts';
-import { rateLimitedCount } from '../../../../server/fsm/outcome.ts';
 import { silenceCommand } from '../../../sim/histories/commands.ts';
-import { ProblemsHarness } from './harness.ts';
+import { JudgedCluster } from './harness.ts';
 
 function clusterOf(...nodes: string[]) {
-  const cluster = new ProblemsHarness();
+  const cluster = new JudgedCluster();
   for (const node of nodes) cluster.alive(node);
   /** The `problem.*` events since the last call, as `opened web-1/disk critical [Suppressed]`. */
   const heard = () =>
@@ -20,7 +19,7 @@ function clusterOf(...nodes: string[]) {
   return { cluster, heard };
 }
 
-test('a check opens, changes and resolves its problem in the entries of its changes', () => {
+test('a check opens, changes and resolves its problem', () => {
   const { cluster } = clusterOf('blog');
   cluster.addCheck('blog', 'home');
   cluster.log.length = 0;
@@ -42,7 +41,7 @@ test('a check opens, changes and resolves its problem in the entries of its chan
   expect(events[1]!.Output).toMatch(/^blog: home is critical.*HTTP$/);
 });
 
-test('the check of a service is heard in the entry of its failure, and the service after 3 s', () => {
+test('the check of a service is heard at once, and the service after 3 s', () => {
   const { cluster, heard } = clusterOf('web-1');
   cluster.register('web-1', 'v1', 'passing');
   cluster.set('web-1', 'v1', 'critical');
@@ -88,6 +87,7 @@ test('what depends on a parent has 30 s to recover after it, also on a server th
   for (const node of ['web-1', 'web-2']) cluster.set(node, 'app', 'critical');
   heard();
   cluster.alive('db-1');
+  cluster.judge();
   cluster.wait(10);
   cluster.set('web-1', 'app', 'passing');
   cluster.loadOwnSnapshot();
@@ -157,6 +157,7 @@ test('Suppressed follows silences, maintenance and parents, also after a snapsho
   cluster.register('db-1', 'db', 'passing');
   cluster.addCheck('web-1', 'app', { definition: { DependsOn: [{ Service: 'shop' }] } });
   cluster.set('web-1', 'app', 'critical');
+  cluster.wait(10);
   cluster.apply(silenceCommand('s', 'web-*', 10_000));
   cluster.loadOwnSnapshot();
   cluster.wait(10);
@@ -164,7 +165,9 @@ test('Suppressed follows silences, maintenance and parents, also after a snapsho
   cluster.send('web-1', { kind: 'check.remove', check: nodeMaintenance });
   cluster.loadOwnSnapshot();
   cluster.failed('db-1');
+  cluster.judge();
   cluster.alive('db-1');
+  cluster.judge();
   cluster.wait(30);
   expect(heard()).toEqual([
     'opened web-1/app critical',
@@ -179,14 +182,12 @@ test('Suppressed follows silences, maintenance and parents, also after a snapsho
   ]);
 });
 
-test('a replaced silence changes the problems of its old and its new pattern, and no other problem is reviewed', () => {
+test('a replaced silence changes the problems of its old and its new pattern', () => {
   const { cluster, heard } = clusterOf('web-1', 'db-1', 'lab-1');
   for (const node of ['web-1', 'db-1', 'lab-1']) {
     cluster.addCheck(node, 'disk');
     cluster.set(node, 'disk', 'critical');
   }
-  const unrelated = () => cluster.fsm.state.countedProblems.values().at(-1);
-  const before = unrelated();
   cluster.apply(silenceCommand('s', 'web-*', 60_000));
   cluster.apply(silenceCommand('s', 'db-*', 60_000));
   cluster.apply({ kind: 'silence.remove', v: 1, id: 's' });
@@ -196,28 +197,6 @@ test('a replaced silence changes the problems of its old and its new pattern, an
     'changed db-1/disk critical silence: upgrade (ann)',
     'changed db-1/disk critical',
   ]);
-  // A review stores a new object.
-  expect(unrelated()).toBe(before);
-});
-
-test("a host's rate limit counts a failure once, and of many problem events only those of that host", () => {
-  const { cluster } = clusterOf('web-1', 'db-1');
-  const costOf = (act: () => void) => {
-    cluster.log.length = 0;
-    act();
-    return { written: cluster.log.length, counted: rateLimitedCount(cluster.log) };
-  };
-  cluster.addCheck('db-1', 'db');
-  for (const check of ['a', 'b', 'c']) {
-    cluster.addCheck('web-1', check, { definition: { DependsOn: [{ Node: 'db-1', Check: 'db' }] } });
-    expect(costOf(() => cluster.set('web-1', check, 'critical'))).toEqual({ written: 2, counted: 1 });
-  }
-  expect(costOf(() => cluster.set('db-1', 'db', 'critical'))).toEqual({ written: 5, counted: 1 });
-  const maintenance = { status: 'critical', type: 'maintenance' } as const;
-  expect(costOf(() => cluster.addCheck('web-1', nodeMaintenance, maintenance))).toEqual({
-    written: 4,
-    counted: 3,
-  });
 });
 
 test('a service is suppressed while all of its causes are', () => {
@@ -250,16 +229,13 @@ test('a filter by label also gets the end of a check that was removed', () => {
   expect(cluster.log.filter(matches).map(({ Kind }) => Kind)).toEqual(['problem.opened', 'problem.resolved']);
 });
 
-test('a check without a parent follows its maintenance mode and a new depends_on, but not the other checks of its host', () => {
+test('a check without a parent follows its maintenance mode and a new depends_on', () => {
   const { cluster, heard } = clusterOf('web-1', 'db-1');
   cluster.addCheck('web-1', 'app');
   cluster.set('web-1', 'app', 'critical');
   cluster.failed('db-1');
+  cluster.judge();
   heard();
-  const [before] = cluster.fsm.state.countedProblems.values();
-  cluster.addCheck('web-1', 'other');
-  // A review would have stored a new row.
-  expect(cluster.fsm.state.countedProblems.values()[0]).toBe(before);
   cluster.addCheck('web-1', nodeMaintenance, { status: 'critical', type: 'maintenance', notes: 'new disk' });
   cluster.send('web-1', { kind: 'check.remove', check: nodeMaintenance });
   cluster.addCheck('web-1', 'app', { status: 'critical', definition: { DependsOn: [{ Node: 'db-1' }] } });
@@ -276,7 +252,21 @@ test('the problem of a check that waits for its next result follows a new depend
   cluster.set('web-1', 'app', 'critical');
   cluster.addCheck('web-1', 'app', { status: 'pending' });
   cluster.failed('db-1');
+  cluster.judge();
   heard();
   cluster.addCheck('web-1', 'app', { status: 'pending', definition: { DependsOn: [{ Node: 'db-1' }] } });
   expect(heard()).toEqual(['changed web-1/app critical parent: node db-1']);
+});
+
+test('a check that fails 2 s before its router is suppressed from its first event', () => {
+  const { cluster, heard } = clusterOf('web-1', 'router');
+  cluster.addCheck('web-1', 'app', { definition: { DependsOn: [{ Node: 'router' }] } });
+  cluster.set('web-1', 'app', 'critical');
+  cluster.wait(2);
+  cluster.failed('router');
+  cluster.wait(60);
+  expect(heard().sort()).toEqual([
+    'opened router/ critical',
+    'opened web-1/app critical parent: node router',
+  ]);
 });

@@ -1,0 +1,80 @@
+/** Builds the fields of the events that tell subscribers of a problem. */
+import type { Dependency } from '../../../proto/schema/check-labels.ts';
+import type { ProblemEvidence } from '../../../proto/schema/event.ts';
+import type { Problem } from '../../../proto/schema/rpc/problems.ts';
+import { durationText } from '../../../proto/text/duration.ts';
+import { isoTime } from '../../../proto/text/iso-time.ts';
+import { problemSentence } from '../../../proto/text/problem-sentence.ts';
+import { withoutMiddle } from '../../../proto/text/shorten.ts';
+import type { Announcement } from '../../fsm/tables/announcements.ts';
+import type { Suppression } from '../suppression/suppression.ts';
+
+/** Announces that the problem has the severity `To`, or has ended if `To` is `passing`. */
+export function announcementOf(
+  name: string,
+  problem: Problem,
+  To: Announcement['To'],
+  Suppressed = '',
+): Announcement {
+  const isEnd = To === 'passing';
+  const observedWallMs = isEnd ? problem.ended?.atWallMs : (problem.reopenedWallMs ?? problem.sinceWallMs);
+  return {
+    name,
+    subject: namesOf(problem),
+    To,
+    Output: outputOf(problem, isEnd ? problem.ended : null),
+    Suppressed,
+    ObservedAt: observedWallMs === undefined ? '' : isoTime(observedWallMs),
+  };
+}
+
+/** Announces the end of a problem that the servers no longer store. */
+export function endWithoutProblem(
+  name: string,
+  Output = 'The servers no longer have this problem.',
+): Announcement {
+  return { name, subject: null, To: 'passing', Output, Suppressed: '', ObservedAt: '' };
+}
+
+/** Returns a text such as `maintenance: new disk` or `parent: node router-1`. */
+export function suppressedText({ node }: Problem, { kind, reason, dependency }: Suppression): string {
+  if (dependency === undefined) return `${kind}: ${reason}`;
+  // Name the entry of `depends_on` and not the root cause behind it, which the reader of the event may not be allowed to see. A token
+  // for a whole service may not even read what its instances depend on.
+  return `parent: ${node === '' ? 'something that its instances depend on' : dependencyText(dependency, node)}`;
+}
+
+function dependencyText({ node, service, check }: Dependency, ownNode: string): string {
+  if (service !== '') return node === '' ? `service ${service}` : `service ${service} on ${node}`;
+  return check === '' ? `node ${node}` : `check ${check} on ${node || ownNode}`;
+}
+
+/** Maximum number of characters that an event takes from the output of a check. */
+const detailLengthMax = 400;
+
+/** Returns the title of a notification and the first line of the output, such as `blog: home is critical. HTTP 503`. */
+function outputOf(problem: Problem, ended: Problem['ended']): string {
+  const { sinceWallMs, healthyMs = 0 } = problem;
+  const { status, output } = ended ?? problem;
+  // The other lines are long, and for a whole service they name nodes that the reader may not be allowed to see.
+  const [detail = ''] = output.trim().split('\n', 1);
+  // Some warnings of the servers are about the whole cluster and have no node.
+  const names = problem.kind === 'server' && problem.node === '' ? { ...problem, node: 'servers' } : problem;
+  const sentence = problemSentence({ ...names, checkName: problem.checkName || problem.check }, status);
+  const downMs = ended === null ? 0 : ended.atWallMs - sinceWallMs - healthyMs;
+  const after = downMs > 0 ? ` after ${durationText(downMs)}` : '';
+  return `${sentence}${after}. ${withoutMiddle(detail, detailLengthMax)}`.trimEnd();
+}
+
+/** The fields that say what a problem is about. */
+function namesOf({ id, kind, node, service, serviceName, check, sinceWallMs, tags, labels }: Problem) {
+  // A whole service has the tags and labels of one of its instances, which a token for the service alone may not read.
+  const Evidence: ProblemEvidence = {
+    ID: id,
+    Kind: kind,
+    Since: isoTime(sinceWallMs),
+    Tags: kind === 'service' ? [] : [...tags],
+    Labels: kind === 'service' ? {} : labels,
+  };
+  return { Node: node, Service: service, ServiceName: serviceName, Check: check, Evidence };
+}
