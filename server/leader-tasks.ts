@@ -187,6 +187,7 @@ export class LeaderTasks {
     this.notify = new NotifyTask(
       {
         ...leader,
+        hasSynced: (node) => this.agentWatch.hasSynced(node),
         onSuppressionChange: (node) => this.rateLimits.countSuppression(node),
       },
       options.notify,

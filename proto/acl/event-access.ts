@@ -2,7 +2,7 @@
  * Decides which events a token may read. The rules apply both to the servers' event log and to events that an agent
  * received by gossip.
  */
-import type { HealthEvent } from '../schema/event.ts';
+import type { HealthEvent, ProblemEvidence } from '../schema/event.ts';
 import type { Access } from './access.ts';
 
 type NamesOfEvent = Pick<HealthEvent, 'Node' | 'Service' | 'ServiceName'> & {
@@ -21,6 +21,14 @@ export function canReadEvent(access: Access, event: NamesOfEvent): boolean {
   if (Node === '' && ServiceName !== '') return access.allows('service:read', ServiceName);
   if (Node === '') return access.allows('operator:read');
   return access.allows('node:read', Node) && canReadService(access, Service, ServiceName);
+}
+
+/** Returns an event that the token may read, without those names in the `Evidence.Services` of an alert that the token may not read. */
+export function withReadableServices(access: Access, event: HealthEvent): HealthEvent {
+  if (access.readsAll || !event.Kind.startsWith('alert.')) return event;
+  const evidence = event.Evidence as ProblemEvidence;
+  const Services = evidence.Services?.filter((name) => access.allows('service:read', name));
+  return Services === undefined ? event : { ...event, Evidence: { ...evidence, Services } };
 }
 
 /**

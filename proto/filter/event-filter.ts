@@ -4,7 +4,7 @@
  */
 import { ExpectedError, isExpected } from '../errors.ts';
 import type { EventFilter } from '../rpc.ts';
-import { eventKinds } from '../schema/constants.ts';
+import { eventKinds, isAboutProblem } from '../schema/constants.ts';
 import type { HealthEvent, ProblemEvidence } from '../schema/event.ts';
 import type { Fields } from './filter.ts';
 import { compileFilter } from './filter.ts';
@@ -73,7 +73,7 @@ type EventNames = Pick<HealthEvent, 'Kind' | 'Node' | 'Service' | 'ServiceName' 
 
 /** The events of a problem carry their own tags and labels, so that a filter also matches the end of a check that was removed. */
 function problemEvidenceOf({ Kind, Evidence }: EventNames): ProblemEvidence | undefined {
-  return Kind.startsWith('problem.') ? ((Evidence ?? undefined) as ProblemEvidence | undefined) : undefined;
+  return isAboutProblem(Kind) ? ((Evidence ?? undefined) as ProblemEvidence | undefined) : undefined;
 }
 
 /** Compiles only the lists of an event filter and ignores its expression. See `compileEventFilter`. */
@@ -92,8 +92,10 @@ export function compileNameFilter(
   addNames(tests, filter.statuses, (event) => event.To);
   if (filter.services.length > 0) {
     const services = new Set(filter.services);
-    tests.push(
-      (event) => event.Service !== '' && (services.has(event.Service) || services.has(event.ServiceName)),
+    tests.push((event) =>
+      event.Service === ''
+        ? (problemEvidenceOf(event)?.Services?.some((name) => services.has(name)) ?? false)
+        : services.has(event.Service) || services.has(event.ServiceName),
     );
   }
   if (filter.tags.length > 0) {

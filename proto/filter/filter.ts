@@ -23,7 +23,7 @@ export type { Field, Fields } from './fields.ts';
  */
 export type Expression = { readonly matches: Filter } & (
   | { readonly kind: 'and' | 'or'; readonly parts: readonly Expression[] }
-  | { readonly kind: 'not' }
+  | { readonly kind: 'not'; readonly parts: readonly [Expression] }
   | { readonly kind: 'condition'; readonly condition: Condition }
 );
 
@@ -99,7 +99,7 @@ class Parser {
     if (depth > depthMax) this.#reader.fail('the filter is nested too deeply');
     if (this.#reader.takeAll('not')) {
       const inner = this.#negated(depth + 1);
-      return { kind: 'not', matches: (row) => !inner.matches(row) };
+      return { kind: 'not', parts: [inner], matches: (row) => !inner.matches(row) };
     }
     if (this.#reader.takeAll('(')) {
       const inner = this.either(depth + 1);

@@ -4,13 +4,16 @@
  */
 import { ExpectedError } from '../errors.ts';
 import type { EventFilter } from '../rpc.ts';
-import { checkStatuses, eventCauses, eventKinds } from '../schema/constants.ts';
+import { checkStatuses, eventCauses, eventKinds, isAboutProblem } from '../schema/constants.ts';
 import type { EventKind } from '../schema/event.ts';
 import { eventFields, kindsOf } from './event-filter.ts';
 import { type Expression, parseFilter } from './filter.ts';
 
 /** The values that `To` can have in each kind of event. It is always '' in the kinds that are not listed. */
 const statusesOfKind: Partial<Record<EventKind, readonly string[]>> = {
+  'alert.opened': ['warning', 'critical'],
+  'alert.changed': ['warning', 'critical'],
+  'alert.resolved': ['passing'],
   'problem.opened': ['warning', 'critical'],
   'problem.changed': ['warning', 'critical'],
   'problem.resolved': ['passing'],
@@ -26,18 +29,18 @@ const statusesOfKind: Partial<Record<EventKind, readonly string[]>> = {
 };
 
 /** The kinds whose events can have a `Service`, and those that can also have a `Check`. */
-const kindsWithService = /^(problem|check|service|maintenance|incident)\./;
-const kindsWithCheck = /^(problem|check|maintenance|incident)\./;
+const kindsWithService = /^(alert|problem|check|service|maintenance|incident)\./;
+const kindsWithCheck = /^(alert|problem|check|maintenance|incident)\./;
 
 const everyStatus = ['', ...new Set(Object.values(statusesOfKind).flat())];
 
 /** The values that the fields can have in the events of one kind with one `To`. A field that is not listed can have any value. */
 type Possible = Readonly<Record<string, readonly string[]>>;
 
-const possibleEvents = eventKinds.flatMap((kind) =>
+export const possibleEvents = eventKinds.flatMap((kind) =>
   (statusesOfKind[kind] ?? ['']).map((status): Possible => {
-    const isProblem = kind.startsWith('problem.');
-    const fromOfProblem = kind === 'problem.opened' ? [''] : ['warning', 'critical'];
+    const isProblem = isAboutProblem(kind);
+    const fromOfProblem = kind.endsWith('.opened') ? [''] : ['warning', 'critical'];
     return {
       Kind: [kind],
       To: [status],
@@ -112,7 +115,7 @@ export function requirePossibleMatch(filter: EventFilter): void {
 }
 
 /** Returns false only if no such event can match. A part under `not` is assumed to match. */
-function canMatch(expression: Expression, event: Possible): boolean {
+export function canMatch(expression: Expression, event: Possible): boolean {
   if (expression.kind === 'not') return true;
   if (expression.kind === 'condition') {
     const name = expression.condition.field.path.join('.');
@@ -140,6 +143,6 @@ function quoted(value: string): string {
   return `"${value.slice(0, 100)}"`;
 }
 
-function refuse(message: string): never {
+export function refuse(message: string): never {
   throw new ExpectedError('BAD_REQUEST', message);
 }

@@ -8,6 +8,9 @@ export const checkStatuses = ['pending', 'passing', 'warning', 'critical', 'stal
 
 /** All event kinds. To add a kind, list it here and emit it in `server/fsm`. */
 export const eventKinds = [
+  'alert.opened',
+  'alert.changed',
+  'alert.resolved',
   'problem.opened',
   'problem.changed',
   'problem.resolved',
@@ -48,13 +51,21 @@ export const eventKinds = [
   'agent.clock_jumped',
 ] as const;
 
+/** Whether this is one of the kinds `problem.*` and `alert.*`, whose events tell of a problem from its beginning to its end. */
+export function isAboutProblem(kind: string): boolean {
+  return kind.startsWith('problem.') || kind.startsWith('alert.');
+}
+
 /**
- * Patterns for all event kinds but `problem.*`. Lists for people select these by default, because each `problem.*` event repeats what
- * another event has said.
+ * Patterns for all event kinds but `problem.*` and `alert.*`. Lists for people select these by default, because each event about a
+ * problem repeats what another event has said.
  */
 export const kindsWithoutProblems = [...new Set(eventKinds.map((kind) => kind.replace(/\..*/, '.*')))].filter(
-  (pattern) => pattern !== 'problem.*',
+  (pattern) => !isAboutProblem(pattern),
 );
+
+/** Maximum length of `Evidence.Earlier` at the end of a problem. A list of this length may be incomplete. */
+export const earlierStatesMax = 8;
 
 /** The values of `Cause` in an event: why the status or state changed. */
 export const eventCauses = [

@@ -38,7 +38,7 @@ export const absenceEvidence = z.strictObject({
     ),
 }) satisfies z.ZodType<AbsenceEvidence>;
 
-/** The `Evidence` of the `problem.*` events. It is the same in all events of one problem. */
+/** The `Evidence` of the `problem.*` and `alert.*` events. Except for `Earlier`, it is the same in all events of one problem. */
 const problemEvidence = z.strictObject({
   ID: z.string().describe('The `ID` of the problem in `/v1/problems`.'),
   Kind: z
@@ -51,6 +51,21 @@ const problemEvidence = z.strictObject({
     ),
   Tags: z.array(z.string()).describe('For a check, the tags of its service.'),
   Labels: z.record(z.string(), z.string()).describe('For a check, its labels.'),
+  Services: z
+    .array(z.string())
+    .exactOptional()
+    .describe(
+      'Only in the alert of a host, or of a check of a host: the names of up to 100 services that lose an instance through this failure.',
+    ),
+  Earlier: z
+    .array(
+      z.strictObject({
+        To: z.string().describe('The severity.'),
+        Suppressed: z.string().describe('The suppression.'),
+      }),
+    )
+    .exactOptional()
+    .describe('Only after a change: up to eight different states that the problem had before.'),
 });
 export type ProblemEvidence = z.infer<typeof problemEvidence>;
 
@@ -58,7 +73,7 @@ export type ProblemEvidence = z.infer<typeof problemEvidence>;
 const evidence: z.ZodType<z.core.util.JSONType> = z.union([
   failureEvidence.meta({ id: 'FailureEvidence', description: 'With `node.failed` and `node.evidence`.' }),
   absenceEvidence.meta({ id: 'AbsenceEvidence', description: 'With `node.recovered` and `node.joined`.' }),
-  problemEvidence.meta({ id: 'ProblemEvidence', description: 'With the `problem.*` events.' }),
+  problemEvidence.meta({ id: 'ProblemEvidence', description: 'With the `problem.*` and `alert.*` events.' }),
   z.json(),
 ]);
 
@@ -98,7 +113,7 @@ export const healthEvent = z.strictObject({
   To: z
     .string()
     .describe(
-      'The new state of the node (alive, failed, left), or the new status of the check or service (pending, passing, warning, critical, stale). Empty if the node, check or service was removed. In a `problem.*` event, it is the severity of the problem (warning, critical), or passing when the problem has ended.',
+      'The new state of the node (alive, failed, left), or the new status of the check or service (pending, passing, warning, critical, stale). Empty if the node, check or service was removed. In a `problem.*` or `alert.*` event, it is the severity of the problem (warning, critical), or passing when the problem has ended.',
     ),
   Output: z
     .string()
@@ -122,7 +137,7 @@ export const healthEvent = z.strictObject({
     .string()
     .optional()
     .describe(
-      'Why no notification is sent for this failure: "maintenance: REASON", "silence: REASON (WHO)" or, for a problem whose dependency is down (an entry of `depends_on`, or the host of a check), "parent: REASON". The `problem.*` events always have this key, with "" if nothing suppresses the problem. In other events it is missing when it does not apply.',
+      'Why no notification is sent for this failure: "maintenance: REASON", "silence: REASON (WHO)" or, for a problem whose dependency is down (an entry of `depends_on`, or the host of a check), "parent: REASON". The `problem.*` and `alert.*` events always have this key, with "" if nothing suppresses the problem. In other events it is missing when it does not apply.',
     ),
 });
 export type HealthEvent = z.infer<typeof healthEvent>;

@@ -121,8 +121,7 @@ function restoredState(identity: ClusterIdentity, saved: State, server: NewServe
     clusterMs: Math.max(saved.clusterMs, saved.recordTime?.clusterMs ?? 0),
     caFingerprint: saved.caFingerprint,
     clock: saved.clock,
-    // Keep what each receiver was told and when, as after a restart of all servers. Otherwise every problem in the backup would be
-    // notified again before its agent can report that the problem has ended.
+    // Keep what receivers and subscribers were told, so that they hear of the end of the problems in the backup.
     notify: saved.notify,
     announced: saved.announced,
   };
@@ -147,6 +146,7 @@ function restoredState(identity: ClusterIdentity, saved: State, server: NewServe
   // The new server has no events, so all offsets up to here are one gap. Every subscriber is told of that gap, wherever it continues.
   const gap = { from: 1, to: state.events.last, reason: gapReason, time: new Date(wallMs).toISOString() };
   Object.assign(state.events, { first: 1, gaps: [gap], hours: [] });
+  state.lostHistory = { offset: gap.to, clusterMs: state.clusterMs };
   return state;
 }
 

@@ -3,7 +3,7 @@
  * so only those are read from disk.
  */
 import type { Access } from '../../proto/acl/access.ts';
-import { canReadEvent, canReadService } from '../../proto/acl/event-access.ts';
+import { canReadEvent, canReadService, withReadableServices } from '../../proto/acl/event-access.ts';
 import { compileEventFilter, compileNameFilter, everyEvent } from '../../proto/filter/event-filter.ts';
 import { TimeSlices } from '../../proto/filter/time-slices.ts';
 import { compileSearch } from '../../proto/filter/word-search.ts';
@@ -63,7 +63,8 @@ export async function searchEvents(
     const checkName = checkNameOf(catalog(), event, access);
     const { Node, Service, ServiceName, Check, Output, Kind } = event;
     const texts = [Node, Service, ServiceName, Check, checkName, Output, Kind];
-    if (slices.run(() => hasExpression(event) && hasWords(texts))) events.push({ event, checkName });
+    if (slices.run(() => hasExpression(event) && hasWords(texts)))
+      events.push({ event: withReadableServices(access, event), checkName });
     if (events.length === limit || slices.usedMs >= computingMsMax) break;
     await slices.next();
   }

@@ -12,7 +12,6 @@
 import type { ReceiverStatus } from '../../proto/rpc.ts';
 import type { NotifyConfig } from '../../proto/schema/notify/settings.ts';
 import { ChangeFeed, noChanges } from '../fsm/problems/change-feed.ts';
-import type { State } from '../fsm/state.ts';
 import type { Announcement } from '../fsm/tables/announcements.ts';
 import { type Incident, type RecordBatch, recordsOf } from '../fsm/tables/notify.ts';
 import { Deliveries, type DeliveriesOptions } from './deliveries.ts';
@@ -21,13 +20,14 @@ import { type Now, never } from './now.ts';
 import { groupBy } from './reconcile/multi-map.ts';
 import { Reconciler } from './reconcile/reconcile.ts';
 import type { Steps } from './reconcile/steps.ts';
-import { notifiedOf, type ReceiverInput, type Reconciled } from './reconcile/types.ts';
+import { notifiedOf, type ReceiverInput, type Reconciled, type ReconcileInput } from './reconcile/types.ts';
 import { type Position, RecordChanges } from './records.ts';
 import { withCurrentNames } from './renamed-receivers.ts';
+import { eventLogReceiver, eventLogRoutes } from './subscribers/alert-events.ts';
+import { isBeforeLoss } from './suppression/lost-history.ts';
 
-export interface CoreOptions extends DeliveriesOptions {
+export interface CoreOptions extends DeliveriesOptions, Pick<ReconcileInput, 'isConfirmed'> {
   readonly config: Pick<NotifyConfig, 'routes' | 'outage'>;
-  state(): Readonly<State>;
 }
 
 /**
@@ -51,10 +51,10 @@ const pollMs = 1_000;
 export const reviewMs = 300_000;
 
 /**
- * Stand-in settings for a receiver that was removed from the configuration and therefore has no routes. Its incidents
- * are kept until they end, because the operator may add the receiver again.
+ * The settings of the event log, and of a receiver that was removed from the configuration and therefore has no routes. The incidents of
+ * such a receiver are kept until they end, because the operator may add the receiver again.
  */
-const removedReceiver: Omit<ReceiverInput, 'name'> = {
+const withoutOutbox: Omit<ReceiverInput, 'name'> = {
   refreshMs: null,
   refreshResolvedMs: 0,
   ungrouped: true,
@@ -87,19 +87,22 @@ export class NotifyCore {
   constructor(options: CoreOptions, now: Now) {
     const state = options.state();
     const records = withCurrentNames(state.notify, options.receivers, this.#changes);
-    this.#options = options;
+    const config = { ...options.config, routes: [...options.config.routes, ...eventLogRoutes] };
+    this.#options = { ...options, config };
     this.#reviewClusterMs = now.clusterMs + reviewMs;
     const notified = notifiedOf(records);
     this.#offset = (records.get('position') as Position | undefined)?.offset ?? 0;
     this.deliveries = new Deliveries(options, records, this.#changes, now);
     const { outboxes } = this.deliveries;
-    const names = new Set([...notified.incident.values()].map(({ receiver }) => receiver));
+    const names = new Set([...notified.incident.values()].map(({ receiver }) => receiver)).add(
+      eventLogReceiver,
+    );
     this.#receivers = [
       ...options.receivers.map((traits) => ({ ...traits, outbox: outboxes.get(traits.name)! })),
-      ...[...names].filter((name) => !outboxes.has(name)).map((name) => ({ ...removedReceiver, name })),
+      ...[...names].filter((name) => !outboxes.has(name)).map((name) => ({ ...withoutOutbox, name })),
     ];
     this.#feed = new ChangeFeed(state);
-    this.#reconciler = new Reconciler({ config: options.config, receivers: this.#receivers });
+    this.#reconciler = new Reconciler({ config, receivers: this.#receivers });
     this.#runStep(this.#reconciler.load(state, notified));
   }
 
@@ -168,19 +171,20 @@ export class NotifyCore {
   }
 
   *#reconcile(now: Now): Steps {
-    const { config, logId } = this.#options;
+    const { config, logId, isConfirmed } = this.#options;
     const state = this.#options.state();
     const previous = {
       atClusterMs: this.#reconciledClusterMs,
       offset: this.#offset,
       sequence: this.deliveries.sequence,
     };
-    const input = { state, config, receivers: this.#receivers, logId, now, previous };
+    const input = { state, config, receivers: this.#receivers, logId, now, previous, isConfirmed };
     const changes = this.#feed.take(state);
     if (changes === null) {
       this.#feed = new ChangeFeed(state);
       this.#reconciler = this.#reconciler.anew(input);
     }
+    if (isBeforeLoss(state, this.#offset)) this.#reviewClusterMs = 0;
     if (now.clusterMs >= this.#reviewClusterMs && !this.#reconciler.isInPass) {
       this.#reconciler.reviewAll(state);
       this.#reviewClusterMs = now.clusterMs + reviewMs;
@@ -200,15 +204,16 @@ export class NotifyCore {
 
   #record({ updates, notices, refreshes }: Reconciled, now: Now): void {
     const changes = this.#changes;
-    // Subscribers hear of a whole service after the checks and nodes that are its causes.
-    const rank = ({ subject }: Announcement) => Number(subject?.Node === '');
+    // Subscribers hear of a whole service after the checks and nodes that are its causes, and of an alert after its problem.
+    const rank = ({ name, subject }: Announcement) =>
+      name.startsWith('alert ') ? 2 : Number(subject?.Node === '');
     for (const each of updates.announcements.sort(([a], [b]) => rank(a) - rank(b))) changes.announce(...each);
     for (const [name, { before, holder }] of updates.incident) {
       if (holder === null) changes.remove(`incident/${name}`);
       else if (before === null || !isSaved(before, holder.incident))
         changes.put(`incident/${name}`, holder.incident);
     }
-    for (const notice of notices) this.deliveries.add(notice, now);
+    for (const notice of notices) if (notice.receiver !== eventLogReceiver) this.deliveries.add(notice, now);
     for (const notice of refreshes)
       this.deliveries.outboxes.get(notice.receiver)!.refresh({ ...notice, sequence: 0 });
     for (const prefix of ['progress', 'flap'] as const) {

@@ -2,7 +2,9 @@
  * Tracks the notices (stored notifications) of all receivers from their creation until they are delivered or have
  * failed. Each step is also collected in `RecordChanges`, which the leader writes to Raft.
  */
+
 import type { ReceiverStatus } from '../../proto/rpc.ts';
+import type { State } from '../fsm/state.ts';
 import { incidentKey, recordsOf, type SavedRecords } from '../fsm/tables/notify.ts';
 import type { DeliveryResult } from './notification.ts';
 import { earliest, type Now, never } from './now.ts';
@@ -17,11 +19,13 @@ import type {
   RecordChanges,
 } from './records.ts';
 import { summarize } from './summary.ts';
+import { epochOf } from './suppression/lost-history.ts';
 import { summaryOf } from './text/message-text.ts';
 
 export interface DeliveriesOptions {
   readonly receivers: readonly ReceiverTraits[];
   readonly logId: string;
+  state(): Readonly<State>;
   /** Returns a random number in [0, 1). */
   random(): number;
   /** Called when a notification fails because its receiver is not in the configuration. */
@@ -78,7 +82,7 @@ export class Deliveries {
 
   add(content: NewNotice, now: Now): void {
     this.#sequence += 1;
-    const notice = { ...content, sequence: this.#sequence };
+    const notice = { ...content, sequence: this.#sequence, epoch: epochOf(this.#options.state()) };
     this.#save(notice);
     this.#route(notice, now);
   }

@@ -27,6 +27,7 @@ import { notifiedOf } from './reconcile/types.ts';
 import type { FailedNotice, Notice } from './records.ts';
 import type { Subject } from './route-match.ts';
 import { activeRecipient, recipientsOf } from './routing.ts';
+import { eventLogReceiver } from './subscribers/alert-events.ts';
 import { counts } from './subscribers/problem-events.ts';
 import { outageDefaults } from './suppression/outage-guard.ts';
 import { suppressedBy } from './suppression/suppression.ts';
@@ -44,8 +45,9 @@ export function notificationsOf(
 ): (problem: Problem) => ProblemNotifications {
   const previous = { atClusterMs: now.clusterMs, offset: state.events.last, sequence: 0 };
   const routing = config?.receivers.length ? config : { routes: [], outage: outageDefaults };
-  const input = { state, config: routing, receivers: [], logId: '', now, previous };
   const { incident, progress, flap } = notifiedOf(state.notify);
+  const isConfirmed = ({ id }: Problem) => progress.get(id)?.suppressedBy !== 'unconfirmed';
+  const input = { state, config: routing, receivers: [], logId: '', now, previous, isConfirmed };
   const copies = [...progress.values()].flatMap(({ ended }) => ended ?? []);
   const pass = new Pass(input, {
     problems: new KnownProblems([...copies, ...problems].filter(({ kind }) => kind !== 'server')),
@@ -69,6 +71,7 @@ export function notificationsOf(
       incident: { receiver, id },
       member,
     } of pass.memberships(problem)) {
+      if (receiver === eventLogReceiver) continue;
       const isWaiting =
         undelivered.has(`${receiver} ${id}`) || undelivered.has(`${receiver} ${member.alert.offset}`);
       (isWaiting ? waiting : notified).add(receiver);

@@ -32,6 +32,8 @@ export interface NotifyRunPorts {
   clusterMs(): number;
   /** Writes a command to Raft. Rejects with an `ExpectedError` when this server is no longer the leader. */
   propose(body: CommandBody): Promise<unknown>;
+  /** Whether the node's agent has synced with this leader. */
+  hasSynced?(node: string): boolean;
   /** Called for each event that only reports another suppression of a problem of this node. */
   onSuppressionChange?(node: string): void;
 }
@@ -166,6 +168,7 @@ export class NotifyRun {
         ),
         logId: events.logId,
         state,
+        isConfirmed: ({ node }) => this.#ports.hasSynced?.(node) ?? false,
         random: () => random.unit(),
         onUnknownReceiver: (name) => this.#warn(name, unknownReceiver, 'failed'),
       },
@@ -185,9 +188,9 @@ export class NotifyRun {
 
   async #write(batch: RecordBatch): Promise<void> {
     const { signal } = this.#stopped;
-    for (const { name, To } of batch.announcements) {
+    for (const { name, Suppressed, To } of batch.announcements) {
       const known = this.#ports.state().announced.get(name);
-      if (known?.To === To) this.#ports.onSuppressionChange?.(known.Node);
+      if (known?.To === To && known.Suppressed !== Suppressed) this.#ports.onSuppressionChange?.(known.Node);
     }
     while (!signal.aborted) {
       try {

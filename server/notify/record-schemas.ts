@@ -25,6 +25,7 @@ const notice = z.object({
   receiver: text,
   incident: text,
   lane: text,
+  epoch: number.optional(),
   number,
   kind: z.enum(notificationKinds),
   ...content,
@@ -104,6 +105,7 @@ export const announcement = z.object({
         Since: text,
         Tags: list(text),
         Labels: texts,
+        Services: list(text).exactOptional(),
       }),
     })
     .nullable(),

@@ -37,6 +37,8 @@ export interface Notice {
    */
   readonly lane: string;
   readonly number: number;
+  /** Becomes a part of the key of the notification, unless it is 0. See `epochOf`. */
+  readonly epoch?: number;
   readonly kind: NotificationKind;
   readonly severity: 'critical' | 'warning' | 'info';
   readonly alerts: readonly Alert[];

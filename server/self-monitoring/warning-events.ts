@@ -1,4 +1,5 @@
 /** Tells subscribers of the warnings about the servers. Like `warning-sender.ts`, this must work while the notification task is stuck. */
+
 import type { ProblemEvidence } from '../../proto/schema/event.ts';
 import { serverProblem } from '../fsm/problems/servers.ts';
 import { namedOf, plannedOf } from '../fsm/silences/planned-suppression.ts';
@@ -6,6 +7,7 @@ import type { State } from '../fsm/state.ts';
 import type { Announcement } from '../fsm/tables/announcements.ts';
 import { openWarnings } from '../fsm/tables/server-warnings.ts';
 import { announcementOf, endWithoutProblem, suppressedText } from '../notify/subscribers/event-content.ts';
+import { isTooShort } from './warning-sender.ts';
 
 /** Returns what subscribers do not know yet about the warnings at `wallMs` (Unix milliseconds). */
 export function warningAnnouncements(state: Readonly<State>, wallMs: number): Announcement[] {
@@ -13,15 +15,21 @@ export function warningAnnouncements(state: Readonly<State>, wallMs: number): An
     const problem = serverProblem(state, warning, wallMs);
     const planned = plannedOf(state, namedOf(problem), wallMs);
     const suppressed = planned === null ? '' : suppressedText(problem, planned);
-    return announcementOf(`problem ${problem.id}`, problem, problem.severity, suppressed);
+    return [
+      announcementOf(`problem ${problem.id}`, problem, problem.severity, suppressed),
+      ...(isTooShort(warning, wallMs)
+        ? []
+        : [announcementOf(`alert ${problem.id}`, problem, problem.severity)]),
+    ];
   });
   const ends: Announcement[] = [];
   for (const [name, { Evidence, Output }] of state.announced) {
     if ((Evidence as ProblemEvidence).Kind === 'server' && !current.some((each) => each.name === name))
       ends.push(endWithoutProblem(name, `No longer applies: ${Output}`));
   }
-  return [
-    ...ends,
-    ...current.filter(({ name, Suppressed }) => state.announced.get(name)?.Suppressed !== Suppressed),
-  ];
+  const isKnown = ({ name, Suppressed }: Announcement) => {
+    const known = state.announced.get(name);
+    return known?.Suppressed === Suppressed && known.Offset > state.lostHistory.offset;
+  };
+  return [...ends, ...current.filter((each) => !isKnown(each))];
 }

@@ -21,6 +21,11 @@ const rejectedRetryMs = 60_000;
 const configDelayMs = 300_000;
 const unauthorizedRetryMs = 120_000;
 
+/** Whether the warning has not lasted long enough to be notified at `wallMs` (Unix milliseconds). */
+export function isTooShort({ kind, sinceWallMs, endedWallMs }: ServerWarning, wallMs: number): boolean {
+  return kind === 'config' && (endedWallMs ?? wallMs) - sinceWallMs < configDelayMs;
+}
+
 /** Sends the warnings about the servers during one term of the leader. */
 export class WarningSender {
   readonly #leader: LeaderContext;
@@ -71,11 +76,7 @@ export class WarningSender {
       const sent = warning.receivers.find((each) => each.name === name)?.sent ?? 2;
       const isOpen = warning.endedWallMs === null;
       if (sent === 2 || (sent === 1 && isOpen && !isRefreshDue) || this.#signal.aborted) continue;
-      if (
-        warning.kind === 'config' &&
-        sent === 0 &&
-        (warning.endedWallMs ?? clock.wallMs()) - warning.sinceWallMs < configDelayMs
-      ) {
+      if (sent === 0 && isTooShort(warning, clock.wallMs())) {
         if (!isOpen) await propose({ kind: 'warning.sent', v: 1, offset: warning.offset, name, sent: 2 });
         continue;
       }

@@ -82,7 +82,7 @@ export async function eventLog(server: Host): Promise<HealthEvent[]> {
 export function failuresIn(events: readonly HealthEvent[]): string[] {
   const badKinds = /^(node\.missing|server\.warning|journal\.lost|outage\.started|security\..*)$/;
   return events
-    .filter(({ Kind }) => !Kind.startsWith('problem.'))
+    .filter(({ Kind }) => !/^(problem|alert)\./.test(Kind))
     .filter(({ Kind, To }) => badKinds.test(Kind) || ['failed', 'warning', 'critical', 'stale'].includes(To))
     .map(({ Kind, Node, Check, To }) => [Kind, Node, Check, To].filter(Boolean).join(' '));
 }

@@ -5,6 +5,7 @@ import { encode } from '../../proto/codec.ts';
 import type { Membership } from '../../proto/raft.ts';
 import type { CatalogQuery, IdempotencyKey } from '../../proto/rpc.ts';
 import type { OwnCheck, OwnService } from '../../proto/schema/catalog.ts';
+import { isAboutProblem } from '../../proto/schema/constants.ts';
 import type { HealthEvent } from '../../proto/schema/event.ts';
 import type { AgentIdentity, JournalRecord } from '../../proto/schema/journal.ts';
 import { runAtOnce } from '../../proto/slices/scheduler.ts';
@@ -25,16 +26,16 @@ export function membershipOf(voters: readonly string[], learners: readonly strin
   return { voters, outgoing: null, learners, addresses };
 }
 
-/** Leaves out the `problem.*` events, for tests of the events that cause them. */
+/** Leaves out the `problem.*` and `alert.*` events, for tests of the events that cause them. */
 export function withoutProblems(events: readonly HealthEvent[]): HealthEvent[] {
-  return events.filter(({ Kind }) => !Kind.startsWith('problem.'));
+  return events.filter(({ Kind }) => !isAboutProblem(Kind));
 }
 
 export class FsmHarness {
   readonly fsm = new Fsm({ logId: 'log-1', membership: membershipOf(['id-s1']) });
   /** All events. */
   readonly log: HealthEvent[] = [];
-  /** The events without `problem.*`. */
+  /** The events without `problem.*` and `alert.*`. */
   readonly events: HealthEvent[] = [];
   wallMs = startMs;
   clusterMs = 0;

@@ -1,4 +1,5 @@
 /** Prints a record of the event log, or an event received by gossip, on one line. */
+import { eventKinds, isAboutProblem } from '../../../proto/schema/constants.ts';
 import type { HealthEvent, StreamRecord } from '../../../proto/schema/event.ts';
 import type { LocalEvent, LocalRecord } from '../../../proto/schema/local-event.ts';
 import { type Display, isTerminal, plainDisplay, stripControlChars } from '../terminal.ts';
@@ -11,9 +12,7 @@ const sentenceKinds = [
   'session.ended',
   'node.recovered',
   'node.joined',
-  'problem.opened',
-  'problem.changed',
-  'problem.resolved',
+  ...eventKinds.filter(isAboutProblem),
 ];
 /** The indentation of further lines: the width of the offset and of the gap after it. */
 const indent = ' '.repeat(8);

@@ -1,7 +1,9 @@
 /** The parameters that all ways of reading the event log share: where to start, which log, which events. */
+
 import { ExpectedError } from '../../../proto/errors.ts';
 import { compileEventFilter } from '../../../proto/filter/event-filter.ts';
 import { requirePossibleMatch } from '../../../proto/filter/possible-events.ts';
+import { requireProblemEnds } from '../../../proto/filter/problem-ends.ts';
 import type { EventFilter, ServerStatus } from '../../../proto/rpc.ts';
 import { isCursorName } from '../../../proto/schema/cursor-name.ts';
 import type { StreamRecord } from '../../../proto/schema/event.ts';
@@ -26,12 +28,14 @@ export interface EventRequest extends EventStreamRequest {
  * the old URL and puts its new position in that header. Throws BAD_REQUEST.
  */
 export function parseEventRequest(request: ApiRequest): EventRequest {
+  const filter = parseEventFilter(request);
+  requireProblemEnds(filter);
   const lastId = request.header('last-event-id');
   return {
     after: parseAfter(request, lastId),
     last: lastId === '' ? parseLast(request) : null,
     logId: request.get('log'),
-    filter: parseEventFilter(request),
+    filter,
     cursor: request.has('cursor') ? parseCursorName(request.get('cursor')) : undefined,
     confirms: request.flag('confirms'),
   };

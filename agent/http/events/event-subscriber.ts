@@ -1,5 +1,6 @@
 import { ExpectedError, isExpected } from '../../../proto/errors.ts';
-import { compileEventFilter, needsCatalog } from '../../../proto/filter/event-filter.ts';
+import { needsCatalog } from '../../../proto/filter/event-filter.ts';
+import { compileSubscription } from '../../../proto/filter/problem-ends.ts';
 import type { HealthEvent, StreamRecord } from '../../../proto/schema/event.ts';
 import { positionOf } from '../../../proto/schema/stream-position.ts';
 import { type EventStreamRequest, followEvents } from '../../server-client/event-feed.ts';
@@ -68,7 +69,7 @@ export class EventSubscriber implements FanOutTarget {
     this.#after = cursor === undefined ? start.position : after;
     this.#wantsAll = Object.values(filter).every((part) => part.length === 0);
     const canAttach = cursor === undefined && !needsCatalog(filter);
-    this.#matches = canAttach ? compileEventFilter(filter, () => undefined) : null;
+    this.#matches = canAttach ? compileSubscription(filter, () => undefined) : null;
     this.#sentMs = context.clock.nowMs();
   }
 

@@ -105,6 +105,11 @@ function sentenceOf({ Event: event, CheckName }: FoundEvent): ComponentChild[] {
   const heldBack = event.Suppressed ? ` Notifications were held back (${event.Suppressed}).` : '';
   // The switch has no default, so that the compiler asks for a sentence when a kind of event is added.
   switch (Kind) {
+    case 'alert.opened':
+    case 'alert.changed':
+      return ['Subscribers were alerted that ', subject, ' is ', to, '.'];
+    case 'alert.resolved':
+      return ['The alert about ', subject, ' ended.'];
     case 'problem.opened':
       return ['A problem of ', subject, ' began as ', to, `.${heldBack}`];
     case 'problem.changed':

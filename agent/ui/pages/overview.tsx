@@ -18,7 +18,7 @@ import { href } from '../route.ts';
 import { BrokenReceivers } from './notifications.tsx';
 
 /** Event kinds that the overview hides, such as registrations, because they are of no interest during an outage. */
-const registrations = /^(problem\.|check\.(added|removed)|service\.(?!changed)|node\.evidence)/;
+const registrations = /^(problem\.|alert\.|check\.(added|removed)|service\.(?!changed)|node\.evidence)/;
 const shownKinds = eventKinds.filter((kind) => !registrations.test(kind));
 
 export function Overview() {

@@ -258,22 +258,10 @@ type Route = z.infer<typeof route>;
 export function notifyConfigOf(settings: NotifySettings): NotifyConfig {
   const { receivers = [], outage = {}, heartbeat } = settings;
   const all = receivers.map(({ name }) => name);
-  const defaultRoutes = [
-    { receiver: all, match: { severity: 'critical' as const } },
-    // `_agent_sync` is only a warning, but while an agent cannot sync, the servers do not learn of its critical checks.
-    // Group these warnings, because often many hosts are affected at once.
-    { receiver: all, match: { check: builtInChecks.sync.id }, group: 'check' },
-    // With access control, a name conflict is only a warning. It is notified anyway, because it means that a host is
-    // not monitored.
-    { receiver: all, match: { check: builtInChecks.nameConflict.id } },
-    // `_agent_disagreement` means that half of the agents that check a target (a node without an agent) see a failure,
-    // which may be real. Group these warnings, because one agent with a bad network causes them for many targets.
-    { receiver: all, match: { check: builtInChecks.disagreement.id }, group: 'check' },
-  ];
   return {
     pageUrl: (settings.page_url ?? '').replace(/\/+$/, ''),
     receivers,
-    routes: (settings.routes ?? defaultRoutes).map(routeOf),
+    routes: settings.routes?.map(routeOf) ?? defaultRoutesTo(all),
     templates: definedOnly(settings.templates ?? {}),
     outage: {
       share: Number.parseInt(outage.share ?? '30%', 10) / 100,
@@ -284,6 +272,22 @@ export function notifyConfigOf(settings: NotifySettings): NotifyConfig {
       heartbeat === undefined ? null : { url: heartbeat.url, intervalMs: ms(heartbeat.interval ?? '1m') },
     onQuorumLoss: listOf(settings.on_quorum_loss ?? all),
   };
+}
+
+/** Returns the routes that apply to these receivers if no routes are configured. */
+export function defaultRoutesTo(all: string[]): RouteConfig[] {
+  return [
+    { receiver: all, match: { severity: 'critical' as const } },
+    // `_agent_sync` is only a warning, but while an agent cannot sync, the servers do not learn of its critical checks.
+    // Group these warnings, because often many hosts are affected at once.
+    { receiver: all, match: { check: builtInChecks.sync.id }, group: 'check' },
+    // With access control, a name conflict is only a warning. It is notified anyway, because it means that a host is
+    // not monitored.
+    { receiver: all, match: { check: builtInChecks.nameConflict.id } },
+    // `_agent_disagreement` means that half of the agents that check a target (a node without an agent) see a failure,
+    // which may be real. Group these warnings, because one agent with a bad network causes them for many targets.
+    { receiver: all, match: { check: builtInChecks.disagreement.id }, group: 'check' },
+  ].map(routeOf);
 }
 
 function routeOf(given: Route): RouteConfig {

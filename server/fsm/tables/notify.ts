@@ -10,6 +10,7 @@ import type { Change } from '../change.ts';
 import type { ApplyResult } from '../outcome.ts';
 import { count, defineTable, sortedEntries } from '../table.ts';
 import { type Announcement, type AnnouncementsState, announce } from './announcements.ts';
+import type { SkippedIndexesState } from './skipped-indexes.ts';
 
 /**
  * Schema of a text in the saved notification state. The length limit is generous, because only the leader writes this
@@ -149,7 +150,7 @@ export interface RecordBatch {
 }
 
 function applyNotifySave(
-  change: Change<NotifyState>,
+  change: Change<NotifyState & SkippedIndexesState>,
   { put, remove, announcements }: RecordBatch,
 ): ApplyResult {
   const { state } = change;
@@ -182,7 +183,7 @@ export function incidentKey({ receiver, id }: Pick<Incident, 'receiver' | 'id'>)
 /**
  * Returns the notification state to use after a restore. A cluster that restores its own snapshot keeps its current
  * state, which is newer. A new cluster takes from the snapshot only the incidents whose first notification was
- * delivered, so that their receivers are not notified twice. All other problems are notified as new.
+ * delivered, so that their receivers hear of the end. All other problems are notified as new.
  */
 function mergeRecords(
   present: SavedRecords,

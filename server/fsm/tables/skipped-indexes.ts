@@ -24,6 +24,8 @@ export interface SkippedIndexesState {
   skippedIndexes: readonly IndexRange[];
   /** Subscribers have got a gap for all lost entries before this index. 0 if there has been no such gap. */
   gapIndex: number;
+  /** The last offset of that gap, and when the gap was written. See `server/notify/suppression/lost-history.ts`. */
+  lostHistory: { readonly offset: number; readonly clusterMs: number };
 }
 
 /** Servers send the ranges with every batch of Raft messages, so the list is short. */
@@ -31,16 +33,24 @@ const rangesMax = 8;
 
 export const skippedIndexesTable = defineTable({
   name: 'skippedIndexes',
-  empty: (): SkippedIndexesState => ({ indexOffset: 0, skippedIndexes: [], gapIndex: 0 }),
+  empty: (): SkippedIndexesState => ({
+    indexOffset: 0,
+    skippedIndexes: [],
+    gapIndex: 0,
+    lostHistory: { offset: 0, clusterMs: 0 },
+  }),
   records: {
     skippedIndexes: {
       schema: z.object({
         indexOffset: count,
         skippedIndexes: z.array(z.tuple([count, count]).readonly()).readonly(),
         gapIndex: count,
+        lostHistory: z.object({ offset: count, clusterMs: z.number() }),
       }),
-      save: ({ indexOffset, skippedIndexes, gapIndex }) =>
-        indexOffset === 0 && gapIndex === 0 ? [] : [{ indexOffset, skippedIndexes, gapIndex }],
+      save: ({ indexOffset, skippedIndexes, gapIndex, lostHistory }) =>
+        indexOffset === 0 && lostHistory.offset === 0
+          ? []
+          : [{ indexOffset, skippedIndexes, gapIndex, lostHistory }],
       load: (state, row) => void Object.assign(state, row),
     },
   },
@@ -68,6 +78,7 @@ export function skipLostHistory(change: Change<SkippedIndexesState>, to: number,
   change.skip(to, reason);
   skipIndexes(change, to);
   change.state.gapIndex = change.index;
+  change.state.lostHistory = { offset: change.state.events.last, clusterMs: change.state.clusterMs };
   // A blocking query may wait with the index of a lost entry.
   change.catalog.indexes.changeAll(change.index);
 }

@@ -126,7 +126,8 @@ function composeMail(
     subject: truncated(title, subjectCharsMax),
     ...mailBody(notification),
     // A retry uses the same Message-ID, so that mailboxes can drop the duplicate.
-    messageId: messageId(config, notification, number),
+    // After a restore the number can repeat, unlike the end of the key. Mail programs hide a message whose id they know.
+    messageId: number === 1 ? first : messageId(config, notification, notification.key.split('/').at(-1)!),
     ...(number > 1 ? { inReplyTo: first, references: first } : {}),
     ...(severity === 'critical' && kind !== 'resolved' ? { priority: 'high' } : {}),
     // Prevents replies such as "out of office".
@@ -134,7 +135,7 @@ function composeMail(
   };
 }
 
-function messageId({ from, name }: Config, { incident }: Notification, number: number): string {
+function messageId({ from, name }: Config, { incident }: Notification, number: number | string): string {
   return `<${incident}.${number}.${name}@${domainOf(from)}>`;
 }
 

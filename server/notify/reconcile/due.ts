@@ -2,6 +2,7 @@
  * Finds the problems that a receiver must be notified of now: problems that have lasted for the route's delay and that
  * the receiver has not been told about yet. The code calls such a problem "due".
  */
+
 import { afterParentMs } from '../../../proto/schema/constants.ts';
 import type { Severity } from '../../../proto/schema/notify/settings.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
@@ -9,6 +10,7 @@ import { hasParent } from '../../fsm/problems/dependencies.ts';
 import type { Member } from '../../fsm/tables/notify.ts';
 import { earliest, never } from '../now.ts';
 import { activeRecipients, defaultDelayMs, groupOf, type Recipient, waitMsOf } from '../routing.ts';
+import { isBeforeLoss } from '../suppression/lost-history.ts';
 import type { IndexedIncident, Membership } from './incident-index.ts';
 import type { Pass } from './pass.ts';
 import type { Due, Progress, ReceiverInput } from './types.ts';
@@ -212,6 +214,12 @@ function isUnseenAs(pass: Pass, problem: Problem, severity: Severity): boolean {
 function knows(pass: Pass, problem: Problem, severity: Severity, known: KnownFailure | undefined): boolean {
   if (known === undefined || isEnding(problem, known)) return false;
   const { member } = known;
+  if (
+    problem.ended === null &&
+    problem.paused === '' &&
+    isBeforeLoss(pass.input.state, member.notifiedOffset)
+  )
+    return false;
   if (member.isAcknowledged && problem.ended === null && pass.acknowledgedBy(problem) === null) return false;
   return member.severity === 'critical' || severity === 'warning';
 }

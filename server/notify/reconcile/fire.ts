@@ -89,7 +89,9 @@ function memberOf(pass: Pass, receiver: ReceiverInput, { kind }: Batch, news: Ne
     notifiedOffset: pass.offset,
     isAcknowledged: false,
     flapping:
-      isFlapping && recipient.route.flapping && !receiver.ungrouped && kind !== 'combined' ? 'yes' : 'no',
+      isFlapping && recipient.route.flapping && receiver.refreshMs === null && kind !== 'combined'
+        ? 'yes'
+        : 'no',
     notifiesEnd: recipient.route.resolved,
   };
 }

@@ -2,6 +2,7 @@
  * Gives the rules their view of one call of `Reconciler.advance` (see `reconcile.ts`), and collects their results. The rules read
  * problems, routes and times through this class, which notes what they have read and until when their result holds.
  */
+
 import type { Severity } from '../../../proto/schema/notify/settings.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import { type Inputs, inputKinds } from '../../fsm/problems/change-feed.ts';
@@ -10,6 +11,7 @@ import type { Member } from '../../fsm/tables/notify.ts';
 import { earliest, type Now, never } from '../now.ts';
 import { activeRecipient, defaultDelayMs, type Recipient } from '../routing.ts';
 import { type Flap, lastingMs, updateFlap } from '../suppression/flapping.ts';
+import { needsConfirmation } from '../suppression/lost-history.ts';
 import { acknowledgedBy, type Suppression, suppressionOf } from '../suppression/suppression.ts';
 import type { IncidentIndex, Membership } from './incident-index.ts';
 import { inputOf } from './inputs.ts';
@@ -149,6 +151,17 @@ export class Pass {
   }
 
   #ownSuppression(problem: Problem): Suppression | null {
+    if (
+      needsConfirmation(this.input.state, problem, this.now.clusterMs) &&
+      !this.input.isConfirmed?.(problem)
+    ) {
+      // An agent that finds the catalog up to date writes nothing, so look again in a second.
+      this.hasReached(this.now.clusterMs + 1_000);
+      return {
+        kind: 'unconfirmed',
+        reason: 'the servers have lost recent changes, and wait for a current result',
+      };
+    }
     const read = this.#dependencies;
     const found = suppressionOf(this.input.state, problem, this.now.wallMs, read);
     // A failing check updates its problem when its `depends_on` changes, so the other checks of the node do not matter.

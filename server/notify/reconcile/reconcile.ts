@@ -21,6 +21,7 @@ import { allRows, rowWithKey } from '../../fsm/problems/state.ts';
 import { type State, tableIndex } from '../../fsm/state.ts';
 import type { Incident, Member } from '../../fsm/tables/notify.ts';
 import { never } from '../now.ts';
+import { alertAnnouncement, eventLogReceiver } from '../subscribers/alert-events.ts';
 import { endWithoutProblem } from '../subscribers/event-content.ts';
 import { announceProblem } from '../subscribers/problem-events.ts';
 import { type Flap, updateFlap } from '../suppression/flapping.ts';
@@ -192,7 +193,7 @@ export class Reconciler {
     yield* pass.budget.forEach(
       incidents,
       ({ incident }) => costOfIncident(incident),
-      (change) => this.#storeIncident(change),
+      (change) => this.#storeIncident(pass, change),
     );
     yield* pass.budget.forEach(pass.changedProgress, costOfRecord, ([id, progress]) =>
       this.#storeProgress(id, progress, input.previous.offset),
@@ -425,12 +426,17 @@ export class Reconciler {
     this.#incidents.setMember(membership, member);
   }
 
-  #storeIncident({ kind, incident }: IncidentChange): void {
+  #storeIncident(pass: Pass, { kind, incident }: IncidentChange): void {
     const name = nameOf(incident);
     const old = this.#incidents.get(incident);
     const before = this.#updates.incident.get(name)?.before ?? old?.incident ?? null;
     const mark = (key: string) => this.#mark(key, this.#nextKeys);
     this.#receivers.get(incident.receiver)!.queue.review(incident.lane);
+    if (incident.receiver === eventLogReceiver)
+      this.#updates.announcements.push([
+        alertAnnouncement(pass, incident, kind === 'deleted'),
+        `incident/${name}`,
+      ]);
     if (kind === 'deleted') {
       this.#incidents.delete(old!, mark);
       this.#incidentDeadlines.set(old!, never);

@@ -44,6 +44,8 @@ export interface ReconcileInput {
   readonly config: Pick<NotifyConfig, 'routes' | 'outage'>;
   readonly receivers: readonly ReceiverInput[];
   readonly logId: string;
+  /** Whether the agent of the problem has synced with this leader. See `suppression/lost-history.ts`. Default: no agent has. */
+  readonly isConfirmed?: ((problem: Problem) => boolean) | undefined;
   readonly now: Now;
   /**
    * Facts about the previous pass: its time, the offset of the newest event it saw, and the sequence

@@ -5,11 +5,13 @@
  * A problem that has begun to count does so until it ends. So a subscriber never hears of a recovery only because a failing check was
  * restarted.
  */
+
 import { stoppingMs } from '../../../proto/schema/constants.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import { parentWaitMs } from '../reconcile/due.ts';
 import type { Pass } from '../reconcile/pass.ts';
 import type { Progress, RecordUpdates } from '../reconcile/types.ts';
+import { isBeforeLoss } from '../suppression/lost-history.ts';
 import { announcementOf, suppressedText } from './event-content.ts';
 
 /** Adds what subscribers do not know about the problem yet to `announcements`, and returns the progress that says so. */
@@ -21,6 +23,7 @@ export function announceProblem(
 ): Progress {
   const { id, severity, ended, serviceName } = problem;
   const { announced } = progress;
+  if (ended === null && progress.suppressedBy === 'unconfirmed') return progress;
   const open = announced?.status === 'passing' ? null : announced;
   const suppressed = currentSuppressedText(pass, problem, progress) ?? open?.suppressed;
   if (suppressed === undefined) return progress;
@@ -36,7 +39,10 @@ export function announceProblem(
   const add = (status: typeof severity | 'passing') =>
     announcements.push([announcementOf(`problem ${id}`, problem, status, suppressed), `progress/${id}`]);
   const isKnown =
-    open?.status === severity && open.suppressed === suppressed && open.serviceName === serviceName;
+    open?.status === severity &&
+    open.suppressed === suppressed &&
+    open.serviceName === serviceName &&
+    !isBeforeLoss(pass.input.state, open.offset);
   if (ended === null && isKnown) return progress;
   // A failure can begin and end between two passes, for example while there is no leader.
   if (ended === null || open?.status !== severity) add(severity);

@@ -12,7 +12,7 @@ import { ackKey } from '../../fsm/tables/acknowledgements.ts';
 import type { Incident, Member } from '../../fsm/tables/notify.ts';
 
 export interface Suppression {
-  readonly kind: 'silence' | 'maintenance' | 'start_period' | 'parent';
+  readonly kind: 'silence' | 'maintenance' | 'start_period' | 'parent' | 'unconfirmed';
   /** Explanation for display, such as `consequence of the failure of node router-1`. */
   readonly reason: string;
   /** When the silence ends, in Unix milliseconds. Set only for the kind `silence`. */
@@ -58,10 +58,10 @@ export function suppressedBy(
 /**
  * Returns the name of the person who acknowledged the problem, either directly or through an incident that contains it.
  * Returns null if nobody has. An acknowledgement ends when the problem becomes critical. It also ends when the check or
- * node recovers and fails again, unless it is known to be flapping.
+ * node recovers and fails again, unless it is known to be flapping, and when history is lost.
  */
 export function acknowledgedBy(
-  { acknowledgements }: Readonly<State>,
+  { acknowledgements, lostHistory }: Readonly<State>,
   problem: Problem,
   memberships: ReadonlyArray<{ readonly incident: Pick<Incident, 'id'>; readonly member: Member }>,
   isLasting: (member: Member) => boolean,
@@ -81,7 +81,11 @@ export function acknowledgedBy(
   );
   const by = (key: string, afterOffset = 0) => {
     const found = acknowledgements.get(key);
-    return found !== undefined && found.offset >= fromOffset && found.offset > afterOffset ? found.by : null;
+    return found !== undefined &&
+      found.offset >= fromOffset &&
+      found.offset > Math.max(afterOffset, lostHistory.offset)
+      ? found.by
+      : null;
   };
   const names = [
     by(problem.id),

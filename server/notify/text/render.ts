@@ -14,7 +14,7 @@ export function notificationOf(
   config: NotifyConfig,
   { logId, linkKey, path }: { readonly logId: string; readonly linkKey: string; readonly path?: string },
 ): Notification {
-  const { sequence: _, lane: __, createdWallMs, open, ...said } = notice;
+  const { sequence: _, lane: __, createdWallMs, epoch, open, ...said } = notice;
   const { receiver, incident, number, alerts } = notice;
   const url = config.pageUrl === '' ? '' : `${config.pageUrl}${path ?? pathOf(alerts)}`;
   const canBeTaken = phaseOf(notice.kind) === 'firing' && notice.kind !== 'summary';
@@ -33,7 +33,7 @@ export function notificationOf(
     // Render the texts from the full list of alerts, because a summary stores more alerts than it lists and its title
     // must describe all of them.
     ...texts({ ...content, alerts }),
-    key: `${logId}/${receiver}/${incident}/${number}`,
+    key: `${logId}/${receiver}/${incident}/${number}${epoch ? `-${epoch}` : ''}`,
     ...(open && { open: { ...open, ...texts({ ...content, ...open, kind: 'firing', context: '' }) } }),
   };
 }

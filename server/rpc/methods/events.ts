@@ -1,7 +1,8 @@
 /** Subscriptions to the event log over RPC. */
-import { canReadEvent, requireEventRead } from '../../../proto/acl/event-access.ts';
+
+import { canReadEvent, requireEventRead, withReadableServices } from '../../../proto/acl/event-access.ts';
 import { ExpectedError, isExpected } from '../../../proto/errors.ts';
-import { compileEventFilter } from '../../../proto/filter/event-filter.ts';
+import { compileSubscription } from '../../../proto/filter/problem-ends.ts';
 import type { EventSearch, FoundEvents, RpcStreams } from '../../../proto/rpc.ts';
 import { labelsOf } from '../../../proto/schema/check-labels.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
@@ -104,7 +105,7 @@ async function* readUntil(
       yield* readWhileLed(context, consensus, params, caller, ended);
     } else if (cursor === undefined) {
       for await (const item of subscribeHere(context, consensus, params, caller, ended.signal))
-        yield recordOf(item);
+        yield recordOf(item, caller);
     } else {
       yield* readWithCursor(context, consensus, { ...params, cursor }, caller, ended.signal);
     }
@@ -121,12 +122,12 @@ function subscribeHere(
   signal: AbortSignal,
 ): AsyncGenerator<SubscriptionItem, void, undefined> {
   const serviceOf = (node: string, id: string) => consensus.fsm.state.catalog.service(node, id);
-  const isWanted = compileEventFilter(filter, serviceOf, (node, check) =>
+  const isWanted = compileSubscription(filter, serviceOf, (node, check) =>
     labelsOf(consensus.fsm.state.catalog.check(node, check)),
   );
   const matches = (event: HealthEvent) => {
     const access = caller.access();
-    if (canReadEvent(access, event)) return isWanted(event);
+    if (canReadEvent(access, event)) return isWanted(withReadableServices(access, event));
     // If the token has lost its permission to read events, end the stream instead of silently skipping the event.
     requireEventRead(access);
     return false;
@@ -142,8 +143,8 @@ function subscribeHere(
   return subscribe(ports, { after, logId, matches, positions }, signal);
 }
 
-function recordOf(item: SubscriptionItem): Read['item'] {
-  return 'event' in item ? item.event.event : item.notice;
+function recordOf(item: SubscriptionItem, caller: Caller): Read['item'] {
+  return 'event' in item ? withReadableServices(caller.access(), item.event.event) : item.notice;
 }
 
 /**
@@ -165,7 +166,7 @@ async function* readWhileLed(
   let at = params.after;
   try {
     for await (const item of subscribeHere(context, consensus, params, caller, ended.signal)) {
-      const record = recordOf(item);
+      const record = recordOf(item, caller);
       at = positionOf(record, at);
       yield record;
     }
@@ -208,7 +209,7 @@ async function* readWithCursor(
     yield { Position: after };
     for await (const item of subscribeHere(context, consensus, { ...params, after }, caller, signal)) {
       lease.deliver('event' in item ? item.event.offset : undefined);
-      yield recordOf(item);
+      yield recordOf(item, caller);
       lease.accepted();
     }
   } finally {

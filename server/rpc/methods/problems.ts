@@ -4,7 +4,12 @@
  */
 
 import type { Access } from '../../../proto/acl/access.ts';
-import { canReadEvent, canReadService, requireEventRead } from '../../../proto/acl/event-access.ts';
+import {
+  canReadEvent,
+  canReadService,
+  requireEventRead,
+  withReadableServices,
+} from '../../../proto/acl/event-access.ts';
 import { ExpectedError, isExpected } from '../../../proto/errors.ts';
 import { compileEventFilter } from '../../../proto/filter/event-filter.ts';
 import {
@@ -44,10 +49,14 @@ export const problemMethods = defineMethods(problemsRpc, {
     handle: async ({ filter }, { caller, consensus, context }) => {
       const access = caller.access();
       requireEventRead(access);
-      const { announced, events } = consensus.fsm.state;
+      const { announced, events, lostHistory } = consensus.fsm.state;
       const position = { offset: events.last, logId: events.logId };
-      const opened = [...announced.values()];
-      const matches = compileEventFilter(filter, () => undefined);
+      // What was opened before a loss of history is opened again when it is confirmed.
+      const opened = [...announced.values()]
+        .filter(({ Offset }) => Offset > lostHistory.offset)
+        .map((event) => withReadableServices(access, event));
+      const kinds = filter.kinds.length > 0 ? filter.kinds : ['problem.*'];
+      const matches = compileEventFilter({ ...filter, kinds }, () => undefined);
       const wanted = filterSliced(opened, (event) => canReadEvent(access, event) && matches(event));
       return { events: await runSliced(context.clock, wanted), ...position };
     },

@@ -71,16 +71,16 @@ step('after the three commands of the guide, a script gets a failure and its rec
   await web.run('rollcall reload');
   await report('pass');
   await report('fail');
-  await expect.poll(heard).toEqual(['problem.opened']);
+  await expect.poll(heard).toEqual(['alert.opened']);
 
   // The cursor keeps the events of the time in which the subscriber is stopped.
   await server.run('systemctl stop rollcall-subscriber@pager');
   await report('pass');
   await expect
-    .poll(() => server.run('rollcall events --kind problem.resolved --check queue'))
+    .poll(() => server.run('rollcall events --kind alert.resolved --check queue'))
     .toContain('queue');
   await server.run('systemctl start rollcall-subscriber@pager');
-  await expect.poll(heard).toEqual(['problem.opened', 'problem.resolved']);
+  await expect.poll(heard).toEqual(['alert.opened', 'alert.resolved']);
 
   await follow(server, guide, 'Remove it');
   expect(await get(server, '/v1/events/cursors')).toEqual([]);
@@ -118,7 +118,7 @@ step('on a client, a script can do what ordinary scripts do, and gets no secret 
   await expect
     .poll(() => web.journal('--lines=100'))
     .toContain('finished as rollcall-subscriber with the keys [own] []');
-  expect(await web.run('cat /var/spool/outbox/message')).toContain('problem.opened');
+  expect(await web.run('cat /var/spool/outbox/message')).toContain('alert.opened');
 });
 
 step(
@@ -132,11 +132,11 @@ step(
       documentedBlock('docs/how-to/run-a-script-for-every-failure.md', 'Change the service', 'ini'),
     );
     await web.run('systemctl daemon-reload; systemctl start rollcall-subscriber@repair');
-    await expect.poll(() => web.run('cat /etc/repaired || true')).toContain('problem.opened');
+    await expect.poll(() => web.run('cat /etc/repaired || true')).toContain('alert.opened');
 
     await web.run('rm /var/lib/rollcall-subscribers/problems');
     await report('pass');
-    await expect.poll(() => web.run('cat /var/spool/outbox/message')).toContain('problem.resolved');
+    await expect.poll(() => web.run('cat /var/spool/outbox/message')).toContain('alert.resolved');
     await expect
       .poll(() => web.run('cat /var/lib/rollcall-subscribers/problems || true'))
       .toContain('hosts alive');

@@ -23,6 +23,8 @@ export class CoreHarness {
   answer: (notice: Notice) => DeliveryResult = () => delivered;
   waitingMax = 10_000;
   traits: Partial<ReceiverTraits> = {};
+  /** Whether the agents have synced with the leader. */
+  hasSynced = false;
   core!: NotifyCore;
   #settings: NotifySettings;
 
@@ -46,7 +48,10 @@ export class CoreHarness {
       ...this.traits,
     }));
     const state = () => this.fsm.fsm.state;
-    this.core = new NotifyCore({ config, receivers, logId: 'log-1234', state, random: () => 0.5 }, this.#now);
+    this.core = new NotifyCore(
+      { config, receivers, logId: 'log-1234', state, random: () => 0.5, isConfirmed: () => this.hasSynced },
+      this.#now,
+    );
   }
 
   /** With title and text. */

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { emptyState } from '../../../server/fsm/state.ts';
 import { recordsOf } from '../../../server/fsm/tables/notify.ts';
 import { Deliveries } from '../../../server/notify/deliveries.ts';
 import { type Notice, RecordChanges } from '../../../server/notify/records.ts';
@@ -82,7 +83,12 @@ test('after each Raft command, a saved incident has either its notification or t
   const first: Notice = { ...run.sent[0]!, severity: 'warning' };
   const now = { clusterMs: 0, wallMs: 0 };
   const traits = { refreshMs: null, refreshResolvedMs: 0, ungrouped: false, isForPeople: true };
-  const options = { receivers: [{ ...traits, name: 'chat', waitingMax: 3 }], logId: 'log', random: () => 0 };
+  const options = {
+    receivers: [{ ...traits, name: 'chat', waitingMax: 3 }],
+    state: () => emptyState('log'),
+    logId: 'log',
+    random: () => 0,
+  };
   const records = new Map<string, unknown>();
   const changes = new RecordChanges();
   const deliveries = new Deliveries(options, records, changes, now);

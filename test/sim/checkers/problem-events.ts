@@ -1,7 +1,9 @@
-/** A subscriber to `problem.*`: applies the events to its own list of open problems, and says when an event does not fit that list. */
+/** A subscriber to `problem.*` and `alert.*`: applies the events to its own list of open problems, and says when an event does not fit that list. */
+
 import type { HealthEvent, ProblemEvidence } from '../../../proto/schema/event.ts';
 import { listOpenProblems } from '../../../server/fsm/problems/list.ts';
 import type { State } from '../../../server/fsm/state.ts';
+import type { Progress } from '../../../server/notify/reconcile/types.ts';
 
 export class ProblemSubscriber {
   /** The newest event of each open problem, by the offset of its `problem.opened`. */
@@ -12,17 +14,22 @@ export class ProblemSubscriber {
     this.open = new Map(opened.map((event) => [event.Offset, event]));
   }
 
+  /** The open problems without the alerts. */
+  problems(): HealthEvent[] {
+    return [...this.open.values()].filter(({ Kind }) => Kind.startsWith('problem.'));
+  }
+
   /** Returns what is wrong with the event, or ''. */
   apply(event: HealthEvent): string {
     const { Kind, Offset, Ref, From, To, Suppressed } = event;
-    if (!Kind.startsWith('problem.')) return '';
-    if (Kind === 'problem.opened') {
+    if (!/^(problem|alert)\./.test(Kind)) return '';
+    if (Kind.endsWith('.opened')) {
       const isDouble = [...this.open.values()].some((other) => idOf(other) === idOf(event));
       this.open.set(Offset, event);
       return isDouble ? `event ${Offset} opens a problem that is open` : '';
     }
     const before = this.open.get(Ref);
-    if (Kind === 'problem.resolved') this.open.delete(Ref);
+    if (Kind.endsWith('.resolved')) this.open.delete(Ref);
     else this.open.set(Ref, event);
     if (before?.To !== From) return `event ${Offset} is from ${From}, but problem ${Ref} was ${before?.To}`;
     return To === From && Suppressed === before.Suppressed ? `event ${Offset} changes nothing` : '';
@@ -34,15 +41,17 @@ export class ProblemSubscriber {
    */
   difference(
     state: Readonly<State>,
+    clusterMs: number,
     isSuppressed: (problem: ReturnType<typeof listOpenProblems>[number]) => boolean | null = () => null,
   ): string {
-    const unmatched = new Map([...this.open.values()].map((event) => [idOf(event), event]));
+    const unmatched = new Map(this.problems().map((event) => [idOf(event), event]));
     for (const problem of listOpenProblems(state, { clusterMs: 0 })) {
       if (problem.ended !== null) continue;
-      const { id, key, severity, kind, isStarting } = problem;
+      const id = `problem ${problem.id}`;
+      const { key, severity, kind, isStarting } = problem;
       const event = unmatched.get(id);
       unmatched.delete(id);
-      if ((event !== undefined) !== state.countedProblems.has(id))
+      if ((event !== undefined) !== state.announced.has(id))
         return `the subscriber and the servers disagree on whether ${key} counts`;
       if (event === undefined) {
         // A restored snapshot can hold a check that was deregistered during a silence. Like its notification, it waits until it fails again.
@@ -50,7 +59,11 @@ export class ProblemSubscriber {
         if (kind !== 'service' && !isStarting && !wasRemovedSilenced) return `${key} was not opened`;
       } else if (event.To !== severity) return `${key} is ${severity}, not ${event.To}`;
       // A problem keeps the text of its parent for a while after the parent has recovered.
-      else if (state.countedProblems.get(id)?.releaseClusterMs !== null) continue;
+      else if (
+        event.Suppressed?.startsWith('parent') &&
+        (state.notify.get(`progress/${problem.id}`) as Progress).releasedClusterMs! > clusterMs
+      )
+        continue;
       else if (isSuppressed(problem) === (event.Suppressed === ''))
         return `${key} has Suppressed "${event.Suppressed}", unlike its notifications`;
     }
@@ -59,6 +72,6 @@ export class ProblemSubscriber {
   }
 }
 
-function idOf({ Evidence }: HealthEvent): string {
-  return (Evidence as ProblemEvidence).ID;
+function idOf({ Kind, Evidence }: HealthEvent): string {
+  return `${Kind.split('.')[0]} ${(Evidence as ProblemEvidence).ID}`;
 }

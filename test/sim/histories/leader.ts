@@ -1,4 +1,5 @@
 /** The real state machine and the real notify task in virtual time. There is no Raft: a command is applied at once. */
+
 import { encode } from '../../../proto/codec.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import { type NotifyConfig, notifyConfigOf } from '../../../proto/schema/notify/settings.ts';
@@ -18,6 +19,7 @@ import { ProblemSubscriber } from '../checkers/problem-events.ts';
 import { VirtualClock, wallStartMs } from '../machine/clock.ts';
 import { AgentCommands, settingsOf, silenceCommand } from './commands.ts';
 import { type History, type Message, type Step, subjectOf } from './history.ts';
+import { messageOf, webhook } from './script.ts';
 
 export class SimLeader {
   /** The first arrival of each key. */
@@ -55,44 +57,65 @@ export class SimLeader {
       this.#backup = structuredClone(viewState(this.#fsm.state).records);
     });
     this.#lead();
+    this.#keepComparing();
     await this.#clock.settleFor(endS * 1_000);
-    this.#term.abort();
-    this.#restore();
+    await this.#restore();
   }
 
   /**
    * Restores the backup here, and then in a new cluster, which gets all of its problems from it. The model of notifications knows no
-   * restores, so this comes after the last message.
+   * restores, and ignores the messages after the end of the history.
    */
-  #restore(): void {
+  async #restore(): Promise<void> {
     const records = encode(this.#backup.filter(isRestored));
     for (const id of ['same cluster', 'new cluster']) {
       if (id === 'new cluster') {
+        this.#term.abort();
         this.#fsm.replace(new Fsm({ logId: 'log-2', membership: membershipOf(['id-s1']) }).state);
         this.#subscribers.splice(0, Infinity, new ProblemSubscriber());
+        this.#lead();
       }
       this.#commit({ kind: 'restore.begin', v: 1, id });
       this.#commit({ kind: 'restore.piece', v: 1, id, number: 1, records });
       this.#commit({ kind: 'restore.finish', v: 1, id, pieces: 1 });
-      this.#commit({ kind: 'problems.expire', v: 1 });
+      // No agent confirms the problems of the new cluster, so they are opened after 90 s.
+      await this.#clock.settleFor(100_000);
+      this.#report(this.#difference());
     }
+    this.#term.abort();
   }
 
-  #checkSubscribers(events: readonly HealthEvent[], wallMs: number): void {
+  #hear(event: HealthEvent): void {
+    for (const subscriber of this.#subscribers) this.#report(subscriber.apply(event));
+    if (event.Kind.startsWith('alert.'))
+      this.messages.push(messageOf(event, Math.floor(this.#clock.nowMs() / 1_000)));
+  }
+
+  #report(text: string): void {
+    if (text !== '') this.subscriberErrors.push(`at ${this.#clock.nowMs() / 1_000} s: ${text}`);
+  }
+
+  /** The leader needs up to a second to notice a change, so a difference is an error if it is still there after 1.5 s. */
+  #keepComparing(before = ''): void {
+    if (this.#clock.nowMs() >= this.#history.endS * 1_000) return;
+    const difference = this.#term.signal.aborted ? '' : this.#difference();
+    if (difference === before) this.#report(difference);
+    this.#clock.after(1_501, () => this.#keepComparing(difference));
+  }
+
+  #difference(): string {
+    const wallMs = this.#clock.wallMs();
     const { state } = this.#fsm;
     // A problem that is paused keeps its last suppression, and that of a whole service follows from its causes.
     const isSuppressed = (problem: Problem) =>
       problem.kind === 'service' || problem.paused === 'deregistered'
         ? null
         : suppressedBy(state, { ...problem, name: problem.checkName }, wallMs) !== null;
-    for (const subscriber of this.#subscribers) {
-      const found = [
-        ...events.map((event) => subscriber.apply(event)),
-        subscriber.difference(state, isSuppressed),
-      ];
-      for (const text of found)
-        if (text !== '') this.subscriberErrors.push(`at ${this.#clock.nowMs() / 1_000} s: ${text}`);
-    }
+    return (
+      this.#subscribers
+        .map((each) => each.difference(state, this.#clock.nowMs(), isSuppressed))
+        .find(Boolean) ?? ''
+    );
   }
 
   #take(step: Step): void {
@@ -112,9 +135,7 @@ export class SimLeader {
       this.#term.abort();
       // The next leader knows only what a snapshot has.
       this.#fsm.replace(stateOf(structuredClone(viewState(this.#fsm.state).records)));
-      this.#subscribers[1] = new ProblemSubscriber(
-        this.#fsm.state.countedProblems.values().map(({ event }) => event),
-      );
+      this.#subscribers[1] = new ProblemSubscriber([...this.#fsm.state.announced.values()]);
       this.#clock.after(step.forS * 1_000, () => this.#lead());
     }
   }
@@ -163,13 +184,13 @@ export class SimLeader {
       data,
     });
     if (result?.error) this.errors.push(`${body.kind}: ${result.error.message}`);
-    this.#checkSubscribers(events, wallMs);
+    for (const event of events) this.#hear(event);
     if (events.length > 0) for (const listener of this.#listeners) listener();
   }
 
   #receive(to: string, { key, incident, kind, severity, alerts }: Notification): DeliveryResult {
     const nowMs = this.#clock.nowMs();
-    if (nowMs < this.#refusesUntilMs) return { kind: 'retry', reason: 'HTTP 503' };
+    if (nowMs < this.#refusesUntilMs && to !== webhook) return { kind: 'retry', reason: 'HTTP 503' };
     const about = alerts.map(({ node, check, service, status, resolvedWallMs }) => ({
       subject: subjectOf(node, check || service),
       status,

@@ -1,21 +1,31 @@
 /** Runs a history against rollcall, and lets the model judge what the receivers got. */
+
 import type { Violation } from '../checkers/violations.ts';
 import type { History, Message } from './history.ts';
 import { SimLeader } from './leader.ts';
 import { Model } from './model.ts';
+import { compareWithWebhook, script, webhook, withReceiver } from './script.ts';
 
 export interface HistoryResult {
   readonly violations: readonly Violation[];
   readonly messages: readonly Message[];
 }
 
-export async function runHistory(history: History): Promise<HistoryResult> {
+export async function runHistory(given: History): Promise<HistoryResult> {
+  const history = withReceiver(given, webhook);
   const leader = new SimLeader(history);
   await leader.run();
   const { messages, errors, subscriberErrors } = leader;
   const violations = errors.slice(0, 1).map((text) => ({ rule: 'no errors', text }));
   violations.push(...subscriberErrors.slice(0, 1).map((text) => ({ rule: 'subscribers agree', text })));
-  return { violations: [...violations, ...judge(history, messages)], messages };
+  return {
+    violations: [
+      ...violations,
+      ...judge(withReceiver(history, script), messages),
+      ...compareWithWebhook(messages, history.endS),
+    ],
+    messages,
+  };
 }
 
 function judge(history: History, messages: readonly Message[]): Violation[] {

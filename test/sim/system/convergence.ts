@@ -114,9 +114,7 @@ function problemDifference({ referenceLog: { events } }: WholeSystem): string {
     if (event.Kind.startsWith('node.') && event.To !== '') states.set(event.Node, event.To);
     if (event.Kind === 'node.reaped') states.delete(event.Node);
   }
-  const open = new Set(
-    [...subscriber.open.values()].flatMap(({ Node, Check }) => (Check === '' ? [Node] : [])),
-  );
+  const open = new Set(subscriber.problems().flatMap(({ Node, Check }) => (Check === '' ? [Node] : [])));
   const wrong = [...states].find(([node, state]) => state === (open.has(node) ? 'alive' : 'failed'));
   return wrong === undefined ? '' : `${wrong[0]} is ${wrong[1]}, but the problem events say otherwise`;
 }

@@ -81,7 +81,8 @@ test('a parent service with 600 failed instances withholds its consequences, and
   const reads = vi.spyOn(run.fsm.fsm.state.catalog, 'nodesWithService');
   run.seconds(15);
   expect(run.titles()).toEqual([]);
-  expect(reads).toHaveBeenCalledOnce();
+  // Saving the result of the first pass raises the Raft index, so the second pass reads the service again.
+  expect(reads).toHaveBeenCalledTimes(2);
 });
 
 test('a service that has just recovered is not notified when its instance is critical while it stops', () => {

@@ -175,8 +175,8 @@ test('Suppressed follows silences, maintenance and parents, also after a snapsho
     'changed web-1/app critical',
     'changed web-1/app critical maintenance: new disk',
     'changed web-1/app critical',
-    'opened db-1/ critical',
     'changed web-1/app critical parent: service shop',
+    'opened db-1/ critical',
     'resolved db-1/ passing',
     'changed web-1/app critical',
   ]);
@@ -225,7 +225,10 @@ test('a filter by label also gets the end of a check that was removed', () => {
   cluster.addCheck('web-1', 'disk', { status: 'critical', definition });
   cluster.send('web-1', { kind: 'check.remove', check: 'disk' });
   cluster.wait(30);
-  const matches = compileEventFilter({ ...everyEvent, labels: ['team=shop'] }, () => undefined);
+  const matches = compileEventFilter(
+    { ...everyEvent, kinds: ['problem.*'], labels: ['team=shop'] },
+    () => undefined,
+  );
   expect(cluster.log.filter(matches).map(({ Kind }) => Kind)).toEqual(['problem.opened', 'problem.resolved']);
 });
 

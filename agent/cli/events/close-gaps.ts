@@ -1,0 +1,100 @@
+/**
+ * Makes up for a gap in the event log, for `rollcall events --open --follow`. The command of `--exec` is never run for a gap. So this code
+ * remembers which problems it has passed on, and after a gap passes on the difference to the problems that the servers list.
+ */
+import { LRUCache } from 'lru-cache';
+import { isAboutProblem } from '../../../proto/schema/constants.ts';
+import type { EventKind, HealthEvent, ProblemEvidence } from '../../../proto/schema/event.ts';
+import type { Client } from '../../client/client.ts';
+import type { EventSelection } from '../../client/query.ts';
+import type { Gap, LogRecord } from '../../client/records.ts';
+
+/** Returns a client that has not read anything yet, because the servers may have started a new event log. */
+type Connect = () => Pick<Client, 'openProblems' | 'read'>;
+
+/** The newest event of each problem that the reader knows as open, by the offset of the problem's beginning. */
+type Known = Map<number, HealthEvent>;
+
+/** Number of passed ends that are remembered. */
+const endsMax = 100_000;
+
+/**
+ * Yields `records`, and after each gap the ends, changes and beginnings that the reader has missed. `open` are the problems that the
+ * reader has got before the first record, possibly from an earlier run of the command.
+ */
+export async function* withClosedGaps(
+  records: AsyncIterable<LogRecord>,
+  open: readonly HealthEvent[],
+  selection: EventSelection,
+  connect: Connect,
+): AsyncGenerator<LogRecord> {
+  const known: Known = new Map(open.map((event) => [event.Offset, event]));
+  const ended = new LRUCache<string, true>({ max: endsMax });
+  for await (const record of records) {
+    const missed = 'Gap' in record ? await missedEvents(known, record.Gap, selection, connect) : [];
+    for (const each of [record, ...missed]) {
+      if ('Kind' in each && isAboutProblem(each.Kind)) {
+        // Restored servers do not know which ends the reader has got already.
+        if (ended.has(identityOf(each))) continue;
+        known.set(each.Ref || each.Offset, each);
+        if (each.To === 'passing') {
+          known.delete(each.Ref);
+          ended.set(identityOf(each), true);
+        }
+      }
+      yield each;
+    }
+  }
+}
+
+async function missedEvents(
+  known: Known,
+  gap: Gap,
+  selection: EventSelection,
+  connect: Connect,
+): Promise<HealthEvent[]> {
+  // A problem that no longer matches the selection, for example because of its severity, has not ended.
+  const kinds = ['problem.*', 'alert.*'];
+  const listed = new Set((await connect().openProblems({ kinds })).events.map(identityOf));
+  const selected = (await connect().openProblems(selection)).events.filter(({ Offset }) => Offset <= gap.To);
+  const followedUp = new Set<string>();
+  for await (const later of connect().read({ kinds, after: gap.To }))
+    if ('Kind' in later && later.Ref !== 0 && later.Ref <= gap.To) followedUp.add(identityOf(later));
+
+  // Scripts recognize a repeated event by its offset, so these events take offsets from the gap, which the reader has never seen.
+  const taken = new Set(selected.map(({ Offset }) => Offset));
+  let offset = gap.To + 1;
+  const followUp = (before: HealthEvent, step: string, fields: Partial<HealthEvent>): HealthEvent => {
+    do offset -= 1;
+    while (taken.has(offset));
+    const Kind = before.Kind.replace(/\w+$/, step) as EventKind;
+    const Time = new Date().toISOString();
+    return {
+      ...before,
+      ...fields,
+      Kind,
+      Offset: offset,
+      Time,
+      ObservedAt: '',
+      From: before.To,
+      Ref: before.Ref || before.Offset,
+    };
+  };
+  const Output =
+    'Events are missing, and the servers no longer list this failure. If it still exists, it is opened again.';
+  const ends = [...known.values()]
+    .filter((event) => !listed.has(identityOf(event)) && !followedUp.has(identityOf(event)))
+    .map((event) => followUp(event, 'resolved', { To: 'passing', Output }));
+  const others = selected.flatMap((event) => {
+    const before = known.get(event.Offset);
+    if (before === undefined) return event.Offset >= gap.From ? event : [];
+    const isSame = before.To === event.To && before.Suppressed === event.Suppressed;
+    return isSame || followedUp.has(identityOf(event)) ? [] : followUp(before, 'changed', event);
+  });
+  return [...ends, ...others];
+}
+
+/** The offset of the beginning alone is not enough, because a new event log starts at 1 again. */
+function identityOf({ Ref, Offset, Evidence }: HealthEvent): string {
+  return `${Ref || Offset} ${(Evidence as ProblemEvidence).ID}`;
+}

@@ -1,0 +1,83 @@
+/**
+ * Makes sure that a subscriber that has received the beginning of a problem or alert also receives its end. For example, with
+ * `status=critical` the subscriber gets the `problem.resolved` of each problem that has been critical, although its status is `passing`.
+ */
+import type { EventFilter } from '../rpc.ts';
+import { earlierStatesMax, eventKinds, isAboutProblem } from '../schema/constants.ts';
+import type { EventKind, HealthEvent, ProblemEvidence } from '../schema/event.ts';
+import {
+  compileEventFilter,
+  eventFields,
+  kindsOf,
+  type LabelLookup,
+  type ServiceLookup,
+} from './event-filter.ts';
+import { type Expression, parseFilter } from './filter.ts';
+import { canMatch, possibleEvents, refuse } from './possible-events.ts';
+
+/**
+ * Compiles the filter of a subscription as `compileEventFilter` does, but also selects the end of a problem if an earlier event of that
+ * problem has matched. The end carries what is needed to tell, so the result is the same after a reconnect.
+ */
+export function compileSubscription(
+  filter: EventFilter,
+  serviceOf: ServiceLookup,
+  labelsOf?: LabelLookup,
+): (event: HealthEvent) => boolean {
+  const matches = compileEventFilter(filter, serviceOf, labelsOf);
+  if (filter.statuses.length === 0 && filter.expression === '') return matches;
+  const hasNames = compileEventFilter({ ...filter, statuses: [], expression: '' }, serviceOf, labelsOf);
+  const expression = parseFilter(filter.expression, eventFields);
+  return (event) => {
+    if (matches(event)) return true;
+    if (!isAboutProblem(event.Kind) || event.To !== 'passing' || !hasNames(event)) return false;
+    const { Earlier = [] } = event.Evidence as ProblemEvidence;
+    // Some states are unknown. An end too many is better than a ticket that stays open.
+    if (Earlier.length === earlierStatesMax) return canMatch(expression, namesOf(event));
+    return earlierEvents(event, Earlier).some(matches);
+  };
+}
+
+function namesOf({ Kind, Node, Service, ServiceName, Check }: HealthEvent) {
+  return { Kind: [Kind], Node: [Node], Service: [Service], ServiceName: [ServiceName], Check: [Check] };
+}
+
+/** Rebuilds what a subscriber can have got before `end`. One that starts from the open problems gets any state as a beginning. */
+function earlierEvents(end: HealthEvent, earlier: NonNullable<ProblemEvidence['Earlier']>): HealthEvent[] {
+  const states = [...earlier, { To: end.From, Suppressed: end.Suppressed ?? '' }];
+  const kindOf = (step: string) => end.Kind.replace('resolved', step) as EventKind;
+  return states.flatMap((state) => [
+    { ...end, ...state, Kind: kindOf('opened'), From: '' },
+    ...earlier.map(({ To }) => ({ ...end, ...state, Kind: kindOf('changed'), From: To })),
+  ]);
+}
+
+/** The fields whose earlier values the end of a problem does not have. */
+const changingFields = ['Offset', 'Time', 'ObservedAt', 'Output', 'Ref', 'Life'];
+
+/** Throws BAD_REQUEST if a subscription with this filter could receive the beginning of a problem or alert without its end. */
+export function requireProblemEnds(filter: EventFilter): void {
+  const kinds: readonly string[] = filter.kinds.length === 0 ? eventKinds : filter.kinds.flatMap(kindsOf);
+  const expression = parseFilter(filter.expression, eventFields);
+  const changing = fieldsOf(expression).find((field) => changingFields.includes(field));
+  for (const event of possibleEvents) {
+    const [kind, status] = [event.Kind![0]!, event.To![0]!];
+    if (!kind.endsWith('.opened') || !kinds.includes(kind) || !canMatch(expression, event)) continue;
+    if (filter.statuses.length > 0 && !filter.statuses.includes(status)) continue;
+    const end = kind.replace('opened', 'resolved');
+    if (!kinds.includes(end) || !canMatch(expression, { Kind: [end] }))
+      refuse(
+        `Invalid kind: with ${kind} but without ${end}, the subscriber would never hear that a failure is over. Select '${kind.replace('opened', '*')}'`,
+      );
+    if (changing !== undefined)
+      refuse(
+        `Invalid filter: ${changing} differs between ${kind} and ${end}, so the subscriber could miss that a failure is over. Filter by names, To or Suppressed, or select other kinds, such as 'check.*'`,
+      );
+  }
+}
+
+function fieldsOf(expression: Expression): string[] {
+  return expression.kind === 'condition'
+    ? [expression.condition.field.path.join('.')]
+    : expression.parts.flatMap(fieldsOf);
+}
