@@ -33,7 +33,7 @@ export interface CoreOptions extends DeliveriesOptions {
  * Limits how often passes (see `reconcile/reconcile.ts`) run while the cluster keeps changing, because nearly every pass
  * writes a Raft entry. A pass counts as 250 ms, or as 0.2 ms for each item that it has looked at if that is more, up to
  * 2 s. The next pass waits only when the passes are more than 2 s ahead of the clock. So eight passes can follow each
- * other at once, and after that there are four a second, or one a second while 5,000 failures wait in a burst.
+ * other at once, and after that there are four a second, or one a second while 5,000 failures wait to be combined.
  */
 const pace = { minMs: 250, perItemMs: 0.2, maxMs: 2_000, aheadMs: 2_000 };
 

@@ -46,13 +46,10 @@ export interface News {
 }
 
 /**
- * The time at which the notification of a problem became or will become due, even if the problem is already notified.
- * `batches.ts` uses these times to detect bursts of failures.
+ * The time at which the notification of a problem became due, or will within 3 s, even if the problem is already notified.
+ * `mass-failure.ts` counts these times. A node that is alive again has none.
  */
-export interface DueTime extends Pick<News, 'problem' | 'severity' | 'atClusterMs'> {
-  /** Whether the time has passed or is at most 3 s ahead. Later times do not count as part of a burst yet. */
-  readonly isNear: boolean;
-}
+export type DueTime = Pick<News, 'problem' | 'severity' | 'atClusterMs'>;
 
 /** What one receiver must be told about one node, check or service. */
 export interface FoundNews {
@@ -132,7 +129,8 @@ export function findNews(
     const due = dueOf(pass, problem, receiver.name, known);
     if (due === null) continue;
     const { severity, atClusterMs } = due;
-    times.push({ problem, severity, atClusterMs, isNear: pass.hasReached(atClusterMs - defaultDelayMs) });
+    if (problem.ended?.status !== 'alive' && pass.hasReached(atClusterMs - defaultDelayMs))
+      times.push({ problem, severity, atClusterMs });
     if (!pass.hasReached(atClusterMs)) continue;
     // If a check fails repeatedly while the notification about its first failure is still waiting, drop the later
     // failures that have already ended. Otherwise they would pile up without limit.

@@ -2,12 +2,13 @@
 import { createHash } from 'node:crypto';
 import type { Incident, Member } from '../../fsm/tables/notify.ts';
 import { outageOf } from '../suppression/outage-guard.ts';
-import { type Batch, membersMax, returnedLane } from './batches.ts';
+import { type Batch, membersMax } from './batches.ts';
 import { alertOf, asListed, contentOf, failingContent, notify } from './content.ts';
 import type { News } from './due.ts';
 import { currentMember } from './follow-up.ts';
 import { groupBy } from './multi-map.ts';
 import type { Pass } from './pass.ts';
+import { returnedLane } from './returned-nodes.ts';
 import type { ReceiverInput } from './types.ts';
 
 /**

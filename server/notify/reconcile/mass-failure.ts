@@ -1,121 +1,150 @@
 /**
- * Keeps the number of notifications small when many hosts fail for one reason and the servers learn of them one by one.
- * Gossip needs more than a minute to find 31 dead hosts among 39. After a power cut of the whole cluster, each agent
- * reports its own absence when it is back. Times are cluster time in milliseconds.
+ * Keeps the number of notifications small when many hosts fail and the servers learn of them one by one. For each
+ * receiver, the rule counts the hosts that have had a failure of the same kind (see `kindOf`) in the last two minutes:
+ *
+ * - The failures of the first two hosts are sent at once.
+ * - From the third host on (half of `outage.min`), failures wait up to 10 s for further failures.
+ * - From the fifth host on (`outage.min`), or in an outage, the failures that have waited join one combined incident.
+ *
+ * Times are cluster time in milliseconds.
  */
-import type { Problem } from '../../../proto/schema/rpc/problems.ts';
-import type { Incident, Member } from '../../fsm/tables/notify.ts';
+import type { Incident } from '../../fsm/tables/notify.ts';
 import { earliest, never } from '../now.ts';
+import { defaultDelayMs } from '../routing.ts';
 import { outageOf } from '../suppression/outage-guard.ts';
-import type { DueTime, News } from './due.ts';
-import { subjectOf } from './known-problems.ts';
-import { type NewsQueue, typeOf } from './news-queue.ts';
+import type { Batch } from './batches.ts';
+import type { News } from './due.ts';
+import type { IndexedIncident } from './incident-index.ts';
+import { groupBy } from './multi-map.ts';
+import { kindOf, type NewsQueue } from './news-queue.ts';
 import type { Pass } from './pass.ts';
 
-/** Minimum time between two notifications that add failures to the incident of a mass failure. */
-const updateMs = 60_000;
+export const combinedLane = '*';
 /**
- * How long to collect nodes that were back before their failure was notified. A node that went down alone waits
- * `aloneMs` for a second one. Other nodes wait until no further node has returned for `quietMs`, because hosts need
- * different times to boot, but no longer than `maxMs`. The wait ends when all hosts of the cluster have returned.
+ * How long a failure is counted, and how long after its last new failure a combined incident accepts more. A later mass
+ * failure opens a new incident, so that people are paged again.
  */
-const returnWait = { aloneMs: 10_000, quietMs: 30_000, maxMs: 120_000 };
-
-/** Nodes count as having gone down together if the starts of their absences differ by at most this time. */
-const togetherMs = 15_000;
-
-/** Whether the problem is the failure of a node that is alive again. */
-export function hasReturned(pass: Pass, problem: Problem): boolean {
-  return problem.ended?.status === 'alive' && pass.newest(problem.key)?.ended !== null;
-}
+export const recentMs = 120_000;
+/** How long a failure waits for further failures, including up to 3 s of its route's `delay`. */
+const holdMs = 9_500;
+/** Time between the updates of a large incident. Gossip needs about this long to detect 200 failed nodes. */
+export const updateMs = 60_000;
+/** An incident about checks that are no outage counts as large after this many notifications. */
+const promptUpdatesMax = 10;
+/** Failures that are at most this far apart count as simultaneous. */
+export const simultaneousMs = 5_000;
 
 /**
- * Decides how to notify failures of nodes that are back already: not yet, each by itself, or all in one notification.
- * Waiting does no harm, because nobody has to act.
+ * Applies the rule to `batches`, which have only failures that are new to the receiver. Returns the batches to send now
+ * as `due`, and those that wait to join a combined incident as `waiting`. `combined` are the receiver's combined
+ * incidents that accept more failures.
  */
-export function planForReturned(pass: Pass, news: readonly News[]): 'wait' | 'separate' | 'together' {
-  if (news.length === 0) return 'wait';
-  const firstClusterMs = earliest(news, ({ atClusterMs }) => atClusterMs);
-  const lastClusterMs = -earliest(news, ({ atClusterMs }) => -atClusterMs);
-  // Two nodes by default. The number grows with `outage.min`, so that a very large value turns this off too.
-  const several = Math.max(2, Math.floor(pass.input.config.outage.min / 2));
-  if (news.length < several && countFailedWith(pass, news[0]!.problem) + 1 < several)
-    return pass.hasReached(firstClusterMs + returnWait.aloneMs) ? 'separate' : 'wait';
-  const dueClusterMs = Math.min(lastClusterMs + returnWait.quietMs, firstClusterMs + returnWait.maxMs);
-  const returned = new Set(news.map(({ problem }) => problem.node));
-  const isComplete = [...pass.input.state.catalog.nodes()].every(
-    ({ name, state, external }) => external || state !== 'alive' || returned.has(name),
-  );
-  return isComplete || pass.hasReached(dueClusterMs) ? 'together' : 'wait';
-}
-
-/**
- * Counts the other nodes that went down at about the same time as the node of `problem`, including nodes that are
- * notified already. A host that boots later than the others still belongs to their power cut.
- */
-function countFailedWith({ before }: Pass, { node, sinceWallMs }: Problem): number {
-  return [...before.problems.ofNodes].filter(
-    (other) => subjectOf(other).node !== node && Math.abs(other.sinceWallMs - sinceWallMs) <= togetherMs,
-  ).length;
-}
-
-/** Returns the times of the node failures that are still open and began within `outage.within` before the newest one. */
-export function recentNodeFailures(pass: Pass, times: readonly DueTime[]): number[] {
-  const all = times.filter(({ problem }) => problem.kind === 'node' && problem.ended === null);
-  const lastClusterMs = -earliest(all, ({ atClusterMs }) => -atClusterMs);
-  return all
-    .map(({ atClusterMs }) => atClusterMs)
-    .filter((atClusterMs) => lastClusterMs - atClusterMs <= pass.input.config.outage.withinMs);
-}
-
-export interface Joining {
-  readonly incident: Incident;
-  /** The outage that the failure is part of, such as `datacenter dc1`; '' if none has been detected. */
-  readonly scope: string;
-  /** When the receiver is to be told. */
-  readonly dueClusterMs: number;
-}
-
-/**
- * Returns a function that finds the open incident of the mass failure that a new failure continues, or undefined if the
- * failure needs its own notification. A failed node continues an incident about failed nodes, and a failed check
- * continues an outage of the same check. So a full disk is never held back by dead hosts.
- *
- * `combined` are the receiver's incidents that combine many problems. An incident to which nothing was added for `joinMs`
- * is not continued, so that a later failure pages again.
- */
-export function joiningFinder(
+export function limitMassFailures(
   pass: Pass,
-  combined: readonly Incident[],
   queue: NewsQueue,
-  joinMs: number,
-): (news: News) => Joining | undefined {
-  const { state, config } = pass.input;
-  const candidates = combined.map((incident) => {
-    const found = new Map<string, boolean>();
-    const hasType = (type: string) => {
-      const isAlike = ({ current, problem }: Member) => {
-        pass.work += 1;
-        return current === 'critical' && typeOf(pass.problem(problem)!) === type;
-      };
-      if (!found.has(type)) found.set(type, incident.members.some(isAlike));
-      return found.get(type)!;
-    };
-    return { incident, hasType, addedClusterMs: pass.before.incidents.get(incident)!.summary.addedClusterMs };
-  });
-  return ({ problem, severity, atClusterMs }) => {
-    const type = typeOf(problem);
-    if (severity !== 'critical' || queue.openCount(type) < config.outage.min) return undefined;
-    const scope = outageOf(state, problem)?.scope ?? '';
-    if (scope === '' && problem.kind !== 'node') return undefined;
-    const alike = candidates.filter(
-      ({ hasType, addedClusterMs }) => atClusterMs - addedClusterMs < joinMs && hasType(type),
-    );
-    const same = alike.find(({ incident }) => incident.scope === scope);
-    if (same !== undefined)
-      return { incident: same.incident, scope, dueClusterMs: same.addedClusterMs + updateMs };
-    // The failures have just turned out to be an outage. That news does not wait.
-    const earlier = alike.find(({ incident }) => incident.scope === '');
-    return earlier && { incident: earlier.incident, scope, dueClusterMs: -never };
+  combined: readonly IndexedIncident[],
+  batches: readonly Batch[],
+): { due: Batch[]; waiting: Batch[] } {
+  const due: Batch[] = [];
+  const waiting: Batch[] = [];
+  const { min } = pass.input.config.outage;
+  for (const { kind, alike, hosts } of byKind(pass, queue, batches)) {
+    const isHeld = hosts >= Math.max(2, min / 2);
+    const heldClusterMs = isHeld ? holdEndClusterMs(alike.flatMap(({ news }) => news)) : -never;
+    const large = hosts < min ? [] : combined.filter(({ incident }) => isWidespreadIn(pass, incident, kind));
+    for (const batch of alike) {
+      const { problem, severity } = mainNewsOf(batch);
+      const scope = (isHeld && severity === 'critical' && outageOf(pass.input.state, problem)?.scope) || '';
+      // A route's `group` has already made a few messages of these checks.
+      const isGrouped = batch.kind === 'group' && problem.kind !== 'node' && alike.length < min;
+      if (scope === '' && (!isHeld || hosts < min || isGrouped)) {
+        if (pass.hasReached(heldClusterMs)) due.push(batch);
+        continue;
+      }
+      const joined = combine(combined, batch.news, scope);
+      const holder = large.find(({ incident }) => incident === joined.incident);
+      const isUpdate = holder !== undefined && batch.news.every((each) => kindOf(each) === kind);
+      const atClusterMs = isUpdate ? updateClusterMs(holder, scope) : heldClusterMs;
+      (pass.hasReached(atClusterMs) ? due : waiting).push(joined);
+    }
+  }
+  return { due, waiting };
+}
+
+/** Returns the failure by which the batch of a route's group is counted. */
+function mainNewsOf({ news }: Batch): News {
+  return news.find(({ severity }) => severity === 'critical') ?? news[0]!;
+}
+
+/**
+ * Returns until when `news` waits for further failures. Checks stop waiting when none has failed for 5 s. Nodes do not,
+ * because the more hosts are dead, the fewer are left to probe them, so gossip finds them many seconds apart.
+ */
+function holdEndClusterMs(news: readonly News[]): number {
+  const quietClusterMs = simultaneousMs - earliest(news, ({ atClusterMs }) => -atClusterMs);
+  return Math.min(
+    earliest(
+      news,
+      ({ atClusterMs, recipient }) => atClusterMs + holdMs - Math.min(recipient.delayMs, defaultDelayMs),
+    ),
+    news[0]!.problem.kind === 'node' ? never : quietClusterMs,
+  );
+}
+
+/**
+ * Groups the batches by kind, and counts the hosts with a recent failure of each kind. Checks that fail on fewer than
+ * `outage.min` hosts each are counted together if they fail simultaneously, because one database can break 50 services
+ * whose checks all have different names. The `kind` of that group is only its severity.
+ */
+function byKind(
+  pass: Pass,
+  queue: NewsQueue,
+  batches: readonly Batch[],
+): Array<{ kind: string; alike: Batch[]; hosts: number }> {
+  if (batches.length === 0) return [];
+  const { min } = pass.input.config.outage;
+  const { hostsByKind, times } = queue.recent(Math.max(0, pass.now.clusterMs - recentMs), min);
+  pass.work += times.length;
+  const countedAs = (failure: Pick<News, 'problem' | 'severity'>) => {
+    const kind = kindOf(failure);
+    return failure.problem.kind === 'node' || hostsByKind.get(kind) === min ? kind : failure.severity;
   };
+  return [...groupBy(batches, (batch) => countedAs(mainNewsOf(batch)))].map(([kind, alike]) => {
+    if (hostsByKind.has(kind)) return { kind, alike, hosts: hostsByKind.get(kind)! };
+    const firstClusterMs = earliest(alike, (batch) => mainNewsOf(batch).atClusterMs);
+    const simultaneous = times.filter(
+      (time) => Math.abs(time.atClusterMs - firstClusterMs) < simultaneousMs && countedAs(time) === kind,
+    );
+    return { kind, alike, hosts: new Set(simultaneous.map(({ problem }) => problem.node)).size };
+  });
+}
+
+/**
+ * Whether the receiver knows from `incident` that failures of this kind are widespread, so that more of them can wait
+ * for the next update. A full disk therefore never waits for an update about dead hosts.
+ */
+function isWidespreadIn(pass: Pass, { members, scope, number }: Incident, kind: string): boolean {
+  const member = members.find(({ current, problem }) => {
+    pass.work += 1;
+    return current !== null && kindOf({ problem: pass.problem(problem)!, severity: current }) === kind;
+  });
+  return member !== undefined && (member.alert.check === '' || scope !== '' || number >= promptUpdatesMax);
+}
+
+/** Returns when an incident is updated with further failures. The news that they are an outage (`scope`) does not wait. */
+function updateClusterMs({ head, summary }: IndexedIncident, scope: string): number {
+  return head.scope === scope ? summary.addedClusterMs + updateMs : -never;
+}
+
+/**
+ * Returns the batch that adds `news` to one of the `combined` incidents, or that opens a new one. `scope` names the
+ * outage, or is ''. Critical failures do not join an incident of warnings, for which PagerDuty would not page again.
+ */
+export function combine(combined: readonly IndexedIncident[], news: readonly News[], scope: string): Batch {
+  const isCritical = scope !== '' || news.some(({ severity }) => severity === 'critical');
+  const open = combined
+    .filter(({ summary }) => summary.hasCritical || !isCritical)
+    .map(({ incident }) => incident);
+  const incident = open.find((each) => each.scope === scope) ?? open.find((each) => each.scope === '');
+  return { kind: 'combined', lane: combinedLane, scope, news, incident };
 }

@@ -20,6 +20,10 @@ export class MultiMap<Value> {
     return this.#sets.get(key) ?? [];
   }
 
+  keys(): Iterable<string> {
+    return this.#sets.keys();
+  }
+
   add(key: string, value: Value): void {
     if (!this.#sets.get(key)?.add(value)) this.#sets.set(key, new Set([value]));
   }

@@ -1,11 +1,10 @@
 /**
  * Keeps the results of `findNews` for one receiver from pass to pass: the failures that wait for their notification, and
- * the times by which bursts of failures are detected.
+ * the times by which mass failures are detected.
  */
-import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import { never } from '../now.ts';
 import type { DueTime, FoundNews, News } from './due.ts';
-import { oldestFirst } from './known-problems.ts';
+import { MultiMap } from './multi-map.ts';
 
 /** The waiting failures of one check or group. See `Notice.lane`. */
 export interface Lane {
@@ -15,26 +14,17 @@ export interface Lane {
   readonly added: Set<News>;
 }
 
-/** Failures have the same type if they are about the same check on any node, or if they are all about nodes. */
-export function typeOf({ kind, checkName }: Problem): string {
-  return `${kind} ${checkName}`;
+/** Failures are of the same kind if they are all about nodes, or about checks with the same name and severity. */
+export function kindOf({ problem, severity }: Pick<News, 'problem' | 'severity'>): string {
+  return `${severity} ${problem.kind} ${problem.checkName}`;
 }
 
 export class NewsQueue {
   readonly lanes = new Map<string, Lane>();
-  readonly #recent = new Set<DueTime>();
-  readonly #openByType = new Map<string, number>();
-
-  /** Returns how many open problems of this type the receiver has been told about, or will be told about. */
-  openCount(type: string): number {
-    return this.#openByType.get(type) ?? 0;
-  }
+  readonly #timesByKind = new MultiMap<DueTime>();
 
   add({ news, times }: FoundNews): void {
-    for (const time of times) {
-      if (time.isNear) this.#recent.add(time);
-      this.#count(time.problem, 1);
-    }
+    for (const time of times) this.#timesByKind.add(kindOf(time), time);
     if (news === undefined) return;
     const lane = this.lanes.get(news.lane) ?? { news: new Set(), readyClusterMs: never, added: new Set() };
     this.lanes.set(news.lane, lane);
@@ -43,10 +33,7 @@ export class NewsQueue {
   }
 
   delete({ news, times }: FoundNews): void {
-    for (const time of times) {
-      this.#recent.delete(time);
-      this.#count(time.problem, -1);
-    }
+    for (const time of times) this.#timesByKind.delete(kindOf(time), time);
     if (news === undefined) return;
     const lane = this.lanes.get(news.lane)!;
     lane.news.delete(news);
@@ -60,17 +47,25 @@ export class NewsQueue {
     if (lane !== undefined) lane.readyClusterMs = -never;
   }
 
-  /** Returns the times from `fromClusterMs` on that are `isNear`, oldest problem first. Forgets the earlier times. */
-  timesFrom(fromClusterMs: number): DueTime[] {
-    for (const time of this.#recent) if (time.atClusterMs < fromClusterMs) this.#recent.delete(time);
-    return [...this.#recent].sort((a, b) => oldestFirst(a.problem, b.problem));
-  }
-
-  #count(problem: Problem, added: number): void {
-    if (problem.ended !== null) return;
-    const type = typeOf(problem);
-    const count = this.openCount(type) + added;
-    if (count === 0) this.#openByType.delete(type);
-    else this.#openByType.set(type, count);
+  /**
+   * Counts for each kind the hosts with a failure from `fromClusterMs` on, up to `hostsMax`, and returns the counted
+   * failures as `times`. Forgets the earlier failures.
+   */
+  recent(fromClusterMs: number, hostsMax: number): { hostsByKind: Map<string, number>; times: DueTime[] } {
+    const hostsByKind = new Map<string, number>();
+    const times: DueTime[] = [];
+    for (const kind of this.#timesByKind.keys()) {
+      const hosts = new Set<string>();
+      for (const time of this.#timesByKind.get(kind)) {
+        if (time.atClusterMs < fromClusterMs) {
+          this.#timesByKind.delete(kind, time);
+          continue;
+        }
+        times.push(time);
+        if (hosts.add(time.problem.node).size === hostsMax) break;
+      }
+      hostsByKind.set(kind, hosts.size);
+    }
+    return { hostsByKind, times };
   }
 }

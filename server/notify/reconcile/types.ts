@@ -21,7 +21,7 @@ export interface ReceiverTraits {
   readonly refreshMs: number | null;
   readonly refreshResolvedMs: number;
   readonly ungrouped: boolean;
-  /** Whether people read this receiver's messages (chat, mail, ntfy). Such messages are combined sooner. */
+  /** Whether people read this receiver's messages (chat, mail, ntfy). A long queue of them becomes a summary. */
   readonly isForPeople: boolean;
   /** Whether the receiver never pages again for an incident once it was acknowledged (PagerDuty). */
   readonly staysAcknowledged?: boolean;

@@ -51,6 +51,8 @@ test.each(['nodes', 'checks'])(
     // Ten steps per second.
     for (let step = 0; step < 1_200; step++) {
       if (step % 30 === 0) fail(others[step / 30]!);
+      // The messages so far are about the other hosts.
+      if (step === 505) run.sent.length = 0;
       if (step >= 505 && step < 705) fail(room[step - 505]!);
       if (step % 10 === 0) detectOutages(run);
       run.seconds(0.1);
@@ -59,7 +61,7 @@ test.each(['nodes', 'checks'])(
     }
     // The last failures are in the next update of the outage.
     run.seconds(60);
-    const messages = run.sent.filter(({ total, alerts }) => total > 1 || room.includes(alerts[0]!.node));
+    const messages = run.sent;
     expect(messages.length).toBeLessThanOrEqual(6);
     expect(messages.at(-1)).toMatchObject({ kind: 'outage' });
     expect(messages.at(-1)!.total).toBeGreaterThanOrEqual(200);
