@@ -93,7 +93,7 @@ function withheldOf(
     return {
       reason: 'parent',
       text: namesParents
-        ? suppression.reason
+        ? `held back while ${suppression.reason}`
         : 'its node or something that it depends on is down or in maintenance',
     };
   }

@@ -56,7 +56,7 @@ export function formatEntries(
 ): string[] {
   const printed = new Set<ApiProblem>();
   return combineProblems(problems).map(({ problem, related }) => {
-    const label = problem.Kind === 'service' ? '  cause' : '  effect';
+    const label = problem.Kind === 'service' ? '  cause' : '  affects';
     // A service that fails because of many hosts is printed only with the first of them.
     const others = related.filter((each) => !printed.has(each));
     for (const each of others) printed.add(each);

@@ -157,9 +157,9 @@ function sentenceOf({ Event: event, CheckName }: FoundEvent): ComponentChild[] {
     case 'node.reaped':
       return [node, ' was removed from the catalog.'];
     case 'outage.started':
-      return [`An outage began in ${output}.`];
+      return [`Many failures began in ${output}.`];
     case 'outage.ended':
-      return [`The outage ended in ${output}.`];
+      return [`The period of many failures ended in ${output}.`];
     case 'incident.acknowledged':
       return ['The problem of ', subject, ` was ${output}.`];
     case 'definitions.applied':

@@ -157,14 +157,14 @@ function cardOutput({ Problem: problem, Related, Group: group }: Row): string {
   return [summary, ...causes.filter((line) => !isListed(line))].join('\n');
 }
 
-/** Shows a check that makes the card's service fail, or a service that fails because of the card's host or check. */
+/** Shows a check that makes the card's service fail, or a failing service that the card's host or check affects. */
 function RelatedItem({ problem, isAlone }: { problem: ApiProblem; isAlone: boolean }) {
   const { Kind, Node, ServiceName, CheckName, CheckID, Status: status } = problem;
   if (Kind === 'service') {
     return (
       <li>
         <Status status={status} short />
-        Service <a href={hrefOf(problem)}>{ServiceName}</a> fails because of this
+        Service <a href={hrefOf(problem)}>{ServiceName}</a> is affected
         {isAlone && <Output text={outputOf(problem).split('\n')[0]!} lines={3} />}
       </li>
     );

@@ -9,6 +9,7 @@ import { type Alert, alertsMax, type NotificationKind } from '../notification.ts
 import type { Notice } from '../records.ts';
 import { causeLines, commonMeta, problemLines } from '../text/context-text.ts';
 import { downMsOf, isAboutNode } from '../text/message-text.ts';
+import { beforeParentMs } from './due.ts';
 import { groupBy } from './multi-map.ts';
 import type { Pass } from './pass.ts';
 import type { NewNotice } from './types.ts';
@@ -91,6 +92,16 @@ export function contentOf(kind: NotificationKind, members: readonly Member[]): C
   return { kind, severity: isCritical ? 'critical' : 'warning', alerts, total: members.length };
 }
 
+/**
+ * Whether a dependency of the problem is down, and has been for as long as the problem has lasted. The failure of the
+ * dependency may have been detected up to 10 s later.
+ */
+function isCausedByParent(pass: Pass, problem: Problem | undefined): boolean {
+  const parent = problem && pass.suppression(problem)?.parent;
+  const row = parent && pass.input.state.problems.get(parent.node)?.get(parent.check);
+  return row !== undefined && pass.unchangedMs(row.id) + beforeParentMs >= problem!.failingMs;
+}
+
 /** Builds the content of a `firing` or `outage` notification, including what is known about the cause. */
 export function failingContent(pass: Pass, { scope }: Incident, members: readonly Member[]): Content {
   const { state } = pass.input;
@@ -101,11 +112,13 @@ export function failingContent(pass: Pass, { scope }: Incident, members: readonl
       return {
         node: alert.node,
         parent: progress?.parent ?? '',
-        isParentDown: progress?.suppressedBy === 'parent',
+        isCause:
+          scope !== '' &&
+          progress?.suppressedBy === 'parent' &&
+          isCausedByParent(pass, pass.problem(problem)),
       };
     }),
     meta: commonMeta(state.catalog, new Set(members.map(({ alert }) => alert.node))),
-    isOutage: scope !== '',
   });
   const context = [...causes, ...(only ? problemLines(state, only, pass.now.wallMs) : [])].join('\n');
   return {

@@ -1,6 +1,7 @@
 /** Adds new problems to a new or existing incident, and creates the notification about them. */
 import { createHash } from 'node:crypto';
 import type { Incident, Member } from '../../fsm/tables/notify.ts';
+import { lastingMs } from '../suppression/flapping.ts';
 import { outageOf } from '../suppression/outage-guard.ts';
 import { type Batch, membersMax } from './batches.ts';
 import { alertOf, asListed, contentOf, failingContent, notify } from './content.ts';
@@ -78,6 +79,13 @@ function memberOf(pass: Pass, receiver: ReceiverInput, { kind }: Batch, news: Ne
   pass.changedProgress.set(problem.id, { ...progress, due });
   const isFlapping =
     known === undefined ? pass.countChange(receiver.name, problem.key) : known.member.flapping !== 'no';
+  // A missing host has been off for `missing_after`, although its problem is new.
+  const mayFlap =
+    recipient.route.flapping && !receiver.ungrouped && kind !== 'combined' && problem.status !== 'missing';
+  // After a long `delay` or a silence, the failure has already lasted too long to be told as flapping.
+  const lastedMs = pass.unchangedMs(problem.id);
+  const phase = lastedMs >= lastingMs ? 'lasting' : 'yes';
+  const flapping = isFlapping && mayFlap ? phase : 'no';
   const alert = alertOf(problem, kind);
   return {
     key: problem.key,
@@ -85,12 +93,11 @@ function memberOf(pass: Pass, receiver: ReceiverInput, { kind }: Batch, news: Ne
     alert: severity === problem.severity ? alert : { ...alert, status: severity },
     severity,
     current: severity,
-    changedClusterMs: pass.now.clusterMs,
+    changedClusterMs: pass.now.clusterMs - (flapping === 'lasting' ? lastedMs : 0),
     notifiedClusterMs: pass.now.clusterMs,
     notifiedOffset: pass.offset,
     isAcknowledged: false,
-    flapping:
-      isFlapping && recipient.route.flapping && !receiver.ungrouped && kind !== 'combined' ? 'yes' : 'no',
+    flapping,
     notifiesEnd: recipient.route.resolved,
   };
 }

@@ -109,7 +109,11 @@ function withCurrentProblem(
   // away earlier than the servers had noticed.
   const realStartWallMs = status === 'alive' ? problem!.sinceWallMs : Number.POSITIVE_INFINITY;
   const sinceWallMs = Math.min(member.alert.sinceWallMs, realStartWallMs);
-  const isSteady = clusterMs - member.changedClusterMs >= steadyMs || status === '' || status === 'left';
+  const isSteady =
+    clusterMs - member.changedClusterMs >= steadyMs ||
+    status === '' ||
+    status === 'left' ||
+    member.alert.status === 'missing';
   return {
     ...member,
     problem: problem?.id ?? member.problem,

@@ -80,6 +80,13 @@ export class Pass {
     return stored && this.#current(stored);
   }
 
+  /** Returns for how many milliseconds a problem has had its status without a break; 0 if it has ended or is paused. */
+  unchangedMs(id: string): number {
+    const stored = this.before.problems.get(id);
+    if (stored?.ended !== null || stored.paused !== '' || !isRow(stored)) return 0;
+    return this.now.clusterMs - stored.countedClusterMs;
+  }
+
   /** Returns the problems of one node, check or service, oldest first. */
   problemsWithKey(key: string): Problem[] {
     return this.before.problems.withKey(key).map((stored) => this.#current(stored));

@@ -13,7 +13,7 @@ import type { Incident, Member } from '../../fsm/tables/notify.ts';
 
 export interface Suppression {
   readonly kind: 'silence' | 'maintenance' | 'start_period' | 'parent';
-  /** Explanation for display, such as `consequence of the failure of node router-1`. */
+  /** Explanation for display, such as `router-1 is down`. It claims no cause, because the problem may be the older one. */
   readonly reason: string;
   /** When the silence ends, in Unix milliseconds. Set only for the kind `silence`. */
   readonly untilWallMs?: number;
@@ -21,7 +21,12 @@ export interface Suppression {
    * The failed dependency (from `depends_on`) that is the root cause, and whether a silence or maintenance applies to
    * that dependency. Set only for the kind `parent`.
    */
-  readonly parent?: { readonly name: string; readonly node: string; readonly isSilenced: boolean };
+  readonly parent?: {
+    readonly name: string;
+    readonly node: string;
+    readonly check: string;
+    readonly isSilenced: boolean;
+  };
 }
 
 const starting: Suppression = { kind: 'start_period', reason: 'it is new and has not passed yet' };
@@ -101,7 +106,7 @@ function dependencyOf(
   const row = state.catalog.check(node, check);
   const named = { node, check, service: row?.serviceId ?? '', name: row?.name ?? '', labels: labelsOf(row) };
   const name = check === '' ? `node ${node}` : `check ${check} on ${node}`;
-  const failure = check === '' ? `the failure of ${name}` : name;
+  const failure = check === '' ? `${node} is down` : `${name} is critical`;
   // Maintenance cannot be turned off on an agent that is not running, so tell the operator how to remove a node that
   // will not come back.
   const advice = state.absentNodes.has(node)
@@ -109,7 +114,7 @@ function dependencyOf(
     : '';
   return {
     kind: 'parent',
-    reason: `consequence of ${isMaintenance ? `maintenance on ${name}${advice}` : failure}`,
-    parent: { name, node, isSilenced: isMaintenance || plannedOf(state, named, nowWallMs) !== null },
+    reason: isMaintenance ? `there is maintenance on ${name}${advice}` : failure,
+    parent: { name, node, check, isSilenced: isMaintenance || plannedOf(state, named, nowWallMs) !== null },
   };
 }

@@ -17,15 +17,14 @@ interface Dependent {
   readonly node: string;
   /** The name of the dependency, such as `node router-1`; '' if no dependency has failed. */
   readonly parent: string;
-  /** Whether that dependency is still down. */
-  readonly isParentDown: boolean;
+  /** Whether the failure belongs to an outage, and that dependency failed first and is still down. */
+  readonly isCause: boolean;
 }
 
 interface Causes {
   readonly failures: readonly Dependent[];
   /** Metadata that the failing nodes have in common. */
   readonly meta: readonly string[];
-  readonly isOutage: boolean;
 }
 
 const namesMax = 5;
@@ -39,9 +38,8 @@ const commonNodesMin = 3;
 const commonShare = 0.8;
 
 /** Returns the lines that describe the cause of the problems; [] if nothing is known about the cause. */
-export function causeLines({ failures, meta, isOutage }: Causes): string[] {
-  // A dependency that has recovered is not the cause of what still fails.
-  const causes = isOutage ? explainingParents(failures, ({ isParentDown }) => isParentDown) : [];
+export function causeLines({ failures, meta }: Causes): string[] {
+  const causes = explainingParents(failures, ({ isCause }) => isCause);
   const awaited = explainingParents(failures, () => true);
   const lines: string[] = [];
   if (causes.length > 0) lines.push(`Cause: ${listOf(causes)}`);
@@ -84,10 +82,14 @@ export function problemLines(state: Readonly<State>, problem: Problem, wallMs: n
   if (problem.paused !== '') lines.push(pausedLines[problem.paused]);
   if (problem.kind === 'check' && problem.service === '') {
     // Name the services that this node check takes down, because they get no notification of their own and would not be
-    // mentioned anywhere else.
+    // mentioned anywhere else. A service that was down before has another cause.
     const names = [...new Set(catalog.servicesOf(problem.node).map(({ name }) => name))].filter((name) => {
       const service = problems.get('')?.get(name);
-      return service?.ended === null && service.causes.includes(problem.key);
+      return (
+        service?.ended === null &&
+        service.causes.includes(problem.key) &&
+        service.severityOffset >= problem.severityOffset
+      );
     });
     if (names.length > 0) lines.push(`Services that fail because of it: ${listOf(names)}`);
   }

@@ -43,6 +43,8 @@ function remarkOf({ kind, alerts, note = '' }: Headline): string {
     case 'summary':
       return alerts.every(hasEnded) ? 'summary, all ended' : 'summary, not all recovered';
     case 'outage':
+      // Checks that fail on running hosts prove no outage, because one wrong definition has the same effect.
+      if (!alerts.every(isAboutNode)) return '';
       return note === '' ? 'outage' : `outage of ${note}`;
     case 'flapping':
       return 'flapping';
@@ -57,7 +59,7 @@ function remarkOf({ kind, alerts, note = '' }: Headline): string {
  * Describes one alert or a group in a sentence. Examples for groups: `web-1, web-2, web-3 and 11 more: Disk is critical`,
  * `web-1: 14 checks are failing`, and `web-3 has failed, and there are 6 more problems`.
  */
-function sentenceOf({ kind, alerts, total }: Headline): string {
+function sentenceOf({ kind, alerts, total, note }: Headline): string {
   const names = alerts.map(namesOf);
   const owners = [...new Set(names.map(ownerOf))];
   const [phrase = '', ...otherPhrases] = new Set(alerts.map((alert) => phraseOf(alert, kind)));
@@ -66,6 +68,10 @@ function sentenceOf({ kind, alerts, total }: Headline): string {
   if (names[0] === undefined) return `${total} problems`;
   if (total === 1) return `${problemSubject(names[0])} ${phrase}${after}`;
   if (otherPhrases.length === 0 && otherParts.length === 0 && owners.length === alerts.length) {
+    // Only these alerts are known to be one for each host, unlike those of targets, cron jobs or service instances.
+    const isOnHosts =
+      kind === 'outage' && note?.startsWith('datacenter ') && alerts.every(({ service }) => service === '');
+    if (isOnHosts && part !== '') return `${part} ${phrase} on ${total} hosts`;
     const list = listOf(owners, total);
     return part === '' ? `${list} ${plural(phrase)}${after}` : `${list}: ${part} ${phrase}${after}`;
   }

@@ -46,7 +46,7 @@ test('a power failure is three messages, and hosts that stay down do not hide th
   // The former leader stays down, which is another problem.
   expect(failures.pop()!.alerts).toMatchObject([{ check: '_server_voter' }]);
   expect(failures).toHaveLength(3);
-  expect(failures[2]!.title).toContain(' and 197 more: up is critical (outage of datacenter dc1)');
+  expect(failures[2]!.title).toBe('up is critical on 200 hosts');
   expect(failures[2]!.text).toContain('The nodes have in common: room=b\n');
 
   await set(hosts.slice(0, 198), 'passing');

@@ -150,7 +150,7 @@ test('a problem that is held back names its parent', async () => {
   const app = await until('it is listed', async () =>
     (await list()).find(({ CheckID }) => CheckID === 'app'),
   );
-  expect(app.Withheld?.Text).toBe('consequence of check http on web-1');
+  expect(app.Withheld?.Text).toBe('held back while check http on web-1 is critical');
 });
 
 test.each([

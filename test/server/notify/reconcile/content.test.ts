@@ -1,5 +1,8 @@
 /** What notifications claim about durations, causes and severities. */
 import { expect, test } from 'vitest';
+import { listProblems } from '../../../../server/fsm/problems/list.ts';
+import { notificationsOf } from '../../../../server/notify/explain.ts';
+import { setCheck } from '../commands.ts';
 import { type Route, Scenario } from '../scenario.ts';
 
 test('failures of 1 s and 7 s that are 48 s apart have lasted for 8 s', () => {
@@ -62,9 +65,7 @@ test('an agent that has restarted is not called the cause of an outage on six ho
 test('the title of an outage of a check names a host that is down', () => {
   const run = outageWithFailedHost();
   run.seconds(20);
-  expect(run.titles().at(-1)).toBe(
-    'ops s3 has failed, and there are 5 more problems (outage of datacenter dc1)',
-  );
+  expect(run.titles().at(-1)).toBe('ops s3 has failed, and there are 5 more problems');
 });
 
 test.each([
@@ -125,4 +126,61 @@ test('a chat hears of the end of a new warning after an earlier warning of that 
   run.seconds(700);
   run.disk('passing', 700);
   expect(run.titles().at(-1)).toMatch(/^ops web: disk has recovered/);
+});
+
+const sixHosts = ['s1', 's2', 's3', 's4', 's5', 's6'];
+
+function beginOutage(run: Scenario): void {
+  const counts = { total: 7, failing: 6, withinMs: 60_000 };
+  run.write({ kind: 'outage.begin', v: 1, scope: 'datacenter dc1', members: sixHosts, ...counts });
+}
+
+test.each<[string, (run: Scenario, node: string) => void]>([
+  ['srv is critical on 6 hosts', (run, node) => run.check('srv', { status: 'critical' }, node)],
+  [
+    's1, s2, s3 and 3 more: 6 checks are critical',
+    (run, node) => run.check('srv', { name: node, status: 'critical' }, node),
+  ],
+  ['s1, s2, s3 and 3 more have failed (outage of datacenter dc1)', (run, node) => run.fsm.failed(node)],
+])('a title claims an outage only if hosts are down: %s', (title, fail) => {
+  const run = new Scenario();
+  for (const node of sixHosts) run.check('srv', {}, node);
+  for (const node of sixHosts) fail(run, node);
+  beginOutage(run);
+  run.seconds(20);
+  expect(run.titles()).toEqual([`ops ${title}`]);
+});
+
+test.each([
+  [2, 'Cause: check up on switch'],
+  [40, 'Waited for check up on switch, which was down too'],
+])('an outage whose dependency fails %i s later says "%s"', (seconds, context) => {
+  const run = new Scenario({ receiver: 'ops', delay: '45s' });
+  for (const node of sixHosts) run.write(setCheck(node, 'critical', { meta: { depends_on: 'switch' } }));
+  beginOutage(run);
+  run.seconds(seconds);
+  run.set('switch', 'critical');
+  run.seconds(50 - seconds);
+  run.disk('passing', 60);
+  expect(run.sent.find(({ kind }) => kind === 'outage')).toMatchObject({ context });
+});
+
+test('a host that fails later is not called the cause of its critical check', () => {
+  const run = new Scenario();
+  for (const status of ['passing', 'critical'] as const) run.instance('a', status);
+  run.seconds(180);
+  run.fsm.failed('web');
+  const { state } = run.fsm.fsm;
+  const problems = listProblems(state, run.fsm);
+  const explain = notificationsOf(state, problems, null, run.fsm, true);
+  const check = problems.find(({ kind }) => kind === 'check')!;
+  expect(explain(check).withheld?.text).toBe('held back while web is down');
+});
+
+test('a check of a node is not called the cause of a service that was down before', () => {
+  const run = new Scenario();
+  for (const status of ['passing', 'critical'] as const) run.instance('a', status);
+  run.seconds(180);
+  run.disk('critical', 10);
+  expect(run.sent.map(({ context }) => context)).toEqual([undefined, undefined]);
 });

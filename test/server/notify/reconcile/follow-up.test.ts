@@ -4,7 +4,7 @@ import { shortOutput } from '../../../../server/notify/reconcile/content.ts';
 import { memberLines } from '../../../../server/notify/text/message-text.ts';
 import { declaredBy } from '../../../proto/failures.ts';
 import { identityOf } from '../../fsm-harness.ts';
-import { acknowledge } from '../commands.ts';
+import { acknowledge, silenceNodes } from '../commands.ts';
 import { Scenario, settingsOf } from '../scenario.ts';
 
 const critical = 'ops web: disk is critical';
@@ -248,4 +248,42 @@ test('the recovery of a host says why it was gone, alone and in a group, and cla
   expect(recoveryText({ a: crashed })).toContain(`\n${sentence}`);
   expect(recoveryText({ a: { AbsentMs: 185_000 } })).toMatch(/UTC[^\n]*\nBefore: s1 got no answer[^\n]*$/);
   expect(recoveryText({ a: crashed, b: crashed })).toContain(`- b has recovered after 3 min. ${sentence}`);
+});
+
+test.each([2, 3])(
+  'a host that is missing after %i crashes is not flapping, and its return is told at once',
+  (crashes) => {
+    const run = new Scenario();
+    for (let n = 0; n < crashes; n++) {
+      run.write({
+        kind: 'node.failed',
+        v: 1,
+        node: 'web',
+        life: run.fsm.fsm.state.catalog.node('web')!.life,
+        evidence: {},
+      });
+      run.seconds(20);
+      run.fsm.alive('web');
+      run.seconds(20);
+    }
+    run.shutDown();
+    run.seconds(500);
+    run.titles();
+    run.seconds(240);
+    run.fsm.alive('web');
+    run.settle();
+    expect(run.titles()).toEqual(['ops web is missing', expect.stringMatching(/^ops web has recovered/)]);
+  },
+);
+
+test('a flapping check that has failed throughout a silence is told as failing, and its recovery at once', () => {
+  const run = new Scenario();
+  for (const status of ['critical', 'passing', 'critical', 'passing'] as const) run.disk(status, 5);
+  run.titles();
+  run.write(silenceNodes('web'));
+  run.disk('critical', 240);
+  run.write({ kind: 'silence.remove', v: 1, id: 'web' });
+  run.seconds(120);
+  run.disk('passing');
+  expect(run.titles()).toEqual([critical, 'ops web: disk has recovered after 6 min']);
 });

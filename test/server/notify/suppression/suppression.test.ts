@@ -99,16 +99,16 @@ test('failures during maintenance are marked, also in the command that starts it
   expect(marks).toEqual(['maintenance: x', 'maintenance: x']);
 });
 
-test('the consequence of a failure names the cause at the root', () => {
+test('a suppression names the dependency at the root', () => {
   const fleet = new Fleet();
   fleet.alive('router-1');
   fleet.check('db-1', 'postgres', 'critical', [{ node: 'router-1' }]);
   fleet.check('web-1', 'http', 'critical', [{ node: 'db-1', check: 'postgres' }]);
-  expect(fleet.why('web-1', 'http')).toBe('parent: consequence of check postgres on db-1');
+  expect(fleet.why('web-1', 'http')).toBe('parent: check postgres on db-1 is critical');
   expect(fleet.why('db-1', 'postgres')).toBeNull();
   fleet.failed('router-1');
-  expect(fleet.why('web-1', 'http')).toBe('parent: consequence of the failure of node router-1');
-  expect(fleet.why('db-1', 'postgres')).toBe('parent: consequence of the failure of node router-1');
+  expect(fleet.why('web-1', 'http')).toBe('parent: router-1 is down');
+  expect(fleet.why('db-1', 'postgres')).toBe('parent: router-1 is down');
 });
 
 test('a failure beyond a healthy dependency is not the cause', () => {
@@ -129,7 +129,7 @@ test('a service is down when all its instances are', () => {
   fleet.check('web-2', 'http', 'critical', [{ service: 'db', node: 'db-1' }]);
   expect([fleet.why('web-1', 'http'), fleet.why('web-2', 'http')]).toEqual([
     null,
-    'parent: consequence of check db:tcp on db-1',
+    'parent: check db:tcp on db-1 is critical',
   ]);
   fleet.failed('db-2');
   expect(fleet.why('web-1', 'http')).toMatch(/^parent/);
@@ -157,12 +157,12 @@ test('the metadata depends_on of a node applies to the node and its checks', () 
   fleet.commit({ kind: 'node.alive', v: 1, identity, incarnation: 1 });
   expect(fleet.why('web-1')).toBeNull();
   fleet.failed('router-2');
-  const expected = 'parent: consequence of the failure of node router-2';
+  const expected = 'parent: router-2 is down';
   expect([fleet.why('web-1'), fleet.why('web-1', 'http')]).toEqual([expected, expected]);
 });
 
 test.each([
-  [{}, 'parent: consequence of check ping on switch-1'],
+  [{}, 'parent: check ping on switch-1 is critical'],
   [{ AffectsDiscovery: false }, null],
 ])(
   'a failed check of an external node stands for the node only if it affects discovery: %j',
@@ -188,5 +188,5 @@ test('a long chain of dependencies ends without an answer', () => {
   for (let i = 0; i < 600; i++) fleet.check('a', `c${i}`, 'critical', [{ check: `c${i + 1}` }]);
   fleet.check('a', 'c600', 'critical');
   expect(fleet.why('a', 'c0')).toBeNull();
-  expect(fleet.why('a', 'c500')).toMatch(/check c600 on a$/);
+  expect(fleet.why('a', 'c500')).toMatch(/check c600 on a is critical$/);
 });
