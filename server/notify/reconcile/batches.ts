@@ -17,17 +17,11 @@ import {
   updateMs,
 } from './mass-failure.ts';
 import { groupBy } from './multi-map.ts';
-import type { NewsQueue } from './news-queue.ts';
+import type { Batch, NewsQueue } from './news-queue.ts';
 import type { Pass } from './pass.ts';
 import { collectReturned, hasReturned } from './returned-nodes.ts';
 import { recordCost, type Steps } from './steps.ts';
 import type { ReceiverInput } from './types.ts';
-
-export interface Batch extends Pick<Incident, 'kind' | 'lane' | 'scope'> {
-  readonly news: readonly News[];
-  /** The open incident that the batch's problems are added to; undefined if the batch opens a new incident. */
-  readonly incident: Incident | undefined;
-}
 
 /**
  * Maximum number of problems in one incident. The limit exists because an incident is saved as a whole and must fit

@@ -12,11 +12,10 @@ import type { Incident } from '../../fsm/tables/notify.ts';
 import { earliest, never } from '../now.ts';
 import { defaultDelayMs } from '../routing.ts';
 import { outageOf } from '../suppression/outage-guard.ts';
-import type { Batch } from './batches.ts';
 import type { News } from './due.ts';
 import type { IndexedIncident } from './incident-index.ts';
 import { groupBy } from './multi-map.ts';
-import { kindOf, type NewsQueue } from './news-queue.ts';
+import { type Batch, kindOf, type NewsQueue } from './news-queue.ts';
 import type { Pass } from './pass.ts';
 
 export const combinedLane = '*';

@@ -2,6 +2,7 @@
  * Keeps the results of `findNews` for one receiver from pass to pass: the failures that wait for their notification, and
  * the times by which mass failures are detected.
  */
+import type { Incident } from '../../fsm/tables/notify.ts';
 import { never } from '../now.ts';
 import type { DueTime, FoundNews, News } from './due.ts';
 import { MultiMap } from './multi-map.ts';
@@ -12,6 +13,13 @@ export interface Lane {
   /** None of `news` is ready before this cluster time, except perhaps those in `added`. */
   readyClusterMs: number;
   readonly added: Set<News>;
+}
+
+/** Failures from the queue that are sent together in one notification. */
+export interface Batch extends Pick<Incident, 'kind' | 'lane' | 'scope'> {
+  readonly news: readonly News[];
+  /** The open incident that the batch's problems are added to; undefined if the batch opens a new incident. */
+  readonly incident: Incident | undefined;
 }
 
 /** Failures are of the same kind if they are all about nodes, or about checks with the same name and severity. */

@@ -4,8 +4,8 @@
  */
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import { earliest } from '../now.ts';
-import type { Batch } from './batches.ts';
 import { subjectOf } from './known-problems.ts';
+import type { Batch } from './news-queue.ts';
 import type { Pass } from './pass.ts';
 
 /** The lane of incidents about several such nodes. */
