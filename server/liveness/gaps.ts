@@ -9,7 +9,7 @@ import { serfHealth } from '../../proto/schema/constants.ts';
 import type { RunGap, RunReport } from '../../proto/schema/rpc/liveness.ts';
 import type { CommandBody } from '../fsm/command.ts';
 import type { State } from '../fsm/state.ts';
-import { isReturnRecorded, type LeaderTime } from '../fsm/tables/node-exits.ts';
+import { isReturnRecorded } from '../fsm/tables/node-exits.ts';
 import { wallMsOf } from './observation.ts';
 
 type Log = Pick<State, 'catalog' | 'nodeExits' | 'leaderless' | 'servers'>;
@@ -80,14 +80,13 @@ function contradicts(later: RunGap, first: RunGap): boolean {
  * Returns the command that logs a time in which the agent of an alive node did not run. Returns null if the event log already has that
  * absence, if the absence ended before the node joined, or if the reported times are not credible.
  */
-export function absenceCommand(log: Log, row: NodeRow, gap: RunGap, now: LeaderTime): CommandBody | null {
-  const { wallMs } = now;
+export function absenceCommand(log: Log, row: NodeRow, gap: RunGap, wallMs: number): CommandBody | null {
   const { name: node, id: nodeId } = row;
   const goneWallMs = wallMsOf(gap.fromAgoMs, wallMs);
   const returnedWallMs = wallMsOf(gap.untilAgoMs, wallMs);
   // A failure that was logged just after the agent's restart belongs to this gap, unless the agent had already stopped again.
   const slackMs = Math.max(transitMs, Math.min(lateExitMs, gap.ranForMs));
-  if (isReturnRecorded(log, node, returnedWallMs, now, slackMs) || isBeforeJoin(log, node, returnedWallMs))
+  if (isReturnRecorded(log, node, returnedWallMs, slackMs) || isBeforeJoin(log, node, returnedWallMs))
     return null;
   const command = { kind: 'node.absence', v: 1, node, nodeId, state: gap.state, returnedWallMs } as const;
   if (isStartCredible(log, node, gap, returnedWallMs, wallMs))

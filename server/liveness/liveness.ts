@@ -87,12 +87,11 @@ export class Liveness {
    * leader cannot compare them yet. The agent then repeats its report.
    */
   missingAbsences({ node, nodeId, gaps }: ParamsOf<'liveness.reportGaps'>): CommandBody[] {
-    const { clock, clusterMs, state, isElectionLogged } = this.#context;
+    const { clock, state, isElectionLogged } = this.#context;
     const row = state().catalog.node(node);
     if (row?.id !== nodeId || row.state !== 'alive' || !isElectionLogged())
       throw new ExpectedError('BUSY', `the leader has not yet seen that ${node} is alive`);
-    const now = { term: state().term, wallMs: clock.wallMs(), clusterMs: clusterMs() };
-    return gaps.flatMap((gap) => absenceCommand(state(), row, gap, now) ?? []);
+    return gaps.flatMap((gap) => absenceCommand(state(), row, gap, clock.wallMs()) ?? []);
   }
 
   /**

@@ -21,8 +21,7 @@ export interface NodeAbsence {
 export function applyNodeAbsence(change: Change<NodeExitsState>, body: NodeAbsence): ApplyResult {
   const row = change.catalog.node(body.node);
   if (row === undefined || row.external || row.id !== body.nodeId || row.state !== 'alive') return unchanged;
-  const now = { term: change.state.term, wallMs: change.wallMs, clusterMs: change.state.clusterMs };
-  if (isReturnRecorded(change.state, row.name, body.returnedWallMs, now)) return unchanged;
+  if (isReturnRecorded(change.state, row.name, body.returnedWallMs)) return unchanged;
   const { life, name: Node } = row;
   const { state } = body;
   const offset = change.emit({

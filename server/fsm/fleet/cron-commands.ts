@@ -1,6 +1,7 @@
 /** The commands that record the reports of cron jobs, and that mark a job as late. */
 import { type EventMeta, putCheck } from '../catalog/checks.ts';
 import type { Change, StepOf } from '../change.ts';
+import { withMovedTimes } from '../move-times.ts';
 import { type ApplyResult, reject, unchanged } from '../outcome.ts';
 import {
   type CronRun,
@@ -60,20 +61,10 @@ function withClockShift({ clockShiftMs: _, ...run }: CronRun, clockShiftMs: numb
 
 /** Returns the state of a cron job after a step of the servers' clock. Its deadlines are as far away as before. */
 export function afterClockStep(run: CronRun, stepOf: StepOf): CronRun {
-  const moved = (wallMs: number) => wallMs + stepOf(wallMs);
-  const movedAt = <Row extends { atWallMs: number }>(row: Row) => ({ ...row, atWallMs: moved(row.atWallMs) });
   // The next run moves as far as the time from which it was computed.
   const stepMs = stepOf(Math.max(run.changedWallMs, run.lastEnd?.atWallMs ?? 0));
-  const stepped = {
-    ...run,
-    createdWallMs: moved(run.createdWallMs),
-    changedWallMs: moved(run.changedWallMs),
-    expectedWallMs: run.expectedWallMs === null ? null : run.expectedWallMs + stepMs,
-    started: run.started.map(movedAt),
-    past: run.past.map(movedAt),
-    lastEnd: run.lastEnd && movedAt(run.lastEnd),
-    catchingUpWallMs: run.catchingUpWallMs && moved(run.catchingUpWallMs),
-  };
+  const expectedWallMs = run.expectedWallMs === null ? null : run.expectedWallMs + stepMs;
+  const stepped = { ...withMovedTimes(run, stepOf), expectedWallMs };
   return withClockShift(stepped, (run.clockShiftMs ?? 0) + stepMs);
 }
 

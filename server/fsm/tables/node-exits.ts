@@ -7,25 +7,12 @@ import type { NodeRow } from '../../../proto/schema/catalog.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import { failureFields } from '../catalog/node-event-fields.ts';
 import type { Change } from '../change.ts';
+import { moveTimes } from '../move-times.ts';
 import { type ApplyResult, unchanged } from '../outcome.ts';
 import type { ProblemsState } from '../problems/state.ts';
 import { count, defineTable, sortedEntries } from '../table.ts';
 
-const pastAbsence = z.object({
-  goneWallMs: z.number(),
-  returnedWallMs: z.number(),
-  /** The Raft term in which the return was logged; 0 if that was in another cluster. */
-  term: count,
-  /** The leader's wall clock minus the cluster time when the return was logged. Within a term, only setting the wall clock changes this. */
-  clockOffsetMs: z.number(),
-});
-
-/** The present time on both clocks of the leader, and the leader's term. */
-export interface LeaderTime {
-  readonly term: number;
-  readonly wallMs: number;
-  readonly clusterMs: number;
-}
+const pastAbsence = z.object({ goneWallMs: z.number(), returnedWallMs: z.number() });
 
 const nodeExit = z.object({
   /** The `life` of the node that ended with its last `node.failed` or `node.left` event. */
@@ -34,8 +21,6 @@ const nodeExit = z.object({
   offset: count,
   /** The time of that event on the clock of the cluster, in milliseconds. */
   clusterMs: z.number(),
-  /** The Raft term in which that event was logged; 0 if that was in another cluster. */
-  term: count,
   /** How and when the present absence began; null while the node is alive. */
   current: z.object({ state: z.enum(['failed', 'left']), goneWallMs: z.number() }).nullable(),
   /** The absences that have ended, the last one to be logged first. */
@@ -67,21 +52,15 @@ export const nodeExitsTable = defineTable({
     for (const [node, exit] of saved.nodeExits) {
       if (isKept(node)) continue;
       const offset = isSameLog ? exit.offset : 0;
-      const past = isSameLog ? exit.past : exit.past.map((absence) => ({ ...absence, term: 0 }));
-      state.nodeExits.set(node, {
-        ...exit,
-        offset,
-        past,
-        term: isSameLog ? exit.term : 0,
-        clusterMs: exit.clusterMs + shiftMs,
-      });
+      state.nodeExits.set(node, { ...exit, offset, clusterMs: exit.clusterMs + shiftMs });
     }
   },
+  onClockStep: ({ nodeExits }, { stepOf }) => moveTimes(nodeExits, stepOf),
   commands: {
     'node.evidence': { level: 1, version: 1, apply: applyNodeEvidence },
   },
   onEvent({ state, wallMs }: TableChange, { Kind, Node, Cause, ObservedAt }) {
-    const { nodeExits, absentNodes, catalog, term, clusterMs } = state;
+    const { nodeExits, absentNodes, catalog } = state;
     // Delete the entry of a reaped node, unless the node is expected back. The entry is then needed to report
     // how long the node was gone when it returns.
     if (Kind === 'node.reaped') return !(Cause === 'reap' && absentNodes.has(Node)) && nodeExits.delete(Node);
@@ -89,7 +68,8 @@ export const nodeExitsTable = defineTable({
     const exit = Kind === 'node.recovered' || Kind === 'node.joined' ? nodeExits.get(Node) : undefined;
     if (exit?.current == null) return false;
     const returnedWallMs = Cause === 'late' ? Date.parse(ObservedAt) : wallMs;
-    nodeExits.set(Node, withReturn(exit, returnedWallMs, { term, wallMs, clusterMs }));
+    const past = [{ goneWallMs: exit.current.goneWallMs, returnedWallMs }, ...exit.past].slice(0, pastMax);
+    nodeExits.set(Node, { ...exit, current: null, past });
     return true;
   },
 });
@@ -99,20 +79,6 @@ const transitMs = 3_000;
 /** Number of ended absences that are remembered for each node. An agent remembers as many of its own gaps. */
 const pastMax = 32;
 
-function withReturn(exit: NodeExit, returnedWallMs: number, now: LeaderTime): NodeExit {
-  const clockOffsetMs = now.wallMs - now.clusterMs;
-  // If the wall clock was set back during the absence, the stored start is too late, and the cluster time gives the right one. But
-  // a new leader can move the cluster time forward, which would make the absence cover earlier ones that are not logged yet. So
-  // after an election, the cluster time is used only if the stored start is after the return.
-  const storedWallMs = exit.current!.goneWallMs;
-  const goneWallMs =
-    exit.term === now.term || storedWallMs > returnedWallMs
-      ? Math.min(storedWallMs, exit.clusterMs + clockOffsetMs)
-      : storedWallMs;
-  const absence = { goneWallMs, returnedWallMs, term: now.term, clockOffsetMs };
-  return { ...exit, current: null, past: [absence, ...exit.past].slice(0, pastMax) };
-}
-
 /**
  * Whether the event log already has the absence from which a node's agent reports that it returned at
  * `wallMs`. Only the time of the return is compared, because the agent and the leader can date the start of
@@ -121,24 +87,14 @@ function withReturn(exit: NodeExit, returnedWallMs: number, now: LeaderTime): No
  * An absence also matches if it was logged as starting up to `slackMs` after `wallMs`. If `wallMs` is older
  * than all remembered absences and their list is full, the absence may have been dropped from the list, so
  * the result is true.
- *
- * `wallMs` is on the leader's clock as it is `now`. If that clock was set an hour ahead since this leader logged an absence, then the
- * stored times of the absence are moved by an hour for the comparison.
  */
 export function isReturnRecorded(
   { nodeExits }: NodeExitsState,
   node: string,
   wallMs: number,
-  now: LeaderTime,
   slackMs = 500,
 ): boolean {
-  const past = (nodeExits.get(node)?.past ?? []).map(
-    ({ goneWallMs, returnedWallMs, term, clockOffsetMs }) => {
-      // Between two terms the cluster time may stand still, which would look like a step of the wall clock.
-      const stepMs = term === now.term ? now.wallMs - now.clusterMs - clockOffsetMs : 0;
-      return { goneWallMs: goneWallMs + stepMs, returnedWallMs: returnedWallMs + stepMs };
-    },
-  );
+  const past = nodeExits.get(node)?.past ?? [];
   if (past.length >= pastMax && past.every(({ goneWallMs }) => wallMs < goneWallMs)) return true;
   return past.some(
     ({ goneWallMs, returnedWallMs }) =>
@@ -153,10 +109,10 @@ export function recordExit(
   offset: number,
   absence: NonNullable<NodeExit['current']>,
 ): void {
-  const { nodeExits, clusterMs, term } = change.state;
+  const { nodeExits, clusterMs } = change.state;
   const earlier = nodeExits.get(name);
   const current = (stateBefore === 'failed' && earlier?.current) || absence;
-  nodeExits.set(name, { life, offset, clusterMs, term, current, past: earlier?.past ?? [] });
+  nodeExits.set(name, { life, offset, clusterMs, current, past: earlier?.past ?? [] });
   change.markChanged(nodeExitsTable.name);
 }
 

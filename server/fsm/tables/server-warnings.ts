@@ -4,6 +4,7 @@
  */
 import { z } from 'zod';
 import type { Change } from '../change.ts';
+import { moveTimes } from '../move-times.ts';
 import { type ApplyResult, unchanged } from '../outcome.ts';
 import { limitNames } from '../shared-limits.ts';
 import { count, defineTable } from '../table.ts';
@@ -53,10 +54,7 @@ export const serverWarningsTable = defineTable({
     },
   },
   restore: null,
-  onClockStep({ serverWarnings }, { stepOf }) {
-    for (const row of openWarnings({ serverWarnings }))
-      serverWarnings.set(row.offset, { ...row, sinceWallMs: row.sinceWallMs + stepOf(row.sinceWallMs) });
-  },
+  onClockStep: ({ serverWarnings }, { stepOf }) => moveTimes(serverWarnings, stepOf),
   commands: {
     'warning.begin': { level: 1, version: 1, apply: applyBegin },
     'warning.end': { level: 1, version: 1, apply: applyEnd },

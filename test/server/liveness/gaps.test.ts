@@ -27,6 +27,12 @@ function pass(ms: number): void {
   harness.clusterMs += ms;
 }
 
+function step(stepMs: number): void {
+  if (stepMs === 0) return;
+  harness.wallMs += stepMs;
+  harness.commit({ kind: 'clock.step', v: 1, stepMs });
+}
+
 function electAfter(leaderlessMs: number): void {
   term += 1;
   const leaderlessSinceWallMs = harness.wallMs - leaderlessMs;
@@ -37,8 +43,7 @@ function electAfter(leaderlessMs: number): void {
 /** Returns the new events. */
 function report(gap: RunGap, wallMs = harness.wallMs) {
   const { state } = harness.fsm;
-  const now = { term: state.term, wallMs, clusterMs: harness.clusterMs + wallMs - harness.wallMs };
-  const command = absenceCommand(state, state.catalog.node('web')!, gap, now);
+  const command = absenceCommand(state, state.catalog.node('web')!, gap, wallMs);
   harness.newEvents();
   if (command !== null) harness.commit(command);
   return harness.events.splice(0);
@@ -87,9 +92,9 @@ test.each([
 ])("an absence is logged once if the leader's clock is set %s (%i ms, %i ms)", (_, duringMs, afterMs) => {
   harness.failed('web');
   pass(30_000);
-  harness.wallMs += duringMs;
+  step(duringMs);
   harness.alive('web');
-  harness.wallMs += afterMs;
+  step(afterMs);
   pass(25_000);
   expect(report(gapOf(62_000, 25_000))).toEqual([]);
   // A later reboot that no leader has noticed is still logged.
