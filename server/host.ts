@@ -25,6 +25,8 @@ export interface AgentConnection extends Pick<Rpc, 'call'> {
 /** RPC in both directions: the listener, and connections to the other servers. */
 export interface ServerTransport {
   readonly peerConnections: ServerLinks;
+  /** See `rpc/last-contacts.ts`. A transport without connections does not have this field. */
+  readonly lastContacts?: { agoMs(nodeId: string): number | undefined };
   /** Starts to listen. Resolves with the address. */
   start(): Promise<Endpoint>;
   /**

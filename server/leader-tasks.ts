@@ -263,7 +263,7 @@ export class LeaderTasks {
       // Find when the period without a leader began, or 0 if that is unknown. If this server has restarted since then,
       // use the latest time at which a leader is known to have existed: the time saved on disk, or the time of the
       // newest Raft command of an earlier leader.
-      const { lastLedWallMs } = this.#options.consensus.raftNode;
+      const { lastLedWallMs, wallClock } = this.#options.consensus.raftNode;
       const lostWallMs = Math.round(
         this.#leaderLostWallMs ?? Math.max(this.#savedLeaderWallMs, lastLedWallMs),
       );
@@ -272,10 +272,14 @@ export class LeaderTasks {
       this.sessions = new SessionExpiry(this.#leader, signal);
       const { agentWatch, autopilot, cursors, notify } = this;
       for (const task of [agentWatch, autopilot, cursors, this.rateLimits]) task.start(signal);
+      // The first command after a boot records the unconfirmed stop. Without that record, a wrong clock would end silences.
+      const { isAfterBoot } = wallClock;
+      if (isAfterBoot) await this.#logElection(term, lostWallMs, signal);
+      if (signal.aborted) return;
       notify.start(signal, startLeaderMonitor(this.#leader, notify, signal));
       for (const task of tasks) void task(this.#leader, signal);
       void watchClock(this.#leader, this.#options.consensus, signal);
-      await this.#logElection(term, lostWallMs, signal);
+      if (!isAfterBoot) await this.#logElection(term, lostWallMs, signal);
     } catch (error) {
       if (!isExpected(error)) throw error;
       logger.debug(`leadership of term ${term} ended early: ${messageOf(error)}`);

@@ -6,6 +6,7 @@
 import type { Clock } from '../../proto/host.ts';
 import type { Rpc } from '../../proto/rpc.ts';
 import type { AbsenceReason, ProcessKill } from '../../proto/schema/absence.ts';
+import { clockSetMs } from '../../proto/schema/constants.ts';
 import type { RunGap, RunReport } from '../../proto/schema/rpc/liveness.ts';
 import { every } from '../../proto/tasks.ts';
 import type { RunFile } from './run-file.ts';
@@ -34,6 +35,8 @@ export interface RunHistoryOptions {
   readonly nodeId: string;
   /** The id that the kernel chose when the host booted; null if the system has none. */
   readonly bootId: string | null;
+  /** When the host booted, on its monotonic clock. Default: 0. */
+  readonly bootedMs?: number | undefined;
   readonly previousKill: ProcessKill | null;
 }
 
@@ -57,12 +60,6 @@ const pauseMsMin = 2_000;
 /** How long after its end a gap is reported. By then the leader has logged the absence if the leader noticed the absence itself. */
 const reportDelayMs = 10_000;
 const gapsMax = 32;
-/**
- * For how long after the agent's start a forward step of the wall clock is counted as time in which the host
- * was off. A host without a battery for its clock boots with the time at which it went off, and only NTP's
- * correction shows how long it was really away.
- */
-const clockSetMs = 120_000;
 /**
  * The smallest jump of the wall clock, measured against the monotonic clock, that counts as setting the
  * clock. Smaller differences are normal drift.
@@ -131,7 +128,7 @@ export class RunHistory {
 
   /** Takes over the gaps of the previous run, and adds the gap between that run and this run. */
   #continue({ run, isOutdated }: NonNullable<RunFile<SavedRun>['found']>): void {
-    const { clock, bootId, previousKill } = this.#options;
+    const { clock, bootId, bootedMs = 0, previousKill } = this.#options;
     const nowMs = clock.nowMs();
     const hasBooted = bootId === null || run.bootId === null ? null : bootId !== run.bootId;
     // The wall clock may be set at any time, so it is used only when the monotonic clock may have restarted.
@@ -156,7 +153,7 @@ export class RunHistory {
       reason,
       kill: reason === 'agent_killed' ? previousKill : null,
       isStartKnown: !isOutdated && elapsedMs >= 0,
-      ...(hasBooted === true && { hasBooted }),
+      ...(hasBooted === true && { hasBooted, uptimeMs: Math.max(0, Math.round(nowMs - bootedMs)) }),
       isUnsent: hasBooted === true || elapsedMs >= reportedMsMin[state],
     };
     this.#add(gap);
@@ -164,16 +161,18 @@ export class RunHistory {
   }
 
   /**
-   * Corrects how long the host was off when NTP sets the wall clock forward soon after the boot (see
-   * `clockSetMs`). The start of the gap before this run, and all earlier gaps, move back by the size of the
-   * step.
+   * Corrects how long the host was off when NTP sets the wall clock soon after the boot. For example, a host without
+   * a battery for its clock boots with the time at which it went off, and a hardware clock in local time can be hours ahead.
+   * The start of the gap before this run, and all earlier gaps, move by the size of the step.
    */
   #followClockStep(): void {
     if (this.#bootGap === null) return;
     const { clock } = this.#options;
     const { gap, fromWallMs, isOutdated } = this.#bootGap;
     const stepMs = clock.wallMs() - fromWallMs - (clock.nowMs() - gap.fromMs);
-    if (clock.nowMs() - gap.untilMs > clockSetMs || stepMs < stepMsMin) return;
+    if (clock.nowMs() - gap.untilMs > clockSetMs || Math.abs(stepMs) < stepMsMin) return;
+    // A clock by which the host booted before it went off says nothing about the gap.
+    if (gap.fromMs - stepMs > gap.untilMs) return;
     for (const earlier of this.#gaps.slice(0, Math.max(0, this.#gaps.indexOf(gap)))) {
       earlier.fromMs -= stepMs;
       earlier.untilMs -= stepMs;

@@ -163,11 +163,15 @@ export async function startCluster(
 
 /** Records from now on when this agent runs. */
 function beginRun(
-  { host: { clock, bootId = null, previousKill = null }, identity: { node, nodeId }, running }: AgentContext,
+  {
+    host: { clock, bootId = null, bootedMs, previousKill = null },
+    identity: { node, nodeId },
+    running,
+  }: AgentContext,
   file: RunFile<SavedRun>,
   gossip: GossipMembership,
 ): RunHistory {
-  const history = new RunHistory({ clock, file, node, nodeId, bootId, previousKill });
+  const history = new RunHistory({ clock, file, node, nodeId, bootId, bootedMs, previousKill });
   gossip.onMessage((message) => {
     if (message.kind === 'stall') history.notePause(message.stallMs);
   });

@@ -30,6 +30,8 @@ export interface AgentHost {
   readonly directDisk?: Disk;
   /** The id that the kernel chose when the host booted. Null or missing if the system has no such id. */
   readonly bootId?: string | null;
+  /** When the host booted, on its monotonic clock. Default: 0. */
+  readonly bootedMs?: number;
   /** The signal that ended the previous process of this agent. Null or missing if no signal ended it, or if that is not known. */
   readonly previousKill?: ProcessKill | null;
   /** What checks need from the host, such as running programs and opening connections. */

@@ -108,6 +108,7 @@ export class RpcConnection implements Rpc {
   #closing: 'no' | 'peer' | 'local' = 'no';
   #onUnusable: () => void = () => {};
   #lastId = 0;
+  #receivedMs: number;
 
   constructor(stream: ByteStream, side: Side, result: HandshakeResult, host: ConnectionHost) {
     this.remote = stream.remote;
@@ -116,6 +117,7 @@ export class RpcConnection implements Rpc {
     this.dialed = side === 'caller';
     this.#peer = result.peer;
     this.#host = host;
+    this.#receivedMs = host.clock.nowMs();
     this.#stream = stream;
     this.#reader = result.reader;
     this.#reader.bytesMax = this.#peer.kind === 'server' || this.dialed ? frameBytesMax : agentFrameBytesMax;
@@ -145,6 +147,11 @@ export class RpcConnection implements Rpc {
 
   get peer(): RpcPeer {
     return this.#peer;
+  }
+
+  /** When data last arrived, on the monotonic clock. */
+  get receivedMs(): number {
+    return this.#receivedMs;
   }
 
   /** False when the connection is closed or closing; new calls are then rejected. */
@@ -296,6 +303,7 @@ export class RpcConnection implements Rpc {
 
   #drain(): void {
     this.#keepalive.received();
+    this.#receivedMs = this.#host.clock.nowMs();
     try {
       // Check the other side's certificate again: since the handshake, a reload may have turned on the verification of
       // servers, or the node may have been removed.

@@ -130,3 +130,6 @@ export const reportedLengthMax = 2_000;
 export function targetCheckId(target: string, check: string): string {
   return `${target}/${check}`;
 }
+
+/** For how long after a boot the wall clock of a host may still be wrong, because NTP has not set the clock yet. */
+export const clockSetMs = 120_000;

@@ -73,7 +73,13 @@ type Declared = z.infer<typeof aclCommand | typeof catalogCommand>['kind'] | 'cr
 
 const fields: { [Kind in Exclude<CommandKind, Declared>]: ShapeOf<Omit<Body<Kind>, 'kind' | 'v'>> } = {
   'node.alive': { identity: agentIdentity, incarnation: count, evidence: evidence.optional() },
-  'node.failed': { node: name, life: count, evidence, observedWallMs: unixMs.optional() },
+  'node.failed': {
+    node: name,
+    life: count,
+    evidence,
+    observedWallMs: unixMs.optional(),
+    contactWallMs: unixMs.optional(),
+  },
   'node.absence': {
     node: name,
     nodeId: name,

@@ -298,6 +298,7 @@ export class RaftNode {
       wallMs,
       clusterMs: this.#clusterClock.ms,
       clockSteps: this.#ports.fsm.state.clock.steps,
+      ...(this.wallClock.isAfterBoot && { isAfterBoot: true }),
       ...(recurringSilences.length > 0 && { recurringSilences }),
     };
     const refusal = this.#ports.refusalOf?.(command) ?? null;

@@ -6,7 +6,8 @@
  *   `clock.step`, which moves this clock and all running durations together (`server/fsm/tables/clock.ts`). So one wrong
  *   clock among three servers has no effect.
  * - After a stop of all servers, this clock jumps forward without a step, so that the time of the stop counts. The host's
- *   monotonic clock gives the length of the stop. If the host has rebooted, the median of the hosts' clocks gives it.
+ *   monotonic clock gives the length of the stop. If the host has rebooted, the median of the hosts' clocks gives it,
+ *   and NTP may still correct that length (`server/fsm/unconfirmed-stop.ts`).
  */
 import { isExpected } from '../../proto/errors.ts';
 import type { Clock } from '../../proto/host.ts';
@@ -17,6 +18,7 @@ import { every } from '../../proto/tasks.ts';
 import type { ClusterClock } from '../fsm/cluster-clock.ts';
 import type { State } from '../fsm/state.ts';
 import { clockToleranceMs } from '../fsm/tables/clock.ts';
+import { unconfirmedMs, unconfirmedStop } from '../fsm/unconfirmed-stop.ts';
 
 /** Ties this clock to the host's monotonic clock, which keeps running while the server is stopped. */
 export interface BootOffset {
@@ -77,12 +79,21 @@ export class WallClock {
     return Math.abs(hostMs - ms) <= clockToleranceMs ? hostMs : Math.round(ms);
   }
 
+  /** Whether only the wall clocks of the hosts tell this server how much time has passed since the last leader ran. */
+  get isAfterBoot(): boolean {
+    return !this.#isInSync && this.#bootOffset === null && this.#ports.state().electedTerm > 0;
+  }
+
   /** Returns the step that would take this clock to the median of the hosts' clocks, or 0 if none is needed. */
   neededStepMs(): number {
     const { ms } = this;
     const medianMs = this.#medianMs();
     if (medianMs === null || medianMs < earliestWallMs) return 0;
     const stepMs = Math.round(medianMs - ms);
+    // Clocks by which the servers started before they stopped are probably wrong, so NTP gets time to set them.
+    const state = this.#ports.state();
+    if (unconfirmedStop(state, ms) !== null && -stepMs > unconfirmedMs(state, ms) + clockToleranceMs)
+      return 0;
     // After a step by just over the tolerance, `ms` could return to the host's clock, and the step would repeat for ever.
     const followsHost = Math.abs(this.#ports.clock.wallMs() - ms) < clockToleranceMs / 2;
     return Math.abs(stepMs) > (followsHost ? 2 : 1) * clockToleranceMs ? stepMs : 0;

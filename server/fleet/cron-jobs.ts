@@ -20,6 +20,7 @@ import {
 import { parsed, parsedOrNull, unreadableText } from '../fsm/fleet/definitions.ts';
 import { type CronRun, cronCheckId, type StartedRun } from '../fsm/fleet/state.ts';
 import type { State } from '../fsm/state.ts';
+import { mayStateDurations, unconfirmedMs } from '../fsm/unconfirmed-stop.ts';
 import type { LeaderContext } from '../leader/context.ts';
 
 /**
@@ -147,7 +148,10 @@ export function pingCommand(
   const isSuccess = signal === 'success' || signal === 0;
   const failure = signal === 'fail' ? 'failed' : `failed with exit code ${signal}`;
   const start = startsEndedBy(run, { ...report, atWallMs }).at(-1);
-  const length = start === undefined ? '' : ` after ${wholeSeconds(atWallMs - start.atWallMs)}`;
+  const length =
+    start === undefined || !mayStateDurations(state, nowWallMs)
+      ? ''
+      : ` after ${wholeSeconds(atWallMs - start.atWallMs)}`;
   const delay = report.wasKept ? ` It reported this at ${timeText(atWallMs)}.` : '';
   // A job that is late by the time from before a step of the clock has shown that it does not run by that time.
   const shiftMs = atWallMs <= (run.expectedWallMs ?? 0) + job.graceMs ? (run.clockShiftMs ?? 0) : 0;
@@ -220,7 +224,7 @@ function* deadlines(
       jobs.push({ name, seen, expectedWallMs: nextWallMs });
       continue;
     }
-    const lateUntilWallMs = nowWallMs - (job?.graceMs ?? 0);
+    const lateUntilWallMs = nowWallMs - unconfirmedMs(state, nowWallMs) - (job?.graceMs ?? 0);
     const hasNewLateRun = run.started.some(({ isLate, atWallMs }) => !isLate && atWallMs <= lateUntilWallMs);
     const isCritical = state.catalog.check(name, cronCheckId)?.status === 'critical';
     if (!hasNewLateRun && (isCritical || expectedWallMs > lateUntilWallMs)) continue;

@@ -35,6 +35,8 @@ export interface Command {
    * it in the log, because its times are then wrong. Omitted by repairs, which run without a leader.
    */
   readonly clockSteps?: number;
+  /** Set if `wallMs` comes from the clocks of hosts that have booted since the last leader ran (`unconfirmed-stop.ts`). */
+  readonly isAfterBoot?: boolean;
   /**
    * The API client and Idempotency-Key of an HTTP write, or null. The command's result is stored under them for a
    * limited time.

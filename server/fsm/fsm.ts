@@ -19,6 +19,7 @@ import { type CommandResult, reject } from './outcome.ts';
 import { writeProblemEvents } from './problems/events.ts';
 import { restoreSnapshot } from './restore-snapshot.ts';
 import { markOf } from './silences/planned-suppression.ts';
+import { setBootStop } from './silences/table.ts';
 import { captureState, encodeState, StateBuilder, stateOf } from './snapshot.ts';
 import type { State } from './state.ts';
 import { emptyState, tables } from './state.ts';
@@ -175,7 +176,8 @@ export class Fsm {
       return { ...nothing, result };
     }
     const clusterMs = Math.max(state.clusterMs, command.clusterMs);
-    if (body.kind !== 'clock.step') noteStop(state, wallMs, clusterMs);
+    if (body.kind !== 'clock.step') noteStop(state, wallMs, clusterMs, command.isAfterBoot === true);
+    if (command.isAfterBoot) setBootStop(state, state.clock.bootStop);
     state.clusterMs = clusterMs;
     state.events.wallMs = wallMs;
     forgetIdleRestore(state);
@@ -222,6 +224,7 @@ function stepTables(change: Change<State>, step: ClockStep): void {
     table.onClockStep!(change.state, step);
     change.markChanged(table.name);
   }
+  setBootStop(change.state, change.state.clock.bootStop);
 }
 
 /** Returns the ids of the voters as one text, for comparisons. */

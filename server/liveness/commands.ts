@@ -58,7 +58,20 @@ export function exitCommand(facts: RowFacts): CommandBody {
   const agoMs = Math.min(...exits.map(({ fromAgoMs }) => fromAgoMs).filter((ms) => ms > leadingMs + 1));
   const late = Number.isFinite(agoMs) ? { observedWallMs: wallMsOf(agoMs, wallMs) } : {};
   if (hasLeft(facts, exits)) return { ...leaveCommand(row, 'leave'), ...late };
-  return { ...failCommand(row, bestEvidence(facts, exits)?.evidence ?? serversEvidence(facts)), ...late };
+  return {
+    ...failCommand(row, bestEvidence(facts, exits)?.evidence ?? serversEvidence(facts)),
+    ...late,
+    ...lastContact(facts),
+  };
+}
+
+/** Returns when a server last heard from the node, unless none of the servers that have replied was connected to the node. */
+function lastContact({ verification, verifiedAgoMs, reachedAgoMs, rowAgoMs, wallMs }: RowFacts): {
+  contactWallMs?: number;
+} {
+  const agesMs = verification?.answers.flatMap(({ contactAgoMs }) => contactAgoMs ?? []) ?? [];
+  const agoMs = Math.min(reachedAgoMs, rowAgoMs, verifiedAgoMs + Math.min(...agesMs));
+  return agesMs.length === 0 ? {} : { contactWallMs: wallMsOf(agoMs, wallMs) };
 }
 
 /**

@@ -9,10 +9,13 @@ import { serfHealth } from '../../proto/schema/constants.ts';
 import type { RunGap, RunReport } from '../../proto/schema/rpc/liveness.ts';
 import type { CommandBody } from '../fsm/command.ts';
 import type { State } from '../fsm/state.ts';
-import { isReturnRecorded } from '../fsm/tables/node-exits.ts';
+import { lastChangeWallMs } from '../fsm/tables/clock.ts';
+import { isReturnRecorded, type NodeExit } from '../fsm/tables/node-exits.ts';
+import { mayStateDurations } from '../fsm/unconfirmed-stop.ts';
 import { wallMsOf } from './observation.ts';
 
-type Log = Pick<State, 'catalog' | 'nodeExits' | 'leaderless' | 'servers'>;
+type Log = Pick<State, 'catalog' | 'nodeExits' | 'leaderless' | 'servers' | 'clock'>;
+type Absence = NonNullable<NodeExit['current']>;
 
 /**
  * The longest time that a leader needs to log that a host is gone. If an agent says that it was gone for 3 days in which leaders logged
@@ -28,6 +31,8 @@ const returnMs = 60_000;
 const lateExitMs = 5_000;
 /** The time allowed for an agent's report to reach the leader. The report says "5 s ago", so the leader dates it this much too late. */
 const transitMs = 1_000;
+/** An agent dates a crash by its last save, and talks to the servers before its run begins. So it can be heard this far inside a gap. */
+const heardInGapMs = 10_000;
 
 /**
  * Says why a returning node was gone, and for how long. Returns null when that is not certain, such as for a host that was first cut
@@ -45,7 +50,13 @@ export function explainReturn(
   const overlapping = gaps.filter(({ untilAgoMs }) => untilAgoMs <= exitAgoMs + lateExitMs);
   if (overlapping.length === 0) {
     const isCertain = exitAgoMs >= 0 && recordedForMs > exitAgoMs + lateExitMs;
-    return isCertain ? { Absence: 'unreachable', AbsentMs: Math.round(exitAgoMs) } : null;
+    if (!isCertain) return null;
+    if (absence.contactWallMs === undefined || !mayStateDurations(log, wallMs))
+      return { Absence: 'unreachable' };
+    return {
+      Absence: 'unreachable',
+      AbsentMs: Math.round(Math.max(exitAgoMs, wallMs - absence.contactWallMs)),
+    };
   }
   // Find the gap during which the node was logged as gone. Later gaps belong to the same absence, because no leader saw the agent run
   // between them.
@@ -60,9 +71,29 @@ export function explainReturn(
     .reduce((sum, each) => sum + each);
   if (ranUnseenMs > returnMs) return null;
   const whole = { ...first, untilAgoMs: merged.at(-1)!.untilAgoMs };
-  return evidenceOf(
-    merged.some((gap) => contradicts(gap, first)) ? { ...whole, reason: null, kill: null } : whole,
-  );
+  const isReasonWrong =
+    merged.some((gap) => contradicts(gap, first)) || hasHostOutlivedAgent(absence, first, wallMs);
+  const evidence = evidenceOf(isReasonWrong ? { ...whole, reason: null, kill: null } : whole);
+  if (mayStateDurations(log, wallMs) && !wasHeardDuring(absence, first, wallMs)) return evidence;
+  const { AbsentMs: _, ...reason } = evidence;
+  return reason.Absence === undefined ? null : reason;
+}
+
+/**
+ * Whether the host still answered after its agent had ended. An agent that was killed some time before a reboot cannot tell that
+ * from a power cut. A closed port between the boot and the start of the agent proves nothing.
+ */
+function hasHostOutlivedAgent({ refusedWallMs }: Absence, gap: RunGap, wallMs: number): boolean {
+  if (gap.reason !== 'host_crashed' || refusedWallMs === undefined) return false;
+  const bootedAgoMs = gap.untilAgoMs + (gap.uptimeMs ?? 0);
+  return bootedAgoMs > gap.fromAgoMs + transitMs || wallMs - refusedWallMs > bootedAgoMs + transitMs;
+}
+
+/** Whether a server heard from the agent while the host was said to be off. The host has then booted with a clock that is ahead. */
+function wasHeardDuring({ contactWallMs }: Absence, gap: RunGap, wallMs: number): boolean {
+  if (!gap.hasBooted || contactWallMs === undefined) return false;
+  const contactAgoMs = wallMs - contactWallMs;
+  return contactAgoMs < gap.fromAgoMs - heardInGapMs && contactAgoMs > gap.untilAgoMs + heardInGapMs;
 }
 
 /**
@@ -128,9 +159,9 @@ function isStartCredible(
  * Whether an absence ended before the node joined the catalog. The servers forget the absences of a node that is removed from the
  * catalog, so after the node has joined again, they would log these absences a second time.
  */
-function isBeforeJoin({ catalog, nodeExits }: Log, node: string, returnedWallMs: number): boolean {
-  const joinedWallMs = Date.parse(catalog.check(node, serfHealth)?.lastChange ?? '');
-  return !nodeExits.has(node) && returnedWallMs <= joinedWallMs + transitMs;
+function isBeforeJoin(log: Log, node: string, returnedWallMs: number): boolean {
+  const joinedWallMs = lastChangeWallMs(log, log.catalog.check(node, serfHealth));
+  return !log.nodeExits.has(node) && returnedWallMs <= joinedWallMs + transitMs;
 }
 
 function timeWithLeaderMs({ leaderless }: Log, fromWallMs: number, untilWallMs: number): number {

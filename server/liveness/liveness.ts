@@ -16,6 +16,8 @@ import { runSliced, type Work } from '../../proto/slices/scheduler.ts';
 import { every, onAbort } from '../../proto/tasks.ts';
 import { withKeys } from '../../proto/with-keys.ts';
 import type { Body, CommandBody } from '../fsm/command.ts';
+import { lastChangeWallMs } from '../fsm/tables/clock.ts';
+import { mayStateDurations } from '../fsm/unconfirmed-stop.ts';
 import type { GossipChange } from '../gossip-view.ts';
 import type { LivenessContext } from './context.ts';
 import { type Facts, needsOwnAgent } from './facts.ts';
@@ -91,6 +93,8 @@ export class Liveness {
     const row = state().catalog.node(node);
     if (row?.id !== nodeId || row.state !== 'alive' || !isElectionLogged())
       throw new ExpectedError('BUSY', `the leader has not yet seen that ${node} is alive`);
+    if (!mayStateDurations(state(), clock.wallMs()))
+      throw new ExpectedError('BUSY', 'the servers have just booted, and their clock may still be corrected');
     return gaps.flatMap((gap) => absenceCommand(state(), row, gap, clock.wallMs()) ?? []);
   }
 
@@ -222,7 +226,7 @@ export class Liveness {
     const member = gossip.member(node);
     const watched = watch.facts(name);
     const own = member === undefined ? [] : [observationOf(member, name, wallMs)];
-    const rowAgoMs = wallMs - Date.parse(catalog.check(node, serfHealth)?.lastChange ?? '');
+    const rowAgoMs = wallMs - lastChangeWallMs(state(), catalog.check(node, serfHealth));
     return withKeys(watched, {
       observations: [...own, ...watched.observations],
       row,

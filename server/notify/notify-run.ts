@@ -11,7 +11,9 @@ import { Notifier, sleep } from '../../proto/notifier.ts';
 import type { NotifyConfig, ReceiverConfig } from '../../proto/schema/notify/settings.ts';
 import type { EventLog } from '../events/event-log.ts';
 import type { CommandBody } from '../fsm/command.ts';
+import { withMovedTimes } from '../fsm/move-times.ts';
 import type { State } from '../fsm/state.ts';
+import { stepsAfter } from '../fsm/tables/clock.ts';
 import type { RecordBatch } from '../fsm/tables/notify.ts';
 import { NotifyCore } from './core.ts';
 import { unknownReceiver } from './deliveries.ts';
@@ -68,6 +70,8 @@ export class NotifyRun {
    * new object, so `#loop` detects a restore by comparing the two.
    */
   #records: State['notify'] | null = null;
+  /** The index at which `#core` was loaded. The times in `#core` lack the later steps of the clock. */
+  #loadedIndex = 0;
   #sending = 0;
   /** Cluster time at which the current wait of `#loop` ends. */
   #wakeClusterMs = 0;
@@ -136,7 +140,7 @@ export class NotifyRun {
     let core = this.#load();
     while (!signal.aborted) {
       // If the map has been replaced, a snapshot was restored. The core must then be reloaded, because it does not know
-      // the restored incidents and would send their notifications again.
+      // the restored incidents and would send their notifications again. A step of the clock replaces the map too.
       if (this.#ports.state().notify !== this.#records) this.#ending ??= 'reload';
       const hasSaved = await this.#save(core);
       if (signal.aborted) return;
@@ -156,6 +160,7 @@ export class NotifyRun {
   #load(): NotifyCore {
     const { state, random, events } = this.#ports;
     this.#records = state().notify;
+    this.#loadedIndex = state().index + state().indexOffset;
     this.#core = new NotifyCore(
       {
         config: this.#config,
@@ -185,7 +190,7 @@ export class NotifyRun {
     const { signal } = this.#stopped;
     while (!signal.aborted) {
       try {
-        await this.#ports.propose({ kind: 'notify.save', v: 1, ...batch });
+        await this.#ports.propose({ kind: 'notify.save', v: 1, ...this.#onPresentClock(batch) });
         return;
       } catch (error) {
         // Retry after BUSY, which occurs during an upgrade while some servers do not know this command yet.
@@ -193,6 +198,13 @@ export class NotifyRun {
         await sleep(this.#ports.clock, retryMs, signal);
       }
     }
+  }
+
+  #onPresentClock<Batch>(batch: Batch): Batch {
+    const state = this.#ports.state();
+    return state.notify === this.#records
+      ? batch
+      : withMovedTimes(batch, stepsAfter(state, this.#loadedIndex));
   }
 
   #sendAll(core: NotifyCore): void {

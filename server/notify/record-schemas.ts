@@ -70,6 +70,7 @@ const problem = z.object({
   criticalMs: number,
   earlierMs: number,
   healthyMs: number.optional(),
+  reopenedWallMs: number.optional(),
   paused: z.enum(['', 'deregistered', 'left', 'pending']),
   isStarting: flag,
   startPeriodUntilWallMs: number.nullable(),

@@ -9,6 +9,7 @@ import { formatAddress } from '../../proto/text/address.ts';
 import type { EnrollmentExchanges } from '../enrollment/exchanges.ts';
 import type { AgentConnection, ServerTransport, TransportHost } from '../host.ts';
 import { connectionUsages } from './connection-usage.ts';
+import { LastContacts } from './last-contacts.ts';
 import { connectionsMax, RpcListener } from './listener.ts';
 import { PeerConnections } from './peer-connections.ts';
 
@@ -32,6 +33,7 @@ export interface RpcTransportOptions
 
 export class RpcTransport implements ServerTransport {
   readonly peerConnections: PeerConnections;
+  readonly lastContacts: LastContacts;
   /** The connections of agents, keyed by the node id that they claim, newest first. */
   readonly #agents = new Map<string, readonly RpcConnection[]>();
   readonly #localAgent: AgentConnection;
@@ -64,14 +66,17 @@ export class RpcTransport implements ServerTransport {
     });
     this.#identity = () => host.identity();
     this.#localAgent = localAgentRpc(options.agentHandlers, host);
-    const reportClose = (connection: RpcConnection) =>
+    this.lastContacts = new LastContacts(clock);
+    const track = (connection: RpcConnection) => {
+      this.lastContacts.add(connection);
       void connection.closed.then(() => host.onClosed(connection.peer));
-    this.peerConnections = new PeerConnections(rpcHost, reportClose);
+    };
+    this.peerConnections = new PeerConnections(rpcHost, track);
     this.#listener = new RpcListener(rpcHost, {
       at: options.bind,
       onEnrollment: enrollment && ((stream) => void enrollment.accept(stream)),
       onConnection: (connection) => {
-        reportClose(connection);
+        track(connection);
         if (connection.peer.kind === 'server') this.peerConnections.use(connection);
         else this.#addAgent(connection);
       },

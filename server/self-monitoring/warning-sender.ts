@@ -7,6 +7,7 @@ import { sleep } from '../../proto/notifier.ts';
 import type { NotifyConfig, ReceiverConfig } from '../../proto/schema/notify/settings.ts';
 import { namesOf, severityOf } from '../fsm/problems/servers.ts';
 import type { ServerWarning } from '../fsm/tables/server-warnings.ts';
+import { mayStateDurations } from '../fsm/unconfirmed-stop.ts';
 import type { LeaderContext } from '../leader/context.ts';
 import type { Alert, Notification, Receiver } from '../notify/notification.ts';
 import type { Delivery } from '../notify/senders/delivery.ts';
@@ -113,6 +114,9 @@ export class WarningSender {
       output: isEnd ? '' : warning.output,
       sinceWallMs,
       resolvedWallMs: isEnd ? warning.endedWallMs : null,
+      ...(!mayStateDurations(this.#leader.state(), this.#leader.clock.wallMs()) && {
+        isClockUnconfirmed: true,
+      }),
       labels: { datacenter },
       offset,
     };

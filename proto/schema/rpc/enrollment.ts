@@ -29,10 +29,15 @@ export const joinTokenDraft = z.object({
 });
 export type JoinTokenDraft = z.infer<typeof joinTokenDraft>;
 
-export const joinTokenRow = joinTokenDraft.extend({ uses: z.int().nonnegative(), isRevoked: z.boolean() });
+export const joinTokenRow = joinTokenDraft.extend({
+  uses: z.int().nonnegative(),
+  isRevoked: z.boolean(),
+  /** Decides how far a step of the servers' clock moves `expiresWallMs`. */
+  createdWallMs: z.number(),
+});
 export type JoinTokenRow = Readonly<z.infer<typeof joinTokenRow>>;
 
-export interface ListedJoinToken extends Omit<JoinTokenRow, 'secretHash' | 'isRevoked'> {
+export interface ListedJoinToken extends Omit<JoinTokenRow, 'secretHash' | 'isRevoked' | 'createdWallMs'> {
   readonly id: string;
   readonly state: 'valid' | 'expired' | 'used' | 'revoked';
   /**

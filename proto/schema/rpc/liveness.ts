@@ -63,6 +63,8 @@ const runGap = z
     isStartKnown: z.boolean(),
     /** True if the host is known to have booted during the gap. The agent can know that even without a `reason`. */
     hasBooted: z.boolean().optional(),
+    /** With `hasBooted`: how long the kernel had run when the gap ended. In a container, that can be longer than the gap. */
+    uptimeMs: count.optional(),
   })
   .refine(({ fromAgoMs, untilAgoMs }) => fromAgoMs >= untilAgoMs, 'fromAgoMs must be at least untilAgoMs');
 /** A time in which an agent did not run, according to that agent. Times are ages in milliseconds. */
@@ -85,6 +87,8 @@ export interface NodeProbe {
   readonly server: string;
   /** The entry of the node in the member list of the server; null if the list has no such entry. */
   readonly observation: Observation | null;
+  /** The time since the server last received data from the node over RPC; not set if the server does not know that time. */
+  readonly contactAgoMs?: number | undefined;
 }
 
 const port = z.int().min(1).max(65_535);

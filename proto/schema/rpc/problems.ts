@@ -81,6 +81,8 @@ export interface Problem extends ProblemSubject {
    * again soon. Not set if it has failed only once.
    */
   readonly healthyMs?: number | undefined;
+  /** When the newest failure began, in Unix milliseconds. Not set if the node, service or check has failed only once. */
+  readonly reopenedWallMs?: number | undefined;
   /** The reason why an open problem currently has no check result, or '' if it has a result. */
   readonly paused: '' | 'deregistered' | 'left' | 'pending';
   /**

@@ -25,6 +25,10 @@ export const silenceMatch = z.object({
 });
 export type SilenceMatch = z.infer<typeof silenceMatch>;
 
+/** A time in which no server ran, and which the servers measured with wall clocks because their hosts had booted. */
+export const bootStop = z.object({ fromWallMs: z.number(), untilWallMs: z.number() }).readonly();
+export type BootStop = z.infer<typeof bootStop>;
+
 export const silence = z.object({
   id: z.string().min(1).max(64),
   /** Who created the silence. */
@@ -34,6 +38,8 @@ export const silence = z.object({
   startWallMs: unixMs,
   /** Set if the silence began when it was created, or before a step. `startWallMs` then moves with each step of the servers' clock. */
   isElapsed: z.literal(true).optional(),
+  /** The last stop of all servers that ended with a boot. The stop does not end the silence while its length is unconfirmed. */
+  bootStop: bootStop.optional(),
   /** Duration of the silence, or of each occurrence of a recurring silence. */
   durationMs: z.number().int().positive().max(silenceMsMax),
   /**
@@ -50,7 +56,9 @@ export type Silence = z.infer<typeof silence>;
  * A silence to be created. If `startWallMs` is null, the silence begins when the leader writes the command, by the leader's
  * clock.
  */
-export const silenceDraft = silence.omit({ isElapsed: true }).extend({ startWallMs: unixMs.nullable() });
+export const silenceDraft = silence
+  .omit({ isElapsed: true, bootStop: true })
+  .extend({ startWallMs: unixMs.nullable() });
 export type SilenceDraft = z.infer<typeof silenceDraft>;
 
 /** A silence together with whether it is active now and when it is next active. */

@@ -54,6 +54,8 @@ export interface NodeFailed {
   readonly evidence: HealthEvent['Evidence'];
   /** When gossip detected the failure, if that was before this leader was elected. In Unix milliseconds of the leader's clock. */
   readonly observedWallMs?: number;
+  /** When a server last heard from the node, if that is known. */
+  readonly contactWallMs?: number;
 }
 
 export function applyNodeFailed(change: Change<NodeExitsState>, body: NodeFailed): ApplyResult {
@@ -61,7 +63,8 @@ export function applyNodeFailed(change: Change<NodeExitsState>, body: NodeFailed
   if (row?.state !== 'alive') return unchanged;
   change.catalog.putNode({ ...row, state: 'failed', modifyIndex: change.index });
   updateSerfHealth(change, row.name, 'critical', failedOutput);
-  const { observedWallMs } = body;
+  const { observedWallMs, contactWallMs } = body;
+  const fields = failureFields(body.evidence);
   const offset = change.emit({
     Kind: 'node.failed',
     ...(observedWallMs !== undefined && { ObservedAt: new Date(observedWallMs).toISOString() }),
@@ -69,10 +72,18 @@ export function applyNodeFailed(change: Change<NodeExitsState>, body: NodeFailed
     From: row.state,
     To: 'failed',
     Cause: observedWallMs === undefined ? 'probe' : 'late',
-    ...failureFields(body.evidence),
+    ...fields,
     Life: row.life,
   });
-  recordExit(change, row, offset, { state: 'failed', goneWallMs: observedWallMs ?? change.wallMs });
+  const goneWallMs = observedWallMs ?? change.wallMs;
+  const { Reason, DeclaredBy } = fields.Evidence;
+  recordExit(change, row, offset, {
+    state: 'failed',
+    goneWallMs,
+    ...(contactWallMs !== undefined && { contactWallMs }),
+    // Evidence that no agent has declared comes from the pings that the servers have just sent.
+    ...(Reason === 'refused' && { refusedWallMs: DeclaredBy === '' ? change.wallMs : goneWallMs }),
+  });
   return {};
 }
 

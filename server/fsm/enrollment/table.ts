@@ -19,6 +19,7 @@ import {
 } from '../../../proto/schema/rpc/enrollment.ts';
 import { type AclState, removeToken } from '../acl/state.ts';
 import type { Change } from '../change.ts';
+import { withMovedTimes } from '../move-times.ts';
 import { type ApplyResult, reject, unchanged } from '../outcome.ts';
 import type { ProblemsState } from '../problems/state.ts';
 import { applyRetire } from '../problems/table.ts';
@@ -76,7 +77,10 @@ export const enrollmentTable = defineTable({
   restore: restoreEnrollment,
   onClockStep({ joinTokens }, { stepOf }) {
     for (const [id, row] of joinTokens)
-      joinTokens.set(id, { ...row, expiresWallMs: row.expiresWallMs + stepOf(row.expiresWallMs) });
+      joinTokens.set(
+        id,
+        withMovedTimes(row, () => stepOf(row.createdWallMs)),
+      );
   },
   commands: {
     'enrollment.init': { level: 1, version: 1, apply: applyInit },
@@ -197,7 +201,7 @@ function applyTokenCreate(change: TableChange, { token }: { token: JoinTokenDraf
     if (ended === undefined) return tooMany(sharedLimits.join_tokens);
     joinTokens.delete(ended[0]);
   }
-  joinTokens.set(id, { ...token, uses: 0, isRevoked: false });
+  joinTokens.set(id, { ...token, uses: 0, isRevoked: false, createdWallMs: change.wallMs });
   return {};
 }
 

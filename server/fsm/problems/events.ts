@@ -19,6 +19,7 @@ import { matchesSubject } from '../silences/match.ts';
 import { activeSilenceIds, namedOf, subjectOf } from '../silences/planned-suppression.ts';
 import type { State } from '../state.ts';
 import { openWarnings } from '../tables/server-warnings.ts';
+import { mayStateDurations } from '../unconfirmed-stop.ts';
 import type { CountedProblem } from './counted-problems.ts';
 import { deadlinesPerCommandMax } from './deadlines.ts';
 import { hasFailedToStart } from './failed-starts.ts';
@@ -191,7 +192,12 @@ class EventWriter {
       known = undefined;
     }
     if (problem.ended === null || known === undefined) known = this.#put(problem, place, known, observedAt);
-    if (problem.ended !== null && known !== undefined) this.#resolve(known, outputOf(problem), observedAt);
+    if (problem.ended !== null && known !== undefined)
+      this.#resolve(
+        known,
+        outputOf(problem, mayStateDurations(this.#change.state, this.#change.wallMs)),
+        observedAt,
+      );
   }
 
   /** Looks at a problem again because something that can suppress it has changed, or because a warning of the servers has ended. */
@@ -266,15 +272,15 @@ class EventWriter {
 const detailLengthMax = 400;
 
 /** Returns the title of a notification and the first line of the output, such as `blog: home is critical. HTTP 503`. */
-function outputOf(problem: Problem): string {
-  const { ended, sinceWallMs, healthyMs = 0 } = problem;
+function outputOf(problem: Problem, hasDuration = true): string {
+  const { ended, sinceWallMs, reopenedWallMs = sinceWallMs } = problem;
   const { status, output } = ended ?? problem;
   // The other lines are long, and for a whole service they name nodes that the reader may not be allowed to see.
   const [detail = ''] = output.trim().split('\n', 1);
   // Some warnings of the servers are about the whole cluster and have no node.
   const names = problem.kind === 'server' && problem.node === '' ? { ...problem, node: 'servers' } : problem;
   const sentence = problemSentence({ ...names, checkName: problem.checkName || problem.check }, status);
-  const downMs = ended === null ? 0 : ended.atWallMs - sinceWallMs - healthyMs;
+  const downMs = ended === null || !hasDuration ? 0 : ended.atWallMs - reopenedWallMs;
   const after = downMs > 0 ? ` after ${durationText(downMs)}` : '';
   return `${sentence}${after}. ${withoutMiddle(detail, detailLengthMax)}`.trimEnd();
 }

@@ -150,6 +150,8 @@ function continued(row: ProblemRow, { start }: Failure, at: Moment): ProblemRow 
   // After a recent recovery, reopen the old problem, unless the old or the new failure lies in a start
   // period. Being critical during a start is normal, so that time must not be added to a real failure.
   if (breakMs > reopenMs || isInNewStart || isStarting(row)) return undefined;
+  // The cluster time leaves out a stop of all servers, but a recovery before a long stop is not recent.
+  if (at.wallMs - row.ended.atWallMs > reopenMs) return undefined;
   const healthyMs = (row.healthyMs ?? 0) + Math.max(0, at.wallMs - row.ended.atWallMs);
   return withKeys(row, { start: null, healthyMs, reopenedWallMs: at.wallMs });
 }

@@ -87,6 +87,7 @@ export function problemOf(row: ProblemRow, toWallMs: number): Problem {
     criticalMs: row.criticalMs,
     earlierMs: row.earlierMs,
     healthyMs: row.healthyMs,
+    reopenedWallMs: row.reopenedWallMs,
     paused: row.paused,
     isMarked: row.isMarked,
     causes: row.causes,

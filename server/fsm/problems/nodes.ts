@@ -135,8 +135,13 @@ function withRealStart(problem: ProblemRow, { Evidence }: HealthEvent, returnedW
   const { healthyMs, reopenedWallMs } = problem;
   if (healthyMs === undefined || reopenedWallMs === undefined) return { ...problem, sinceWallMs };
   // The node has failed more than once. It was not healthy in the time that the servers needed to notice its last absence.
-  const unnoticedMs = Math.max(0, reopenedWallMs - goneWallMs);
-  return { ...problem, sinceWallMs, healthyMs: Math.max(0, healthyMs - unnoticedMs) };
+  const unnoticedMs = Math.min(healthyMs, Math.max(0, reopenedWallMs - goneWallMs));
+  return {
+    ...problem,
+    sinceWallMs,
+    healthyMs: healthyMs - unnoticedMs,
+    reopenedWallMs: reopenedWallMs - unnoticedMs,
+  };
 }
 
 /** Keeps the problems of a node's checks open while the node is away, because a reboot is no proof that they are repaired. */

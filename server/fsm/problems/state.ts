@@ -53,7 +53,6 @@ export const problemRow = z.object({
   criticalMs: z.number(),
   earlierMs: z.number(),
   healthyMs: z.number().optional(),
-  /** When the newest failure was noticed, if the problem was reopened after a recovery. */
   reopenedWallMs: z.number().optional(),
   /**
    * The time up to which `failingMs` and `criticalMs` have been counted; `counted` adds the time since then.

@@ -8,6 +8,7 @@ import { setIn } from '../../catalog/by-node.ts';
 import { applyNodeLeft } from '../catalog/gossip-status.ts';
 import type { Change } from '../change.ts';
 import { type EnrollmentChange, revokeNode } from '../enrollment/state.ts';
+import { withMovedTimes } from '../move-times.ts';
 import { type ApplyResult, reject } from '../outcome.ts';
 import { defineTable } from '../table.ts';
 import type { NodeExitsState } from '../tables/node-exits.ts';
@@ -118,6 +119,10 @@ export const problemsTable = defineTable({
     },
   },
   restore: restoreProblems,
+  onClockStep(state, { stepOf }) {
+    for (const row of newestRows(state)) storeRow(state, withMovedTimes(row, stepOf));
+    for (const row of state.earlierProblems.values()) storeEarlierRow(state, withMovedTimes(row, stepOf));
+  },
   commands: {
     'problems.expire': { level: 1, version: 1, apply: applyExpire },
     'node.retire': { level: 1, version: 1, apply: applyRetire },

@@ -1,5 +1,6 @@
 /** Which silence applies to an alert at a given time. */
 
+import { clockSetMs } from '../../../proto/schema/constants.ts';
 import type { Silence, SilenceMatch, SilenceStatus } from '../../../proto/schema/rpc/silences.ts';
 import { type NextTime, parseCron } from '../../../proto/text/cron.ts';
 import { matchesGlob } from '../../../proto/text/glob.ts';
@@ -38,8 +39,20 @@ function matchesOne(pattern: string, names: readonly string[]): boolean {
   return pattern === '' || names.some((name) => name !== '' && matchesGlob(pattern, name));
 }
 
-/** Returns when the silence ends, in Unix milliseconds, if it is active at `nowWallMs`; otherwise null. */
+/**
+ * Returns when the silence ends, in Unix milliseconds, if it is active at `nowWallMs`; otherwise null. A stop of all servers
+ * does not count toward the silence while the length of that stop is unconfirmed (`../unconfirmed-stop.ts`).
+ */
 export function activeUntil(silence: Silence, nowWallMs: number): number | null {
+  const { bootStop } = silence;
+  const endWallMs = scheduledUntil(silence, nowWallMs);
+  if (bootStop === undefined || nowWallMs >= bootStop.untilWallMs + clockSetMs) return endWallMs;
+  const leftMs = (scheduledUntil(silence, bootStop.fromWallMs) ?? -Infinity) - bootStop.fromWallMs;
+  const heldWallMs = bootStop.untilWallMs + Math.min(leftMs, clockSetMs);
+  return heldWallMs > (endWallMs ?? nowWallMs) ? heldWallMs : endWallMs;
+}
+
+function scheduledUntil(silence: Silence, nowWallMs: number): number | null {
   const { startWallMs, durationMs, recurring } = silence;
   if (nowWallMs < startWallMs) return null;
   if (recurring === null) return nowWallMs < startWallMs + durationMs ? startWallMs + durationMs : null;

@@ -3,7 +3,12 @@
  * silence needs the room.
  */
 
-import { type Silence, type SilenceDraft, silence } from '../../../proto/schema/rpc/silences.ts';
+import {
+  type BootStop,
+  type Silence,
+  type SilenceDraft,
+  silence,
+} from '../../../proto/schema/rpc/silences.ts';
 import type { Change } from '../change.ts';
 import { type ApplyResult, unchanged } from '../outcome.ts';
 import { sharedLimits, tooMany } from '../shared-limits.ts';
@@ -41,6 +46,12 @@ export const silencesTable = defineTable({
     'silence.remove': { level: 1, version: 1, apply: applySilenceRemove },
   },
 });
+
+/** Gives each silence the stop that `activeUntil` must leave out, or removes that stop from the silences. */
+export function setBootStop(state: SilencesState, bootStop: BootStop | null): void {
+  const updated = ({ bootStop: _, ...row }: Silence) => (bootStop === null ? row : { ...row, bootStop });
+  state.silences = new Map(Array.from(state.silences, ([id, row]) => [id, updated(row)]));
+}
 
 /** Adds a silence, or replaces the one with this id. */
 function applySilencePut(change: Change<SilencesState>, { silence }: { silence: SilenceDraft }): ApplyResult {

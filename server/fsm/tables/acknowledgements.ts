@@ -3,6 +3,7 @@
  */
 import { z } from 'zod';
 import type { Change } from '../change.ts';
+import { moveTimes } from '../move-times.ts';
 import { type ApplyResult, unchanged } from '../outcome.ts';
 import type { ProblemsState } from '../problems/state.ts';
 import { count, defineTable } from '../table.ts';
@@ -48,6 +49,7 @@ export const acknowledgementsTable = defineTable({
   restore({ state }, saved, { isSameLog }) {
     if (isSameLog) state.acknowledgements = new Map([...saved.acknowledgements, ...state.acknowledgements]);
   },
+  onClockStep: ({ acknowledgements }, { stepOf }) => moveTimes(acknowledgements, stepOf),
   commands: {
     'notify.acknowledge': { level: 1, version: 1, apply: applyAcknowledge },
   },

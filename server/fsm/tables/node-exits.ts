@@ -22,7 +22,16 @@ const nodeExit = z.object({
   /** The time of that event on the clock of the cluster, in milliseconds. */
   clusterMs: z.number(),
   /** How and when the present absence began; null while the node is alive. */
-  current: z.object({ state: z.enum(['failed', 'left']), goneWallMs: z.number() }).nullable(),
+  current: z
+    .object({
+      state: z.enum(['failed', 'left']),
+      goneWallMs: z.number(),
+      /** When a server last heard from the agent before the failure. */
+      contactWallMs: z.number().optional(),
+      /** When the host answered that the port of its agent was closed. */
+      refusedWallMs: z.number().optional(),
+    })
+    .nullable(),
   /** The absences that have ended, the last one to be logged first. */
   past: z.array(pastAbsence).readonly(),
 });

@@ -6,6 +6,7 @@
 import { z } from 'zod';
 import { boundedMap, customLimits, shortenedTo } from '../../../proto/schema/bounded.ts';
 import type { Change } from '../change.ts';
+import { withMovedTimes } from '../move-times.ts';
 import type { ApplyResult } from '../outcome.ts';
 import { count, defineTable, sortedEntries } from '../table.ts';
 
@@ -30,6 +31,7 @@ export const alertFields = {
   sinceWallMs: number,
   resolvedWallMs: number.nullable(),
   healthyMs: number.optional(),
+  isClockUnconfirmed: z.boolean().optional(),
   labels: texts,
   offset: number,
 };
@@ -47,7 +49,7 @@ const member = z.object({
   alert: z.object(alertFields),
   /**
    * The part of `alert.healthyMs` that lies before the start of `problem`. It is set when the member continues with a
-   * new problem, as a flapping check does.
+   * new problem, as a flapping check does. It is negative if the alert leaves out earlier failures of `problem`.
    */
   earlierHealthyMs: number.optional(),
   /** The severity with which this failure was notified to the receiver. */
@@ -128,6 +130,10 @@ export const notifyTable = defineTable({
   },
   restore({ state }, saved, { isSameLog }) {
     state.notify = mergeRecords(state.notify, saved.notify, isSameLog);
+  },
+  // A new map makes the leader load the records again.
+  onClockStep(state, { stepOf }) {
+    state.notify = new Map(withMovedTimes([...state.notify], stepOf));
   },
   commands: {
     'notify.save': { level: 1, version: 1, apply: applyNotifySave },

@@ -4,6 +4,7 @@
  */
 import { z } from 'zod';
 import type { Change } from '../change.ts';
+import { moveTimes } from '../move-times.ts';
 import { type ApplyResult, unchanged } from '../outcome.ts';
 import { count, defineTable } from '../table.ts';
 
@@ -43,11 +44,7 @@ export const outagesTable = defineTable({
     },
   },
   restore: null,
-  // `sinceWallMs` stays, because it is compared with the times of failures, which do not move either.
-  onClockStep({ outages }, { stepOf }) {
-    for (const row of outages.values())
-      outages.set(row.scope, { ...row, startWallMs: row.startWallMs + stepOf(row.startWallMs) });
-  },
+  onClockStep: ({ outages }, { stepOf }) => moveTimes(outages, stepOf),
   commands: {
     'outage.begin': { level: 1, version: 1, apply: applyOutageBegin },
     'outage.end': { level: 1, version: 1, apply: applyOutageEnd },

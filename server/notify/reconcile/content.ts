@@ -5,6 +5,7 @@
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import { withoutMiddle } from '../../../proto/text/shorten.ts';
 import type { Incident, Member } from '../../fsm/tables/notify.ts';
+import { mayStateDurations } from '../../fsm/unconfirmed-stop.ts';
 import { type Alert, alertsMax, type NotificationKind } from '../notification.ts';
 import type { Notice } from '../records.ts';
 import { causeLines, commonMeta, problemLines } from '../text/context-text.ts';
@@ -120,11 +121,17 @@ export function failingContent(pass: Pass, { scope }: Incident, members: readonl
 }
 
 export function noticeOf(
-  { now }: Pass,
+  { now, input }: Pass,
   { id, receiver, lane, number }: Incident,
   content: Content,
 ): NewNotice {
-  return { ...content, receiver, lane, number, incident: id, createdWallMs: now.wallMs };
+  const notice = { ...content, receiver, lane, number, incident: id, createdWallMs: now.wallMs };
+  if (mayStateDurations(input.state, now.wallMs)) return notice;
+  return { ...withoutDurations(notice), ...(notice.open && { open: withoutDurations(notice.open) }) };
+}
+
+function withoutDurations<Part extends Pick<Content, 'alerts'>>(part: Part): Part {
+  return { ...part, alerts: part.alerts.map((alert) => ({ ...alert, isClockUnconfirmed: true })) };
 }
 
 /** Adds the incident's next notification to `pass.notices`, and returns the updated incident. */

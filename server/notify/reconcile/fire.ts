@@ -2,6 +2,7 @@
 import { createHash } from 'node:crypto';
 import type { Incident, Member } from '../../fsm/tables/notify.ts';
 import { outageOf } from '../suppression/outage-guard.ts';
+import { alertStart } from './alert-start.ts';
 import { type Batch, membersMax, returnedLane } from './batches.ts';
 import { alertOf, asListed, contentOf, failingContent, notify } from './content.ts';
 import type { News } from './due.ts';
@@ -77,11 +78,13 @@ function memberOf(pass: Pass, receiver: ReceiverInput, { kind }: Batch, news: Ne
   pass.changedProgress.set(problem.id, { ...progress, due });
   const isFlapping =
     known === undefined ? pass.countChange(receiver.name, problem.key) : known.member.flapping !== 'no';
-  const alert = alertOf(problem, kind);
+  const { earlierHealthyMs, ...start } = alertStart(pass, receiver.name, problem, known?.member);
+  const alert = { ...alertOf(problem, kind), ...start };
   return {
     key: problem.key,
     problem: problem.id,
     alert: severity === problem.severity ? alert : { ...alert, status: severity },
+    ...(earlierHealthyMs !== 0 && { earlierHealthyMs }),
     severity,
     current: severity,
     changedClusterMs: pass.now.clusterMs,

@@ -106,15 +106,24 @@ function withCurrentProblem(
   const resolvedWallMs =
     current === null ? Math.max(problem?.ended?.atWallMs ?? wallMs, member.alert.sinceWallMs) : null;
   // Correct the start time in the alert when a host returns, because its agent may report that the host went
-  // away earlier than the servers had noticed.
-  const realStartWallMs = status === 'alive' ? problem!.sinceWallMs : Number.POSITIVE_INFINITY;
-  const sinceWallMs = Math.min(member.alert.sinceWallMs, realStartWallMs);
+  // away earlier than the servers had noticed. For a reopened problem, that correction has reduced its healthy time.
+  const unnoticedMs = Math.max(0, -healthyMs);
+  const realStartWallMs =
+    status === 'alive' && earlierHealthyMs >= 0 ? problem!.sinceWallMs : Number.POSITIVE_INFINITY;
+  const sinceWallMs = Math.min(member.alert.sinceWallMs - unnoticedMs, realStartWallMs);
   const isSteady = clusterMs - member.changedClusterMs >= steadyMs || status === '' || status === 'left';
   return {
     ...member,
     problem: problem?.id ?? member.problem,
-    alert: { ...member.alert, status, output, sinceWallMs, resolvedWallMs, healthyMs },
-    earlierHealthyMs,
+    alert: {
+      ...member.alert,
+      status,
+      output,
+      sinceWallMs,
+      resolvedWallMs,
+      healthyMs: healthyMs + unnoticedMs,
+    },
+    earlierHealthyMs: earlierHealthyMs + unnoticedMs,
     current,
     changedClusterMs: current === member.current ? member.changedClusterMs : clusterMs,
     flapping: isSteady ? 'no' : member.flapping,

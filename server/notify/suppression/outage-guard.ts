@@ -10,7 +10,7 @@ import { forEachSliced } from '../../../proto/slices/lists.ts';
 import type { Work } from '../../../proto/slices/scheduler.ts';
 import type { Catalog } from '../../catalog/catalog.ts';
 import type { State } from '../../fsm/state.ts';
-import type { NodeExit } from '../../fsm/tables/node-exits.ts';
+import { lastChangeWallMs } from '../../fsm/tables/clock.ts';
 import type { Outage, OutageScope } from '../../fsm/tables/outages.ts';
 import { outagesMax } from '../../fsm/tables/outages.ts';
 import type { Alert } from '../notification.ts';
@@ -48,7 +48,7 @@ export interface OutageReport {
   readonly recentlyFailed: Set<string>;
 }
 
-type Input = Pick<State, 'catalog' | 'nodeExits' | 'outages'>;
+type Input = Pick<State, 'catalog' | 'nodeExits' | 'outages' | 'clock'>;
 
 /**
  * Determines which outages begin and end now. To save work, it reads only the nodes that have a failure, and counts all
@@ -131,12 +131,9 @@ function mostSpecific(
  * otherwise failures since `fromWallMs`. A node that belongs to an existing outage does not count toward a
  * new outage.
  */
-function failingScopes(
-  { catalog, nodeExits, outages }: Input,
-  node: NodeRow,
-  fromWallMs: number,
-): OutageScope[] {
-  const failures = [...failuresOf(catalog, node, nodeExits.get(node.name))];
+function failingScopes(input: Input, node: NodeRow, fromWallMs: number): OutageScope[] {
+  const { outages } = input;
+  const failures = [...failuresOf(input, node)];
   const sinceWallMs = (scope: OutageScope, otherwiseWallMs: number) =>
     outages.get(scope)?.sinceWallMs ?? otherwiseWallMs;
   const isExplained = failures.some(([scope, failedWallMs]) => failedWallMs >= sinceWallMs(scope, Infinity));
@@ -180,18 +177,16 @@ const never = Number.NEGATIVE_INFINITY;
  * datacenter, which covers all its checks, and one for each service tag, which covers the services with that tag. The
  * time is `never` if nothing there is failing.
  */
-function failuresOf(
-  catalog: Catalog,
-  node: NodeRow,
-  exit: NodeExit | undefined,
-): ReadonlyMap<OutageScope, number> {
+function failuresOf(input: Input, node: NodeRow): ReadonlyMap<OutageScope, number> {
+  const { catalog } = input;
+  const exit = input.nodeExits.get(node.name);
   const nodeWallMs = node.state === 'failed' ? (exit?.current?.goneWallMs ?? 0) : never;
   let anyWallMs = nodeWallMs;
   /** Time at which a check of the service last became critical, by service id. */
   const failedWallMs = new Map<string, number>();
   for (const check of catalog.nodeHealth.notPassing(node.name)) {
     if (!isCritical(check)) continue;
-    const changedWallMs = Date.parse(check.lastChange);
+    const changedWallMs = lastChangeWallMs(input, check);
     anyWallMs = Math.max(anyWallMs, changedWallMs);
     failedWallMs.set(check.serviceId, Math.max(changedWallMs, failedWallMs.get(check.serviceId) ?? never));
   }

@@ -9,6 +9,8 @@ import type { Catalog } from '../../catalog/catalog.ts';
 import { metaPair } from '../../catalog/lookups.ts';
 import { nodeDependenciesKey, stoppedParents } from '../../fsm/problems/dependencies.ts';
 import type { State } from '../../fsm/state.ts';
+import { lastChangeWallMs } from '../../fsm/tables/clock.ts';
+import { mayStateDurations } from '../../fsm/unconfirmed-stop.ts';
 import type { Alert } from '../notification.ts';
 import { subjectOf } from './message-text.ts';
 
@@ -93,8 +95,13 @@ export function problemLines(state: Readonly<State>, problem: Problem, wallMs: n
   }
   // The output may be old, because agents send it to the servers only when the status changes.
   const row = problem.paused === '' ? catalog.check(problem.node, problem.check) : undefined;
-  const ageMs = wallMs - (Date.parse(row?.lastChange ?? '') || problem.sinceWallMs);
-  if (problem.kind === 'check' && problem.output !== '' && ageMs >= oldOutputMs) {
+  const ageMs = wallMs - Math.max(lastChangeWallMs(state, row) || 0, problem.sinceWallMs);
+  if (
+    problem.kind === 'check' &&
+    problem.output !== '' &&
+    ageMs >= oldOutputMs &&
+    mayStateDurations(state, wallMs)
+  ) {
     lines.push(`Output (up to ${durationText(ageMs)} old):`);
   }
   return lines;

@@ -152,17 +152,17 @@ function plural(phrase: string): string {
  * differ. Returns '' if an alert is still open or the time is not known.
  */
 function afterText(alerts: readonly Alert[], total: number): string {
-  if (!alerts.every(hasEnded) || isLengthUnknown(alerts)) return '';
+  if (!alerts.every(hasEnded) || isLengthUnknown(alerts) || isClockUnconfirmed(alerts)) return '';
   const isSame = alerts.length === total && new Set(alerts.map((alert) => durationOf([alert], 0))).size === 1;
   return ` after ${isSame ? '' : 'up to '}${durationOf(alerts, 0)}`;
 }
 
 /**
  * Formats the time span of the alerts: `Since 03:12 UTC (12 min)` or `From 03:12 to 03:24 UTC (12 min)`. If the
- * alerts were healthy for a part of that span, the text says so. Returns '' if there are no alerts.
+ * alerts were healthy for a part of that span, the text says so. Returns '' if there are no alerts, or if the clock may be wrong.
  */
 export function timeOf({ alerts, kind }: Content, atWallMs: number): string {
-  if (alerts.length === 0 || kind === 'quorum_back') return '';
+  if (alerts.length === 0 || kind === 'quorum_back' || isClockUnconfirmed(alerts)) return '';
   const { startWallMs, endWallMs } = spanOf(alerts);
   const start = clockTime(startWallMs, atWallMs);
   const spanMs = Math.max(0, (endWallMs ?? atWallMs) - startWallMs);
@@ -188,9 +188,9 @@ export function downMsOf({ sinceWallMs, resolvedWallMs, healthyMs = 0 }: Alert, 
   return Math.max(0, (resolvedWallMs ?? atWallMs) - sinceWallMs - healthyMs);
 }
 
-/** Formats the longest time for which one of the alerts was failing. Returns '' if there are no alerts. */
+/** Formats the longest time for which one of the alerts was failing. Returns '' if there are no alerts, or if the clock may be wrong. */
 export function durationOf(alerts: readonly Alert[], atWallMs: number): string {
-  if (alerts.length === 0) return '';
+  if (alerts.length === 0 || isClockUnconfirmed(alerts)) return '';
   return durationText(Math.max(...alerts.map((alert) => downMsOf(alert, atWallMs))));
 }
 
@@ -203,6 +203,10 @@ function isLengthUnknown(alerts: readonly Alert[]): boolean {
   return alerts.every(
     ({ status, sinceWallMs, resolvedWallMs }) => status === 'alive' && sinceWallMs === resolvedWallMs,
   );
+}
+
+function isClockUnconfirmed(alerts: readonly Alert[]): boolean {
+  return alerts.some((alert) => alert.isClockUnconfirmed);
 }
 
 function spanOf(alerts: readonly Alert[]): { startWallMs: number; endWallMs: number | null } {

@@ -40,7 +40,7 @@ export const enrollmentMethods = defineMethods(enrollmentRpc, {
       const { addresses } = raftNode.status().membership;
       const servers = [context.id, ...context.otherServers()].flatMap((id) => addresses[id] || []);
       return {
-        token: listed({ ...token, uses: 0, isRevoked: false }, nowWallMs),
+        token: listed({ ...token, uses: 0, isRevoked: false, createdWallMs: nowWallMs }, nowWallMs),
         caFingerprint: fingerprintOf(ca),
         servers: servers.slice(0, addressesMax),
       };
@@ -148,7 +148,7 @@ function authorityOf({ authority, name }: MethodContext): Authority {
 }
 
 function listed(row: JoinTokenRow, nowWallMs: number, all: Hosts = []): ListedJoinToken {
-  const { secretHash, isRevoked: _, ...shown } = row;
+  const { secretHash, isRevoked: _, createdWallMs: __, ...shown } = row;
   const hosts = all.sort((a, b) => Number(a.isInCatalog) - Number(b.isInCatalog)).slice(0, listedHostsMax);
   return {
     ...shown,

@@ -68,8 +68,10 @@ export const livenessMethods = defineMethods(livenessRpc, {
         { node, nodeId, address: ping, mayHaveMoved },
       );
       const member = gossip.member(node);
+      const contactAgoMs = context.contactAgoMs(nodeId);
       return {
         result,
+        ...(contactAgoMs !== undefined && { contactAgoMs }),
         server: name,
         observation: member === undefined ? null : observationOf(member, name, clock.wallMs()),
       };

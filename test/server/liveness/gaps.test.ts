@@ -1,5 +1,6 @@
 import { beforeEach, expect, test } from 'vitest';
 import type { RunGap } from '../../../proto/schema/rpc/liveness.ts';
+import { noEvidence } from '../../../proto/text/failure-sentence.ts';
 import { absenceCommand, explainReturn } from '../../../server/liveness/gaps.ts';
 import { checkOf, FsmHarness, put } from '../fsm-harness.ts';
 
@@ -217,3 +218,34 @@ test('a short gap with an unknown start is logged once if the host has booted, a
   expect(report(withBoot).map(({ Kind }) => Kind)).toEqual(['node.failed', 'node.recovered']);
   expect(report(withBoot)).toEqual([]);
 });
+
+test.each([
+  ['before the boot', 5_000, undefined],
+  ['after the boot', 25_000, 'host_crashed'],
+  ['in a container, whose kernel has not booted', hourMs, undefined],
+])('a port that was closed %s (uptime %i ms) gives the reason %s', (_, uptimeMs, reason) => {
+  harness.commit({
+    kind: 'node.failed',
+    v: 1,
+    node: 'web',
+    life: 1,
+    evidence: { ...noEvidence, Reason: 'refused' },
+  });
+  pass(20_000);
+  expect(explain([gapOf(30_000, 0, { hasBooted: true, uptimeMs })])).toEqual({
+    Absence: reason,
+    AbsentMs: 30_000,
+  });
+});
+
+test.each([0, hourMs, -hourMs])(
+  'a network cut counts from the last contact, with a step by %i ms',
+  (stepMs) => {
+    const { wallMs: contactWallMs, clusterMs } = harness;
+    pass(14_000);
+    harness.commit({ kind: 'node.failed', v: 1, node: 'web', life: 1, evidence: null, contactWallMs });
+    step(stepMs);
+    pass(26_000);
+    expect(explain([])).toEqual({ Absence: 'unreachable', AbsentMs: harness.clusterMs - clusterMs });
+  },
+);

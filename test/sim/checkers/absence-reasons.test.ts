@@ -65,6 +65,7 @@ test.each([
 test.each([
   [52_000, true],
   [20_000, false],
+  [80_000, false],
 ])('a node that was unreachable for 52 s has the duration %i ms: %s', (AbsentMs, isRight) => {
   const events = [
     event(108_000, 'node.failed', 'failed'),

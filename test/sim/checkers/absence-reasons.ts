@@ -1,4 +1,6 @@
 /** Compares what each `node.recovered` and `node.joined` says about an absence, its reason and its duration, with what happened. */
+
+import { keepaliveMs } from '../../../proto/rpc/keepalive.ts';
 import type { AbsenceEvidence, AbsenceReason } from '../../../proto/schema/absence.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import {
@@ -37,17 +39,25 @@ export function wrongReason(history: NodeHistory, events: readonly HealthEvent[]
       ({ fromMs, untilMs }) => fromMs <= returnedMs && untilMs >= goneMs - verdictMs,
     );
     const isClear = absences.length === 1 && !history.disturbed.overlaps(goneMs - 30_000, timesOf(event)[0]!);
-    const isRight =
-      evidence.AbsentMs === undefined
-        ? evidence.Absence === undefined && !isClear
-        : evidence.Absence === 'unreachable'
-          ? Math.abs(evidence.AbsentMs - (returnedMs - goneMs)) <= timerMs &&
-            absences.every((absence) => absence.untilMs < goneMs || isShortPause(absence))
+    const { Absence, AbsentMs } = evidence;
+    const isTrue =
+      Absence === 'unreachable'
+        ? (AbsentMs === undefined || isLastContact(history, returnedMs - AbsentMs, goneMs)) &&
+          absences.every((absence) => absence.untilMs < goneMs || isShortPause(absence))
+        : AbsentMs === undefined
+          ? Absence === undefined || absences.some((absence) => trueReason(absence) === Absence)
           : absences.some((first, at) => absences.slice(at).some((last) => fits(evidence, first, last)));
-    if (!isRight)
+    if (!isTrue || (AbsentMs === undefined && isClear))
       return `event ${event.Offset} says ${JSON.stringify(evidence)} about ${history.name}, but its absences were ${JSON.stringify(absences)}`;
   }
   return '';
+}
+
+/** Whether the servers can have last heard from a node at `atMs`, if they logged its failure at `goneMs`. */
+function isLastContact({ disturbed }: NodeHistory, atMs: number, goneMs: number): boolean {
+  // An idle connection carries data at least once in two intervals of its keepalive.
+  const nextMs = atMs + 2 * keepaliveMs + timerMs;
+  return atMs <= goneMs + timerMs && (nextMs >= goneMs || disturbed.overlaps(atMs, nextMs));
 }
 
 function isShortPause({ cause, fromMs, untilMs }: Absence): boolean {

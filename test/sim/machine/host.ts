@@ -33,6 +33,8 @@ export class SimHost {
   starts = 0;
   /** Number of times that the host has booted after it was off. */
   boots = 0;
+  /** When the power last came back, on the monotonic clock of this host. */
+  bootedMs = 0;
   /** A disk error was injected while the current process runs. */
   hasDiskFault = false;
   readonly #environment: SimEnvironment;
@@ -79,7 +81,10 @@ export class SimHost {
   /** Starts a process, and the host if it has no power. */
   boot(): VirtualProcess {
     assert(this.#process === null, `${this.name} has a process already`);
-    if (!this.#powered) this.boots += 1;
+    if (!this.#powered) {
+      this.boots += 1;
+      this.bootedMs = this.#clock.nowMs();
+    }
     this.#powered = true;
     this.#environment.network.power(this.site, true);
     this.starts += 1;

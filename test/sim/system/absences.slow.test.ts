@@ -227,7 +227,7 @@ test('each host that returns says why it was gone, unless its disk was full', as
     a3: { Absence: 'agent_killed', AbsentMs: between(40_000, 45_500) },
     a4: { Absence: 'agent_restarted', AbsentMs: between(40_000, 40_500) },
     a5: { Absence: 'paused', AbsentMs: between(39_000, 40_500) },
-    a6: { Absence: 'unreachable', AbsentMs: between(20_000, 55_000) },
+    a6: { Absence: 'unreachable', AbsentMs: between(40_000, 55_000) },
     a7: null,
   });
 });
@@ -239,7 +239,8 @@ test.each([3_000, 600_000])('a power cut of all hosts for %i ms is logged with i
   for (const host of system.hosts) host.end('power');
   await clock.settleFor(offMs);
   for (const host of system.hosts) host.start();
-  await clock.settleFor(30_000);
+  // After a long stop, the servers first give NTP two minutes to set their clocks.
+  await clock.settleFor(offMs > 60_000 ? 150_000 : 30_000);
   for (const { name } of system.hosts) {
     const events = system.referenceLog.events.filter(({ Node, Cause }) => Node === name && Cause === 'late');
     expect(events.map(({ Kind }) => Kind)).toEqual(['node.failed', 'node.recovered']);
@@ -262,10 +263,32 @@ test('a host that boots long after the others tells the whole length of the powe
   for (const host of system.hosts) host.end('power');
   await clock.settleFor(300_000);
   for (const host of system.hosts) if (host !== late) host.start();
-  await clock.settleFor(70_000);
+  await clock.settleFor(130_000);
   late!.start();
   await clock.settleFor(20_000);
   expect(exitsOfClients()).toEqual(['a1 failed', 'a2 failed', 'a3 failed', 'a4 failed']);
-  expect(returnsOf(system).a1).toEqual({ Absence: 'host_crashed', AbsentMs: expect.closeTo(372_500, -4) });
-  expect(recoveryDurations(system)).toEqual(new Set(['5 min', '6 min']));
+  expect(returnsOf(system).a1).toEqual({ Absence: 'host_crashed', AbsentMs: expect.closeTo(432_500, -4) });
+  expect(recoveryDurations(system)).toEqual(new Set(['5 min', '7 min']));
+});
+
+test('an agent that was killed before its host was rebooted does not blame the power', async () => {
+  const { system, clock } = await start();
+  const killed = system.clients[0]!;
+  killed.end('kill');
+  await clock.settleFor(10_000);
+  killed.host.crash('all');
+  killed.start();
+  await clock.settleFor(5_000);
+  expect(returnsOf(system)).toEqual({ a1: { AbsentMs: expect.closeTo(12_500, -4) } });
+});
+
+test('a host that boots with its clock a minute ahead gives no length that the servers know to be wrong', async () => {
+  const { system, clock } = await start();
+  const client = system.clients[0]!;
+  client.end('power');
+  await clock.settleFor(20_000);
+  client.host.shiftWallClock(60_000);
+  client.start();
+  await clock.settleFor(5_000);
+  expect(returnsOf(system)).toEqual({ a1: { Absence: 'host_crashed' } });
 });

@@ -45,6 +45,7 @@ export function agentPorts(options: AgentPortsOptions): AgentHost {
     random,
     disk,
     bootId: `${host.name} ${host.boots}`,
+    bootedMs: host.bootedMs,
     network: tcp.ofProcess(host, process),
     defer,
     checkHost: checkHost(options),

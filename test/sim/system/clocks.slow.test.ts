@@ -153,7 +153,7 @@ test('a report that an agent has kept is dated correctly after a step of its clo
 test('a silence does not outlive a stop of all servers, even if one starts with a wrong clock', async () => {
   const { system, clock, jobs, pagedAfter, silenceFailure } = await started('night', 3);
   jobs.isRunning = false;
-  const silencedMs = await silenceFailure(4 * minuteMs);
+  const silencedMs = await silenceFailure(4.5 * minuteMs);
   await clock.settleFor(10_000);
   for (const server of system.servers) server.end('power');
   await clock.settleFor(2 * minuteMs);
@@ -161,8 +161,8 @@ test('a silence does not outlive a stop of all servers, even if one starts with 
     server.host.shiftWallClock([yearMs, 0, -hourMs][n]!);
     server.start();
   }
-  await clock.settleFor(2 * minuteMs);
-  expect(pagedAfter('a1', silencedMs)).toEqual([about(4 * minuteMs)]);
+  await clock.settleFor(2.5 * minuteMs);
+  expect(pagedAfter('a1', silencedMs)).toEqual([about(4.5 * minuteMs)]);
 });
 
 test.each([yearMs, -hourMs])(
@@ -199,7 +199,7 @@ test('a server that was off in an idle cluster and then leads does not extend a 
   expect(pagedAfter('a1', silencedMs)).toEqual([about(90_000)]);
 });
 
-test('when the only server boots with its clock a year ahead, the correction brings a silence back', async () => {
+test('when the only server boots with its clock a year ahead, a late correction brings a silence back', async () => {
   const { system, clock, silenceFailure } = await started('wrong start', 1);
   const server = system.servers[0]!;
   await silenceFailure(hourMs);
@@ -209,7 +209,7 @@ test('when the only server boots with its clock a year ahead, the correction bri
   server.end('power');
   server.host.shiftWallClock(yearMs);
   server.start();
-  await clock.settleFor(20_000);
+  await clock.settleFor(130_000);
   expect(await endsWallMs()).toBeNull();
   server.host.shiftWallClock(-yearMs);
   await clock.settleFor(5_000);
@@ -369,3 +369,103 @@ test.each(stepCases)(
     expect(told('boss')).toEqual([about(90_000, 15_000)]);
   },
 );
+
+/** The titles and texts of all notifications, and the outputs of all events. */
+function statements({ receivers, referenceLog }: WholeSystem): string {
+  const messages = receivers.arrivals.flatMap(({ notification: { title, text } }) => [title, text]);
+  return [...messages, ...referenceLog.events.map(({ Output }) => Output)].join('\n');
+}
+
+/** The different lengths, in seconds, that subscribers and receivers were told for the failures of the program `web`. */
+function lengthsOfWeb(system: WholeSystem): number[] {
+  const found = statements(system).matchAll(/web.* recovered(?: after (\d+) (\w+))?/g);
+  const seconds = Array.from(
+    found,
+    ([, number, unit]) => Number(number) * ({ s: 1, min: 60 }[unit!] ?? Number.NaN),
+  );
+  return [...new Set(seconds)];
+}
+
+async function bootServers(system: WholeSystem, offMs: number, wrongByMs: number): Promise<void> {
+  for (const server of system.servers) server.end('power');
+  await system.clock.settleFor(offMs);
+  for (const server of system.servers) {
+    server.host.shiftWallClock(wrongByMs);
+    server.start();
+  }
+}
+
+test.each([1, 3])(
+  '%i servers that boot with clocks two hours ahead page for nothing, and tell their real absence',
+  async (servers) => {
+    const { system, clock, pagedAfter, silenceFailure } = await started('local time', servers);
+    await silenceFailure(30 * minuteMs);
+    await clock.settleFor(10_000);
+    await bootServers(system, 8_000, 2 * hourMs);
+    await clock.settleFor(50_000);
+    for (const { host } of system.servers) host.shiftWallClock(-2 * hourMs);
+    await clock.settleFor(90_000);
+    expect(['a1', 'interval', 'schedule'].flatMap((node) => pagedAfter(node, 0))).toEqual([]);
+    expect(statements(system)).toMatch(/Gone for (8|9|1[0-4]) s: the host lost power/);
+    expect(statements(system)).not.toMatch(/\d h\b/);
+  },
+);
+
+test('a silence that has really ended during a power cut holds for two minutes after the boot', async () => {
+  const { system, clock, jobs, pagedAfter, silenceFailure } = await started('real stop', 1);
+  jobs.isRunning = false;
+  await silenceFailure(4 * minuteMs);
+  await bootServers(system, 5 * minuteMs, 0);
+  const bootedMs = clock.nowMs();
+  await clock.settleFor(140_000);
+  expect(pagedAfter('a1', bootedMs)).toEqual([about(2 * minuteMs, 15_000)]);
+  expect(pagedAfter('interval', bootedMs)).toEqual([about(2 * minuteMs, 15_000)]);
+});
+
+/** A cluster with one server in which the program `web` has been failing for 20 s. */
+async function failing() {
+  const { system, clock, client } = await started('lengths', 1);
+  const run = (isUp: boolean, ms: number) => {
+    client.programs[0]!.isUp = isUp;
+    return clock.settleFor(ms);
+  };
+  await run(false, 20_000);
+  return { system, run, host: system.servers[0]!.host };
+}
+
+test.each([hourMs, -hourMs])('a step by %i ms does not change the length of a problem', async (stepMs) => {
+  const { system, run, host } = await failing();
+  host.shiftWallClock(stepMs);
+  await run(false, 20_000);
+  await run(true, 15_000);
+  expect(lengthsOfWeb(system)).toEqual([40]);
+});
+
+test.each([2 * hourMs, -minuteMs, -yearMs])(
+  'a boot with a clock that is wrong by %i ms until NTP sets it does not change the length of a problem',
+  async (wrongByMs) => {
+    const { system, run, host } = await failing();
+    await bootServers(system, 70_000, wrongByMs);
+    await run(false, 20_000);
+    host.shiftWallClock(-wrongByMs);
+    await run(false, 20_000);
+    await run(true, 15_000);
+    expect(lengthsOfWeb(system)).toEqual([120]);
+  },
+);
+
+test('a problem that ends while the clock may be wrong has no length', async () => {
+  const { system, run } = await failing();
+  await bootServers(system, 8_000, 2 * hourMs);
+  await run(true, 30_000);
+  expect(statements(system)).toMatch(/web.* recovered/);
+  expect(statements(system)).not.toMatch(/\d h\b/);
+});
+
+test('a failure soon after a recovery has its own length for subscribers and receivers', async () => {
+  const { system, run } = await failing();
+  await run(true, 20_000);
+  await run(false, 30_000);
+  await run(true, 15_000);
+  expect(lengthsOfWeb(system)).toEqual([20, 30]);
+});

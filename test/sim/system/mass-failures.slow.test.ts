@@ -48,7 +48,8 @@ test.each([
 ])('a power cut of $seconds s for all $hosts hosts is one message', async ({ hosts, seconds, duration }) => {
   const { system, sent, cutPower, runFor } = await start(hosts);
   for (const host of system.hosts) cutPower(host, seconds * 1_000);
-  await runFor(seconds * 1_000 + 20_000);
+  // After a long stop, the servers first give NTP two minutes to set their clocks.
+  await runFor(seconds * 1_000 + (seconds > 120 ? 140_000 : 20_000));
   expect(sent).toMatchObject([{ kind: 'resolved', total: hosts, title: expect.stringMatching(duration) }]);
   await runFor(60_000);
   expect(sent).toHaveLength(1);
@@ -93,9 +94,9 @@ test('the time that the servers need to notice a second failure of a host counts
     cutPower(system.clients[0]!, 20_000);
     await runFor(45_000);
   }
-  const [first, both] = sent
+  const [first, second] = sent
     .filter(({ kind }) => kind === 'resolved')
     .map(({ title }) => Number(/after (\d+) s/.exec(title)![1]));
-  // The second recovery reports the sum. An agent knows only to some seconds when it lost power.
-  expect(Math.abs(both! - 2 * first!)).toBeLessThanOrEqual(3);
+  // An agent knows only to some seconds when it lost power.
+  expect(Math.abs(second! - first!)).toBeLessThanOrEqual(3);
 });

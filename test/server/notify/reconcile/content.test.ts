@@ -2,8 +2,18 @@
 import { expect, test } from 'vitest';
 import { type Route, Scenario } from '../scenario.ts';
 
-test('failures of 1 s and 7 s that are 48 s apart have lasted for 8 s', () => {
+test('after a recovery that was notified, the next failure has its own length', () => {
   const run = new Scenario();
+  run.disk('critical', 240);
+  run.disk('passing', 40);
+  run.disk('warning', 10);
+  run.disk('critical', 21);
+  run.disk('passing', 1);
+  expect(run.titles().at(-1)).toBe('ops web: disk has recovered after 31 s');
+});
+
+test('failures of 1 s and 7 s that are 48 s apart, and are notified as one, have lasted for 8 s', () => {
+  const run = new Scenario({ receiver: 'ops', delay: '5s' });
   run.disk('critical', 1);
   run.disk('passing', 48);
   run.disk('critical', 7);

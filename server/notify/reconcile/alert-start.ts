@@ -1,0 +1,26 @@
+/**
+ * Decides from when the duration in a notification counts. Failures that are less than a minute apart are one problem. But if a
+ * receiver has heard of the recovery in between, the next notification is about the new failure alone.
+ */
+import type { Problem } from '../../../proto/schema/rpc/problems.ts';
+import type { Member } from '../../fsm/tables/notify.ts';
+import type { Pass } from './pass.ts';
+
+/** Returns the times for a new member of an incident. `known` is the receiver's open member for the same node, check or service. */
+export function alertStart(
+  { before, now }: Pass,
+  receiver: string,
+  { id, key, sinceWallMs, reopenedWallMs, healthyMs = 0 }: Problem,
+  known: Member | undefined,
+): { sinceWallMs: number; healthyMs: number; earlierHealthyMs: number } {
+  const whole = { sinceWallMs, healthyMs, earlierHealthyMs: 0 };
+  if (reopenedWallMs === undefined) return whole;
+  if (known?.problem === id) {
+    const { earlierHealthyMs = 0, alert } = known;
+    return { sinceWallMs: alert.sinceWallMs, healthyMs: healthyMs + earlierHealthyMs, earlierHealthyMs };
+  }
+  // Flap detection has the time of the last failure or recovery that concerned this receiver.
+  const flap = before.flap.get(`${receiver}/${key}`);
+  const wasNotified = flap !== undefined && now.clusterMs - flap.atClusterMs <= now.wallMs - sinceWallMs;
+  return wasNotified ? { sinceWallMs: reopenedWallMs, healthyMs: 0, earlierHealthyMs: -healthyMs } : whole;
+}

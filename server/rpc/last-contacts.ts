@@ -1,0 +1,41 @@
+/**
+ * Remembers when this server last received data from each node. The absence of a host that the network has cut off counts from
+ * that time, because detecting the failure takes many seconds.
+ */
+import type { Clock } from '../../proto/host.ts';
+import type { RpcConnection } from '../../proto/rpc/connection.ts';
+import { HandshakeError } from '../../proto/rpc/handshake/handshake-error.ts';
+
+/** How long a connection still counts after it has timed out. The failure of its node may be detected after the timeout. */
+const keptMs = 60_000;
+
+export class LastContacts {
+  readonly #clock: Clock;
+  readonly #byNodeId = new Map<string, Set<RpcConnection>>();
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  add(connection: RpcConnection): void {
+    const { nodeId } = connection.peer;
+    const connections = this.#byNodeId.get(nodeId) ?? new Set();
+    // Only the newest contact counts, so a node that keeps reconnecting leaves no closed connections here.
+    for (const earlier of connections) if (!earlier.usable) connections.delete(earlier);
+    this.#byNodeId.set(nodeId, connections.add(connection));
+    const forget = () => {
+      if (connections.delete(connection) && connections.size === 0) this.#byNodeId.delete(nodeId);
+    };
+    void connection.closed.then((error) => {
+      if (error instanceof HandshakeError && error.reason === 'timeout') this.#clock.after(keptMs, forget);
+      // An agent that has closed its connection may have been in contact with another server since.
+      else forget();
+    });
+  }
+
+  /** Returns the milliseconds since data last arrived from this node, or undefined if that time is not known. */
+  agoMs(nodeId: string): number | undefined {
+    const timesMs = Array.from(this.#byNodeId.get(nodeId) ?? [], ({ receivedMs }) => receivedMs);
+    return timesMs.length === 0 ? undefined : Math.round(this.#clock.nowMs() - Math.max(...timesMs));
+  }
+}
