@@ -76,7 +76,7 @@ test('the end of a problem says for how long it was failing, as the title of its
     'blog: home is critical.',
     'blog: home has recovered after 1 s.',
     'blog: home is critical.',
-    'blog: home has recovered after 8 s.',
+    'blog: home has recovered after 7 s.',
   ]);
 });
 
