@@ -17,6 +17,7 @@ import { type Gap, repairGapOffsets } from './offset-gaps.ts';
 import { type CommandResult, reject } from './outcome.ts';
 import { restoreSnapshot } from './restore-snapshot.ts';
 import { markOf } from './silences/planned-suppression.ts';
+import { setBootStop } from './silences/table.ts';
 import { captureState, encodeState, StateBuilder, stateOf } from './snapshot.ts';
 import type { State } from './state.ts';
 import { emptyState, tables } from './state.ts';
@@ -168,7 +169,8 @@ export class Fsm {
       return { ...nothing, result };
     }
     const clusterMs = Math.max(state.clusterMs, command.clusterMs);
-    if (body.kind !== 'clock.step') noteStop(state, wallMs, clusterMs);
+    if (body.kind !== 'clock.step') noteStop(state, wallMs, clusterMs, command.isAfterBoot === true);
+    if (command.isAfterBoot) setBootStop(state, state.clock.bootStop);
     state.clusterMs = clusterMs;
     state.events.wallMs = wallMs;
     forgetIdleRestore(state);
@@ -206,6 +208,7 @@ function stepTables(change: Change<State>, step: ClockStep): void {
     table.onClockStep!(change.state, step);
     change.markChanged(table.name);
   }
+  setBootStop(change.state, change.state.clock.bootStop);
 }
 
 /** Returns the ids of the voters as one text, for comparisons. */

@@ -3,6 +3,7 @@ import { createHash } from 'node:crypto';
 import type { Incident, Member } from '../../fsm/tables/notify.ts';
 import { lastingMs } from '../suppression/flapping.ts';
 import { outageOf } from '../suppression/outage-guard.ts';
+import { alertStart } from './alert-start.ts';
 import { membersMax } from './batches.ts';
 import { alertOf, asListed, contentOf, failingContent, notify } from './content.ts';
 import type { News } from './due.ts';
@@ -87,11 +88,13 @@ function memberOf(pass: Pass, receiver: ReceiverInput, { kind }: Batch, news: Ne
   const lastedMs = pass.unchangedMs(problem.id);
   const phase = lastedMs >= lastingMs ? 'lasting' : 'yes';
   const flapping = isFlapping && mayFlap ? phase : 'no';
-  const alert = alertOf(problem, kind);
+  const { earlierHealthyMs, ...start } = alertStart(pass, receiver.name, problem, known?.member);
+  const alert = { ...alertOf(problem, kind), ...start };
   return {
     key: problem.key,
     problem: problem.id,
     alert: severity === problem.severity ? alert : { ...alert, status: severity },
+    ...(earlierHealthyMs !== 0 && { earlierHealthyMs }),
     severity,
     current: severity,
     changedClusterMs: pass.now.clusterMs - (flapping === 'lasting' ? lastedMs : 0),

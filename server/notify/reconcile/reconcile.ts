@@ -192,7 +192,7 @@ export class Reconciler {
     for (const [membership, member] of members) this.#storeMember(membership, member);
     yield* pass.budget.forEach(
       incidents,
-      ({ incident }) => costOfIncident(incident),
+      ({ incident }) => (incident.receiver === eventLogReceiver ? 1 : costOfIncident(incident)),
       (change) => this.#storeIncident(pass, change),
     );
     yield* pass.budget.forEach(pass.changedProgress, costOfRecord, ([id, progress]) =>

@@ -99,6 +99,8 @@ export interface Progress {
     readonly status: Announcement['To'];
     readonly suppressed: string;
     readonly serviceName: string;
+    /** The length of the problem's failures before the one that was opened, which the end leaves out. */
+    readonly earlierMs: number;
     readonly offset: number;
   } | null;
   /**

@@ -10,7 +10,7 @@ import type { State } from '../../fsm/state.ts';
 import type { Announcement } from '../../fsm/tables/announcements.ts';
 import type { Incident } from '../../fsm/tables/notify.ts';
 import type { Pass } from '../reconcile/pass.ts';
-import { announcementOf, endWithoutProblem } from './event-content.ts';
+import { announcementOf, endOf, endWithoutProblem } from './event-content.ts';
 
 /** The name of the event log as a receiver. No configured receiver can have this name. */
 export const eventLogReceiver = '(events)';
@@ -24,11 +24,7 @@ export function alertAnnouncement(pass: Pass, { id, members }: Incident, isEnd: 
   const name = `alert ${id}`;
   const problem = pass.problem(problemId);
   if (problem === undefined) return endWithoutProblem(name);
-  if (isEnd) {
-    // The alert of a flapping check covers several problems, and has their total duration.
-    const { sinceWallMs, healthyMs } = alert;
-    return announcementOf(name, { ...problem, sinceWallMs, healthyMs }, 'passing');
-  }
+  if (isEnd) return endOf(pass, name, problem, alert);
   const announcement = announcementOf(name, { ...problem, status: alert.status }, severity);
   const services = servicesTakenDown(pass.input.state, problem);
   if (services.length > 0) announcement.subject!.Evidence.Services = services;

@@ -1,4 +1,6 @@
 /** Builds the fields of the events that tell subscribers of a problem. */
+import { mayStateDurations } from '../../fsm/unconfirmed-stop.ts';
+import type { Pass } from '../reconcile/pass.ts';
 import type { Dependency } from '../../../proto/schema/check-labels.ts';
 import type { ProblemEvidence } from '../../../proto/schema/event.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
@@ -9,23 +11,19 @@ import { withoutMiddle } from '../../../proto/text/shorten.ts';
 import type { Announcement } from '../../fsm/tables/announcements.ts';
 import type { Suppression } from '../suppression/suppression.ts';
 
-/** Announces that the problem has the severity `To`, or has ended if `To` is `passing`. */
-export function announcementOf(
-  name: string,
-  problem: Problem,
-  To: Announcement['To'],
-  Suppressed = '',
-): Announcement {
-  const isEnd = To === 'passing';
-  const observedWallMs = isEnd ? problem.ended?.atWallMs : (problem.reopenedWallMs ?? problem.sinceWallMs);
-  return {
-    name,
-    subject: namesOf(problem),
-    To,
-    Output: outputOf(problem, isEnd ? problem.ended : null),
-    Suppressed,
-    ObservedAt: observedWallMs === undefined ? '' : isoTime(observedWallMs),
-  };
+/** Announces that the problem has the severity `To`. */
+export function announcementOf(name: string, problem: Problem, To: Problem['severity'], Suppressed = ''): Announcement {
+  const ObservedAt = isoTime(problem.reopenedWallMs ?? problem.sinceWallMs);
+  return { name, subject: namesOf(problem), To, Output: outputOf(problem, problem), Suppressed, ObservedAt };
+}
+
+/** Announces the end of a failure. Its stated length counts from `sinceWallMs` (Unix milliseconds), without `healthyMs`. */
+export function endOf({ input, now }: Pass, name: string, problem: Problem, { sinceWallMs, healthyMs = 0 }: Pick<Problem, 'sinceWallMs' | 'healthyMs'>): Announcement {
+  // An alert also ends when its problem continues as a warning.
+  const { ended } = problem;
+  const downMs = ended !== null && mayStateDurations(input.state, now.wallMs) ? ended.atWallMs - sinceWallMs - healthyMs : 0;
+  const Output = outputOf(problem, ended ?? problem, downMs);
+  return { name, subject: namesOf(problem), To: 'passing', Output, Suppressed: '', ObservedAt: ended === null ? '' : isoTime(ended.atWallMs) };
 }
 
 /** Announces the end of a problem that the servers no longer store. */
@@ -53,15 +51,12 @@ function dependencyText({ node, service, check }: Dependency, ownNode: string): 
 const detailLengthMax = 400;
 
 /** Returns the title of a notification and the first line of the output, such as `blog: home is critical. HTTP 503`. */
-function outputOf(problem: Problem, ended: Problem['ended']): string {
-  const { sinceWallMs, healthyMs = 0 } = problem;
-  const { status, output } = ended ?? problem;
+function outputOf(problem: Problem, { status, output }: Pick<Problem, 'status' | 'output'>, downMs = 0): string {
   // The other lines are long, and for a whole service they name nodes that the reader may not be allowed to see.
   const [detail = ''] = output.trim().split('\n', 1);
   // Some warnings of the servers are about the whole cluster and have no node.
   const names = problem.kind === 'server' && problem.node === '' ? { ...problem, node: 'servers' } : problem;
   const sentence = problemSentence({ ...names, checkName: problem.checkName || problem.check }, status);
-  const downMs = ended === null ? 0 : ended.atWallMs - sinceWallMs - healthyMs;
   const after = downMs > 0 ? ` after ${durationText(downMs)}` : '';
   return `${sentence}${after}. ${withoutMiddle(detail, detailLengthMax)}`.trimEnd();
 }

@@ -12,7 +12,7 @@ import { parentWaitMs } from '../reconcile/due.ts';
 import type { Pass } from '../reconcile/pass.ts';
 import type { Progress, RecordUpdates } from '../reconcile/types.ts';
 import { isBeforeLoss } from '../suppression/lost-history.ts';
-import { announcementOf, suppressedText } from './event-content.ts';
+import { announcementOf, endOf, suppressedText } from './event-content.ts';
 
 /** Adds what subscribers do not know about the problem yet to `announcements`, and returns the progress that says so. */
 export function announceProblem(
@@ -36,19 +36,20 @@ export function announceProblem(
     )
       return progress;
   }
-  const add = (status: typeof severity | 'passing') =>
-    announcements.push([announcementOf(`problem ${id}`, problem, status, suppressed), `progress/${id}`]);
   const isKnown =
     open?.status === severity &&
     open.suppressed === suppressed &&
     open.serviceName === serviceName &&
     !isBeforeLoss(pass.input.state, open.offset);
   if (ended === null && isKnown) return progress;
+  const [name, record] = [`problem ${id}`, `progress/${id}`];
+  const { sinceWallMs, reopenedWallMs = sinceWallMs, healthyMs = 0 } = problem;
+  const earlierMs = open?.earlierMs ?? reopenedWallMs - sinceWallMs - healthyMs;
   // A failure can begin and end between two passes, for example while there is no leader.
-  if (ended === null || open?.status !== severity) add(severity);
-  if (ended !== null) add('passing');
+  if (ended === null || open?.status !== severity) announcements.push([announcementOf(name, problem, severity, suppressed), record]);
+  if (ended !== null) announcements.push([endOf(pass, name, problem, { sinceWallMs: sinceWallMs + earlierMs, healthyMs }), record]);
   const status = ended === null ? severity : 'passing';
-  return { ...progress, announced: { status, suppressed, serviceName, offset: pass.offset } };
+  return { ...progress, announced: { status, suppressed, serviceName, earlierMs, offset: pass.offset } };
 }
 
 /**

@@ -28,7 +28,7 @@ test('events have consecutive offsets, and their times follow the wall clock', (
   harness.journal('web-1', [put(1, checkOf('http')), turned(2, 'http', 'critical')]);
   harness.wallMs += 120_000;
   harness.failed('web-1');
-  expect(harness.log.map((event) => event.Offset)).toEqual([1, 2, 3, 4, 5, 6, 7]);
+  expect(harness.log.map((event) => event.Offset)).toEqual([1, 2, 3, 4]);
   const times = harness.events.map((event) => Date.parse(event.Time) - startMs);
   expect(times).toEqual([1000, -58_000, -58_000, 63_000]);
   for (const event of harness.log) healthEvent.parse(event);

@@ -50,8 +50,10 @@ test('followers and client agents that do not answer get one critical check, unt
     expect(events().filter(([, node]) => node === host.name)).toEqual([
       ['check.added', host.name, 'critical'],
       ['problem.opened', host.name, 'critical'],
+      ['alert.opened', host.name, 'critical'],
       ['check.removed', host.name, ''],
       ['problem.resolved', host.name, 'passing'],
+      ['alert.resolved', host.name, 'passing'],
     ]);
   }
 });

@@ -1,5 +1,6 @@
 import { beforeEach, expect, test } from 'vitest';
 import type { RunGap } from '../../../proto/schema/rpc/liveness.ts';
+import { noEvidence } from '../../../proto/text/failure-sentence.ts';
 import { absenceCommand, explainReturn } from '../../../server/liveness/gaps.ts';
 import { checkOf, FsmHarness, put } from '../fsm-harness.ts';
 
@@ -27,6 +28,12 @@ function pass(ms: number): void {
   harness.clusterMs += ms;
 }
 
+function step(stepMs: number): void {
+  if (stepMs === 0) return;
+  harness.wallMs += stepMs;
+  harness.commit({ kind: 'clock.step', v: 1, stepMs });
+}
+
 function electAfter(leaderlessMs: number): void {
   term += 1;
   const leaderlessSinceWallMs = harness.wallMs - leaderlessMs;
@@ -37,8 +44,7 @@ function electAfter(leaderlessMs: number): void {
 /** Returns the new events. */
 function report(gap: RunGap, wallMs = harness.wallMs) {
   const { state } = harness.fsm;
-  const now = { term: state.term, wallMs, clusterMs: harness.clusterMs + wallMs - harness.wallMs };
-  const command = absenceCommand(state, state.catalog.node('web')!, gap, now);
+  const command = absenceCommand(state, state.catalog.node('web')!, gap, wallMs);
   harness.newEvents();
   if (command !== null) harness.commit(command);
   return harness.events.splice(0);
@@ -87,9 +93,9 @@ test.each([
 ])("an absence is logged once if the leader's clock is set %s (%i ms, %i ms)", (_, duringMs, afterMs) => {
   harness.failed('web');
   pass(30_000);
-  harness.wallMs += duringMs;
+  step(duringMs);
   harness.alive('web');
-  harness.wallMs += afterMs;
+  step(afterMs);
   pass(25_000);
   expect(report(gapOf(62_000, 25_000))).toEqual([]);
   // A later reboot that no leader has noticed is still logged.
@@ -212,3 +218,34 @@ test('a short gap with an unknown start is logged once if the host has booted, a
   expect(report(withBoot).map(({ Kind }) => Kind)).toEqual(['node.failed', 'node.recovered']);
   expect(report(withBoot)).toEqual([]);
 });
+
+test.each([
+  ['before the boot', 5_000, undefined],
+  ['after the boot', 25_000, 'host_crashed'],
+  ['in a container, whose kernel has not booted', hourMs, undefined],
+])('a port that was closed %s (uptime %i ms) gives the reason %s', (_, uptimeMs, reason) => {
+  harness.commit({
+    kind: 'node.failed',
+    v: 1,
+    node: 'web',
+    life: 1,
+    evidence: { ...noEvidence, Reason: 'refused' },
+  });
+  pass(20_000);
+  expect(explain([gapOf(30_000, 0, { hasBooted: true, uptimeMs })])).toEqual({
+    Absence: reason,
+    AbsentMs: 30_000,
+  });
+});
+
+test.each([0, hourMs, -hourMs])(
+  'a network cut counts from the last contact, with a step by %i ms',
+  (stepMs) => {
+    const { wallMs: contactWallMs, clusterMs } = harness;
+    pass(14_000);
+    harness.commit({ kind: 'node.failed', v: 1, node: 'web', life: 1, evidence: null, contactWallMs });
+    step(stepMs);
+    pass(26_000);
+    expect(explain([])).toEqual({ Absence: 'unreachable', AbsentMs: harness.clusterMs - clusterMs });
+  },
+);

@@ -81,7 +81,7 @@ test('the heartbeat ends without a quorum, and one of the remaining servers noti
   expect(receivers.pings.length).toBeGreaterThan(beats);
 });
 
-test('after a restore, a new cluster notifies only the failures that the old one had not delivered', async () => {
+test('after a restore, a new cluster notifies every failure, and continues the incidents that the old one had delivered', async () => {
   const old = await start(oneReceiver);
   await old.set('web', 'critical');
   await old.cluster.settle(4_000);
@@ -91,8 +91,8 @@ test('after a restore, a new cluster notifies only the failures that the old one
   const pieces = await until(old.cluster, saveSnapshot(old.cluster.servers[0]!.rpc));
   const { cluster, receivers, set } = await start(oneReceiver, 1, 'new cluster');
   await until(cluster, restoreSnapshot(cluster.servers[0]!.rpc, 'restore-1', pieces));
-  await cluster.settle(5_000);
-  expect(receivers.take()).toEqual(['ops firing 1: db/up']);
+  await cluster.settle(95_000);
+  expect(receivers.take().sort()).toEqual(['ops firing 1: db/up', 'ops firing 2: web/up']);
   await set('web', 'passing');
   await cluster.settle(1_000);
   expect(receivers.received).toMatchObject([

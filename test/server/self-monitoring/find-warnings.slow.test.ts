@@ -44,7 +44,9 @@ test('a nearly full disk gives one warning while it stays near the limit, and ch
   expect(system.referenceLog.events.slice(length).map(({ Kind }) => Kind)).toEqual([
     'server.warning',
     'problem.opened',
+    'alert.opened',
     'server.warning_ended',
     'problem.resolved',
+    'alert.resolved',
   ]);
 });

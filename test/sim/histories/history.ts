@@ -54,6 +54,8 @@ export interface History {
   /** In order. */
   readonly steps: readonly Step[];
   readonly endS: number;
+  /** When all clocks are set. Whole days keep the `hours` of the routes, so the model expects no effect at all. */
+  readonly clockSteps?: ReadonlyArray<{ readonly atS: number; readonly days: number }>;
 }
 
 /** A notification that a receiver has accepted. */

@@ -21,6 +21,14 @@ import { AgentCommands, settingsOf, silenceCommand } from './commands.ts';
 import { type History, type Message, type Step, subjectOf } from './history.ts';
 import { messageOf, webhook } from './script.ts';
 
+class SteppedClock extends VirtualClock {
+  steppedMs = 0;
+
+  override wallMs(): number {
+    return super.wallMs() + this.steppedMs;
+  }
+}
+
 export class SimLeader {
   /** The first arrival of each key. */
   readonly messages: Message[] = [];
@@ -33,7 +41,7 @@ export class SimLeader {
   /** The state in the middle of the history, for `restore`. */
   #backup: readonly StateRecord[] = [];
   readonly #history: History;
-  readonly #clock = new VirtualClock();
+  readonly #clock = new SteppedClock();
   readonly #fsm = new Fsm({ logId: 'log-1', membership: membershipOf(['id-s1']) });
   readonly #listeners = new Set<() => void>();
   readonly #agents = new Map<string, AgentCommands>();
@@ -58,6 +66,7 @@ export class SimLeader {
     });
     this.#lead();
     this.#keepComparing();
+    for (const { atS, days } of this.#history.clockSteps ?? []) this.#clock.after(atS * 1_000, () => this.#stepClock(days));
     await this.#clock.settleFor(endS * 1_000);
     await this.#restore();
   }
@@ -83,6 +92,12 @@ export class SimLeader {
       this.#report(this.#difference());
     }
     this.#term.abort();
+  }
+
+  #stepClock(days: number): void {
+    const stepMs = days * 86_400_000;
+    this.#clock.steppedMs += stepMs;
+    this.#commit({ kind: 'clock.step', v: 1, stepMs });
   }
 
   #hear(event: HealthEvent): void {
@@ -124,7 +139,7 @@ export class SimLeader {
       const agent = this.#agents.get(step.node) ?? new AgentCommands(step.node);
       this.#agents.set(step.node, agent);
       const life = this.#fsm.state.catalog.node(step.node)?.life ?? 0;
-      for (const body of agent.of(step, life, wallStartMs + step.atS * 1_000)) this.#commit(body);
+      for (const body of agent.of(step, life, wallStartMs + this.#clock.steppedMs + step.atS * 1_000)) this.#commit(body);
     } else if (step.kind === 'reload') {
       this.#config = notifyConfigOf(settingsOf(step.configuration));
       void this.#task?.reload();
@@ -176,7 +191,7 @@ export class SimLeader {
 
   #commit(body: CommandBody): void {
     const wallMs = this.#clock.wallMs();
-    const data = encodeCommand({ wallMs, clusterMs: wallMs - wallStartMs, idempotencyKey: null, body });
+    const data = encodeCommand({ wallMs, clusterMs: wallMs - wallStartMs - this.#clock.steppedMs, idempotencyKey: null, body });
     const { events, result } = this.#fsm.apply({
       index: this.#fsm.state.index + 1,
       term: 1,

@@ -87,16 +87,17 @@ const readers: Record<string, (server: SystemHost, node: string) => AsyncIterabl
   },
 };
 
-test('a single change is one entry, and the message with its commit index is not answered', async () => {
+test('a single change and its problem event are two entries, and the message with a commit index is not answered', async () => {
   const counts = await countWrites(await start(), 310);
-  expect(counts).toEqual({ journal: 2, entries: 1, raftLogs: 3, eventLogs: 3, toFollowers: 4, toLeader: 2 });
+  expect(counts).toEqual({ journal: 2, entries: 2, raftLogs: 6, eventLogs: 6, toFollowers: 8, toLeader: 4 });
 });
 
 test('under steady load, the commit index needs no message', async () => {
   const started = await start();
   await started.change(30);
   const counts = await countWrites(started, stepMs);
-  expect(counts).toEqual({ journal: 2, entries: 1, raftLogs: 3, eventLogs: 3, toFollowers: 2, toLeader: 2 });
+  // About six changes share one more entry for their problem events, which shows after rounding only in the sum of the three Raft logs.
+  expect(counts).toEqual({ journal: 2, entries: 1, raftLogs: 4, eventLogs: 3, toFollowers: 2, toLeader: 2 });
 });
 
 test.each(Object.keys(readers))('%s on a follower does not wait for the next append', async (name) => {

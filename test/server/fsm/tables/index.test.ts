@@ -209,8 +209,9 @@ test('a restore brings back the rows of every table that is restored, and raises
   const changedByRestore = new Set(['index', 'createIndex', 'modifyIndex', 'journalId', 'revision']);
   // These are merged by time: see `test/server/fsm/availability/record.slow.test.ts`.
   // A cluster keeps its own steps of the clock: see `clock.test.ts`.
+  // Its subscribers have not heard what another cluster has announced.
   const isCopied = ([kind]: StateRecord) =>
-    !['availability', 'clock'].includes(recordKinds.get(kind)!.table.name);
+ kind !== 'announced' &&     !['availability', 'clock'].includes(recordKinds.get(kind)!.table.name);
   const rowsOf = (of: State) =>
     JSON.stringify(
       viewState(of).records.slice(1).filter(isRestored).filter(isCopied),
