@@ -272,7 +272,7 @@ export class LeaderTasks {
       this.sessions = new SessionExpiry(this.#leader, signal);
       const { agentWatch, autopilot, cursors, notify } = this;
       for (const task of [agentWatch, autopilot, cursors, this.rateLimits]) task.start(signal);
-      notify.start(signal, startLeaderMonitor(this.#leader, notify, signal));
+      notify.start(signal, startLeaderMonitor(this.#leader, notify, cursors, signal));
       for (const task of tasks) void task(this.#leader, signal);
       void watchClock(this.#leader, this.#options.consensus, signal);
       await this.#logElection(term, lostWallMs, signal);

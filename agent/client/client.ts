@@ -15,7 +15,7 @@ export interface ListenOptions extends StartPosition {
   readonly signal?: AbortSignal;
 }
 
-export interface ReadOptions extends Omit<ListenOptions, 'cursor'> {
+export interface ReadOptions extends Omit<ListenOptions, 'cursor' | 'warnAfter'> {
   /** Number of newest events to read. Use it instead of `after`. */
   readonly last?: number;
 }
@@ -65,7 +65,7 @@ export class Client {
       this.#noteLog(position, headers);
       const start = headers.get('x-rollcall-offset');
       if (start !== null) position.offset ??= Number(start);
-      commits?.begin(position.offset ?? 0);
+      commits?.begin(position.offset ?? 0, options.after === undefined);
     };
     const { retryMsMax } = this.#options;
     try {

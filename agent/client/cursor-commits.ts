@@ -47,9 +47,15 @@ export class CursorCommits {
     this.#onError = onError;
   }
 
-  /** Call this for each new connection. On the first connection, `offset` is the cursor's stored offset. */
-  begin(offset: number): void {
-    if (this.#isNew) this.#handled = this.#acknowledged = offset;
+  /**
+   * Call this for each new connection. On the first connection, `offset` is where reading starts. If the consumer has chosen that offset
+   * (`isStored` is false), it is acknowledged, because the servers would otherwise warn that the skipped events still wait.
+   */
+  begin(offset: number, isStored = true): void {
+    if (this.#isNew) {
+      this.#handled = offset;
+      this.#acknowledged = isStored ? offset : 0;
+    }
     this.#isNew = false;
     this.#wasPaused = false;
     this.#repeat();

@@ -15,6 +15,11 @@ export interface StartPosition extends EventSelection {
    * starts at `after`, or with the next event.
    */
   readonly cursor?: string;
+  /**
+   * How long an event may wait for `cursor` before the servers warn that this subscriber is stuck or gone: a duration such as `26h`, or
+   * `never`. The servers store the value with the cursor. A new cursor has `5m`.
+   */
+  readonly warnAfter?: string;
 }
 
 export class ReadPosition {
@@ -29,7 +34,8 @@ export class ReadPosition {
     this.log = start.log ?? log;
     const cursor: Query =
       start.cursor === undefined ? [] : Object.entries({ cursor: start.cursor, confirms: '' });
-    this.#selection = [...cursor, ...selectionQuery(start)];
+    const warnAfter: Query = start.warnAfter === undefined ? [] : [['warn_after', start.warnAfter]];
+    this.#selection = [...cursor, ...warnAfter, ...selectionQuery(start)];
   }
 
   query(): Query {

@@ -50,6 +50,8 @@ export interface EventStreamRequest {
    * `cursor`.
    */
   readonly confirms?: boolean;
+  /** Sets how long an event may wait for `cursor` before the leader warns; null for never. By default, the cursor keeps its setting. */
+  readonly warnAfterMs?: number | null | undefined;
 }
 
 export interface EventFeedPorts {
@@ -70,9 +72,10 @@ export async function* followEvents(
   ports: EventFeedPorts,
 ): AsyncGenerator<StreamRecord, void, undefined> {
   const { clock, signal, retryFromStart = false } = ports;
-  const { filter, cursor, confirms = false, positions = false } = request;
+  const { filter, cursor, warnAfterMs, confirms = false, positions = false } = request;
   const options = {
     ...(cursor === undefined ? {} : { cursor, confirms }),
+    ...(warnAfterMs === undefined ? {} : { warnAfterMs }),
     ...(positions ? { positions } : {}),
   };
   // To read only new events, fetch the current offset first. Without an offset to resume from, events would be missed

@@ -5,6 +5,7 @@
  * Acknowledged offsets are written to the Raft log at most once a second per cursor, because a subscriber may acknowledge every
  * event.
  */
+
 import { ExpectedError } from '../../proto/errors.ts';
 import type { Clock } from '../../proto/host.ts';
 import type { CursorStatus } from '../../proto/rpc.ts';
@@ -12,6 +13,8 @@ import { onAbort } from '../../proto/tasks.ts';
 import type { CommandBody } from '../fsm/command.ts';
 import { countEvents } from '../fsm/offset-gaps.ts';
 import type { State } from '../fsm/state.ts';
+import { movesCursor } from '../fsm/tables/cursors.ts';
+import { CursorProgress } from './cursor-progress.ts';
 
 export interface CursorLeasesPorts {
   readonly clock: Clock;
@@ -45,6 +48,7 @@ const writeEveryMs = 1_000;
  * subscribers that have never acknowledged anything, since they might not use acknowledgements at all.
  */
 export class CursorLease {
+  readonly progress = new CursorProgress();
   readonly #clock: Clock;
   #deliveredMs: number | null = null;
   /**
@@ -121,6 +125,8 @@ interface PendingWrite {
 export class CursorLeases {
   readonly #ports: CursorLeasesPorts;
   readonly #leases = new Map<string, CursorLease>();
+  /** The progress of each cursor's previous lease. It is kept because a subscriber may connect only now and then. */
+  readonly #progress = new Map<string, CursorProgress>();
   readonly #pendingWrites = new Map<string, PendingWrite>();
   readonly #writtenMs = new Map<string, number>();
   /**
@@ -143,6 +149,7 @@ export class CursorLeases {
   #stop(): void {
     for (const lease of this.#leases.values()) lease.revoke(new ExpectedError('NOT_LEADER'));
     this.#leases.clear();
+    this.#progress.clear();
     this.#writtenMs.clear();
     this.#reservedUntilMs.clear();
     this.#allReservedUntilMs = Number.POSITIVE_INFINITY;
@@ -171,41 +178,46 @@ export class CursorLeases {
   release(cursor: string, lease: CursorLease): void {
     if (this.#leases.get(cursor) !== lease) return;
     this.#leases.delete(cursor);
+    if (this.#ports.state().cursors.has(cursor)) this.#progress.set(cursor, lease.progress);
     if (lease.hasUnacknowledged) this.#reservedUntilMs.set(cursor, this.#ports.clock.nowMs() + returnMs);
   }
 
   #isReservedForAnother(cursor: string, after: number | null): boolean {
     const known = this.#ports.state().cursors.get(cursor);
-    if (known === undefined || (after !== null && after >= known)) return false;
+    if (known === undefined || (after !== null && after >= known.offset)) return false;
     const reservedUntilMs = this.#reservedUntilMs.get(cursor) ?? Number.NEGATIVE_INFINITY;
     return this.#ports.clock.nowMs() < Math.max(this.#allReservedUntilMs, reservedUntilMs);
   }
 
   /**
    * Returns the stored offset of a cursor. A new cursor is first stored with the offset `start`, before its subscriber
-   * reads anything.
+   * reads anything. A cursor counts as new while its subscriber handles the open problems.
    */
   async begin(name: string, start: number): Promise<number> {
     const known = this.#ports.state().cursors.get(name);
-    if (known !== undefined) return known;
+    if (known?.pendingProblems === 0) return known.offset;
     await this.#ports.propose({ kind: 'cursor.put', v: 1, name, offset: start });
     return start;
   }
 
   /**
    * Stores an acknowledged offset, and resolves when it is in the Raft log. Acknowledgements that arrive within one
-   * second are written together.
+   * second are written together. `pendingProblems` is the number of open problems that a new subscriber has yet to handle.
    */
-  async acknowledge(cursor: string, offset: number): Promise<void> {
+  async acknowledge(cursor: string, offset: number, pendingProblems = 0): Promise<void> {
     const { state, clock } = this.#ports;
     const { last } = state().events;
     if (offset > last) {
       throw new ExpectedError('OFFSET_FUTURE', `offset ${offset} is after the last event, ${last}`);
     }
-    this.#leases.get(cursor)?.acknowledge(offset);
+    if (pendingProblems === 0) this.#leases.get(cursor)?.acknowledge(offset);
     // Write nothing to Raft if the cursor is already at this offset or beyond. A repeated acknowledgement
     // only shows that the subscriber is alive.
-    if ((state().cursors.get(cursor) ?? -1) >= offset) return;
+    if (!movesCursor(state().cursors.get(cursor), offset, pendingProblems)) return;
+    if (pendingProblems > 0) {
+      await this.#ports.propose({ kind: 'cursor.put', v: 1, name: cursor, offset, pendingProblems });
+      return;
+    }
     const waiting = this.#pendingWrites.get(cursor);
     if (waiting !== undefined) {
       waiting.offset = Math.max(waiting.offset, offset);
@@ -220,13 +232,37 @@ export class CursorLeases {
     return settled;
   }
 
+  /** Sets how long an event may wait for the cursor before the leader warns; null for never. Rejects with NOT_FOUND. */
+  async configure(name: string, warnAfterMs: number | null): Promise<void> {
+    if (this.#ports.state().cursors.get(name)?.warnAfterMs === warnAfterMs) return;
+    await this.#ports.propose({ kind: 'cursor.configure', v: 1, name, warnAfterMs });
+  }
+
+  async remove(name: string): Promise<void> {
+    await this.#ports.propose({ kind: 'cursor.remove', v: 1, name });
+    for (const byName of [this.#progress, this.#writtenMs, this.#reservedUntilMs]) byName.delete(name);
+  }
+
+  /** Whether a subscriber reads with the cursor now. */
+  isTaken(name: string): boolean {
+    return this.#leases.has(name);
+  }
+
+  /** See `CursorProgress.doneOffset`. Returns `acknowledged` if no subscriber has read with the cursor in this term. */
+  doneOffset(name: string, acknowledged: number): number {
+    const progress = this.#leases.get(name)?.progress ?? this.#progress.get(name);
+    return progress?.doneOffset(acknowledged) ?? acknowledged;
+  }
+
   list(): CursorStatus[] {
     const { cursors, events } = this.#ports.state();
-    return [...cursors].map(([name, offset]) => ({
+    return [...cursors].map(([name, { offset, warnAfterMs, pendingProblems }]) => ({
       name,
       offset,
       lag: countEvents(events.gaps, offset + 1, events.last),
-      taken: this.#leases.has(name),
+      taken: this.isTaken(name),
+      warnAfterMs,
+      pendingProblems,
     }));
   }
 

@@ -3,18 +3,21 @@
  * person must find out within two minutes: from a notification if a server can send one, and otherwise because the
  * heartbeat stops.
  */
+
 import { runSliced } from '../../proto/slices/scheduler.ts';
 import { every } from '../../proto/tasks.ts';
 import { namesOf } from '../fsm/problems/servers.ts';
 import { plannedOf } from '../fsm/silences/planned-suppression.ts';
 import { findOpenWarning, openWarnings, type WarningDraft } from '../fsm/tables/server-warnings.ts';
 import type { LeaderContext } from '../leader/context.ts';
+import type { CursorLeases } from '../leader/cursor-leases.ts';
 import type { NotifyTask } from '../notify/notify-task.ts';
 import { Delivery } from '../notify/senders/delivery.ts';
 import { findWarnings, type MonitorContext } from './find-warnings.ts';
 import { sendHeartbeats } from './heartbeat.ts';
 import { findLimitWarnings } from './limit-warnings.ts';
 import { ProgressProbes } from './progress-probes.ts';
+import { findSubscriberWarnings, recordCursorWaits } from './subscriber-warnings.ts';
 import { WarningSender } from './warning-sender.ts';
 
 const intervalMs = 2_500;
@@ -31,8 +34,10 @@ const forgetMs = 120_000;
 export function startLeaderMonitor(
   leader: LeaderContext,
   notifyTask: NotifyTask,
+  cursors: CursorLeases,
   signal: AbortSignal,
 ): Delivery {
+  const startMs = leader.clock.nowMs();
   const probes = new ProgressProbes(leader);
   const delivery = new Delivery(leader, probes);
   const sender = new WarningSender(leader, delivery, signal);
@@ -51,7 +56,9 @@ export function startLeaderMonitor(
     forgetOldFailures(context);
     const ofLimits = await runSliced(leader.clock, findLimitWarnings(leader, probes.results));
     if (signal.aborted) return;
-    await recordWarnings(leader, [...findWarnings(context), ...ofLimits]);
+    await recordCursorWaits(leader, cursors);
+    const ofSubscribers = findSubscriberWarnings(leader, cursors, leader.clock.nowMs() - startMs);
+    await recordWarnings(leader, [...findWarnings(context), ...ofLimits, ...ofSubscribers]);
     sender.run();
   });
   return delivery;

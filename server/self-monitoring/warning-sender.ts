@@ -107,9 +107,13 @@ export class WarningSender {
     const { offset, sinceWallMs } = warning;
     const isEnd = number === 2;
     const severity = severityOf(warning);
+    // A subscriber whose cursor was deleted has not recovered.
+    const { kind, subject } = warning;
+    const isRemoved = kind === 'subscriber' && subject !== '' && !this.#leader.state().cursors.has(subject);
+    const endStatus = isRemoved ? '' : 'passing';
     const alert: Alert = {
       ...namesOf(warning),
-      status: isEnd ? 'passing' : severity,
+      status: isEnd ? endStatus : severity,
       output: isEnd ? '' : warning.output,
       sinceWallMs,
       resolvedWallMs: isEnd ? warning.endedWallMs : null,

@@ -1,9 +1,11 @@
 /** `rollcall events`: lists events, or follows the event log with `--follow`. */
+
 import { Command, Option } from 'commander';
 import { messageOf } from '../../../proto/errors.ts';
 import { kindsWithoutProblems } from '../../../proto/schema/constants.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import type { LocalRecord } from '../../../proto/schema/local-event.ts';
+import { parseWarnAfter } from '../../../proto/schema/warn-after.ts';
 import type { GapRecord, PositionRecord } from '../../client/index.ts';
 import { apiOf, collect, durationMs, type SharedOptions, wholeNumber, withAgent } from '../common-options.ts';
 import {
@@ -16,7 +18,8 @@ import {
   withExitErrors,
 } from '../events/event-client.ts';
 import { EventCommand } from '../events/exec-retry.ts';
-import { type Api, HttpError, pathSegment } from '../http-api.ts';
+import { hasHandledOpenProblems, withProgressReports } from '../events/new-cursor.ts';
+import type { Api } from '../http-api.ts';
 import {
   anyEquals,
   type CheckNames,
@@ -37,6 +40,7 @@ interface Options extends SharedOptions, SelectionOptions {
   readonly open?: boolean;
   readonly after?: number;
   readonly cursor?: string;
+  readonly warnAfter?: string;
   readonly last: number;
   readonly exec?: string;
   readonly execTimeout: number;
@@ -65,10 +69,14 @@ export function command(io: Io): Command {
         'with --follow: resume from this cursor, and acknowledge each event after --exec succeeded',
       ).conflicts('after'),
     )
+    .option(
+      '--warn-after <time>',
+      'the servers warn when an event has waited this long for --cursor, or never (a new cursor has 5m)',
+    )
     .addOption(
       new Option(
         '--open',
-        'begin with the open problems, unless the cursor exists; implies --kind problem.*',
+        'begin with the open problems, once for each cursor; implies --kind problem.*',
       ).conflicts(['after', 'last', 'local']),
     )
     .option('--after <offset>', 'events after this offset; 0: from the oldest', wholeNumber)
@@ -110,8 +118,8 @@ export function command(io: Io): Command {
 async function showEvents(given: Options, io: Io): Promise<void> {
   const api = apiOf(given, io);
   const options = withDefaultKinds(await withChecksOfServices(api, given));
-  const { cursor, follow = false } = options;
-  if (cursor !== undefined && !follow) throw new Exit(exitUsage, '--cursor needs --follow');
+  const { follow = false } = options;
+  requireCursorOptions(options);
   const signal = io.stopSignal();
   const command = commandOf(options, signal, io);
   if (follow) await warnOfUnknownNames(api, options, io);
@@ -193,7 +201,7 @@ function commandOf(options: Options, signal: AbortSignal, io: Io): EventCommand 
 }
 
 async function* fromLog(api: Api, options: Options, signal: AbortSignal, io: Io): AsyncGenerator<Shown> {
-  const { after, cursor, last, follow } = options;
+  const { after, last, follow } = options;
   const selection = selectionOf(options);
   const start = {
     ...selection,
@@ -205,15 +213,15 @@ async function* fromLog(api: Api, options: Options, signal: AbortSignal, io: Io)
     // Make one plain request first, so that the command fails at once if the agent is unreachable. The client for
     // `--follow` would keep reconnecting instead.
     await api.get('/v1/events', { limit: '1' });
-    yield* makeFollowingClient(api, io).records(cursor === undefined ? start : { ...start, cursor });
+    yield* makeFollowingClient(api, io).records({ ...start, ...cursorOptionsOf(options) });
   } else if (after !== undefined) yield* makeClient(api).read(start);
   else if (Object.keys(selection).length === 0) yield* makeClient(api).read({ ...start, last });
   else if (last > 0) yield* await newestMatching(api, options, signal);
 }
 
 /**
- * Yields the open problems, and with `--follow` the later events. A cursor that exists has had its open problems and just continues.
- * A new cursor is created only after the last open problem was handled, so a command that is stopped before that begins again.
+ * Yields the open problems, and with `--follow` the later events. A cursor that has had its open problems just continues.
+ * A command that is stopped before it has handled the last open problem begins again.
  */
 async function* fromOpenProblems(
   api: Api,
@@ -224,11 +232,11 @@ async function* fromOpenProblems(
   const { cursor, follow } = options;
   const selection = { ...selectionOf(options), signal };
   const readOpen = () => makeClient(api).openProblems(selection);
-  const isResumed = cursor !== undefined && (await hasCursor(api, cursor));
+  const isResumed = cursor !== undefined && (await hasHandledOpenProblems(api, cursor));
   const { events, ...position } = isResumed ? { events: [] } : await readOpen();
-  yield* events;
+  yield* withProgressReports(api, events, { ...position, ...cursorOptionsOf(options) }, io);
   if (!follow) return;
-  const start = { ...selection, ...position, ...(cursor !== undefined && { cursor }) };
+  const start = { ...selection, ...position, ...cursorOptionsOf(options) };
   for await (const record of makeFollowingClient(api, io).records(start)) {
     yield record;
     if (!('Gap' in record)) continue;
@@ -238,13 +246,18 @@ async function* fromOpenProblems(
   }
 }
 
-async function hasCursor(api: Api, name: string): Promise<boolean> {
+function cursorOptionsOf({ cursor, warnAfter }: Options) {
+  return { ...(cursor !== undefined && { cursor }), ...(warnAfter !== undefined && { warnAfter }) };
+}
+
+function requireCursorOptions({ cursor, follow, warnAfter }: Options): void {
+  if (cursor !== undefined && !follow) throw new Exit(exitUsage, '--cursor needs --follow');
+  if (warnAfter === undefined) return;
+  if (cursor === undefined) throw new Exit(exitUsage, '--warn-after needs --cursor');
   try {
-    await api.get(`/v1/events/cursors/${pathSegment(name)}`);
-    return true;
+    parseWarnAfter(warnAfter, '--warn-after');
   } catch (error) {
-    if (error instanceof HttpError && error.status === 404) return false;
-    throw error;
+    throw new Exit(exitUsage, messageOf(error));
   }
 }
 

@@ -2,9 +2,12 @@
  * `/v1/events/cursors`: a cursor is a named position in the event log. The servers store it, so that a subscriber can
  * continue after the last event that it has acknowledged.
  */
+
 import { ExpectedError } from '../../../proto/errors.ts';
 import { lazyImport } from '../../../proto/lazy-import.ts';
 import type { CursorStatus } from '../../../proto/rpc.ts';
+import { parseWarnAfter } from '../../../proto/schema/warn-after.ts';
+import { formatDuration } from '../../../proto/text/duration.ts';
 import { parseBody } from '../body.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, empty, json } from '../response.ts';
@@ -41,13 +44,18 @@ async function show(request: ApiRequest, context: RouteContext): Promise<ApiResp
 
 /**
  * Moves a cursor forward. The body `{"Offset": N}` says that the subscriber has handled all events up to N, so they are
- * not delivered again.
+ * not delivered again. `WarnAfter` changes when the servers warn about the cursor.
  */
 async function acknowledge(request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse<CursorOffset>> {
   const name = parseCursorName(request.param);
-  const acknowledged = await parseBody(request, (await schemas()).acknowledgement);
-  const { offset } = await rpc.call('cursor.acknowledge', { name, ...acknowledged });
-  return json({ Name: name, Offset: offset });
+  const body = await parseBody(request, (await schemas()).acknowledgement);
+  const { offset, warn_after: warnAfter, pending_problems: pendingProblems = 0 } = body;
+  const warnAfterMs = warnAfter === undefined ? undefined : parseWarnAfter(warnAfter, 'WarnAfter');
+  if (offset === undefined && (warnAfterMs === undefined || pendingProblems > 0))
+    throw new ExpectedError('BAD_REQUEST', 'Missing Offset');
+  if (offset !== undefined) await rpc.call('cursor.acknowledge', { name, offset, pendingProblems });
+  const stored = warnAfterMs === undefined ? null : await rpc.call('cursor.configure', { name, warnAfterMs });
+  return json({ Name: name, Offset: offset ?? stored!.offset });
 }
 
 async function remove(request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse> {
@@ -55,6 +63,13 @@ async function remove(request: ApiRequest, { rpc }: RouteContext): Promise<ApiRe
   return empty();
 }
 
-function cursorJson({ name, offset, lag, taken }: CursorStatus): Cursor {
-  return { Name: name, Offset: offset, Lag: lag, Taken: taken };
+function cursorJson({ name, offset, lag, taken, warnAfterMs, pendingProblems }: CursorStatus): Cursor {
+  return {
+    Name: name,
+    Offset: offset,
+    Lag: lag,
+    Taken: taken,
+    WarnAfter: warnAfterMs === null ? 'never' : formatDuration(warnAfterMs),
+    PendingProblems: pendingProblems,
+  };
 }

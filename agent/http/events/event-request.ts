@@ -1,10 +1,12 @@
 /** The parameters that all ways of reading the event log share: where to start, which log, which events. */
+
 import { ExpectedError } from '../../../proto/errors.ts';
 import { compileEventFilter } from '../../../proto/filter/event-filter.ts';
 import { requirePossibleMatch } from '../../../proto/filter/possible-events.ts';
 import type { EventFilter, ServerStatus } from '../../../proto/rpc.ts';
 import { isCursorName } from '../../../proto/schema/cursor-name.ts';
 import type { StreamRecord } from '../../../proto/schema/event.ts';
+import { parseWarnAfter } from '../../../proto/schema/warn-after.ts';
 import type { EventStreamRequest } from '../../server-client/event-feed.ts';
 import type { ApiRequest } from '../request.ts';
 
@@ -34,7 +36,14 @@ export function parseEventRequest(request: ApiRequest): EventRequest {
     filter: parseEventFilter(request),
     cursor: request.has('cursor') ? parseCursorName(request.get('cursor')) : undefined,
     confirms: request.flag('confirms'),
+    warnAfterMs: warnAfterOf(request),
   };
+}
+
+function warnAfterOf(request: ApiRequest): number | null | undefined {
+  if (!request.has('warn_after')) return undefined;
+  if (!request.has('cursor')) throw new ExpectedError('BAD_REQUEST', 'Invalid warn_after: it needs a cursor');
+  return parseWarnAfter(request.get('warn_after'), 'warn_after');
 }
 
 export function parseEventFilter(request: ApiRequest): EventFilter {

@@ -52,7 +52,13 @@ export const operations = {
   'GET /v1/events/stream': {
     summary:
       'Keeps the connection open, and sends events as they happen: as JSON lines, as server-sent events, or over a WebSocket.',
-    query: { ...position, cursor: 'Continue after the acknowledged offset of this cursor.', ...eventFilter },
+    query: {
+      ...position,
+      cursor: 'Continue after the acknowledged offset of this cursor.',
+      warn_after:
+        'Sets how long an event may wait for the cursor before the servers warn: a duration, or `never`. A new cursor has `5m`.',
+      ...eventFilter,
+    },
     answer: 'application/x-ndjson',
   },
   'GET /v1/events/search': {

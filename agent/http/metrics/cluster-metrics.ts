@@ -112,8 +112,16 @@ async function problemMetrics(rpc: Rpc): Promise<Metric[]> {
     gauge(
       'rollcall_problem',
       `One series with the value 1 for each problem that rollcall_problems counts. At most ${problemsMax} problems get a series, critical ones first.`,
-      open.slice(0, problemsMax).map(({ kind, node, check, serviceName, status }) => ({
-        labels: { kind, node, check, service: serviceName, status },
+      open.slice(0, problemsMax).map(({ checkName, kind, node, check, serviceName, status }) => ({
+        // Several warnings of the servers can have the same node and check, and Prometheus rejects duplicate series.
+        labels: {
+          kind,
+          node,
+          check,
+          service: serviceName,
+          status,
+          ...(kind === 'server' && { name: checkName }),
+        },
         value: 1,
       })),
     ),

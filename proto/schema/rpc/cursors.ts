@@ -15,6 +15,10 @@ export interface CursorStatus {
   readonly lag: number;
   /** Whether a subscriber is currently reading with this cursor. */
   readonly taken: boolean;
+  /** How long an event may wait for the cursor before the leader warns; null for never. */
+  readonly warnAfterMs: number | null;
+  /** The number of open problems that a new subscriber has to handle before it reads the log. */
+  readonly pendingProblems: number;
 }
 
 export const cursorRpc = {
@@ -22,9 +26,19 @@ export const cursorRpc = {
    * Acknowledges all events up to `offset`. The offset is written to the Raft log at most once a second. Rejects with
    * OFFSET_FUTURE if it is after the last event.
    */
-  'cursor.acknowledge': call(z.object({ name: cursorName, offset: z.int().nonnegative() })).returns<{
+  'cursor.acknowledge': call(
+    z.object({
+      name: cursorName,
+      offset: z.int().nonnegative(),
+      pendingProblems: z.int().nonnegative().optional(),
+    }),
+  ).returns<{
     offset: number;
   }>(),
+  /** Sets `warnAfterMs` of a cursor, and returns its offset. Rejects with NOT_FOUND. */
+  'cursor.configure': call(
+    z.object({ name: cursorName, warnAfterMs: z.number().positive().nullable() }),
+  ).returns<{ offset: number }>(),
   'cursor.remove': call(z.object({ name: cursorName })).returns<Nothing>(),
   'cursor.list': call(noParams).returns<{ cursors: readonly CursorStatus[] }>(),
 };

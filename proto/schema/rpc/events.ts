@@ -44,6 +44,8 @@ const readParams = z.object({
    * s, another subscriber that waits for the same named cursor may take the cursor over.
    */
   confirms: z.boolean().optional(),
+  /** Sets how long an event may wait for the cursor before the leader warns; null for never. By default, the cursor keeps its setting. */
+  warnAfterMs: z.number().positive().nullable().optional(),
 });
 
 const eventSearch = z.object({

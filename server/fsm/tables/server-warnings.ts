@@ -9,9 +9,9 @@ import { limitNames } from '../shared-limits.ts';
 import { count, defineTable } from '../table.ts';
 
 export const serverWarning = z.object({
-  kind: z.enum(['voter', 'disk', 'delivery', 'notify', 'config', ...limitNames]),
+  kind: z.enum(['voter', 'disk', 'delivery', 'notify', 'config', 'subscriber', ...limitNames]),
   /**
-   * What the warning is about: the id of a server, the name of a receiver, or '' for the whole cluster. At most one
+   * What the warning is about: the id of a server, the name of a receiver or cursor, or '' for the whole cluster. At most one
    * warning of each kind is open per subject.
    */
   subject: z.string(),

@@ -9,19 +9,28 @@ export const cursorMethods = defineMethods(cursorRpc, {
     access: ({ name }, { caller }) => caller.access().require('cursor:write', name),
     runsOn: 'leader',
     idempotency: 'idempotent',
-    handle: async ({ name, offset }, { context, consensus }) => {
+    handle: async ({ name, offset, pendingProblems }, { context, consensus }) => {
       // The subscriber may have got this event before the disks of the servers were restored.
       if (offset > consensus.fsm.state.events.last) await lastOffset(context, consensus, offset);
-      await leaderTasksOf(context).cursors.acknowledge(name, offset);
+      await leaderTasksOf(context).cursors.acknowledge(name, offset, pendingProblems);
       return { offset };
+    },
+  },
+  'cursor.configure': {
+    access: ({ name }, { caller }) => caller.access().require('cursor:write', name),
+    runsOn: 'leader',
+    idempotency: 'idempotent',
+    handle: async ({ name, warnAfterMs }, { context, consensus }) => {
+      await leaderTasksOf(context).cursors.configure(name, warnAfterMs);
+      return { offset: consensus.fsm.state.cursors.get(name)?.offset ?? 0 };
     },
   },
   'cursor.remove': {
     access: ({ name }, { caller }) => caller.access().require('cursor:write', name),
     runsOn: 'leader',
     idempotency: 'idempotent',
-    handle: async ({ name }, { consensus }) => {
-      await consensus.raftNode.propose({ kind: 'cursor.remove', v: 1, name });
+    handle: async ({ name }, { context }) => {
+      await leaderTasksOf(context).cursors.remove(name);
       return {};
     },
   },

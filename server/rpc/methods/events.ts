@@ -1,4 +1,5 @@
 /** Subscriptions to the event log over RPC. */
+
 import { canReadEvent, requireEventRead } from '../../../proto/acl/event-access.ts';
 import { ExpectedError, isExpected } from '../../../proto/errors.ts';
 import { compileEventFilter } from '../../../proto/filter/event-filter.ts';
@@ -13,6 +14,7 @@ import { onLeaderLost } from '../../consensus/leader-loss.ts';
 import { fetchFromPeers } from '../../events/backfill.ts';
 import { searchEvents } from '../../events/search.ts';
 import { type SubscriptionItem, subscribe } from '../../events/subscription.ts';
+import type { CursorProgress } from '../../leader/cursor-progress.ts';
 import type { Caller } from '../caller.ts';
 import { defineMethods, type MethodRequest } from '../method.ts';
 import { requireChecksRead } from './check-access.ts';
@@ -119,17 +121,23 @@ function subscribeHere(
   { after, logId, filter, positions = false }: ReadParams,
   caller: Caller,
   signal: AbortSignal,
+  progress?: CursorProgress,
 ): AsyncGenerator<SubscriptionItem, void, undefined> {
   const serviceOf = (node: string, id: string) => consensus.fsm.state.catalog.service(node, id);
   const isWanted = compileEventFilter(filter, serviceOf, (node, check) =>
     labelsOf(consensus.fsm.state.catalog.check(node, check)),
   );
-  const matches = (event: HealthEvent) => {
+  const selects = (event: HealthEvent) => {
     const access = caller.access();
     if (canReadEvent(access, event)) return isWanted(event);
     // If the token has lost its permission to read events, end the stream instead of silently skipping the event.
     requireEventRead(access);
     return false;
+  };
+  const matches = (event: HealthEvent) => {
+    const isSelected = selects(event);
+    progress?.examine(event.Offset, isSelected);
+    return isSelected;
   };
   const ports = {
     source: consensus.events,
@@ -194,6 +202,7 @@ async function* readWithCursor(
   const { cursor } = params;
   const lease = await cursors.claim(cursor, signal, params.after);
   if (lease === null) return;
+  const released = new AbortController();
   try {
     // Make sure that this server is still the leader and has applied all earlier acknowledgements of this cursor.
     await consensus.raftNode.readBarrier('default');
@@ -201,18 +210,54 @@ async function* readWithCursor(
     // Create the cursor even if the subscriber sent its own start offset, so that a later subscriber without an offset
     // continues from there.
     const confirmed = await cursors.begin(cursor, Math.min(last, params.after ?? last));
+    if (params.warnAfterMs !== undefined) await cursors.configure(cursor, params.warnAfterMs);
     // Acknowledged events are not delivered again, even when a subscriber reconnects with an older offset.
     const after = Math.max(params.after ?? 0, confirmed);
     if (params.confirms) lease.acknowledge(after);
+    const { progress } = lease;
+    if (confirmed < Math.min(after, last)) {
+      const earlier = { ...params, after: confirmed, positions: true };
+      const items = subscribeHere(context, consensus, earlier, caller, released.signal, progress);
+      void examineEarlierEvents(items, Math.min(after, last), progress);
+    } else progress.hasEarlierEvents = true;
     // Send the start offset, so that the subscriber can resume from it after an election, even if no event follows.
     yield { Position: after };
-    for await (const item of subscribeHere(context, consensus, { ...params, after }, caller, signal)) {
+    for await (const item of subscribeHere(
+      context,
+      consensus,
+      { ...params, after },
+      caller,
+      signal,
+      progress,
+    )) {
       lease.deliver('event' in item ? item.event.offset : undefined);
       yield recordOf(item);
       lease.accepted();
     }
   } finally {
+    released.abort();
     cursors.release(cursor, lease);
+  }
+}
+
+/**
+ * Reads the events from a cursor's offset up to the offset `until`, where the stream of its subscriber starts. After an election, an agent
+ * resumes behind the events that it has passed on, and only the filter can tell whether the subscriber has left one of them unacknowledged.
+ */
+async function examineEarlierEvents(
+  items: AsyncIterable<SubscriptionItem>,
+  until: number,
+  progress: CursorProgress,
+): Promise<void> {
+  try {
+    for await (const item of items) {
+      if (positionOf(recordOf(item), 0) < until) continue;
+      progress.hasEarlierEvents = true;
+      return;
+    }
+  } catch (error) {
+    // The subscriber's own stream reports errors such as a deleted token.
+    if (!isExpected(error)) throw error;
   }
 }
 

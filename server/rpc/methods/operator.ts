@@ -9,7 +9,7 @@ import { operatorRpc } from '../../../proto/schema/rpc/operator.ts';
 import type { Consensus } from '../../consensus/consensus.ts';
 import { transferLeadership } from '../../consensus/transfer-leadership.ts';
 import type { State } from '../../fsm/state.ts';
-import { openWarnings } from '../../fsm/tables/server-warnings.ts';
+import { openWarnings, type ServerWarning } from '../../fsm/tables/server-warnings.ts';
 import { isUp, memberWithId } from '../../gossip-view.ts';
 import { failureTolerance } from '../../leader/server-health.ts';
 import { defineMethods, leaderRead } from '../method.ts';
@@ -120,7 +120,7 @@ function entriesOf({ raftNode, fsm }: Consensus): ServerEntry[] {
     address: addresses[id] ?? '',
     leader: id === raftNode.softState.leader,
     voter: voters.includes(id),
-    ...problemsOf(fsm.state, id),
+    ...problemsOf(fsm.state, id, id === raftNode.softState.leader),
   }));
 }
 
@@ -134,11 +134,22 @@ function withGossipState({ problem: _, ...entry }: ServerEntry, { gossip }: Meth
   return isUp(member) ? entry : { ...entry, problem: member.state === 'left' ? 'left' : 'failed' };
 }
 
-function problemsOf(state: Readonly<State>, id: ServerId): Pick<ServerEntry, 'problem' | 'warnings'> {
+function problemsOf(
+  state: Readonly<State>,
+  id: ServerId,
+  isLeader: boolean,
+): Pick<ServerEntry, 'problem' | 'warnings'> {
   const row = state.catalog.nodeById(id);
-  const open = openWarnings(state).filter(({ node, subject }) => subject === id || node === row?.name);
+  // A warning about the whole cluster names the leader that began it. If that server was removed, the warning is listed for this leader.
+  const isOfRemovedServer = ({ node, subject }: ServerWarning) =>
+    !state.servers.has(subject) && !state.servers.has(state.catalog.node(node)?.id ?? '');
+  const open = openWarnings(state).filter(
+    (each) => each.subject === id || each.node === row?.name || (isLeader && isOfRemovedServer(each)),
+  );
   return {
-    ...(open.some(({ kind }) => kind === 'voter') && { problem: 'unhealthy' as const }),
+    ...(open.some(({ kind, subject }) => kind === 'voter' && subject === id) && {
+      problem: 'unhealthy' as const,
+    }),
     ...(row !== undefined && row.state !== 'alive' && { problem: row.state }),
     ...(open.length > 0 && { warnings: open.map(({ output }) => output) }),
   };

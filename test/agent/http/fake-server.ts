@@ -202,7 +202,14 @@ export class FakeServer implements Rpc {
       case 'cursor.acknowledge': {
         const { name, offset } = params as RpcCalls['cursor.acknowledge']['params'];
         if (offset > this.lastOffset) throw new ExpectedError('OFFSET_FUTURE');
-        this.cursors.set(name, { name, offset, lag: this.lastOffset - offset, taken: false });
+        this.cursors.set(name, {
+          name,
+          offset,
+          lag: this.lastOffset - offset,
+          taken: false,
+          warnAfterMs: 300_000,
+          pendingProblems: 0,
+        });
         return { offset };
       }
       case 'node.retire':

@@ -41,6 +41,7 @@ export const leaderCommands = [
   ],
   ...['outage.begin', 'outage.end', 'warning.begin', 'warning.end', 'warning.sent', 'session.expire'],
   ...['node.rateWarning', 'problems.expire', 'targets.assign', 'targets.status', 'cron.deadlines'],
+  'cursor.waits',
 ];
 
 export const agents = ['web-1', 'web-2'];
@@ -270,6 +271,7 @@ export const generators: Readonly<Record<string, readonly Generator[]>> = {
   ],
   'service.retire': [(w) => request('service.retire', { name: w.random.pick(['', 'shop']) })],
   'cursor.put': [(w) => request('cursor.acknowledge', { name: checkId(w), offset: w.state.events.last })],
+  'cursor.configure': [(w) => request('cursor.configure', { name: checkId(w), warnAfterMs: 1_000 })],
   'cursor.remove': [(w) => request('cursor.remove', { name: checkId(w) })],
   'server.ban': [(w) => request('server.remove', { id: keyOf(w, w.state.servers), address: '' })],
   'autopilot.configure': [

@@ -97,7 +97,7 @@ test('a cursor never moves back, nor beyond the last event', () => {
   confirm(1);
   confirm(0);
   expect(confirm(2).error?.code).toBe('OFFSET_FUTURE');
-  expect([...harness.fsm.state.cursors]).toEqual([['pager', 1]]);
+  expect([...harness.fsm.state.cursors]).toMatchObject([['pager', { offset: 1 }]]);
   harness.commit({ kind: 'cursor.remove', v: 1, name: 'pager' });
   expect(harness.fsm.state.cursors.size).toBe(0);
 });

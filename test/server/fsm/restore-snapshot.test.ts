@@ -118,7 +118,8 @@ test('a restored cursor never moves back', () => {
   harness.commit({ kind: 'cursor.remove', v: 1, name: 'gone' });
   const foreign = { ...copyOf(harness), cursors: taken.cursors, events: { ...taken.events, logId: 'other' } };
   replace(harness, taken);
-  const offsets = () => Object.fromEntries(harness.fsm.state.cursors);
+  const offsets = () =>
+    Object.fromEntries([...harness.fsm.state.cursors].map(([name, { offset }]) => [name, offset]));
   expect(offsets()).toEqual({ both: 3, gone: 2 });
   harness.commit({ kind: 'cursor.remove', v: 1, name: 'gone' });
   replace(harness, foreign);

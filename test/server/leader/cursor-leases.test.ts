@@ -51,7 +51,9 @@ test('an offset beyond the last event cannot be acknowledged', async () => {
 test('a new cursor keeps its start until something is acknowledged', async () => {
   expect(await leases.begin(pager, 4)).toBe(4);
   expect(await leases.begin(pager, 9)).toBe(4);
-  expect(leases.list()).toEqual([{ name: pager, offset: 4, lag: 5, taken: false }]);
+  expect(leases.list()).toEqual([
+    { name: pager, offset: 4, lag: 5, taken: false, warnAfterMs: 300_000, pendingProblems: 0 },
+  ]);
 });
 
 test('a second subscriber waits until the first has disconnected', async () => {

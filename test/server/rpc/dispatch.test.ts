@@ -117,6 +117,7 @@ const table: { [M in RpcMethod]: [allowed: Who[], params: ParamsOf<M>] } = {
   'catalog.write': [ownNode, { body: deregister, idempotencyKey: null }],
   'cursor.acknowledge': [managers, { name: 'pager', offset: 0 }],
   'cursor.list': [validTokens, {}],
+  'cursor.configure': [managers, { name: 'pager', warnAfterMs: null }],
   'cursor.remove': [managers, { name: 'pager' }],
   'enrollment.confirm': [servers, { node, publicKey: 'a2V5' }],
   'enrollment.enroll': [servers, { ...applicant('web-2'), clusterId: '' }],

@@ -82,7 +82,10 @@ const tables: Record<
       putIn(state.silences, n, { by: 'deploy', startWallMs: startMs, durationMs: 1, recurring: null }),
     'the author "deploy"',
   ],
-  cursors: [(state, n) => putIn(state.cursors, n, 0), 'the name "job-*"'],
+  cursors: [
+    (state, n) => putIn(state.cursors, n, { offset: 0, pendingProblems: 0, warnAfterMs: null, wait: null }),
+    'the name "job-*"',
+  ],
 };
 
 test.each(Object.keys(tables) as Array<keyof typeof tables>)(

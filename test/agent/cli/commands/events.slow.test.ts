@@ -140,7 +140,14 @@ test('--exec without --follow skips an event whose command fails, and has exit c
 
 test('--cursor resumes after the acknowledged offset, and acknowledges what was printed', async () => {
   const { on, at } = await log(5);
-  on.server.cursors.set('a/b', { name: 'a/b', offset: 2, lag: 0, taken: false });
+  on.server.cursors.set('a/b', {
+    name: 'a/b',
+    offset: 2,
+    lag: 0,
+    taken: false,
+    warnAfterMs: 300_000,
+    pendingProblems: 0,
+  });
   const terminal = new Terminal();
   const { run } = await import('../../../../agent/cli/program.ts');
   const ended = run(['events', '--follow', '--cursor', 'a/b', ...json, ...at], terminal);
@@ -154,7 +161,14 @@ test('--cursor resumes after the acknowledged offset, and acknowledges what was 
 
 test('an event whose command fails, and all later ones, are not acknowledged until the event is skipped', async () => {
   const { on, at } = await log(4);
-  on.server.cursors.set('p', { name: 'p', offset: 1, lag: 0, taken: false });
+  on.server.cursors.set('p', {
+    name: 'p',
+    offset: 1,
+    lag: 0,
+    taken: false,
+    warnAfterMs: 300_000,
+    pendingProblems: 0,
+  });
   const terminal = new Terminal();
   const { run } = await import('../../../../agent/cli/program.ts');
   const argv = ['events', '--follow', '--cursor', 'p', '--exec', 'test "$ROLLCALL_OFFSET" != 3', ...at];

@@ -7,7 +7,7 @@ test('a cursor stores the acknowledged offset', async () => {
   const put = await api.request('/v1/events/cursors/pager', { json: { Offset: 4 } });
   expect([put.status, put.json()]).toEqual([200, { Name: 'pager', Offset: 4 }]);
   expect((await api.request('/v1/events/cursors')).json()).toEqual([
-    { Name: 'pager', Offset: 4, Lag: 6, Taken: false },
+    { Name: 'pager', Offset: 4, Lag: 6, Taken: false, WarnAfter: '5m0s', PendingProblems: 0 },
   ]);
 });
 
@@ -27,6 +27,8 @@ test('a wrong name, offset or body is rejected', async () => {
     [`/v1/events/cursors/${'x'.repeat(129)}`, '{"Offset":1}', 400, /a name has 1 to 128 characters/],
     ['/v1/events/cursors/a', '{"Offset":-1}', 400, /offset/i],
     ['/v1/events/cursors/a', '{"Offset":"1"}', 400, /cannot unmarshal string/],
+    ['/v1/events/cursors/a', '{}', 400, /Missing Offset/],
+    ['/v1/events/cursors/a', '{"WarnAfter":"0"}', 400, /"never", or a duration/],
     ['/v1/events/cursors/a', 'no json', 400, /^Request decode failed/],
     ['/v1/events/cursors/a', '{"Offset":7}', 400, /after the last event/],
   ];
@@ -40,6 +42,8 @@ test('a wrong name, offset or body is rejected', async () => {
     .catch(() => ({ status: 431 }));
   expect(giant.status).toBe(431);
   expect((await api.request('/v1/events/stream?cursor=')).status).toBe(400);
+  expect((await api.request('/v1/events/stream?cursor=a&warn_after=soon')).status).toBe(400);
+  expect((await api.request('/v1/events/stream?warn_after=1h')).status).toBe(400);
 });
 
 test('a long poll cannot read with a cursor', async () => {

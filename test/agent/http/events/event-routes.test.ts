@@ -284,7 +284,14 @@ test('a stream ahead of its server opens one feed, also with a cursor', async ()
         open -= 1;
       }
     })()) as typeof api.server.stream;
-  api.server.cursors.set('pager', { name: 'pager', offset: 9, lag: 0, taken: false });
+  api.server.cursors.set('pager', {
+    name: 'pager',
+    offset: 9,
+    lag: 0,
+    taken: false,
+    warnAfterMs: 300_000,
+    pendingProblems: 0,
+  });
   const subscriber = await subscribe(api, '?after=9', lines);
   const reader = await subscribe(api, '?cursor=pager', lines);
   await expect.poll(() => open).toBe(2);

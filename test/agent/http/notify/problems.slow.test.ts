@@ -1,7 +1,9 @@
 /** All views of the list of problems, with a real server and access control. */
+
 import { setTimeout as pause } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { run as runProgram } from '../../../../agent/cli/program.ts';
+import type { Cursor } from '../../../../agent/http/events/cursors-schemas.ts';
 import { problemJson } from '../../../../agent/http/notify/problems.ts';
 import type { ApiProblemList } from '../../../../agent/http/notify/problems-schemas.ts';
 import { stoppingMs } from '../../../../proto/schema/constants.ts';
@@ -61,22 +63,37 @@ test('`rollcall events --open` prints the problems that count, and applies the f
 });
 
 test('with `--open`, a new cursor gets the open problems until it has handled all of them, and then never again', async () => {
-  const cursor = async () => (await request('GET', '/v1/events/cursors/pager')).json<{ Taken: boolean }>();
-  const hasCursor = async () => (await request('GET', '/v1/events/cursors/pager')).status === 200;
-  const follow = async (exec: string, isOver: (terminal: Terminal) => boolean | Promise<boolean>) => {
+  const cursor = async () => (await request('GET', '/v1/events/cursors/pager')).json<Cursor>();
+  const follow = async (
+    exec: string,
+    isOver: (terminal: Terminal) => boolean | Promise<boolean>,
+    ...more: string[]
+  ) => {
     const terminal = new Terminal();
     const options = ['--node', 'web-1', '--exec', exec, '--http-addr', harness.url, '--token', secret];
-    const ended = runProgram(['events', '--follow', '--open', '--cursor', 'pager', ...options], terminal);
+    const ended = runProgram(
+      ['events', '--follow', '--open', '--cursor', 'pager', ...options, ...more],
+      terminal,
+    );
     await until('the subscriber has come far enough', () => isOver(terminal));
     terminal.stop.abort();
     await ended;
     return terminal.out.match(/problem\.\w+/g) ?? [];
   };
-  expect(await follow('false', ({ error }) => error.includes('retrying'))).toEqual(['problem.opened']);
-  expect(await hasCursor()).toBe(false);
-  expect(await follow('true', hasCursor)).toEqual(['problem.opened']);
+  expect(await follow('false', ({ error }) => error.includes('retrying'), '--warn-after', '1h')).toEqual([
+    'problem.opened',
+  ]);
+  expect(await cursor()).toMatchObject({ PendingProblems: 1, WarnAfter: '1h0m0s' });
+  expect(await follow('true', async () => (await cursor()).PendingProblems === 0)).toEqual([
+    'problem.opened',
+  ]);
   await until('the cursor is free', async () => !(await cursor()).Taken);
-  expect(await follow('true', async () => (await cursor()).Taken)).toEqual([]);
+  expect(
+    await follow('true', async () => (await cursor()).WarnAfter === 'never', '--warn-after', 'never'),
+  ).toEqual([]);
+  await request('PUT', '/v1/events/cursors/pager', { WarnAfter: '26h' });
+  expect(await cursor()).toMatchObject({ WarnAfter: '26h0m0s' });
+  expect((await request('PUT', '/v1/events/cursors/other', { WarnAfter: '26h' })).status).toBe(404);
 });
 
 test('without a token the list is an error, not "Everything is passing"', async () => {

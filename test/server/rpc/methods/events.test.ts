@@ -170,7 +170,9 @@ test('a cursor continues after the acknowledged event on any server', async () =
   await cluster.settle(5_000);
   expect(waiting.offsets).toEqual([]);
   const { cursors } = await until(cluster, other.rpc.call('cursor.list', {}));
-  expect(cursors).toEqual([{ name: cursor, offset: begin + 2, lag: 2, taken: true }]);
+  expect(cursors).toEqual([
+    { name: cursor, offset: begin + 2, lag: 2, taken: true, warnAfterMs: 300_000, pendingProblems: 0 },
+  ]);
   first.stop();
   await cluster.settle(1_000);
   expect(waiting.offsets.slice(0, 2)).toEqual([begin + 3, begin + 4]);
