@@ -27,6 +27,7 @@ export function makeReloader(
       if (difference.live.includes('notify')) server?.reload();
       return { items, ...difference, ...(next.warnings.length > 0 && { warnings: next.warnings }) };
     },
-    report: (problem) => local.services.agentChecks.report('config', problem),
+    // Nothing has stopped working, because the agent continues with its last valid configuration.
+    report: (problem) => local.services.agentChecks.report('config', problem, 'warning'),
   });
 }

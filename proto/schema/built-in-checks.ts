@@ -56,7 +56,7 @@ export const builtInChecks = {
     id: '_agent_config',
     name: 'Agent configuration',
     notes:
-      'Critical while the configuration files have errors. The agent continues with the last valid configuration.',
+      'Warning while the configuration files have errors. The agent continues with the last valid configuration.',
     type: 'config',
     writers: ['agent'],
   },

@@ -51,7 +51,7 @@ test('invalid files change nothing, and are reported in the response, in the log
   expect(harness.lines.some((line) => line.includes('reload refused'))).toBe(true);
   const broken = await checks(harness);
   expect(Object.keys(broken).sort()).toEqual(['_agent_config', 'door']);
-  expect(broken._agent_config).toMatchObject({ Status: 'critical' });
+  expect(broken._agent_config).toMatchObject({ Status: 'warning' });
   expect(broken._agent_config!.Output).toContain('agent.yaml:3');
 
   harness.write(base);
