@@ -32,7 +32,7 @@ export function expectedText({ Expected }: ProblemCounts): string {
 
 const pauseTexts = {
   deregistered: 'The check was deregistered',
-  left: 'The agent was shut down',
+  left: 'No result since the last shutdown of the agent',
   pending: 'The check has no new result yet',
 };
 

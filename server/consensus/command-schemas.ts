@@ -7,6 +7,7 @@
  * field. Commands that the leader creates itself have generous limits, and their long texts are shortened, so that they
  * are never refused.
  */
+
 import { z } from 'zod';
 import { ExpectedError } from '../../proto/errors.ts';
 import { tokenInput } from '../../proto/schema/acl.ts';
@@ -36,6 +37,7 @@ import { keyOperation } from '../../proto/schema/rpc/kv.ts';
 import { sessionDraft } from '../../proto/schema/rpc/sessions.ts';
 import { silenceDraft } from '../../proto/schema/rpc/silences.ts';
 import type { Body, CommandBody, CommandKind } from '../fsm/command.ts';
+import { fleetSelector } from '../fsm/fleet/state.ts';
 import { count } from '../fsm/table.ts';
 import { serverWarning } from '../fsm/tables/server-warnings.ts';
 import { notifyRecord, recordKey } from '../notify/record-schemas.ts';
@@ -151,6 +153,7 @@ const fields: { [Kind in Exclude<CommandKind, Declared>]: ShapeOf<Omit<Body<Kind
       z.object({
         ...fleetName,
         source: z.string().max(8 * 1024 * 1024),
+        select: fleetSelector.exactOptional(),
         node: fleetNode.exactOptional(),
         schedule: z.object({ secret: name }).exactOptional(),
       }),

@@ -2,13 +2,15 @@
  * Determines the checks that the servers assign to one agent: the fleet checks that select its host, and the checks of
  * the targets (hosts or URLs without an agent) that were assigned to it.
  */
+
 import { createHash } from 'node:crypto';
 import type { NodeRow } from '../../proto/schema/catalog.ts';
 import type { AgentWork } from '../../proto/schema/rpc/fleet.ts';
 import { mapSliced } from '../../proto/slices/lists.ts';
 import type { Work } from '../../proto/slices/scheduler.ts';
-import { isSelected, parsed } from '../fsm/fleet/definitions.ts';
+import { parsed } from '../fsm/fleet/definitions.ts';
 import { workTopics } from '../fsm/fleet/state.ts';
+import { isSelected } from '../fsm/fleet-selection.ts';
 import type { State } from '../fsm/state.ts';
 
 /**

@@ -1,4 +1,5 @@
 /** Tells the person who runs `rollcall apply` which hosts the definitions affect, and what will not work as written. */
+
 import type { CheckRow, NodeRow } from '../../proto/schema/catalog.ts';
 import type { FleetCheck, Target } from '../../proto/schema/definitions/fleet.ts';
 import type { FleetChange } from '../../proto/schema/rpc/fleet.ts';
@@ -6,8 +7,9 @@ import type { Work } from '../../proto/slices/scheduler.ts';
 import { hasExtensions } from '../../proto/text/cron.ts';
 import { joinNames } from '../../proto/text/join-names.ts';
 import { spellingAdvice } from '../../proto/text/suggest.ts';
-import { agentNodes, isSelected, parsedOrNull, refusalOn } from '../fsm/fleet/definitions.ts';
+import { agentNodes, parsedOrNull, refusalOn } from '../fsm/fleet/definitions.ts';
 import type { FleetRow } from '../fsm/fleet/state.ts';
+import { isSelected } from '../fsm/fleet-selection.ts';
 import type { State } from '../fsm/state.ts';
 import { requirementsKey } from '../targets/assign.ts';
 import type { Plan } from './plan.ts';

@@ -152,7 +152,7 @@ export function commandOf(
 
 function putOf({ kind, source, definition, before }: Given): PutDefinition {
   const common = { kind, name: definition.name, source };
-  if (kind === 'fleet_checks') return common;
+  if (kind === 'fleet_checks') return { ...common, select: definition.select };
   const { meta } = definition;
   if (kind === 'targets') {
     const checks = definition.checks.map(({ definition: check }) => {

@@ -3,11 +3,13 @@
  * agents unless replacing one distributes them better over the target's `spread` key (for example over racks), or evens
  * out the agents' load.
  */
+
 import { fnvMix, hashText } from '../../proto/hash.ts';
 import type { NodeRow } from '../../proto/schema/catalog.ts';
 import type { Target } from '../../proto/schema/definitions/fleet.ts';
 import type { Work } from '../../proto/slices/scheduler.ts';
-import { isSelected, refusalOn } from '../fsm/fleet/definitions.ts';
+import { refusalOn } from '../fsm/fleet/definitions.ts';
+import { isSelected } from '../fsm/fleet-selection.ts';
 
 export interface Assignment {
   readonly target: Target;

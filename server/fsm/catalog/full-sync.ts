@@ -14,6 +14,7 @@ import type { OwnCheck, OwnService } from '../../../proto/schema/catalog.ts';
 import type { AgentIdentity } from '../../../proto/schema/journal.ts';
 import type { Change } from '../change.ts';
 import type { EnrollmentState } from '../enrollment/state.ts';
+import type { FleetSelectors } from '../fleet-selection.ts';
 import type { ApplyResult } from '../outcome.ts';
 import type { EventMeta } from './checks.ts';
 import { checkInput, removeCheck } from './checks.ts';
@@ -40,7 +41,7 @@ export interface SyncBody {
  * number (`revision`) of the agent's last change that the catalog has applied.
  */
 export function applySync(
-  change: Change<EnrollmentState>,
+  change: Change<EnrollmentState & FleetSelectors>,
   body: SyncBody,
 ): ApplyResult<{ repairs: number; revision: number }> {
   const row = upsertAgentNode(change, body.identity);
@@ -60,7 +61,7 @@ const meta: EventMeta = { Cause: 'sync' };
  * Makes the node's services and checks match the agent's, and returns the number of corrections. Obsolete rows are
  * removed first, to make room for new rows under the size limit.
  */
-function repairRows(change: Change, node: string, body: SyncBody): number {
+function repairRows(change: Change<FleetSelectors>, node: string, body: SyncBody): number {
   const services = body.services.filter((service) => !isReservedServiceId(service.id));
   const checks = body.checks.filter((check) => checkRowError('agent', check) === null);
   const serviceIds = new Set(services.map(({ id }) => id));

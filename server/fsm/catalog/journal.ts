@@ -21,6 +21,7 @@ import { setIn } from '../../catalog/by-node.ts';
 import { type RecordChange, recordNode } from '../availability/record.ts';
 import type { Change } from '../change.ts';
 import type { EnrollmentState } from '../enrollment/state.ts';
+import type { FleetSelectors } from '../fleet-selection.ts';
 import type { ApplyResult } from '../outcome.ts';
 import { startsAnew } from '../problems/checks.ts';
 import type { ProblemsState } from '../problems/state.ts';
@@ -52,7 +53,7 @@ const runsMax = 8;
  * batch ends.
  */
 export function applyJournal(
-  change: Change<ProblemsState & EnrollmentState> & RecordChange,
+  change: Change<ProblemsState & EnrollmentState & FleetSelectors> & RecordChange,
   body: JournalBody,
 ): ApplyResult<{ revision: number }> {
   const row = upsertAgentNode(change, body.identity);

@@ -3,6 +3,7 @@
  * It can still remove rows and change the status of its checks, so the limit never hides the failure of a check that is
  * already in the catalog.
  */
+
 import {
   agentPrefix,
   type BuiltInCheck,
@@ -16,6 +17,7 @@ import { nodeMaintenance } from '../../../proto/schema/constants.ts';
 import type { NodeLimits } from '../../../proto/schema/node-limits.ts';
 import { dataSize, sizeChange } from '../../catalog/data-size.ts';
 import type { Change } from '../change.ts';
+import { type FleetSelectors, fleetCheckOf, isRemovedFleetCheck } from '../fleet-selection.ts';
 import { type ApplyResult, unchanged } from '../outcome.ts';
 import { type CheckInput, checkInput, type EventMeta, putCheck, removeCheck } from './checks.ts';
 import { putService, removeService } from './services.ts';
@@ -97,11 +99,11 @@ export function statusOnly({ catalog }: Change, input: CheckInput): CheckInput |
 export class LimitedRows {
   /** Number of services and checks that were not written, or of which only the status was written. */
   refused = 0;
-  readonly #change: Change;
+  readonly #change: Change<FleetSelectors>;
   readonly #node: string;
   readonly #limit: SizeLimit;
 
-  constructor(change: Change, node: string, limit: SizeLimit = noSizeLimit) {
+  constructor(change: Change<FleetSelectors>, node: string, limit: SizeLimit = noSizeLimit) {
     this.#change = change;
     this.#node = node;
     this.#limit = limit;
@@ -117,10 +119,12 @@ export class LimitedRows {
 
   /**
    * Writes as much of the check as fits. Returns true if the catalog changed. If only the output had to be shortened,
-   * the check does not count as refused.
+   * the check does not count as refused. A fleet check that no longer applies to the node is ignored.
    */
   putCheck(input: CheckInput, meta: EventMeta): boolean {
     const change = this.#change;
+    if (isRemovedFleetCheck(change.state, fleetCheckOf(input), change.catalog.node(this.#node)!))
+      return false;
     const before = change.catalog.check(input.node, input.id);
     if (before === undefined && this.#isLeftOut(input.serviceId)) {
       this.refused += 1;

@@ -3,9 +3,10 @@
  * URLs without an agent) and cron jobs. Targets and cron jobs are nodes in the catalog, and only these commands change
  * those nodes.
  */
+
 import { builtInChecks, builtInRow, isReservedCheckId } from '../../../proto/schema/built-in-checks.ts';
 import type { OwnCheck } from '../../../proto/schema/catalog.ts';
-import type { FleetKind } from '../../../proto/schema/definitions/fleet.ts';
+import type { FleetKind, Selector } from '../../../proto/schema/definitions/fleet.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import { withKeys } from '../../../proto/with-keys.ts';
 import { registerNode } from '../catalog/catalog-register.ts';
@@ -14,6 +15,7 @@ import { deleteNode } from '../catalog/nodes.ts';
 import type { Change } from '../change.ts';
 import type { CoreState } from '../core-state.ts';
 import type { EnrollmentState } from '../enrollment/state.ts';
+import { fleetCheckOf, isRemovedFleetCheck } from '../fleet-selection.ts';
 import { type ApplyResult, reject } from '../outcome.ts';
 import { newCronRun, rescheduled } from './cron-commands.ts';
 import { type FleetState, setAgents, setCronRun, workTopics } from './state.ts';
@@ -31,6 +33,8 @@ export interface Named {
  */
 export interface PutDefinition extends Named {
   readonly source: string;
+  /** Set for a fleet check. */
+  readonly select?: Selector;
   /** The catalog node to create. Set for a cron job and for a target (a host or URL without an agent). */
   readonly node?: {
     readonly address: string;
@@ -83,16 +87,32 @@ export function applyDefinitions(
     deleteNode(change, catalog.node(name)!, 'operator');
   }
   for (const definition of body.put) {
-    const { kind, name, source, schedule } = definition;
+    const { kind, name, source, select, schedule } = definition;
     wakeAgents(change, definition);
-    state.fleet[kind].set(name, { kind, name, source, revision: index });
+    state.fleet[kind].set(name, { kind, name, source, revision: index, ...(select && { select }) });
     putNode(change, definition, body.datacenter);
     if (schedule === undefined) continue;
     const run = state.cronRuns.get(name) ?? newCronRun(name, schedule.secret, wallMs);
     setCronRun(state, name, rescheduled(run, wallMs));
   }
   state.fleetRevision = index;
+  if ([...body.put, ...body.remove].some(({ kind }) => kind === 'fleet_checks'))
+    dropRemovedFleetChecks(change);
   return { event };
+}
+
+/**
+ * Deletes the catalog rows of the fleet checks that no longer apply to their hosts. The passing checks of running hosts are left to their
+ * agents, so that one command does not write an event for every host.
+ */
+export function dropRemovedFleetChecks(change: FleetChange): void {
+  for (const node of change.catalog.nodes()) {
+    for (const check of change.catalog.checksOf(node.name)) {
+      if (node.state === 'alive' && check.status === 'passing') continue;
+      if (isRemovedFleetCheck(change.state, fleetCheckOf(check), node))
+        removeCheck(change, node.name, check.id, byOperator);
+    }
+  }
 }
 
 /**

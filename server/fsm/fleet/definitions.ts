@@ -6,10 +6,8 @@ import {
   type FleetDefinitions,
   type FleetKind,
   parseFleetDefinition,
-  type Selector,
 } from '../../../proto/schema/definitions/fleet.ts';
 import { defaultFleetPolicy, refusalOf, tooOldText } from '../../../proto/schema/fleet-rights.ts';
-import { matchesPatterns } from '../../../proto/text/glob.ts';
 import type { State } from '../state.ts';
 import type { FleetRow } from './state.ts';
 
@@ -39,15 +37,6 @@ export function parsed<Kind extends FleetKind>(kind: Kind, row: FleetRow): Fleet
 
 export function unreadableText({ kind, name }: FleetRow): string {
   return `The leader cannot read "${name}" in ${kind}: upgrade all servers to the same version, or apply it again.`;
-}
-
-export function isSelected({ node, meta }: Selector, host: Pick<NodeRow, 'name' | 'meta'>): boolean {
-  const metaValue = (key: string) =>
-    host.meta !== null && Object.hasOwn(host.meta, key) ? host.meta[key]! : '';
-  return (
-    matchesPatterns(node, [host.name]) &&
-    meta.every(([key, patterns]) => matchesPatterns(patterns, [metaValue(key)]))
-  );
 }
 
 /**

@@ -6,7 +6,7 @@ import { isReservedCheckId } from '../../../proto/schema/built-in-checks.ts';
 import { fleetKinds } from '../../../proto/schema/constants.ts';
 import type { Change } from '../change.ts';
 import type { CoreState } from '../core-state.ts';
-import { putNode } from './commands.ts';
+import { dropRemovedFleetChecks, putNode } from './commands.ts';
 import { newCronRun, rescheduled } from './cron-commands.ts';
 import { cronCheckId, type FleetRow, type FleetState, setAgents, setCronRun } from './state.ts';
 
@@ -32,6 +32,7 @@ export function restoreFleet(change: Change<FleetState>, saved: CoreState & Flee
       putNode(change, { kind, name, node: { address, meta: meta ?? {}, checks } }, datacenter);
     }
   }
+  dropRemovedFleetChecks(change);
   for (const target of [...state.targetAgents.keys()]) {
     if (!state.fleet.targets.has(target)) setAgents(state, target, []);
   }

@@ -10,8 +10,19 @@ import { fleetSource } from '../../../proto/schema/rpc/fleet.ts';
 import type { Catalog } from '../../catalog/catalog.ts';
 import { count } from '../table.ts';
 
-/** A stored definition. `revision` is the Raft index of the command that wrote it. */
-export const fleetRow = fleetSource.extend({ name: z.string(), revision: count });
+const patterns = z.array(z.string()).readonly();
+/** The hosts that a fleet check selects, as the leader has parsed them. */
+export const fleetSelector = z.object({
+  node: patterns,
+  meta: z.array(z.tuple([z.string(), patterns]).readonly()).readonly(),
+});
+
+/** A stored definition. `revision` is the Raft index of the command that wrote it. Only fleet checks have `select`. */
+export const fleetRow = fleetSource.extend({
+  name: z.string(),
+  revision: count,
+  select: fleetSelector.exactOptional(),
+});
 export type FleetRow = Readonly<z.infer<typeof fleetRow>>;
 
 /**

@@ -10,10 +10,19 @@ import { serfHealth } from '../../../proto/schema/constants.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import type { ProblemSubject } from '../../../proto/schema/rpc/problems.ts';
 import { deleteIn, setIn } from '../../catalog/by-node.ts';
+import { type FleetSelectors, fleetCheckOf, isRemovedFleetCheck } from '../fleet-selection.ts';
 import { countFailedStart, forgetFailedStarts } from './failed-starts.ts';
 import { end, fail, type Moment, momentOf, pause, put, storedOutput } from './lifecycle.ts';
 import { afterShutdown, isStarting, startOf } from './start-period.ts';
-import { counted, deleteRow, isFailing, type ProblemChange, type ProblemRow, rowsOf } from './state.ts';
+import {
+  counted,
+  deleteRow,
+  isFailing,
+  newestRows,
+  type ProblemChange,
+  type ProblemRow,
+  rowsOf,
+} from './state.ts';
 import { subjectOf } from './subject.ts';
 
 const badStatuses: ReadonlySet<string> = new Set(['warning', 'critical', 'stale']);
@@ -60,7 +69,12 @@ function observe(
   if (status === 'pending') {
     pause(change, row, 'pending', at);
   } else if (badStatuses.has(status)) {
-    fail(change, { subject, status, output, start: startOf(change, node, check), causes: [] }, at);
+    const fleetCheck = fleetCheckAt(change, subject, row);
+    fail(
+      change,
+      { subject, status, output, start: startOf(change, node, check), causes: [], fleetCheck },
+      at,
+    );
   } else {
     if (checkStarts.get(node)?.has(check)) forgetFailedStarts(change, subject);
     deleteIn(checkStarts, node, check);
@@ -127,6 +141,25 @@ export function onChecksRemoved(change: ProblemChange, event: HealthEvent): void
   }
 }
 
+/** Ends the problems of the fleet checks that no longer apply to their hosts, also on hosts that are off. */
+export function endRemovedFleetChecks(change: ProblemChange, definitions: FleetSelectors): void {
+  for (const row of newestRows(change.state)) {
+    const { node: name, meta } = row.subject;
+    const host = change.catalog.node(name) ?? { name, meta };
+    if (isRemovedFleetCheck(definitions, fleetCheckAt(change, row.subject, row), host))
+      end(change, row, momentOf(change), '');
+  }
+}
+
+function fleetCheckAt(
+  { catalog }: ProblemChange,
+  { node, check }: ProblemSubject,
+  problem?: ProblemRow,
+): string {
+  const row = catalog.check(node, check);
+  return row === undefined ? (problem?.fleetCheck ?? '') : fleetCheckOf(row);
+}
+
 /**
  * Whether a built-in check was removed because things got worse, so that its removal must not be reported as
  * a recovery. This applies only to the check that warns when agents disagree about a target (a host or URL
@@ -186,6 +219,7 @@ export function refreshChecks(change: ProblemChange, node: string): void {
       ...row,
       subject: subjectOf(catalog, node, check.id),
       output: storedOutput(check.output),
+      fleetCheck: fleetCheckOf(check),
       start: row.start && { ...row.start, periodMs: startPeriodOf(check) },
     });
   }

@@ -85,7 +85,10 @@ export function momentOf({ state, wallMs }: Change, event?: HealthEvent): Moment
  * A report that a check, node or service is failing. `start` is the start period that applies if the failure
  * begins a new problem.
  */
-export type Failure = Pick<ProblemRow, 'subject' | 'status' | 'output' | 'start' | 'causes' | 'instances'>;
+export type Failure = Pick<
+  ProblemRow,
+  'subject' | 'status' | 'output' | 'start' | 'causes' | 'instances' | 'fleetCheck'
+>;
 
 /**
  * Records that a check, node or service is failing, by continuing its existing problem or beginning a new

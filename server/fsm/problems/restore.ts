@@ -5,16 +5,19 @@
  */
 
 import { setIn } from '../../catalog/by-node.ts';
+import type { Change } from '../change.ts';
 import { isFleetNodeIn } from '../fleet/state.ts';
+import type { FleetSelectors } from '../fleet-selection.ts';
 import type { RestoreContext } from '../table.ts';
+import { endRemovedFleetChecks } from './checks.ts';
 import { end, momentOf, put } from './lifecycle.ts';
 import { updateService } from './services.ts';
-import { deleteRow, newestRows, type ProblemChange, type ProblemsState, rowsOf } from './state.ts';
+import { deleteRow, newestRows, type ProblemsState, rowsOf } from './state.ts';
 
 /** Merges the problems of the snapshot (`saved`) into the current state. The catalog must have been restored before. */
 export function restoreProblems(
-  change: ProblemChange,
-  saved: ProblemsState,
+  change: Change<FleetSelectors & ProblemsState>,
+  saved: FleetSelectors & ProblemsState,
   { catalogBefore, isSameLog, shiftMs }: RestoreContext,
 ): void {
   const { state, catalog } = change;
@@ -61,6 +64,7 @@ export function restoreProblems(
     if (isTaken(node))
       state.absentNodes.set(node, { ...absent, missingClusterMs: shifted(absent.missingClusterMs) });
   }
+  endRemovedFleetChecks(change, saved);
   const names = [
     ...catalog.takeChanges().services,
     ...rowsOf(state, '').map(({ subject }) => subject.serviceName),

@@ -76,6 +76,8 @@ export const problemRow = z.object({
    * problems of checks and nodes.
    */
   instances: count.optional(),
+  /** The name of the fleet check from which a check comes, or ''. It is stored because the catalog has no checks of a host that is shut down. */
+  fleetCheck: z.string().optional(),
   isMarked: z.boolean(),
   causes: names,
   ended: z.object({ atWallMs: z.number(), status: z.string(), output: z.string() }).nullable(),

@@ -3,6 +3,7 @@
  * Start with `state.ts` for the data and `lifecycle.ts` for the states of a problem. `checks.ts`, `nodes.ts` and `services.ts` have the rules,
  * and `events.ts` tells the subscribers.
  */
+
 import { z } from 'zod';
 import { setIn } from '../../catalog/by-node.ts';
 import { applyNodeLeft } from '../catalog/gossip-status.ts';
@@ -11,7 +12,7 @@ import { type EnrollmentChange, revokeNode } from '../enrollment/state.ts';
 import { type ApplyResult, reject } from '../outcome.ts';
 import { defineTable } from '../table.ts';
 import type { NodeExitsState } from '../tables/node-exits.ts';
-import { onCheckStatus, onChecksRemoved, refreshChecks } from './checks.ts';
+import { endRemovedFleetChecks, onCheckStatus, onChecksRemoved, refreshChecks } from './checks.ts';
 import { CountedProblems, countedProblem } from './counted-problems.ts';
 import { applyExpire } from './deadlines.ts';
 import { servicesOfMissingNodes } from './missing-instances.ts';
@@ -129,6 +130,7 @@ export const problemsTable = defineTable({
     if (Kind === 'check.added' || Kind === 'check.changed') onCheckStatus(change, event);
     else if (Kind === 'check.removed' || Kind === 'service.deregistered') onChecksRemoved(change, event);
     else if (Kind.startsWith('node.')) onNodeEvent(change, event);
+    else if (Kind === 'definitions.applied') endRemovedFleetChecks(change, change.state);
     // This comes after `onChecksRemoved`, which decides whether the removed instance was in a crash loop.
     if (Kind === 'service.deregistered') onInstanceRemoved(change, event);
     // Returning true would mark this table as changed and wake blocking queries. The handlers above do that

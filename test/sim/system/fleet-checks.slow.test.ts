@@ -50,6 +50,43 @@ test('a fleet check runs on the selected hosts, also on one that joins later, un
   expect(await rowsOf(system, 'gateway')).toEqual([]);
 });
 
+test.each([
+  ['pruned', [], []],
+  ['limited to another host', [{ ...gateway, start_period: '0s', select: { node: 's1' } }], ['s1']],
+])(
+  'when a failing fleet check is %s, its problems end at once on hosts that are off, and do not return with them',
+  async (_, fleet_checks, left) => {
+    const system = await started();
+    const [stopped, killed] = system.clients as [SystemHost, SystemHost];
+    const nodesOf = (kind: string) =>
+      system.referenceLog.events
+        .flatMap(({ Kind, Check, Node }) => (Kind === kind && Check === 'gateway' ? Node : []))
+        .sort();
+    const all = ['a1', 'a2', 's1'];
+    system.devices.set('router', false);
+    await apply(system, { fleet_checks: [{ ...gateway, start_period: '0s' }] });
+    await system.clock.settleFor(20_000);
+    stopped.stop();
+    killed.end('kill');
+    await system.clock.settleFor(20_000);
+    await apply(system, { fleet_checks }, true);
+    await system.clock.settleFor(2_000);
+    expect([...nodesOf('problem.resolved'), ...left]).toEqual(all);
+    expect(await rowsOf(system, 'gateway')).toEqual(left.map((node) => `${node} critical`));
+    // Without a server, the agents run their saved fleet checks and record a new failure.
+    system.servers[0]!.host.pause();
+    for (const host of system.clients) host.start();
+    system.devices.set('router', true);
+    await system.clock.settleFor(10_000);
+    system.devices.set('router', false);
+    await system.clock.settleFor(10_000);
+    system.servers[0]!.host.resume();
+    await system.clock.settleFor(40_000);
+    expect(nodesOf('check.added')).toEqual(all);
+    expect(nodesOf('problem.opened')).toEqual(all);
+  },
+);
+
 test('an agent that restarts while no server runs goes on with its fleet checks, and their failure is logged later', async () => {
   const system = await started();
   const [host, server] = [system.clients[0]!, system.servers[0]!];

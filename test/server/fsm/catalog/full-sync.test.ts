@@ -72,6 +72,12 @@ test('at the limit of rows, no service is left without a check, and fleet checks
   const checks = services.flatMap(({ id }) =>
     ['http', 'tcp'].map((type) => checkOf(`${id}-${type}`, { serviceId: id })),
   );
+  harness.fsm.state.fleet.fleet_checks.set('disk', {
+    kind: 'fleet_checks',
+    name: 'disk',
+    source: '{}',
+    revision: 1,
+  });
   checks.push(checkOf('disk', { definition: { FleetCheck: true } }));
   const head = { kind: 'sync', v: 1, identity: identityOf('web-1'), journalId: 'j', revision: 0 } as const;
   const limit = { rowsMax: 100, bytesMax: 10_000_000 };
