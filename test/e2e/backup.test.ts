@@ -154,6 +154,9 @@ test('a backup or restore that cannot work says why, and changes nothing', async
   expect(existsSync(file)).toBe(false);
   symlinkSync('nowhere', `${file}.link`);
   expect(await s1.run('backup', `${file}.link`)).toMatch(/^2 .*name a regular file/);
+  expect(await s1.run('silence', 'add', '--node', 'web-1', '--for', '30d', '--reason', 'moving')).toMatch(
+    /^0 /,
+  );
   await s1.runInProcess('backup', file);
   const s9 = await hosts.add('s9');
   expect(await s9.run('restore', file, ...s9.flags)).toMatch(/^1 .*a server of this cluster still runs/);
@@ -162,7 +165,9 @@ test('a backup or restore that cannot work says why, and changes nothing', async
   writeFileSync(`${file}.cut`, readFileSync(file).subarray(0, -5));
   expect(await s9.run('restore', `${file}.cut`, ...s9.flags)).toMatch(/^1 .*damaged or incomplete/);
   expect(await s9.run('restore', file, ...s9.flags, '--node', 'WEB-1')).toMatch(/^1 .*choose another name/);
-  expect(await s9.run('restore', file, ...s9.flags, '--dry-run')).toMatch(/^0 .*in place of s1/);
+  expect(await s9.run('restore', file, ...s9.flags, '--dry-run')).toMatch(
+    /^0 .*in place of s1.*node=web-1 +until .*: moving/s,
+  );
   expect(existsSync(s9.home)).toBe(false);
 });
 

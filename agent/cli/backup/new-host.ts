@@ -5,6 +5,7 @@
  *
  * An error before the note leaves the host as it was. After the note, the server refuses to start until the restore has been repeated.
  */
+
 import { fingerprintOf } from '../../../proto/enrollment/join-token.ts';
 import { messageOf } from '../../../proto/errors.ts';
 import { hostClock } from '../../../proto/host-clock.ts';
@@ -37,6 +38,7 @@ import { shortDuration } from '../output/age.ts';
 import { Exit, exitFailed, type Io } from '../terminal.ts';
 import { hostForFiles } from '../validate/as-service.ts';
 import { RestoredFiles } from './restored-files.ts';
+import { restoredSilences, silencesText } from './restored-silences.ts';
 
 const defaultGossipPort = 8301;
 
@@ -170,6 +172,7 @@ function summaryOf({ backup, saved: { state } }: NewHostRestore) {
     CreatedBy: backup.node,
     LostServers,
     Clients: state.enrolledNodes.size - LostServers.length,
+    Silences: restoredSilences(state, Date.now()),
   };
 }
 
@@ -183,7 +186,7 @@ function printDryRun({ backup, format }: NewHostRestore, summary: Summary, io: I
   const Files = backup.files.flatMap(({ path, content }) => (content === null ? [] : path));
   if (format === 'json') return printJson(io, { ...summary, Restored: false, Files });
   return io.print(
-    `This host would become the only server of the cluster, in place of ${summary.LostServers.join(', ')}, from ${backupText(summary)}.\nThe backup is intact. Client agents: ${summary.Clients}. Files:\n\n${Files.map((path) => `  ${path}\n`).join('')}\nNothing was changed.\n`,
+    `This host would become the only server of the cluster, in place of ${summary.LostServers.join(', ')}, from ${backupText(summary)}.\nThe backup is intact. Client agents: ${summary.Clients}. Files:\n\n${Files.map((path) => `  ${path}\n`).join('')}\n${silencesText(summary.Silences)}Nothing was changed.\n`,
   );
 }
 
@@ -219,7 +222,7 @@ async function printResult(
     await startAdvice(files, true),
     `The client agents (${summary.Clients} in the backup) then return by themselves. A host that does not is reported as failed after about a minute.\nFor more servers, run \`rollcall join-token create --role server\` here, and \`rollcall enroll TOKEN\` there.\n`,
     'Changes after the backup are lost. If you have deleted a token, removed a host or rotated the gossip key since, do that again.\nThe operator tokens of the old servers stay valid until you delete them with `rollcall acl token delete`.\n',
-    tokens,
+    silencesText(summary.Silences) + tokens,
   ];
   await io.print(paragraphs.join('\n'));
 }
