@@ -1,7 +1,7 @@
 /** Version of the program and of its Raft commands. */
 
 /** The version of rollcall. It must equal the version in package.json, which a test checks. */
-export const programVersion = '1.0.0';
+export const programVersion = '1.0.0-rc.2';
 
 /**
  * The Consul version that rollcall reports, and whose API and gossip it implements. Tools check this version: for
@@ -20,3 +20,17 @@ export const consulRevision = `rollcall-${programVersion}`;
  * docs/internals/formats.md.
  */
 export const commandLevels: { readonly supported: number } = { supported: 1 };
+
+/** Compares two versions for sorting, oldest first. A prerelease such as `1.0.0-rc.2` is older than `1.0.0`. */
+export function compareVersions(a: string, b: string): number {
+  const compare = (x: string, y: string) => x.localeCompare(y, 'en', { numeric: true });
+  return (
+    compare(a.replace(/-.*/, ''), b.replace(/-.*/, '')) ||
+    Number(b.includes('-')) - Number(a.includes('-')) ||
+    compare(a, b)
+  );
+}
+
+/** What to do with a data directory, snapshot or backup that has the format of a build before 1.0.0-rc.2. */
+export const earlyFormatAdvice =
+  'an early development version wrote it, and only that version can read it. To keep your definitions and keys, run that version with this data, and save them with `rollcall export > definitions.yaml` and `rollcall kv export > keys.json`. Then set up a new cluster with empty data directories, and run `rollcall apply definitions.yaml` and `rollcall kv import @keys.json`';

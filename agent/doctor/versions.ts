@@ -1,7 +1,9 @@
 /** Finds mixed versions and an upgrade that is not finalized, for `rollcall doctor` and `rollcall members`. */
+
 import type { Rpc } from '../../proto/rpc.ts';
 import { durationText } from '../../proto/text/duration.ts';
 import { joinNames } from '../../proto/text/join-names.ts';
+import { compareVersions } from '../../proto/version.ts';
 import type { Member } from '../gossip/membership.ts';
 import { versionFromTags } from '../gossip-runtime/member-tags.ts';
 import { type Result, warning } from './finding.ts';
@@ -62,5 +64,5 @@ function namesByVersion(members: readonly TaggedMember[]): Array<[version: strin
     byVersion.set(version, names);
     names.push(name);
   }
-  return [...byVersion].sort(([a], [b]) => a.localeCompare(b, 'en', { numeric: true }));
+  return [...byVersion].sort(([a], [b]) => compareVersions(a, b));
 }

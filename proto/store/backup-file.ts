@@ -7,6 +7,7 @@
  *
  * The checksum of gzip covers all of it.
  */
+
 import { isAbsolute, normalize } from 'node:path';
 import { promisify } from 'node:util';
 import { gunzip, gzip } from 'node:zlib';
@@ -15,9 +16,10 @@ import { z } from 'zod';
 import { ExpectedError, messageOf } from '../errors.ts';
 import { tryParseJson } from '../text/try-parse-json.ts';
 import { isRecord } from '../type-guards.ts';
+import { earlyFormatAdvice } from '../version.ts';
 
 /** Version of the backup file. Increase it when an older rollcall would misread a newer file. */
-export const backupFormat = 1;
+export const backupFormat = 2;
 /** Limit for a decompressed backup, which is held in memory: a snapshot of 1 GiB, and the files. */
 const backupBytesMax = 1.25 * 1024 ** 3;
 
@@ -90,15 +92,17 @@ export async function packBackup({ snapshot, files, ...manifest }: Backup): Prom
 
 /**
  * Verifies and reads a backup file. Returns null for a file of `rollcall snapshot save`. The caller verifies the content of the
- * snapshot. Rejects with BAD_REQUEST if the file is damaged, is something else, or has the format of a newer version.
+ * snapshot. Rejects with BAD_REQUEST if the file is damaged, is something else, or has the format of another version.
  */
 export async function unpackBackup(bytes: Uint8Array): Promise<Backup | null> {
   const [first, second, ...rest] = await entriesOf(bytes);
   if (first?.header.name === 'meta.json') return null;
   if (first?.header.name !== manifestName || second?.header.name !== snapshotName) throw notBackup();
   const json = tryParseJson(first.data ?? new Uint8Array(0));
-  if (isRecord(json) && typeof json.format === 'number' && json.format > backupFormat) {
-    const text = `the backup has format ${json.format}, and this program knows format ${backupFormat}: install rollcall ${String(json.version)} or newer`;
+  if (isRecord(json) && typeof json.format === 'number' && json.format !== backupFormat) {
+    const advice =
+      json.format > backupFormat ? `install rollcall ${String(json.version)} or newer` : earlyFormatAdvice;
+    const text = `the backup has format ${json.format}, and this program knows format ${backupFormat}: ${advice}`;
     throw new ExpectedError('BAD_REQUEST', text);
   }
   const { data: manifest, error } = backupManifest.safeParse(json);

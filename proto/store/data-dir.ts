@@ -14,7 +14,7 @@ import { ExpectedError, messageOf } from '../errors.ts';
 import type { Clock, Disk, Random } from '../host.ts';
 import { isUuid, makeUuid } from '../text/uuid.ts';
 import { isRecord } from '../type-guards.ts';
-import { commandLevels, programVersion } from '../version.ts';
+import { commandLevels, earlyFormatAdvice, programVersion } from '../version.ts';
 import { readJson, writeJsonAtomically } from './atomic-file.ts';
 import { diskErrorAdvice, writeError } from './disk-errors.ts';
 import { verifiedContent, withChecksum, wrongChecksumText } from './json-checksum.ts';
@@ -23,7 +23,7 @@ import { verifiedContent, withChecksum, wrongChecksumText } from './json-checksu
  * Version of the data directory's layout. Increase it when older versions of rollcall cannot read the directory any
  * more, and when the stored Raft entries would now write other events than those in the stored event log.
  */
-export const layoutFormat = 5;
+export const layoutFormat = 6;
 
 /** The content of `meta.json`. Unknown keys, which a newer version may have added, are preserved. */
 export interface Meta {
@@ -189,10 +189,7 @@ async function readMeta(disk: Disk, folder: string): Promise<Meta | undefined> {
   if (!isRecord(raw)) throw unreadableMeta(path, 'it holds no JSON object');
   const { format } = raw;
   if (typeof format === 'number' && format !== layoutFormat) {
-    const advice =
-      format > layoutFormat
-        ? 'start the newer version again'
-        : 'an early development version wrote it. Start that version again, or start a new cluster with empty data directories';
+    const advice = format > layoutFormat ? 'start the newer version again' : earlyFormatAdvice;
     const text = `${folder} has format ${format} and this program knows ${layoutFormat}: ${advice}. Nothing was changed.`;
     throw new ExpectedError(format > layoutFormat ? 'VERSION_TOO_OLD' : 'DISK_FOREIGN', text);
   }

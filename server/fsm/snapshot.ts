@@ -8,13 +8,14 @@ import { assert } from '../../proto/assert.ts';
 import { decode, encode } from '../../proto/codec.ts';
 import { ExpectedError } from '../../proto/errors.ts';
 import { estimateBytes } from '../../proto/slices/size.ts';
+import { earlyFormatAdvice } from '../../proto/version.ts';
 import { checkLevel } from './command-level.ts';
 import type { EventCount, StateHead, StateRecord } from './core-state.ts';
 import { removeMapPrototypes } from './plain-data.ts';
 import { emptyState, type State, tables } from './state.ts';
 
 /** Version of the snapshot format. Servers reject snapshots of any other version. */
-const stateFormat = 5;
+const stateFormat = 6;
 
 /** An unchanging view of the replicated state at one Raft index. Later commands do not affect the view. */
 export interface StateView {
@@ -144,9 +145,6 @@ const upgradeAdvice = 'a newer server wrote it. Upgrade this server.';
 /** Why a snapshot of this format cannot be read; null if it can. */
 export function formatProblem(format: number): string | null {
   if (format === stateFormat) return null;
-  const advice =
-    format > stateFormat
-      ? upgradeAdvice
-      : 'an early development version wrote it, and only that version can read it.';
+  const advice = format > stateFormat ? upgradeAdvice : `${earlyFormatAdvice}.`;
   return `the snapshot has format ${format}, this server supports ${stateFormat}: ${advice}`;
 }

@@ -20,9 +20,14 @@ const formats = {
 
 export type Format = keyof typeof formats;
 
+/** Returns a version as dpkg and rpm write it: `1.0.0~rc.2` for `1.0.0-rc.2`, which they then order before `1.0.0`. */
+export function packageVersion(version: string): string {
+  return version.replaceAll('-', '~');
+}
+
 /** Returns the path of a package in `folder`. */
 export function packagePath(format: Format, folder = packageFolder, version = programVersion): string {
-  return `${folder}/${formats[format].file.replace('VERSION', version)}`;
+  return `${folder}/${formats[format].file.replace('VERSION', format === 'tarball' ? version : packageVersion(version))}`;
 }
 
 export interface Release {

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { programVersion } from '../../../proto/version.ts';
 import { rollcall } from './harness.ts';
 
 test('the help lists every command with a description', async () => {
@@ -45,7 +46,7 @@ test('a command without a reachable agent prints one line and has exit code 1', 
 });
 
 test('--version prints the version of the package', async () => {
-  expect((await rollcall(['--version'])).out).toMatch(/^\d+\.\d+\.\d+\n$/);
+  expect((await rollcall(['--version'])).out).toBe(`${programVersion}\n`);
 });
 
 test('rollcall without a command prints the help', async () => {

@@ -14,7 +14,13 @@ import { attempt, type Outcome, run, stdoutOf } from '../commands.ts';
 import { documentedCommand, follow } from '../documents.ts';
 import type { Host } from '../host.ts';
 import { Load } from '../load.ts';
-import { copyPackage, currentRelease as current, nextRelease, type Release } from '../packages.ts';
+import {
+  copyPackage,
+  currentRelease as current,
+  nextRelease,
+  packageVersion,
+  type Release,
+} from '../packages.ts';
 import { Subscriber, Webhook } from '../receivers.ts';
 import { Scenario } from '../scenario.ts';
 
@@ -53,7 +59,9 @@ step(
     const commandLines = await commandLinesUntil(running);
     const output = stdoutOf(await running, 'the playbook');
     await waitUntilHealthy(servers, [rpmHost]);
-    expect(await rpmHost.run('rpm --query --queryformat %{VERSION} rollcall')).toBe(current.version);
+    expect(await rpmHost.run('rpm --query --queryformat %{VERSION} rollcall')).toBe(
+      packageVersion(current.version),
+    );
 
     // These lines show that the sampling works.
     expect(commandLines).toContain('ansible-playbook');
