@@ -283,7 +283,7 @@ export class LeaderTasks {
       const { isAfterBoot } = wallClock;
       if (isAfterBoot) await this.#logElection(term, lostWallMs, signal);
       if (signal.aborted) return;
-      notify.start(signal, startLeaderMonitor(this.#leader, notify, signal));
+      notify.start(signal, startLeaderMonitor(this.#leader, notify, cursors, signal));
       for (const task of tasks) void task(this.#leader, signal);
       void watchClock(this.#leader, this.#options.consensus, signal);
       if (!isAfterBoot) await this.#logElection(term, lostWallMs, signal);

@@ -10,6 +10,7 @@ import { namesOf } from '../fsm/problems/servers.ts';
 import { plannedOf } from '../fsm/silences/planned-suppression.ts';
 import { findOpenWarning, openWarnings, type WarningDraft } from '../fsm/tables/server-warnings.ts';
 import type { LeaderContext } from '../leader/context.ts';
+import type { CursorLeases } from '../leader/cursor-leases.ts';
 import type { NotifyTask } from '../notify/notify-task.ts';
 import { Delivery } from '../notify/senders/delivery.ts';
 import { findWarnings, type MonitorContext } from './find-warnings.ts';
@@ -17,6 +18,7 @@ import { sendHeartbeats } from './heartbeat.ts';
 import { findLimitWarnings } from './limit-warnings.ts';
 import { ProgressProbes } from './progress-probes.ts';
 import { warningAnnouncements } from './warning-events.ts';
+import { findSubscriberWarnings, recordCursorWaits } from './subscriber-warnings.ts';
 import { WarningSender } from './warning-sender.ts';
 
 const intervalMs = 2_500;
@@ -33,8 +35,10 @@ const forgetMs = 120_000;
 export function startLeaderMonitor(
   leader: LeaderContext,
   notifyTask: NotifyTask,
+  cursors: CursorLeases,
   signal: AbortSignal,
 ): Delivery {
+  const startMs = leader.clock.nowMs();
   const probes = new ProgressProbes(leader);
   const delivery = new Delivery(leader, probes);
   const sender = new WarningSender(leader, delivery, signal);
@@ -53,7 +57,9 @@ export function startLeaderMonitor(
     forgetOldFailures(context);
     const ofLimits = await runSliced(leader.clock, findLimitWarnings(leader, probes.results));
     if (signal.aborted) return;
-    await recordWarnings(leader, [...findWarnings(context), ...ofLimits]);
+    await recordCursorWaits(leader, cursors);
+    const ofSubscribers = findSubscriberWarnings(leader, cursors, leader.clock.nowMs() - startMs);
+    await recordWarnings(leader, [...findWarnings(context), ...ofLimits, ...ofSubscribers]);
     sender.run();
     const announcements = warningAnnouncements(leader.state(), leader.clock.wallMs());
     if (announcements.length > 0)
