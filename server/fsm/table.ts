@@ -1,6 +1,8 @@
 /** What defines a table of the replicated state. The list of tables is in `tables/index.ts`. */
 import { z } from 'zod';
+import type { AclCommand, CatalogCommand } from '../../proto/schema/command.ts';
 import type { HealthEvent } from '../../proto/schema/event.ts';
+import { boundedJson } from '../../proto/schema/evidence.ts';
 import type { Catalog, CatalogChanges } from '../catalog/catalog.ts';
 import type { Change, ClockStep } from './change.ts';
 import type { CoreState } from './core-state.ts';
@@ -73,11 +75,28 @@ export interface CommandDefinition<AnyChange> {
    */
   readonly version: number;
   /**
+   * Validates the body, without `kind` and `v`, before the leader proposes the command, because a committed value that
+   * makes `apply` throw would crash all servers. Every string, list and map must have a size limit. Commands that the
+   * leader creates itself have generous limits, and their long texts are shortened, so that they are never refused.
+   * Only the commands in `SchemaElsewhere` have no schema here.
+   */
+  readonly schema?: z.ZodType;
+  /**
    * Applies the command. The types of the command's body and result are inferred from this function. The table's index
    * rises unless it returns an error or `unchanged`.
    */
   readonly apply: (change: AnyChange, body: never) => object;
 }
+
+/** The commands whose schemas are not in their table. `server/consensus/command-schemas.ts` says why. */
+type SchemaElsewhere = (AclCommand | CatalogCommand)['kind'] | 'notify.save';
+
+/** Makes it a compile error if a command has no schema, or a schema that does not fit its `apply`. */
+type WithSchemas<Commands extends Record<string, CommandDefinition<never>>> = {
+  [Kind in Exclude<keyof Commands, SchemaElsewhere>]: {
+    schema: z.ZodType<Parameters<Commands[Kind]['apply']>[1]>;
+  };
+};
 
 export interface RestoreContext {
   /**
@@ -103,12 +122,28 @@ export function defineTable<
   const Commands extends Record<string, CommandDefinition<never>>,
   Used = Own,
 >(
-  table: Table<Name, Own, Used, { [Kind in keyof Rows]: RecordDefinition<Own, Rows[Kind]> }, Commands>,
+  table: Table<Name, Own, Used, { [Kind in keyof Rows]: RecordDefinition<Own, Rows[Kind]> }, Commands> & {
+    commands: NoInfer<WithSchemas<Commands>>;
+  },
 ): Table<Name, Own, Used, Record<string, RecordDefinition<Own, unknown>>, Commands> {
   return table;
 }
 
 export const count = z.number().int().nonnegative();
+
+/**
+ * Schema of a list in a Raft command. The length limit is never reached in practice, because a command
+ * exceeds its size limit long before.
+ */
+export const commandList = <Item>(item: z.ZodType<Item>): z.ZodType<readonly Item[]> =>
+  z.array(item).max(1_000_000);
+
+/**
+ * Schema of an event's `Evidence` field, which holds details such as the probes that showed a node's failure. The
+ * leader combines it from the reports of several agents. An invalid value is replaced by null, so that a failure is
+ * never refused because of these details.
+ */
+export const eventEvidence = boundedJson(1024 * 1024).catch(null);
 
 export function sortedEntries<Value>(map: ReadonlyMap<string, Value>): Array<[string, Value]> {
   return [...map.keys()].sort().map((key) => [key, map.get(key)!]);

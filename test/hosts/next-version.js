@@ -39,6 +39,7 @@ write(
       'note.put': {
         level: ${level},
         version: 1,
+        schema: z.object({ text: z.string().max(1_000) }),
         apply(change, { text }) {
           change.state.notes = [...change.state.notes, text];
           change.emit({ Kind: 'note.added', Cause: 'operator', Output: text });
@@ -50,11 +51,6 @@ write(
 );
 replace('server/fsm/tables/index.ts', /^import /m, "import { notesTable } from './notes.ts';\n$&");
 insertAfter('server/fsm/tables/index.ts', 'export const tableList = [', 'notesTable,');
-insertAfter(
-  'server/consensus/command-schemas.ts',
-  "'level.raise': { level: count },",
-  "'note.put': { text },",
-);
 insertAfter('proto/schema/constants.ts', "'leader.elected',", "'note.added',");
 insertAfter(
   'proto/schema/rpc/operator.ts',

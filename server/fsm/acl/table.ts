@@ -13,7 +13,9 @@ import {
   aclRole,
   aclToken,
   type TokenInput,
+  tokenInput,
 } from '../../../proto/schema/acl.ts';
+import { boundedName, shortenedText } from '../../../proto/schema/bounded.ts';
 import type { WireBody } from '../../../proto/schema/command.ts';
 import { type ApplyResult, type CommandError, reject, unchanged } from '../outcome.ts';
 import { sharedLimits, tooMany } from '../shared-limits.ts';
@@ -37,6 +39,14 @@ import {
   writtenPolicies,
   writtenTokens,
 } from './state.ts';
+
+const loginBody = z.object({
+  token: tokenInput,
+  authMethod: shortenedText,
+  /** `modifyIndex` of the auth method with which the leader has verified the JWT. */
+  methodIndex: count,
+  jwtHash: boundedName,
+});
 
 export const aclTable = defineTable({
   name: 'acl',
@@ -111,7 +121,7 @@ export const aclTable = defineTable({
     'acl.authMethod.delete': { level: 1, version: 1, apply: applyAuthMethodDelete },
     'acl.bindingRule.put': { level: 1, version: 1, apply: applyBindingRulePut },
     'acl.bindingRule.delete': { level: 1, version: 1, apply: applyBindingRuleDelete },
-    'acl.login': { level: 1, version: 1, apply: applyLogin },
+    'acl.login': { level: 1, version: 1, schema: loginBody, apply: applyLogin },
     'acl.bootstrap': { level: 1, version: 1, apply: applyBootstrap },
   },
 });
@@ -202,15 +212,10 @@ function checkAndStore(change: AclChange, token: TokenInput, create: boolean): A
   return {};
 }
 
-export interface Login {
-  readonly token: TokenInput;
-  readonly authMethod: string;
-  /** `modifyIndex` of the auth method with which the leader has verified the JWT. */
-  readonly methodIndex: number;
-  readonly jwtHash: string;
-}
-
-function applyLogin(change: AclChange, { token, authMethod, methodIndex, jwtHash }: Login): ApplyResult {
+function applyLogin(
+  change: AclChange,
+  { token, authMethod, methodIndex, jwtHash }: z.infer<typeof loginBody>,
+): ApplyResult {
   const { acl } = change.state;
   if (acl.authMethods.get(authMethod)?.modifyIndex !== methodIndex) {
     return reject('BUSY', 'the auth method was changed during the login: try again');

@@ -6,7 +6,7 @@ import { z } from 'zod';
 import { subjectKind } from '../../../proto/schema/rpc/availability.ts';
 import type { Change } from '../change.ts';
 import { unchanged } from '../outcome.ts';
-import { defineTable } from '../table.ts';
+import { count, defineTable } from '../table.ts';
 import type { ClusterState } from '../tables/cluster.ts';
 import { loadedPast } from './past.ts';
 import { type RecordChange, recordChanges, recordLeaderless } from './record.ts';
@@ -16,6 +16,8 @@ import { recordTime } from './time.ts';
 import { statusNow, track } from './track.ts';
 
 type TableChange = Change<RecordChange['state'] & Pick<ClusterState, 'leaderless'>>;
+
+const gapBody = z.object({ ageMs: count });
 
 export const availabilityTable = defineTable({
   name: 'availability',
@@ -70,7 +72,8 @@ export const availabilityTable = defineTable({
     'availability.gap': {
       level: 1,
       version: 1,
-      apply(change: TableChange, { ageMs }: { ageMs: number }) {
+      schema: gapBody,
+      apply(change: TableChange, { ageMs }: z.infer<typeof gapBody>) {
         recordLeaderless(change, change.wallMs - ageMs);
         return unchanged;
       },

@@ -1,24 +1,30 @@
 /** Adds an absence to the event log after it has ended. The agent reports such an absence if no leader noticed it, as in a power cut. */
-import type { HealthEvent } from '../../../proto/schema/event.ts';
+
+import { z } from 'zod';
+import { boundedName, unixMs } from '../../../proto/schema/bounded.ts';
 import type { Change } from '../change.ts';
 import { type ApplyResult, unchanged } from '../outcome.ts';
+import { eventEvidence } from '../table.ts';
 import { isReturnRecorded, type NodeExitsState, recordExit } from '../tables/node-exits.ts';
 import { putCheck } from './checks.ts';
 import { failureFields, returnFields } from './node-event-fields.ts';
 import { putService } from './services.ts';
 
-export interface NodeAbsence {
-  readonly node: string;
-  readonly nodeId: string;
-  readonly state: 'failed' | 'left';
-  readonly goneWallMs: number;
-  readonly returnedWallMs: number;
+export const nodeAbsenceBody = z.object({
+  node: boundedName,
+  nodeId: boundedName,
+  state: z.enum(['failed', 'left']),
+  goneWallMs: unixMs,
+  returnedWallMs: unixMs,
   /** Why the node was gone, as `AbsenceEvidence`; null if that is not known. */
-  readonly evidence: HealthEvent['Evidence'];
-}
+  evidence: eventEvidence,
+});
 
 /** Writes the exit and the return of an alive node, with their real times in `ObservedAt`. Does nothing if the log already has the absence. */
-export function applyNodeAbsence(change: Change<NodeExitsState>, body: NodeAbsence): ApplyResult {
+export function applyNodeAbsence(
+  change: Change<NodeExitsState>,
+  body: z.infer<typeof nodeAbsenceBody>,
+): ApplyResult {
   const row = change.catalog.node(body.node);
   if (row === undefined || row.external || row.id !== body.nodeId || row.state !== 'alive') return unchanged;
   const now = { term: change.state.term, wallMs: change.wallMs, clusterMs: change.state.clusterMs };

@@ -4,36 +4,40 @@
  * that a change had been missed.
  */
 
+import { z } from 'zod';
+import { boundedName } from '../../../proto/schema/bounded.ts';
 import {
   builtInChecks,
   checkRowError,
   isLivenessCheckId,
   isReservedServiceId,
 } from '../../../proto/schema/built-in-checks.ts';
-import type { OwnCheck, OwnService } from '../../../proto/schema/catalog.ts';
-import type { AgentIdentity } from '../../../proto/schema/journal.ts';
+import { ownCheck, ownService } from '../../../proto/schema/catalog.ts';
+import { agentIdentity } from '../../../proto/schema/journal.ts';
 import type { Change } from '../change.ts';
 import type { EnrollmentState } from '../enrollment/state.ts';
 import type { ApplyResult } from '../outcome.ts';
+import { commandList, count } from '../table.ts';
 import type { EventMeta } from './checks.ts';
 import { checkInput, removeCheck } from './checks.ts';
 import { upsertAgentNode } from './nodes.ts';
 import { removeService } from './services.ts';
-import { LimitedRows, type SizeLimit, setWarning, warnOfSize } from './size-limit.ts';
+import { LimitedRows, setWarning, sizeLimit, warnOfSize } from './size-limit.ts';
 
-export interface SyncBody {
-  readonly identity: AgentIdentity;
-  readonly journalId: string;
+export const syncBody = z.object({
+  identity: agentIdentity,
+  journalId: boundedName,
   /**
    * Number of the last change in the agent's journal (its log of changes for the servers) when the agent read these
    * services and checks. The command has no effect if the catalog has already applied a later change.
    */
-  readonly revision: number;
-  readonly services: readonly OwnService[];
-  readonly checks: readonly OwnCheck[];
+  revision: count,
+  services: commandList(ownService),
+  checks: commandList(ownCheck),
   /** Size limit for the node's services and checks. Default: no limit. */
-  readonly limit?: SizeLimit;
-}
+  limit: sizeLimit.optional(),
+});
+export type SyncBody = z.infer<typeof syncBody>;
 
 /**
  * Applies an agent's full list of services and checks. Returns the number of catalog rows that were corrected, and the

@@ -2,15 +2,18 @@
  * The commands with which the leader logs that a node is alive, has failed, has left or is reaped. A command that names a `life` has
  * no effect if the node has returned since the leader proposed the command.
  */
+
+import { z } from 'zod';
+import { boundedName, unixMs } from '../../../proto/schema/bounded.ts';
 import type { NodeRow } from '../../../proto/schema/catalog.ts';
 import type { WireBody } from '../../../proto/schema/command.ts';
-import type { HealthEvent } from '../../../proto/schema/event.ts';
-import type { AgentIdentity } from '../../../proto/schema/journal.ts';
+import { agentIdentity } from '../../../proto/schema/journal.ts';
 import type { Change } from '../change.ts';
 import type { EnrollmentState } from '../enrollment/state.ts';
 import { type ApplyResult, unchanged } from '../outcome.ts';
 import { expectBack } from '../problems/nodes.ts';
 import type { ProblemsState } from '../problems/state.ts';
+import { count, eventEvidence } from '../table.ts';
 import { type NodeExitsState, recordExit } from '../tables/node-exits.ts';
 import { failureFields } from './node-event-fields.ts';
 import {
@@ -22,10 +25,16 @@ import {
   upsertAgentNode,
 } from './nodes.ts';
 
+export const nodeAliveBody = z.object({
+  identity: agentIdentity,
+  incarnation: count,
+  evidence: eventEvidence.optional(),
+});
+
 /** Adds a new member to the catalog, or marks a failed or left node as alive. `evidence` says why a returning node was gone. */
 export function applyNodeAlive(
   change: Change<EnrollmentState>,
-  body: { identity: AgentIdentity; incarnation: number; evidence?: HealthEvent['Evidence'] },
+  body: z.infer<typeof nodeAliveBody>,
 ): ApplyResult {
   const { identity } = body;
   const known = change.catalog.node(identity.node);
@@ -48,15 +57,18 @@ export function applyNodeAlive(
   return {};
 }
 
-export interface NodeFailed {
-  readonly node: string;
-  readonly life: number;
-  readonly evidence: HealthEvent['Evidence'];
+export const nodeFailedBody = z.object({
+  node: boundedName,
+  life: count,
+  evidence: eventEvidence,
   /** When gossip detected the failure, if that was before this leader was elected. In Unix milliseconds of the leader's clock. */
-  readonly observedWallMs?: number;
-}
+  observedWallMs: unixMs.optional(),
+});
 
-export function applyNodeFailed(change: Change<NodeExitsState>, body: NodeFailed): ApplyResult {
+export function applyNodeFailed(
+  change: Change<NodeExitsState>,
+  body: z.infer<typeof nodeFailedBody>,
+): ApplyResult {
   const row = rowInLife(change, body);
   if (row?.state !== 'alive') return unchanged;
   change.catalog.putNode({ ...row, state: 'failed', modifyIndex: change.index });

@@ -7,6 +7,8 @@
  * then sends the missing records first.
  */
 
+import { z } from 'zod';
+import { boundedName } from '../../../proto/schema/bounded.ts';
 import {
   checkRowError,
   isMaintenanceId,
@@ -15,7 +17,7 @@ import {
 } from '../../../proto/schema/built-in-checks.ts';
 import type { NodeRow } from '../../../proto/schema/catalog.ts';
 import { affectsDiscovery } from '../../../proto/schema/check-labels.ts';
-import type { AgentIdentity, JournalRecord } from '../../../proto/schema/journal.ts';
+import { agentIdentity, type JournalRecord, journalRecord } from '../../../proto/schema/journal.ts';
 import { revisionBefore } from '../../../proto/schema/journal-revision.ts';
 import { setIn } from '../../catalog/by-node.ts';
 import { type RecordChange, recordNode } from '../availability/record.ts';
@@ -24,20 +26,22 @@ import type { EnrollmentState } from '../enrollment/state.ts';
 import type { ApplyResult } from '../outcome.ts';
 import { startsAnew } from '../problems/checks.ts';
 import type { ProblemsState } from '../problems/state.ts';
+import { commandList } from '../table.ts';
 import type { EventMeta } from './checks.ts';
 import { checkInput, emitCheckEvent, removeCheck } from './checks.ts';
 import { upsertAgentNode } from './nodes.ts';
 import { removeService } from './services.ts';
-import { LimitedRows, type SizeLimit, warnOfSize } from './size-limit.ts';
+import { LimitedRows, sizeLimit, warnOfSize } from './size-limit.ts';
 
-export interface JournalBody {
-  readonly identity: AgentIdentity;
-  readonly journalId: string;
+export const journalBody = z.object({
+  identity: agentIdentity,
+  journalId: boundedName,
   /** The changes that the agent has recorded in its journal, in the order of their revision numbers. */
-  readonly records: readonly JournalRecord[];
+  records: commandList(journalRecord),
   /** Size limit for the node's services and checks. Default: no limit. */
-  readonly limit?: SizeLimit;
-}
+  limit: sizeLimit.optional(),
+});
+export type JournalBody = z.infer<typeof journalBody>;
 
 /**
  * Number of an agent's runs whose last applied record the catalog remembers. Only runs that wrote a record count. If a

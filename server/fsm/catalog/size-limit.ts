@@ -3,6 +3,9 @@
  * It can still remove rows and change the status of its checks, so the limit never hides the failure of a check that is
  * already in the catalog.
  */
+
+import { z } from 'zod';
+import { boundedName, shortenedText } from '../../../proto/schema/bounded.ts';
 import {
   agentPrefix,
   type BuiltInCheck,
@@ -13,10 +16,10 @@ import {
 } from '../../../proto/schema/built-in-checks.ts';
 import type { OwnService } from '../../../proto/schema/catalog.ts';
 import { nodeMaintenance } from '../../../proto/schema/constants.ts';
-import type { NodeLimits } from '../../../proto/schema/node-limits.ts';
 import { dataSize, sizeChange } from '../../catalog/data-size.ts';
 import type { Change } from '../change.ts';
 import { type ApplyResult, unchanged } from '../outcome.ts';
+import { count } from '../table.ts';
 import { type CheckInput, checkInput, type EventMeta, putCheck, removeCheck } from './checks.ts';
 import { putService, removeService } from './services.ts';
 
@@ -24,7 +27,8 @@ import { putService, removeService } from './services.ts';
  * The limits for one node. The leader writes its own limits into each command, so that servers with different settings
  * still compute the same state.
  */
-export type SizeLimit = Pick<NodeLimits, 'rowsMax' | 'bytesMax'>;
+export const sizeLimit = z.object({ rowsMax: count, bytesMax: count });
+export type SizeLimit = z.infer<typeof sizeLimit>;
 
 export const noSizeLimit: SizeLimit = { rowsMax: Infinity, bytesMax: Infinity };
 
@@ -200,8 +204,10 @@ export function warnOfSize(
   return output;
 }
 
+export const rateWarningBody = z.object({ node: boundedName, output: shortenedText });
+
 /** Sets a node's warning check `_agent_rate_limit` as the leader has proposed, or removes it if the output is ''. */
-export function applyRateWarning(change: Change, body: { node: string; output: string }): ApplyResult {
+export function applyRateWarning(change: Change, body: z.infer<typeof rateWarningBody>): ApplyResult {
   return setWarning(change, body.node, builtInChecks.rateLimit, body.output) ? {} : unchanged;
 }
 

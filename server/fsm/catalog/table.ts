@@ -11,14 +11,21 @@ import type { Change } from '../change.ts';
 import type { CatalogState } from '../core-state.ts';
 import { isFleetNodeIn } from '../fleet/state.ts';
 import { count, defineTable, sortedEntries } from '../table.ts';
-import { applyNodeAbsence } from './absences.ts';
+import { applyNodeAbsence, nodeAbsenceBody } from './absences.ts';
 import { applyDeregister } from './catalog-deregister.ts';
 import { applyRegister } from './catalog-register.ts';
-import { applySync } from './full-sync.ts';
-import { applyNodeAlive, applyNodeFailed, applyNodeLeft, applyNodeReap } from './gossip-status.ts';
-import { applyJournal } from './journal.ts';
+import { applySync, syncBody } from './full-sync.ts';
+import {
+  applyNodeAlive,
+  applyNodeFailed,
+  applyNodeLeft,
+  applyNodeReap,
+  nodeAliveBody,
+  nodeFailedBody,
+} from './gossip-status.ts';
+import { applyJournal, journalBody } from './journal.ts';
 import { putConsulService } from './servers.ts';
-import { applyRateWarning } from './size-limit.ts';
+import { applyRateWarning, rateWarningBody } from './size-limit.ts';
 
 export const catalogTable = defineTable({
   name: 'catalog',
@@ -68,14 +75,14 @@ export const catalogTable = defineTable({
     for (const id of change.state.servers.keys()) putConsulService(change, id);
   },
   commands: {
-    'node.alive': { level: 1, version: 1, apply: applyNodeAlive },
-    'node.failed': { level: 1, version: 1, apply: applyNodeFailed },
+    'node.alive': { level: 1, version: 1, schema: nodeAliveBody, apply: applyNodeAlive },
+    'node.failed': { level: 1, version: 1, schema: nodeFailedBody, apply: applyNodeFailed },
     'node.left': { level: 1, version: 1, apply: applyNodeLeft },
     'node.reap': { level: 1, version: 1, apply: applyNodeReap },
-    'node.absence': { level: 1, version: 1, apply: applyNodeAbsence },
-    'node.rateWarning': { level: 1, version: 1, apply: applyRateWarning },
-    journal: { level: 1, version: 1, apply: applyJournal },
-    sync: { level: 1, version: 1, apply: applySync },
+    'node.absence': { level: 1, version: 1, schema: nodeAbsenceBody, apply: applyNodeAbsence },
+    'node.rateWarning': { level: 1, version: 1, schema: rateWarningBody, apply: applyRateWarning },
+    journal: { level: 1, version: 1, schema: journalBody, apply: applyJournal },
+    sync: { level: 1, version: 1, schema: syncBody, apply: applySync },
     'catalog.register': { level: 1, version: 1, apply: applyRegister },
     'catalog.deregister': { level: 1, version: 1, apply: applyDeregister },
   },

@@ -6,13 +6,12 @@
 import { z } from 'zod';
 import type { Refusal } from '../../../proto/enrollment/exchange.ts';
 import { joinTokenId } from '../../../proto/enrollment/join-token.ts';
+import { boundedName } from '../../../proto/schema/bounded.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import {
-  type EnrolledNode,
-  type EnrollingHost,
   enrolledNode,
-  type InitialEnrollment,
-  type JoinTokenDraft,
+  enrollingHost,
+  joinTokenDraft,
   joinTokenRow,
   listedHostsMax,
   type RevokedHosts,
@@ -23,17 +22,26 @@ import { type ApplyResult, reject, unchanged } from '../outcome.ts';
 import type { ProblemsState } from '../problems/state.ts';
 import { applyRetire } from '../problems/table.ts';
 import { sharedLimits, tooMany } from '../shared-limits.ts';
-import { defineTable, type RestoreContext } from '../table.ts';
+import { commandList, defineTable, type RestoreContext } from '../table.ts';
 import type { NodeExitsState } from '../tables/node-exits.ts';
-import { type Applicant, isRepetition, joinTokenState, mayReadmit, refusalOf } from './rules.ts';
+import { isRepetition, joinTokenState, mayReadmit, refusalOf } from './rules.ts';
 import { type EnrollmentState, ensureReadPolicy, putEnrolledNode, revokeNode } from './state.ts';
 
 type TableChange = Change<EnrollmentState & ProblemsState & NodeExitsState & { acl: AclState }>;
 
 /** The fields that the leader adds to an enrollment command, from which the host's ACL tokens are created. */
-export interface TokenFields extends Pick<EnrolledNode, 'accessorIds'> {
-  readonly datacenter: string;
-}
+const tokenFields = z.object({ accessorIds: enrolledNode.shape.accessorIds, datacenter: boundedName });
+
+const initBody = tokenFields.extend({
+  host: enrollingHost,
+  caFingerprint: boundedName,
+  joinTokens: commandList(joinTokenDraft),
+});
+const enrollBody = tokenFields.extend({ host: enrollingHost, joinSecretHash: boundedName });
+const readmitBody = tokenFields.extend({ host: enrollingHost });
+const admitBody = z.object({ node: boundedName });
+const tokenCreateBody = z.object({ token: joinTokenDraft });
+const tokenRevokeBody = z.object({ id: boundedName, withHosts: z.boolean().optional() });
 
 export const enrollmentTable = defineTable({
   name: 'enrollment',
@@ -79,12 +87,12 @@ export const enrollmentTable = defineTable({
       joinTokens.set(id, { ...row, expiresWallMs: row.expiresWallMs + stepOf(row.expiresWallMs) });
   },
   commands: {
-    'enrollment.init': { level: 1, version: 1, apply: applyInit },
-    'enrollment.enroll': { level: 1, version: 1, apply: applyEnroll },
-    'enrollment.readmit': { level: 1, version: 1, apply: applyReadmit },
-    'enrollment.admit': { level: 1, version: 1, apply: applyAdmit },
-    'joinToken.create': { level: 1, version: 1, apply: applyTokenCreate },
-    'joinToken.revoke': { level: 1, version: 1, apply: applyTokenRevoke },
+    'enrollment.init': { level: 1, version: 1, schema: initBody, apply: applyInit },
+    'enrollment.enroll': { level: 1, version: 1, schema: enrollBody, apply: applyEnroll },
+    'enrollment.readmit': { level: 1, version: 1, schema: readmitBody, apply: applyReadmit },
+    'enrollment.admit': { level: 1, version: 1, schema: admitBody, apply: applyAdmit },
+    'joinToken.create': { level: 1, version: 1, schema: tokenCreateBody, apply: applyTokenCreate },
+    'joinToken.revoke': { level: 1, version: 1, schema: tokenRevokeBody, apply: applyTokenRevoke },
   },
   onEvent: onNodeEvent,
 });
@@ -128,7 +136,7 @@ function restoreEnrollment(
  * Stores the CA fingerprint, first host and join tokens that `rollcall init` prepared. This takes effect only once per
  * cluster, so that tokens that were deleted later do not come back.
  */
-function applyInit(change: TableChange, body: InitialEnrollment & TokenFields): ApplyResult {
+function applyInit(change: TableChange, body: z.infer<typeof initBody>): ApplyResult {
   const { state } = change;
   if (state.caFingerprint !== '') return unchanged;
   state.caFingerprint = body.caFingerprint;
@@ -142,7 +150,7 @@ function applyInit(change: TableChange, body: InitialEnrollment & TokenFields): 
 
 function applyEnroll(
   change: TableChange,
-  body: Applicant & TokenFields,
+  body: z.infer<typeof enrollBody>,
 ): ApplyResult<{ refusal: Refusal | null }> {
   const { state } = change;
   const refusal = refusalOf(state, body, change.wallMs);
@@ -167,7 +175,7 @@ function applyEnroll(
 }
 
 /** Enrolls a client agent again whose enrollment the servers have lost; see `mayReadmit`. */
-function applyReadmit(change: TableChange, body: { host: EnrollingHost } & TokenFields): ApplyResult {
+function applyReadmit(change: TableChange, body: z.infer<typeof readmitBody>): ApplyResult {
   const { host, accessorIds, datacenter } = body;
   if (!mayReadmit(change.state, host)) return unchanged;
   putEnrolledNode(change, { ...host, accessorIds, joinTokenId: '', isReplaceable: false }, datacenter);
@@ -182,7 +190,7 @@ function applyReadmit(change: TableChange, body: { host: EnrollingHost } & Token
   return {};
 }
 
-function applyTokenCreate(change: TableChange, { token }: { token: JoinTokenDraft }): ApplyResult {
+function applyTokenCreate(change: TableChange, { token }: z.infer<typeof tokenCreateBody>): ApplyResult {
   const { joinTokens, enrolledNodes } = change.state;
   const id = joinTokenId(token.secretHash);
   if (joinTokens.has(id)) return unchanged;
@@ -207,7 +215,7 @@ function applyTokenCreate(change: TableChange, { token }: { token: JoinTokenDraf
  */
 function applyTokenRevoke(
   change: TableChange,
-  { id, withHosts }: { id: string; withHosts?: boolean },
+  { id, withHosts }: z.infer<typeof tokenRevokeBody>,
 ): ApplyResult<RevokedHosts> {
   const { state, catalog } = change;
   const token = state.joinTokens.get(id);
@@ -226,7 +234,7 @@ function applyTokenRevoke(
 }
 
 /** Allows the name of a removed node again, after an agent with a valid token for that name has called the servers. */
-function applyAdmit({ state }: TableChange, { node }: { node: string }): ApplyResult {
+function applyAdmit({ state }: TableChange, { node }: z.infer<typeof admitBody>): ApplyResult {
   return state.revokedNames.delete(node) ? {} : unchanged;
 }
 

@@ -3,10 +3,12 @@
  * URLs without an agent) and cron jobs. Targets and cron jobs are nodes in the catalog, and only these commands change
  * those nodes.
  */
+
+import { z } from 'zod';
+import { boundedCheckId, boundedName, boundedTexts, shortenedText } from '../../../proto/schema/bounded.ts';
 import { builtInChecks, builtInRow, isReservedCheckId } from '../../../proto/schema/built-in-checks.ts';
-import type { OwnCheck } from '../../../proto/schema/catalog.ts';
-import type { FleetKind } from '../../../proto/schema/definitions/fleet.ts';
-import type { HealthEvent } from '../../../proto/schema/event.ts';
+import { ownCheck } from '../../../proto/schema/catalog.ts';
+import { fleetKinds } from '../../../proto/schema/constants.ts';
 import { withKeys } from '../../../proto/with-keys.ts';
 import { registerNode } from '../catalog/catalog-register.ts';
 import { checkInput, type EventMeta, putCheck, removeCheck } from '../catalog/checks.ts';
@@ -15,46 +17,46 @@ import type { Change } from '../change.ts';
 import type { CoreState } from '../core-state.ts';
 import type { EnrollmentState } from '../enrollment/state.ts';
 import { type ApplyResult, reject } from '../outcome.ts';
+import { commandList, count, eventEvidence } from '../table.ts';
 import { newCronRun, rescheduled } from './cron-commands.ts';
 import { type FleetState, setAgents, setCronRun, workTopics } from './state.ts';
 
 type FleetChange = Change<FleetState>;
 
-export interface Named {
-  readonly kind: FleetKind;
-  readonly name: string;
-}
+const definedCheck = ownCheck.pick({ id: true, name: true, notes: true, type: true, definition: true });
+const named = z.object({ kind: z.enum(fleetKinds), name: boundedCheckId });
+export type Named = z.infer<typeof named>;
 
 /**
  * One definition from `rollcall apply`, together with the fields that the leader has parsed from it. The state machine
  * does no parsing itself, because servers could get different results.
  */
-export interface PutDefinition extends Named {
-  readonly source: string;
+const putDefinition = named.extend({
+  source: z.string().max(8 * 1024 * 1024),
   /** The catalog node to create. Set for a cron job and for a target (a host or URL without an agent). */
-  readonly node?: {
-    readonly address: string;
-    readonly meta: Readonly<Record<string, string>>;
-    readonly checks: ReadonlyArray<Pick<OwnCheck, 'id' | 'name' | 'notes' | 'type' | 'definition'>>;
-  };
+  node: z
+    .object({ address: boundedName, meta: boundedTexts, checks: commandList(definedCheck) })
+    .exactOptional(),
   /**
    * Set for a cron job that is new or whose schedule has changed. `secret` is used only for a new job; an existing job
    * keeps its secret.
    */
-  readonly schedule?: { readonly secret: string };
-}
+  schedule: z.object({ secret: boundedName }).exactOptional(),
+});
+export type PutDefinition = z.infer<typeof putDefinition>;
 
-export interface Definitions {
+export const definitionsBody = z.object({
   /**
    * Version of the stored definitions (`fleetRevision`) from which these changes were computed. The command is rejected
    * if the definitions have changed since.
    */
-  readonly after: number;
-  readonly datacenter: string;
-  readonly put: readonly PutDefinition[];
-  readonly remove: readonly Named[];
-  readonly event: Pick<HealthEvent, 'Output' | 'Evidence'>;
-}
+  after: count,
+  datacenter: boundedName,
+  put: commandList(putDefinition),
+  remove: commandList(named),
+  event: z.object({ Output: shortenedText, Evidence: eventEvidence }),
+});
+export type Definitions = z.infer<typeof definitionsBody>;
 
 const byOperator: EventMeta = { Cause: 'operator' };
 
@@ -150,9 +152,14 @@ function wakeAgents({ state, catalog, index }: FleetChange, { kind, name }: Name
   for (const node of state.targetAgents.get(name) ?? []) catalog.indexes.change(workTopics(node)[1], index);
 }
 
+export const targetAgentsBody = z.object({
+  /** Pairs of a target and the agents that check it. */
+  moves: commandList(z.tuple([boundedName, commandList(boundedName)]).readonly()),
+});
+
 export function applyTargetAgents(
   change: FleetChange,
-  { moves }: { moves: ReadonlyArray<readonly [target: string, agents: readonly string[]]> },
+  { moves }: z.infer<typeof targetAgentsBody>,
 ): ApplyResult {
   const { state, catalog, index } = change;
   for (const [target, agents] of moves) {
@@ -167,29 +174,32 @@ export function applyTargetAgents(
   return {};
 }
 
-export interface TargetUpdate {
-  readonly target: string;
+const targetUpdate = z.object({
+  target: boundedName,
   /**
    * Version of the target's definition with which the agents ran the check. The update is ignored if the definition has
    * changed since.
    */
-  readonly revision: number;
+  revision: count,
   /**
    * Id of the check to update: a check from the target's definition, or a built-in check that rollcall adds to the
    * target.
    */
-  readonly check: string;
+  check: boundedCheckId,
   /** New status of the check. '' removes a built-in check. */
-  readonly status: string;
-  readonly output: string;
-  readonly evidence: HealthEvent['Evidence'];
-}
+  status: boundedName,
+  output: shortenedText,
+  evidence: eventEvidence,
+});
+export type TargetUpdate = z.infer<typeof targetUpdate>;
 
 const targetChecks = [builtInChecks.disagreement, builtInChecks.nameConflict];
 
+export const targetStatusesBody = z.object({ updates: commandList(targetUpdate) });
+
 export function applyTargetStatuses(
   change: FleetChange,
-  { updates }: { updates: readonly TargetUpdate[] },
+  { updates }: z.infer<typeof targetStatusesBody>,
 ): ApplyResult {
   const { state, catalog } = change;
   for (const { target, revision, check, status, output, evidence } of updates) {
@@ -205,9 +215,11 @@ export function applyTargetStatuses(
   return {};
 }
 
+export const maintenanceBody = z.object({ node: boundedName, enable: z.boolean(), reason: shortenedText });
+
 export function applyMaintenance(
   change: FleetChange,
-  { node, enable, reason }: { node: string; enable: boolean; reason: string },
+  { node, enable, reason }: z.infer<typeof maintenanceBody>,
 ): ApplyResult {
   if (change.catalog.node(node)?.appliedAs === undefined) {
     return reject('NOT_FOUND', `there is no target or cron job ${JSON.stringify(node)}`);

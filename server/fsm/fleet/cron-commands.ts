@@ -1,7 +1,11 @@
 /** The commands that record the reports of cron jobs, and that mark a job as late. */
+
+import { z } from 'zod';
+import { boundedName, shortenedText } from '../../../proto/schema/bounded.ts';
 import { type EventMeta, putCheck } from '../catalog/checks.ts';
 import type { Change, StepOf } from '../change.ts';
 import { type ApplyResult, reject, unchanged } from '../outcome.ts';
+import { commandList, count } from '../table.ts';
 import {
   type CronRun,
   cronCheckId,
@@ -78,32 +82,34 @@ export function afterClockStep(run: CronRun, stepOf: StepOf): CronRun {
 }
 
 /** One report of a cron job. `cron.ping` in `proto/schema/rpc/fleet.ts` explains `sender`, `sequence` and `runId`. */
-export type CronPing = {
-  readonly secret: string;
-  readonly sender: string;
-  readonly sequence: number;
-  readonly runId: string;
+const report = z.object({
+  secret: boundedName,
+  sender: boundedName,
+  sequence: count,
+  runId: boundedName,
   /** When the job sent the report to an agent, by the leader's clock. */
-  readonly atWallMs: number;
+  atWallMs: z.number(),
   /**
    * True if an agent had stored the report because no leader was reachable. That agent may have more reports
    * of this job.
    */
-  readonly wasKept: boolean;
-} & (
-  | { readonly status: 'started' }
-  | {
-      readonly status: 'passing' | 'critical';
-      readonly output: string;
-      /** The exit code of a failed run, if the job has reported one. */
-      readonly exitCode?: number | undefined;
-      /** The job's next run, computed from the version `revision` of its definition. */
-      readonly expectedWallMs: number;
-      readonly revision: number;
-      /** The new value of `CronRun.clockShiftMs`. */
-      readonly clockShiftMs?: number | undefined;
-    }
-);
+  wasKept: z.boolean(),
+});
+export const cronPingBody = z.union([
+  report.extend({ status: z.literal('started') }),
+  report.extend({
+    status: z.enum(['passing', 'critical']),
+    output: shortenedText,
+    /** The exit code of a failed run, if the job has reported one. */
+    exitCode: count.optional(),
+    /** The job's next run, computed from the version `revision` of its definition. */
+    expectedWallMs: z.number(),
+    /** The new value of `CronRun.clockShiftMs`. */
+    clockShiftMs: z.number().optional(),
+    revision: count,
+  }),
+]);
+export type CronPing = z.infer<typeof cronPingBody>;
 
 type ReportId = Pick<CronPing, 'sender' | 'sequence'>;
 
@@ -262,14 +268,17 @@ function withStart(started: readonly StartedRun[], start: StartedRun): StartedRu
  * `seen` is the version of the job's state (see `versionOf`) on which the leader based this. The update is
  * ignored if the job has reported or was changed since.
  */
-export type CronDeadline = { readonly name: string; readonly seen: string } & (
-  | { readonly expectedWallMs: number }
-  | {
-      readonly output: string;
-      /** Unfinished runs that started at or before this time have exceeded their grace time. */
-      readonly lateUntilWallMs: number;
-    }
-);
+const cronDeadline = z.union([
+  z.object({ name: boundedName, seen: boundedName, expectedWallMs: z.number() }),
+  z.object({
+    name: boundedName,
+    seen: boundedName,
+    output: shortenedText,
+    /** Unfinished runs that started at or before this time have exceeded their grace time. */
+    lateUntilWallMs: z.number(),
+  }),
+]);
+export type CronDeadline = z.infer<typeof cronDeadline>;
 
 /** Returns a text that changes with each report of the job, and with each change of its schedule. */
 export function versionOf({ recent, changedWallMs }: CronRun): string {
@@ -277,9 +286,11 @@ export function versionOf({ recent, changedWallMs }: CronRun): string {
   return `${changedWallMs} ${last?.sender} ${last?.sequence}`;
 }
 
+export const cronDeadlinesBody = z.object({ jobs: commandList(cronDeadline) });
+
 export function applyCronDeadlines(
   change: FleetChange,
-  { jobs }: { jobs: readonly CronDeadline[] },
+  { jobs }: z.infer<typeof cronDeadlinesBody>,
 ): ApplyResult {
   const { state, catalog } = change;
   let hasChanged = false;

@@ -3,8 +3,23 @@
 import { z } from 'zod';
 import { fleetKinds } from '../../../proto/schema/constants.ts';
 import { count, defineTable } from '../table.ts';
-import { applyDefinitions, applyMaintenance, applyTargetAgents, applyTargetStatuses } from './commands.ts';
-import { afterClockStep, applyCronDeadlines, applyCronPing } from './cron-commands.ts';
+import {
+  applyDefinitions,
+  applyMaintenance,
+  applyTargetAgents,
+  applyTargetStatuses,
+  definitionsBody,
+  maintenanceBody,
+  targetAgentsBody,
+  targetStatusesBody,
+} from './commands.ts';
+import {
+  afterClockStep,
+  applyCronDeadlines,
+  applyCronPing,
+  cronDeadlinesBody,
+  cronPingBody,
+} from './cron-commands.ts';
 import { restoreFleet } from './restore.ts';
 import { cronRun, type FleetState, fleetRow, setAgents, setCronRun } from './state.ts';
 
@@ -49,11 +64,11 @@ export const fleetTable = defineTable({
     for (const [name, run] of cronRuns) cronRuns.set(name, afterClockStep(run, stepOf));
   },
   commands: {
-    'fleet.put': { level: 1, version: 1, apply: applyDefinitions },
-    'fleet.maintenance': { level: 1, version: 1, apply: applyMaintenance },
-    'targets.assign': { level: 1, version: 1, apply: applyTargetAgents },
-    'targets.status': { level: 1, version: 1, apply: applyTargetStatuses },
-    'cron.ping': { level: 1, version: 1, apply: applyCronPing },
-    'cron.deadlines': { level: 1, version: 1, apply: applyCronDeadlines },
+    'fleet.put': { level: 1, version: 1, schema: definitionsBody, apply: applyDefinitions },
+    'fleet.maintenance': { level: 1, version: 1, schema: maintenanceBody, apply: applyMaintenance },
+    'targets.assign': { level: 1, version: 1, schema: targetAgentsBody, apply: applyTargetAgents },
+    'targets.status': { level: 1, version: 1, schema: targetStatusesBody, apply: applyTargetStatuses },
+    'cron.ping': { level: 1, version: 1, schema: cronPingBody, apply: applyCronPing },
+    'cron.deadlines': { level: 1, version: 1, schema: cronDeadlinesBody, apply: applyCronDeadlines },
   },
 });

@@ -11,7 +11,10 @@ import {
   applyDestroy,
   applyExpire,
   checkSessionsOf,
+  createBody,
+  destroyBody,
   endSession,
+  expireBody,
   onSessionEvent,
   type SessionChange,
   startLockDelay,
@@ -58,9 +61,9 @@ export const sessionsTable = defineTable({
     for (const session of saved.sessions.values()) addSession(state, { ...session, createIndex: index });
   },
   commands: {
-    'session.create': { level: 1, version: 1, apply: applyCreate },
-    'session.destroy': { level: 1, version: 1, apply: applyDestroy },
-    'session.expire': { level: 1, version: 1, apply: applyExpire },
+    'session.create': { level: 1, version: 1, schema: createBody, apply: applyCreate },
+    'session.destroy': { level: 1, version: 1, schema: destroyBody, apply: applyDestroy },
+    'session.expire': { level: 1, version: 1, schema: expireBody, apply: applyExpire },
   },
   onEvent(change: SessionChange, event) {
     onSessionEvent(change, event);

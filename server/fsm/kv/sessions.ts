@@ -7,16 +7,20 @@
  *     its agent is shut down                               ends unless the agent is back within `restartMs`, and the checks within as much again
  */
 
+import { z } from 'zod';
 import type { SessionDraft, SessionRow } from '../../../proto/rpc.ts';
+import { boundedName } from '../../../proto/schema/bounded.ts';
 import { serfHealth } from '../../../proto/schema/constants.ts';
 import { consulStatus } from '../../../proto/schema/consul-status.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
+import { sessionDraft } from '../../../proto/schema/rpc/sessions.ts';
 import { formatDuration } from '../../../proto/text/duration.ts';
 import type { Change } from '../change.ts';
 import type { StateHead } from '../core-state.ts';
 import { type ApplyResult, reject, unchanged } from '../outcome.ts';
 import type { ProblemsState } from '../problems/state.ts';
 import { sharedLimits, tooMany } from '../shared-limits.ts';
+import { commandList, count } from '../table.ts';
 import type { NodeExitsState } from '../tables/node-exits.ts';
 import type { KeyChange } from './key-store.ts';
 import { isOver, type KvState, pendingWait, type SessionsState, startWait, type Wait } from './state.ts';
@@ -42,7 +46,9 @@ export interface Reason {
   readonly ref?: number;
 }
 
-export function applyCreate(change: SessionChange, body: { id: string; session: SessionDraft }): ApplyResult {
+export const createBody = z.object({ id: boundedName, session: sessionDraft });
+
+export function applyCreate(change: SessionChange, body: z.infer<typeof createBody>): ApplyResult {
   const { id, session } = body;
   const node = change.catalog.node(session.node) ?? change.catalog.nodeIgnoringCase(session.node);
   if (node === undefined || node.state === 'left') return reject('BAD_REQUEST', 'Missing node registration');
@@ -71,12 +77,16 @@ export function addSession({ sessions, sessionsOfNode }: SessionsState, row: Ses
   sessionsOfNode.set(row.node, (sessionsOfNode.get(row.node) ?? new Set()).add(row.id));
 }
 
-export function applyDestroy(change: SessionChange, { id }: { id: string }): ApplyResult {
+export const destroyBody = z.object({ id: boundedName });
+
+export function applyDestroy(change: SessionChange, { id }: z.infer<typeof destroyBody>): ApplyResult {
   const session = change.state.sessions.get(id);
   if (session !== undefined)
     endSession(change, session, { cause: 'operator', text: 'a client destroyed it' });
   return unchanged;
 }
+
+export const expireBody = z.object({ ids: commandList(boundedName), appliedIndex: count });
 
 /**
  * Ends the sessions whose TTL has expired according to the leader. Also updates the timers for lock delays and agent
@@ -85,7 +95,7 @@ export function applyDestroy(change: SessionChange, { id }: { id: string }): App
  */
 export function applyExpire(
   change: SessionChange,
-  { ids, appliedIndex }: { ids: readonly string[]; appliedIndex: number },
+  { ids, appliedIndex }: z.infer<typeof expireBody>,
 ): ApplyResult {
   const { state } = change;
   updateWaits(state, appliedIndex, state.lockDelays, () => {});

@@ -4,7 +4,7 @@ import { keyRow } from '../../../proto/schema/rpc/kv.ts';
 import { count, defineTable } from '../table.ts';
 import { KeyStore } from './key-store.ts';
 import type { KeysState } from './state.ts';
-import { applyTransaction } from './transaction.ts';
+import { applyTransaction, transactionBody } from './transaction.ts';
 
 export const keysTable = defineTable({
   name: 'keys',
@@ -40,6 +40,6 @@ export const keysTable = defineTable({
     state.keys = saved.keys;
   },
   commands: {
-    'kv.write': { level: 1, version: 1, apply: applyTransaction },
+    'kv.write': { level: 1, version: 1, schema: transactionBody, apply: applyTransaction },
   },
 });

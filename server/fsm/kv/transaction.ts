@@ -2,10 +2,14 @@
  * Runs the operations of a KV transaction, with the same results and error messages as Consul. Each operation sees the
  * effects of the earlier ones.
  */
+
+import { z } from 'zod';
 import type { KeyOperation, KeyRow, OperationError, TransactionResult } from '../../../proto/rpc.ts';
+import { keyOperation } from '../../../proto/schema/rpc/kv.ts';
 import type { Change } from '../change.ts';
 import type { StateHead } from '../core-state.ts';
 import { type ApplyResult, reject } from '../outcome.ts';
+import { commandList } from '../table.ts';
 import { clientIndex, type SkippedIndexesState } from '../tables/skipped-indexes.ts';
 import {
   deletePrefix,
@@ -37,10 +41,12 @@ type Failure = Omit<OperationError, 'at'>;
 const conflict = (what: string): Failure => ({ kind: 'conflict', what });
 const invalid = (what: string): Failure => ({ kind: 'invalid', what });
 
+export const transactionBody = z.object({ operations: commandList(keyOperation), bytesMax: z.number() });
+
 /** Applies a KV transaction atomically. `bytesMax` is the store's size limit as configured on the leader. */
 export function applyTransaction(
   change: Change<KvState>,
-  { operations, bytesMax }: { operations: readonly KeyOperation[]; bytesMax: number },
+  { operations, bytesMax }: z.infer<typeof transactionBody>,
 ): ApplyResult<TransactionResult> {
   const { keys } = change.state;
   // If the changes may have to be rolled back, make them in a copy of the tree. The copy is cheap because it shares the

@@ -4,6 +4,7 @@
  * and `events.ts` tells the subscribers.
  */
 import { z } from 'zod';
+import { boundedName } from '../../../proto/schema/bounded.ts';
 import { setIn } from '../../catalog/by-node.ts';
 import { applyNodeLeft } from '../catalog/gossip-status.ts';
 import type { Change } from '../change.ts';
@@ -31,6 +32,13 @@ import {
   storeEarlierRow,
   storeRow,
 } from './state.ts';
+
+const retireBody = z.object({
+  node: boundedName,
+  isLeaving: z.boolean(),
+  evenIfAlive: z.boolean().optional(),
+});
+const retireServiceBody = z.object({ name: boundedName });
 
 export const problemsTable = defineTable({
   name: 'problems',
@@ -119,9 +127,9 @@ export const problemsTable = defineTable({
   },
   restore: restoreProblems,
   commands: {
-    'problems.expire': { level: 1, version: 1, apply: applyExpire },
-    'node.retire': { level: 1, version: 1, apply: applyRetire },
-    'service.retire': { level: 1, version: 1, apply: applyRetireService },
+    'problems.expire': { level: 1, version: 1, schema: z.object({}), apply: applyExpire },
+    'node.retire': { level: 1, version: 1, schema: retireBody, apply: applyRetire },
+    'service.retire': { level: 1, version: 1, schema: retireServiceBody, apply: applyRetireService },
   },
   onEvent(change, event) {
     const { Kind } = event;
@@ -154,7 +162,7 @@ const removedServicesMax = 10_000;
 /** Applies the command `service.retire`, which `rollcall retire` sends. */
 function applyRetireService(
   change: Change<ProblemsState>,
-  { name }: { name: string },
+  { name }: z.infer<typeof retireServiceBody>,
 ): ApplyResult<{ isRetired: boolean }> {
   return { isRetired: retireService(change, name, 'operator') };
 }
@@ -174,7 +182,7 @@ const retiringMs = 120_000;
  */
 export function applyRetire(
   change: Change<ProblemsState & NodeExitsState> & EnrollmentChange,
-  { node, isLeaving, evenIfAlive }: { node: string; isLeaving: boolean; evenIfAlive?: boolean },
+  { node, isLeaving, evenIfAlive }: z.infer<typeof retireBody>,
 ): ApplyResult<{ isRetired: boolean; isRevoked: boolean }> {
   const { state, catalog } = change;
   const row = catalog.node(node);

@@ -3,7 +3,9 @@
  * silence needs the room.
  */
 
-import { type Silence, type SilenceDraft, silence } from '../../../proto/schema/rpc/silences.ts';
+import { z } from 'zod';
+import { boundedName } from '../../../proto/schema/bounded.ts';
+import { type Silence, silence, silenceDraft } from '../../../proto/schema/rpc/silences.ts';
 import type { Change } from '../change.ts';
 import { type ApplyResult, unchanged } from '../outcome.ts';
 import { sharedLimits, tooMany } from '../shared-limits.ts';
@@ -13,6 +15,9 @@ export interface SilencesState {
   /** The silences by id, oldest first. Commands replace the whole map instead of modifying it. */
   silences: Map<string, Silence>;
 }
+
+const silencePutBody = z.object({ silence: silenceDraft });
+const silenceRemoveBody = z.object({ id: boundedName });
 
 export const silencesTable = defineTable({
   name: 'silences',
@@ -37,13 +42,16 @@ export const silencesTable = defineTable({
     state.silences = new Map(Array.from(state.silences, ([id, row]) => [id, moved(row)]));
   },
   commands: {
-    'silence.put': { level: 1, version: 1, apply: applySilencePut },
-    'silence.remove': { level: 1, version: 1, apply: applySilenceRemove },
+    'silence.put': { level: 1, version: 1, schema: silencePutBody, apply: applySilencePut },
+    'silence.remove': { level: 1, version: 1, schema: silenceRemoveBody, apply: applySilenceRemove },
   },
 });
 
 /** Adds a silence, or replaces the one with this id. */
-function applySilencePut(change: Change<SilencesState>, { silence }: { silence: SilenceDraft }): ApplyResult {
+function applySilencePut(
+  change: Change<SilencesState>,
+  { silence }: z.infer<typeof silencePutBody>,
+): ApplyResult {
   const silences = new Map(change.state.silences);
   if (!silences.has(silence.id) && silences.size >= sharedLimits.silences.max) {
     const ended = [...silences.values()].find((each) => lastEnd(each) <= change.wallMs);
@@ -61,7 +69,10 @@ function applySilencePut(change: Change<SilencesState>, { silence }: { silence: 
   return {};
 }
 
-function applySilenceRemove(change: Change<SilencesState>, { id }: { id: string }): ApplyResult {
+function applySilenceRemove(
+  change: Change<SilencesState>,
+  { id }: z.infer<typeof silenceRemoveBody>,
+): ApplyResult {
   const silences = new Map(change.state.silences);
   if (!silences.delete(id)) return unchanged;
   change.state.silences = silences;

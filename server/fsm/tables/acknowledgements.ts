@@ -2,6 +2,7 @@
  * Stores who has acknowledged which failure. rollcall sends no reminders or escalations for an acknowledged failure.
  */
 import { z } from 'zod';
+import { boundedCheckId, boundedName, shortenedText } from '../../../proto/schema/bounded.ts';
 import type { Change } from '../change.ts';
 import { type ApplyResult, unchanged } from '../outcome.ts';
 import type { ProblemsState } from '../problems/state.ts';
@@ -31,6 +32,13 @@ export interface AcknowledgementsState {
   acknowledgements: Map<string, Acknowledgement>;
 }
 
+const acknowledgeBody = z.object({
+  incident: shortenedText,
+  node: boundedName,
+  check: boundedCheckId,
+  by: boundedName,
+});
+
 export const acknowledgementsTable = defineTable({
   name: 'acknowledgements',
   empty: (): AcknowledgementsState => ({ acknowledgements: new Map() }),
@@ -49,7 +57,7 @@ export const acknowledgementsTable = defineTable({
     if (isSameLog) state.acknowledgements = new Map([...saved.acknowledgements, ...state.acknowledgements]);
   },
   commands: {
-    'notify.acknowledge': { level: 1, version: 1, apply: applyAcknowledge },
+    'notify.acknowledge': { level: 1, version: 1, schema: acknowledgeBody, apply: applyAcknowledge },
   },
 });
 
@@ -65,7 +73,7 @@ export const acknowledgementsMax = 2_000;
 
 function applyAcknowledge(
   change: Change<AcknowledgementsState & ProblemsState>,
-  body: AckTarget & { by: string },
+  body: z.infer<typeof acknowledgeBody>,
 ): ApplyResult {
   const { acknowledgements, events } = change.state;
   const { incident, node, check, by } = body;

@@ -1,6 +1,6 @@
 /** The settings of autopilot that an operator has stored. */
 import { z } from 'zod';
-import { type AutopilotConfig, autopilotConfig } from '../../../proto/schema/command.ts';
+import { autopilotConfig } from '../../../proto/schema/command.ts';
 import type { Change } from '../change.ts';
 import { type ApplyResult, reject } from '../outcome.ts';
 import { count, defineTable } from '../table.ts';
@@ -11,6 +11,8 @@ export interface AutopilotState {
   /** The stored autopilot settings; null until an operator has set them. */
   autopilot: Readonly<z.infer<typeof storedConfig>> | null;
 }
+
+const autopilotConfigBody = z.object({ config: autopilotConfig, ifIndex: count.nullable() });
 
 export const autopilotTable = defineTable({
   name: 'autopilot',
@@ -28,7 +30,7 @@ export const autopilotTable = defineTable({
     if (autopilot !== null) state.autopilot = { ...autopilot, createIndex: index, modifyIndex: index };
   },
   commands: {
-    'autopilot.configure': { level: 1, version: 1, apply: applyAutopilotConfig },
+    'autopilot.configure': { level: 1, version: 1, schema: autopilotConfigBody, apply: applyAutopilotConfig },
   },
 });
 
@@ -38,7 +40,7 @@ export const autopilotTable = defineTable({
  */
 function applyAutopilotConfig(
   change: Change<AutopilotState>,
-  body: { config: AutopilotConfig; ifIndex: number | null },
+  body: z.infer<typeof autopilotConfigBody>,
 ): ApplyResult {
   const { state, index } = change;
   if (body.ifIndex !== null && body.ifIndex !== (state.autopilot?.modifyIndex ?? 0)) {

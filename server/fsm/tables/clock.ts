@@ -35,6 +35,8 @@ export interface ClockState {
   clock: z.infer<typeof clockHistory>;
 }
 
+const clockStepBody = z.object({ stepMs: z.int().min(-unixMsMax).max(unixMsMax) });
+
 export const clockTable = defineTable({
   name: 'clock',
   empty: (): ClockState => ({ clock: { steps: 0, steppedMs: 0, steppedToWallMs: 0, stops: [] } }),
@@ -49,7 +51,7 @@ export const clockTable = defineTable({
   },
   // The cluster keeps its own record. `restoreSnapshot` reads that of the snapshot to find the steps since.
   restore() {},
-  commands: { 'clock.step': { level: 1, version: 1, apply: applyClockStep } },
+  commands: { 'clock.step': { level: 1, version: 1, schema: clockStepBody, apply: applyClockStep } },
 });
 
 /**
@@ -68,7 +70,7 @@ export function noteStop(state: CoreState & ClockState, wallMs: number, clusterM
 }
 
 /** Records a step. The command already carries the new wall clock time. */
-function applyClockStep(change: Change<ClockState>, { stepMs }: { stepMs: number }): ApplyResult {
+function applyClockStep(change: Change<ClockState>, { stepMs }: z.infer<typeof clockStepBody>): ApplyResult {
   const { steps, steppedMs, steppedToWallMs, stops } = change.state.clock;
   // A server that is off for a minute and starts with its clock a year ahead seems to have been off for a year. When
   // that clock is corrected, the times from before the stop are right again and must not move. Of several stops that are

@@ -4,6 +4,7 @@
  */
 import { z } from 'zod';
 import type { ServerId } from '../../../proto/raft.ts';
+import { boundedName, unixMs } from '../../../proto/schema/bounded.ts';
 import type { Change } from '../change.ts';
 import { checkLevel } from '../command-level.ts';
 import { type ApplyResult, unchanged } from '../outcome.ts';
@@ -27,6 +28,19 @@ export interface ClusterState {
   /** Raft index of the last entry that changed the set of voters; 0 while the cluster has its first voters. */
   votersIndex: number;
 }
+
+const leaderElectedBody = z.object({
+  node: boundedName,
+  nodeId: boundedName,
+  term: count,
+  /**
+   * Earliest time at which the period without a leader can have begun, in Unix milliseconds on the new leader's clock.
+   */
+  leaderlessSinceWallMs: unixMs.optional(),
+});
+const banBody = z.object({ id: boundedName, banned: z.boolean() });
+const levelSupportedBody = z.object({ level: count });
+const levelRaiseBody = z.object({ level: count });
 
 export const clusterTable = defineTable({
   name: 'cluster',
@@ -78,29 +92,22 @@ export const clusterTable = defineTable({
     state.leaderless = state.leaderless.map(([from, until]) => [from + stepOf(from), until + stepOf(until)]);
   },
   commands: {
-    'leader.elected': { level: 1, version: 1, apply: applyLeaderElected },
-    'server.ban': { level: 1, version: 1, apply: applyBan },
-    'level.supported': { level: 1, version: 1, apply: applyLevelSupported },
-    'level.raise': { level: 1, version: 1, apply: applyLevelRaise },
+    'leader.elected': { level: 1, version: 1, schema: leaderElectedBody, apply: applyLeaderElected },
+    'server.ban': { level: 1, version: 1, schema: banBody, apply: applyBan },
+    'level.supported': { level: 1, version: 1, schema: levelSupportedBody, apply: applyLevelSupported },
+    'level.raise': { level: 1, version: 1, schema: levelRaiseBody, apply: applyLevelRaise },
   },
 });
-
-export interface LeaderElected {
-  readonly node: string;
-  readonly nodeId: string;
-  readonly term: number;
-  /**
-   * Earliest time at which the period without a leader can have begun, in Unix milliseconds on the new leader's clock.
-   */
-  readonly leaderlessSinceWallMs?: number;
-}
 
 /** Minimum length of a period without a leader for it to be recorded. An ordinary election takes less time. */
 const leaderlessMsMin = 5_000;
 const leaderlessMax = 16;
 
 /** Emits the `leader.elected` event, only once per term even if the leader proposes the command twice. */
-function applyLeaderElected(change: Change<ClusterState>, body: LeaderElected): ApplyResult {
+function applyLeaderElected(
+  change: Change<ClusterState>,
+  body: z.infer<typeof leaderElectedBody>,
+): ApplyResult {
   if (body.term <= change.state.electedTerm) return unchanged;
   change.state.electedTerm = body.term;
   const life = change.catalog.node(body.node)?.life ?? 0;
@@ -129,10 +136,7 @@ function applyLeaderElected(change: Change<ClusterState>, body: LeaderElected): 
  */
 const bannedMax = 1_000;
 
-function applyBan(
-  { state }: Change<ClusterState>,
-  { id, banned }: { id: ServerId; banned: boolean },
-): ApplyResult {
+function applyBan({ state }: Change<ClusterState>, { id, banned }: z.infer<typeof banBody>): ApplyResult {
   state.bannedServers.delete(id);
   if (banned) state.bannedServers.add(id);
   const [oldest] = state.bannedServers;
@@ -144,7 +148,10 @@ function applyBan(
  * Records the command level that all servers support now. A level above that of the cluster starts the wait for the
  * automatic finalization of the upgrade, and any other level ends it.
  */
-function applyLevelSupported({ state }: Change<ClusterState>, { level }: { level: number }): ApplyResult {
+function applyLevelSupported(
+  { state }: Change<ClusterState>,
+  { level }: z.infer<typeof levelSupportedBody>,
+): ApplyResult {
   if (level === state.upgraded?.level) return unchanged;
   state.upgraded = level > state.level ? { level, sinceClusterMs: state.clusterMs } : null;
   return {};
@@ -154,7 +161,10 @@ function applyLevelSupported({ state }: Change<ClusterState>, { level }: { level
  * Finalizes an upgrade: raises the cluster's command level, the version number that determines which Raft commands may
  * be used.
  */
-function applyLevelRaise({ state, index }: Change<ClusterState>, { level }: { level: number }): ApplyResult {
+function applyLevelRaise(
+  { state, index }: Change<ClusterState>,
+  { level }: z.infer<typeof levelRaiseBody>,
+): ApplyResult {
   checkLevel(level, `Raft log entry ${index}`);
   state.level = Math.max(state.level, level);
   state.upgraded = null;

@@ -12,6 +12,9 @@ export interface CursorsState {
   readonly cursors: Map<string, number>;
 }
 
+const cursorPutBody = z.object({ name: cursorName, offset: count });
+const cursorRemoveBody = z.object({ name: cursorName });
+
 export const cursorsTable = defineTable({
   name: 'cursors',
   empty: (): CursorsState => ({ cursors: new Map() }),
@@ -34,8 +37,8 @@ export const cursorsTable = defineTable({
     }
   },
   commands: {
-    'cursor.put': { level: 1, version: 1, apply: applyCursorPut },
-    'cursor.remove': { level: 1, version: 1, apply: applyCursorRemove },
+    'cursor.put': { level: 1, version: 1, schema: cursorPutBody, apply: applyCursorPut },
+    'cursor.remove': { level: 1, version: 1, schema: cursorRemoveBody, apply: applyCursorRemove },
   },
 });
 
@@ -43,7 +46,7 @@ export const cursorsTable = defineTable({
  * Stores a cursor's acknowledged offset. A cursor never moves back, so an acknowledgement that arrives late has no
  * effect.
  */
-function applyCursorPut(change: Change<CursorsState>, body: { name: string; offset: number }): ApplyResult {
+function applyCursorPut(change: Change<CursorsState>, body: z.infer<typeof cursorPutBody>): ApplyResult {
   const { cursors, events } = change.state;
   const known = cursors.get(body.name);
   if (known === undefined && cursors.size >= sharedLimits.cursors.max) {
@@ -56,6 +59,9 @@ function applyCursorPut(change: Change<CursorsState>, body: { name: string; offs
   return {};
 }
 
-function applyCursorRemove(change: Change<CursorsState>, body: { name: string }): ApplyResult {
+function applyCursorRemove(
+  change: Change<CursorsState>,
+  body: z.infer<typeof cursorRemoveBody>,
+): ApplyResult {
   return change.state.cursors.delete(body.name) ? {} : unchanged;
 }

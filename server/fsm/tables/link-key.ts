@@ -1,5 +1,6 @@
 /** The key that signs the links in notifications. */
 import { z } from 'zod';
+import { boundedName } from '../../../proto/schema/bounded.ts';
 import type { Change } from '../change.ts';
 import { type ApplyResult, unchanged } from '../outcome.ts';
 import { defineTable } from '../table.ts';
@@ -8,6 +9,8 @@ export interface LinkKeyState {
   /** The signing key; '' until a leader has created it. It is a secret and must never be shown. */
   linkKey: string;
 }
+
+const linkKeyBody = z.object({ key: boundedName });
 
 export const linkKeyTable = defineTable({
   name: 'linkKey',
@@ -25,12 +28,12 @@ export const linkKeyTable = defineTable({
     state.linkKey ||= saved.linkKey;
   },
   commands: {
-    'notify.linkKey': { level: 1, version: 1, apply: applyLinkKey },
+    'notify.linkKey': { level: 1, version: 1, schema: linkKeyBody, apply: applyLinkKey },
   },
 });
 
 /** Stores the signing key unless one exists already, so that the links in old notifications remain valid. */
-function applyLinkKey({ state }: Change<LinkKeyState>, { key }: { key: string }): ApplyResult {
+function applyLinkKey({ state }: Change<LinkKeyState>, { key }: z.infer<typeof linkKeyBody>): ApplyResult {
   if (state.linkKey !== '') return unchanged;
   state.linkKey = key;
   return {};

@@ -3,13 +3,13 @@
  * and to tell whether an absence that an agent reports afterwards is already in the log.
  */
 import { z } from 'zod';
+import { boundedName } from '../../../proto/schema/bounded.ts';
 import type { NodeRow } from '../../../proto/schema/catalog.ts';
-import type { HealthEvent } from '../../../proto/schema/event.ts';
 import { failureFields } from '../catalog/node-event-fields.ts';
 import type { Change } from '../change.ts';
 import { type ApplyResult, unchanged } from '../outcome.ts';
 import type { ProblemsState } from '../problems/state.ts';
-import { count, defineTable, sortedEntries } from '../table.ts';
+import { count, defineTable, eventEvidence, sortedEntries } from '../table.ts';
 
 const pastAbsence = z.object({
   goneWallMs: z.number(),
@@ -50,6 +50,8 @@ export interface NodeExitsState {
 
 type TableChange = Change<NodeExitsState & Pick<ProblemsState, 'absentNodes'>>;
 
+const nodeEvidenceBody = z.object({ node: boundedName, life: count, evidence: eventEvidence });
+
 export const nodeExitsTable = defineTable({
   name: 'nodeExits',
   empty: (): NodeExitsState => ({ nodeExits: new Map() }),
@@ -78,7 +80,7 @@ export const nodeExitsTable = defineTable({
     }
   },
   commands: {
-    'node.evidence': { level: 1, version: 1, apply: applyNodeEvidence },
+    'node.evidence': { level: 1, version: 1, schema: nodeEvidenceBody, apply: applyNodeEvidence },
   },
   onEvent({ state, wallMs }: TableChange, { Kind, Node, Cause, ObservedAt }) {
     const { nodeExits, absentNodes, catalog, term, clusterMs } = state;
@@ -163,7 +165,7 @@ export function recordExit(
 /** Logs evidence that reached the leader after the leader had written `node.failed`. */
 function applyNodeEvidence(
   change: Change<NodeExitsState>,
-  body: { node: string; life: number; evidence: HealthEvent['Evidence'] },
+  body: z.infer<typeof nodeEvidenceBody>,
 ): ApplyResult {
   const exit = change.state.nodeExits.get(body.node);
   if (exit?.life !== body.life) return unchanged;

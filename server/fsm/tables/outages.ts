@@ -3,9 +3,10 @@
  * fails at once. `server/notify/suppression/outage-guard.ts` detects them.
  */
 import { z } from 'zod';
+import { boundedName, shortenedText } from '../../../proto/schema/bounded.ts';
 import type { Change } from '../change.ts';
 import { type ApplyResult, unchanged } from '../outcome.ts';
-import { count, defineTable } from '../table.ts';
+import { commandList, count, defineTable } from '../table.ts';
 
 /**
  * The set of nodes that an outage affects: `datacenter NAME`, `tag NAME`, `targets` (hosts and URLs without an agent)
@@ -32,6 +33,9 @@ export interface OutagesState {
   readonly outages: Map<OutageScope, Outage>;
 }
 
+const outageEndBody = z.object({ scope: shortenedText, failing: count, total: count });
+const outageBeginBody = outageEndBody.extend({ members: commandList(boundedName), withinMs: z.number() });
+
 export const outagesTable = defineTable({
   name: 'outages',
   empty: (): OutagesState => ({ outages: new Map() }),
@@ -49,21 +53,16 @@ export const outagesTable = defineTable({
       outages.set(row.scope, { ...row, startWallMs: row.startWallMs + stepOf(row.startWallMs) });
   },
   commands: {
-    'outage.begin': { level: 1, version: 1, apply: applyOutageBegin },
-    'outage.end': { level: 1, version: 1, apply: applyOutageEnd },
+    'outage.begin': { level: 1, version: 1, schema: outageBeginBody, apply: applyOutageBegin },
+    'outage.end': { level: 1, version: 1, schema: outageEndBody, apply: applyOutageEnd },
   },
 });
 
 /** Maximum number of simultaneous outages. A further outage is recorded only after another has ended. */
 export const outagesMax = 10;
 
-type Counts = Pick<Outage, 'scope' | 'failing' | 'total'>;
-
 /** Records the start of an outage. `members` lists the nodes that failed within `withinMs`. */
-function applyOutageBegin(
-  change: Change<OutagesState>,
-  body: Counts & { members: string[]; withinMs: number },
-): ApplyResult {
+function applyOutageBegin(change: Change<OutagesState>, body: z.infer<typeof outageBeginBody>): ApplyResult {
   const { outages } = change.state;
   const { scope, failing, total, members, withinMs } = body;
   if (outages.has(scope) || outages.size >= outagesMax) return unchanged;
@@ -72,13 +71,16 @@ function applyOutageBegin(
     Kind: 'outage.started',
     To: 'outage',
     Output: `${scope}: ${failing} of ${total} nodes went down or got a critical check within ${Math.round(withinMs / 1_000)} s`,
-    Evidence: { Scope: scope, Failing: failing, Total: total, Members: members },
+    Evidence: { Scope: scope, Failing: failing, Total: total, Members: [...members] },
   });
   outages.set(scope, { scope, startWallMs, sinceWallMs: startWallMs - withinMs, offset, failing, total });
   return {};
 }
 
-function applyOutageEnd(change: Change<OutagesState>, { scope, failing, total }: Counts): ApplyResult {
+function applyOutageEnd(
+  change: Change<OutagesState>,
+  { scope, failing, total }: z.infer<typeof outageEndBody>,
+): ApplyResult {
   const { outages } = change.state;
   const outage = outages.get(scope);
   if (outage === undefined) return unchanged;

@@ -10,6 +10,8 @@ import { z } from 'zod';
 import { assert } from '../../../proto/assert.ts';
 import { decode } from '../../../proto/codec.ts';
 import type { KeyRow } from '../../../proto/rpc.ts';
+import { boundedBytes } from '../../../proto/schema/bounded.ts';
+import { restoreId } from '../../../proto/schema/command.ts';
 import { keyRow } from '../../../proto/schema/rpc/kv.ts';
 import type { Change } from '../change.ts';
 import type { StateHead, StateRecord } from '../core-state.ts';
@@ -37,6 +39,15 @@ export interface RestoreState {
   /** Id of the last completed restore; '' before the first. */
   lastRestoreId: string;
 }
+
+const restoreBeginBody = z.object({ id: restoreId });
+const restorePieceBody = z.object({
+  id: restoreId,
+  number: count,
+  /** Opaque bytes, because `recordsIn` has already validated the records with the schemas of their tables. */
+  records: boundedBytes(8 * 1024 * 1024),
+});
+const restoreFinishBody = z.object({ id: restoreId, pieces: count });
 
 export const restoreTable = defineTable({
   name: 'restore',
@@ -80,9 +91,9 @@ export const restoreTable = defineTable({
   },
   restore: null,
   commands: {
-    'restore.begin': { level: 1, version: 1, apply: applyRestoreBegin },
-    'restore.piece': { level: 1, version: 1, apply: applyRestorePiece },
-    'restore.finish': { level: 1, version: 1, apply: applyRestoreFinish },
+    'restore.begin': { level: 1, version: 1, schema: restoreBeginBody, apply: applyRestoreBegin },
+    'restore.piece': { level: 1, version: 1, schema: restorePieceBody, apply: applyRestorePiece },
+    'restore.finish': { level: 1, version: 1, schema: restoreFinishBody, apply: applyRestoreFinish },
   },
 });
 
@@ -90,7 +101,10 @@ export const restoreTable = defineTable({
 export const restoreIdleMs = 10 * 60 * 1000;
 
 /** Starts a restore. Repeating `begin` with the same id changes nothing. */
-function applyRestoreBegin({ state }: Change<RestoreState>, { id }: { id: string }): ApplyResult {
+function applyRestoreBegin(
+  { state }: Change<RestoreState>,
+  { id }: z.infer<typeof restoreBeginBody>,
+): ApplyResult {
   if (state.pendingRestore?.id === id || state.lastRestoreId === id) return unchanged;
   state.pendingRestore = { id, pieces: 0, clusterMs: state.clusterMs, records: [], keys: new KeyStore() };
   return {};
@@ -102,7 +116,7 @@ function applyRestoreBegin({ state }: Change<RestoreState>, { id }: { id: string
  */
 function applyRestorePiece(
   { state }: Change<RestoreState>,
-  body: { id: string; number: number; records: Uint8Array },
+  body: z.infer<typeof restorePieceBody>,
 ): ApplyResult {
   const { pendingRestore } = state;
   if (state.lastRestoreId === body.id) return unchanged;
@@ -124,7 +138,10 @@ function applyRestorePiece(
  * Completes the restore, so that the snapshot is merged into all tables. The command is rejected unless all chunks of
  * the snapshot have arrived.
  */
-function applyRestoreFinish(change: Change<RestoreState>, body: { id: string; pieces: number }): ApplyResult {
+function applyRestoreFinish(
+  change: Change<RestoreState>,
+  body: z.infer<typeof restoreFinishBody>,
+): ApplyResult {
   const { state } = change;
   if (state.lastRestoreId === body.id) return unchanged;
   const { pendingRestore } = state;

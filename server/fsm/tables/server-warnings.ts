@@ -3,10 +3,11 @@
  * discovery. They are not restored from an operator's snapshot.
  */
 import { z } from 'zod';
+import { boundedName, shortenedText } from '../../../proto/schema/bounded.ts';
 import type { Change } from '../change.ts';
 import { type ApplyResult, unchanged } from '../outcome.ts';
 import { limitNames } from '../shared-limits.ts';
-import { count, defineTable } from '../table.ts';
+import { commandList, count, defineTable } from '../table.ts';
 
 export const serverWarning = z.object({
   kind: z.enum(['voter', 'disk', 'delivery', 'notify', 'config', ...limitNames]),
@@ -28,9 +29,14 @@ export const serverWarning = z.object({
   receivers: z.array(z.object({ name: z.string(), sent: count })).readonly(),
 });
 export type ServerWarning = Readonly<z.infer<typeof serverWarning>>;
-export type WarningDraft = Pick<ServerWarning, 'kind' | 'subject' | 'node' | 'output'> & {
-  readonly receivers: readonly string[];
-};
+const warningDraft = z.object({
+  kind: serverWarning.shape.kind,
+  subject: shortenedText,
+  node: boundedName,
+  output: shortenedText,
+  receivers: commandList(shortenedText),
+});
+export type WarningDraft = z.infer<typeof warningDraft>;
 
 export interface ServerWarningsState {
   /**
@@ -41,6 +47,10 @@ export interface ServerWarningsState {
 }
 
 const endedMax = 50;
+
+const beginBody = z.object({ warning: warningDraft });
+const endBody = z.object({ offset: count });
+const sentBody = z.object({ offset: count, name: shortenedText, sent: count });
 
 export const serverWarningsTable = defineTable({
   name: 'serverWarnings',
@@ -58,9 +68,9 @@ export const serverWarningsTable = defineTable({
       serverWarnings.set(row.offset, { ...row, sinceWallMs: row.sinceWallMs + stepOf(row.sinceWallMs) });
   },
   commands: {
-    'warning.begin': { level: 1, version: 1, apply: applyBegin },
-    'warning.end': { level: 1, version: 1, apply: applyEnd },
-    'warning.sent': { level: 1, version: 1, apply: applySent },
+    'warning.begin': { level: 1, version: 1, schema: beginBody, apply: applyBegin },
+    'warning.end': { level: 1, version: 1, schema: endBody, apply: applyEnd },
+    'warning.sent': { level: 1, version: 1, schema: sentBody, apply: applySent },
   },
 });
 
@@ -77,7 +87,7 @@ export function findOpenWarning(
 
 function applyBegin(
   change: Change<ServerWarningsState>,
-  { warning }: { warning: WarningDraft },
+  { warning }: z.infer<typeof beginBody>,
 ): ApplyResult {
   if (findOpenWarning(change.state, warning) !== undefined) return unchanged;
   const { kind, subject, node, output } = warning;
@@ -95,7 +105,7 @@ function applyBegin(
   });
 }
 
-function applyEnd(change: Change<ServerWarningsState>, { offset }: { offset: number }): ApplyResult {
+function applyEnd(change: Change<ServerWarningsState>, { offset }: z.infer<typeof endBody>): ApplyResult {
   const row = change.state.serverWarnings.get(offset);
   if (row?.endedWallMs !== null) return unchanged;
   change.emit({ Kind: 'server.warning_ended', Node: row.node, Ref: offset });
@@ -104,7 +114,7 @@ function applyEnd(change: Change<ServerWarningsState>, { offset }: { offset: num
 
 function applySent(
   change: Change<ServerWarningsState>,
-  { offset, name, sent }: { offset: number; name: string; sent: number },
+  { offset, name, sent }: z.infer<typeof sentBody>,
 ): ApplyResult {
   const row = change.state.serverWarnings.get(offset);
   if (row === undefined) return unchanged;

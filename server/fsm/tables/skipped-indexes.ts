@@ -46,7 +46,7 @@ export const skippedIndexesTable = defineTable({
   },
   restore: null,
   commands: {
-    'indexes.skip': { level: 1, version: 1, apply: applyIndexesSkip },
+    'indexes.skip': { level: 1, version: 1, schema: z.object({}), apply: applyIndexesSkip },
   },
 });
 
