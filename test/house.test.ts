@@ -109,7 +109,7 @@ test('handlers, commands and the page import only types from route schemas, whic
     ([path, text]) =>
       /^agent\/(http|cli|ui|text)\//.test(path) &&
       !path.endsWith('-schemas.ts') &&
-      /^import (?!type )[^;]*-schemas\.ts';/m.test(text),
+      /^import (?!type )[^;]*(-schemas|schema\/api\/(?!fields)[\w-]+)\.ts';/m.test(text),
   );
   expect(wrong.map(([path]) => path)).toEqual([]);
 });

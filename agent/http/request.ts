@@ -7,10 +7,7 @@ import type { Readable } from 'node:stream';
 import { type Access, fullAccess } from '../../proto/acl/access.ts';
 import { ExpectedError } from '../../proto/errors.ts';
 import { parseDuration } from '../../proto/text/duration.ts';
-
-/** Consul accepts exactly these values for a boolean. */
-const trueValues = new Set(['1', 't', 'T', 'TRUE', 'true', 'True']);
-const falseValues = new Set(['0', 'f', 'F', 'FALSE', 'false', 'False']);
+import { QueryParameters } from '../../proto/text/query-parameters.ts';
 
 /** The maximum and the default of `?wait` in a blocking query. */
 export const waitMsMax = 600_000;
@@ -70,7 +67,7 @@ export interface RequestParts {
 /** The shared empty body of requests that have none. */
 export const noBody = Buffer.alloc(0);
 
-export class ApiRequest {
+export class ApiRequest extends QueryParameters {
   /** The URL-decoded path, without the query. */
   readonly path: string;
   /**
@@ -78,7 +75,6 @@ export class ApiRequest {
    * parameter.
    */
   readonly param: string;
-  readonly query: URLSearchParams;
   readonly headers: IncomingHttpHeaders;
   /** The request body. It stays empty until access is granted, because it is read only then. */
   body: Buffer;
@@ -106,9 +102,9 @@ export class ApiRequest {
     findAccess,
     token,
   }: RequestParts) {
+    super(query);
     this.path = path;
     this.param = param;
-    this.query = query;
     this.headers = headers;
     this.body = body;
     this.stream = stream;
@@ -136,67 +132,15 @@ export class ApiRequest {
     if (this.#findAccess !== undefined) this.#access = await this.#findAccess();
   }
 
-  /**
-   * True if the parameter is present, whatever its value: `?stale`, `?stale=`, `?stale=0`. Consul reads its flags in this way. For a
-   * flag that Consul does not have, use `flag`.
-   */
-  has(name: string): boolean {
-    return this.query.has(name);
-  }
-
-  /**
-   * Parses a flag that Consul does not have. `?hosts`, `?hosts=1` and `?hosts=true` are true. `?hosts=0`, `?hosts=false` and a missing
-   * parameter are false. Throws BAD_REQUEST for a value such as `no`.
-   */
-  flag(name: string): boolean {
-    this.#requireOneValue(name);
-    return this.boolean(name, () => `Invalid ${name}: it must be true or false`) ?? this.has(name);
-  }
-
-  /** Throws BAD_REQUEST for a query such as `?hosts=1&hosts=0`, because nobody knows which value the client has meant. */
-  #requireOneValue(name: string): void {
-    if (new Set(this.all(name)).size > 1)
-      throw new ExpectedError('BAD_REQUEST', `Invalid ${name}: it is given with different values`);
-  }
-
-  get(name: string): string {
-    return this.query.get(name) ?? '';
-  }
-
-  all(name: string): readonly string[] {
-    return this.query.getAll(name);
-  }
-
   header(name: string): string {
     const value = this.headers[name];
     return Array.isArray(value) ? value.join(', ') : (value ?? '');
-  }
-
-  /**
-   * Parses a boolean query parameter. Returns undefined if it is missing or empty. `message` builds the error text for
-   * an invalid value.
-   */
-  boolean(name: string, message: (value: string) => string): boolean | undefined {
-    const value = this.get(name);
-    if (value === '') return undefined;
-    if (trueValues.has(value)) return true;
-    if (falseValues.has(value)) return false;
-    throw new ExpectedError('BAD_REQUEST', message(value));
   }
 
   /** Returns the path parameter. If it is empty, throws an error with `message` and the HTTP status `status`. */
   required(message: string, status = 400): string {
     if (this.param === '') throw new ExpectedError('BAD_REQUEST', message, { status });
     return this.param;
-  }
-
-  /** Parses a query parameter as a whole number of at least `min`. Returns null if it is missing or empty. */
-  count(name: string, min: number): number | null {
-    this.#requireOneValue(name);
-    const value = this.get(name);
-    if (value === '') return null;
-    if (/^\d{1,9}$/.test(value) && Number(value) >= min) return Number(value);
-    throw new ExpectedError('BAD_REQUEST', `Invalid ${name}: it must be a whole number, at least ${min}`);
   }
 
   /** Returns `?wait=` in milliseconds, capped at `waitMsMax`. As in Consul, `0s` means the default. */

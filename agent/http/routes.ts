@@ -28,17 +28,15 @@ import { localEventRoutes } from './events/local-events.ts';
 import { reportRoutes } from './events/report.ts';
 import { applyRoutes } from './fleet/apply.ts';
 import { cronJobRoutes } from './fleet/cron-jobs.ts';
-import { targetRoutes } from './fleet/targets.ts';
+import { serverRoutes } from './forward.ts';
 import { ackRoutes } from './notify/acknowledge.ts';
 import { problemRoutes } from './notify/problems.ts';
 import { silenceRoutes } from './notify/silences.ts';
-import { notifyRoutes } from './notify/status.ts';
 import { rootRoutes } from './root.ts';
 import type { DescribedRoute } from './route.ts';
 import { checkValueRoutes } from './ui/check-values.ts';
 import { clusterStatusRoutes } from './ui/cluster-status.ts';
 import { gossipStatusRoutes } from './ui/gossip-status.ts';
-import { listRoutes } from './ui/lists.ts';
 import { remoteWorkRoutes } from './ui/remote-work.ts';
 import { statusPageRoutes } from './ui/status-page.ts';
 
@@ -50,6 +48,7 @@ export const allRoutes = {
   ...rootRoutes,
   ...aclRoutes,
   ...aclLoginRoutes,
+  ...serverRoutes,
   ...joinTokenRoutes,
   ...agentRoutes,
   ...agentCheckRoutes,
@@ -71,8 +70,6 @@ export const allRoutes = {
   ...historyRoutes,
   ...reportRoutes,
   ...problemRoutes,
-  ...listRoutes,
-  ...notifyRoutes,
   ...localEventRoutes,
   ...userEventRoutes,
   ...queryRoutes,
@@ -85,7 +82,6 @@ export const allRoutes = {
   ...ackRoutes,
   ...coordinateRoutes,
   ...applyRoutes,
-  ...targetRoutes,
   ...cronJobRoutes,
 } satisfies Record<string, DescribedRoute>;
 

@@ -38,11 +38,10 @@ export async function findUnknownNames(
           );
         continue;
       }
-      const { names } = await rpc.call(
-        'lists.names',
-        { fields: fieldsOf(key, kind), prefix: '', near: name },
-        { timeoutMs },
-      );
+      const query = new URLSearchParams({ near: name });
+      for (const field of fieldsOf(key, kind)) query.append('field', field);
+      const request = { param: '', query: query.toString() };
+      const { Names: names } = await rpc.call('GET /v1/lists/names', request, { timeoutMs });
       if (!names.includes(name))
         warnings.push(`${key}: there is no ${kind} "${name}": ${spellingAdvice(name, names)}`);
     }

@@ -1,6 +1,7 @@
 /** The texts about problems that the web page, `rollcall problems` and `rollcall top` share. */
+
+import type { ApiProblem } from '../../proto/schema/api/problem.ts';
 import type { ProblemCounts } from '../../proto/schema/lists.ts';
-import type { ApiProblem } from '../http/notify/problems-schemas.ts';
 
 /** Returns a text such as `1 host` or `5,000 hosts`. */
 export function countText(count: number, noun: string): string {

@@ -4,12 +4,13 @@
  */
 import { ExpectedError } from '../../proto/errors.ts';
 import type { ParamsOf } from '../../proto/rpc.ts';
+import type { ApiCronJob } from '../../proto/schema/api/fleet.ts';
 import type { CronJob } from '../../proto/schema/definitions/fleet.ts';
-import type { CronJobStatus } from '../../proto/schema/rpc/fleet.ts';
 import { runSliced, type Work } from '../../proto/slices/scheduler.ts';
 import { every } from '../../proto/tasks.ts';
 import { parseCron } from '../../proto/text/cron.ts';
 import { formatDuration } from '../../proto/text/duration.ts';
+import { isoTime } from '../../proto/text/iso-time.ts';
 import {
   type CronDeadline,
   type CronPing,
@@ -98,22 +99,27 @@ function deadlineOf(state: Readonly<State>, run: CronRun): number | null {
 }
 
 /** Returns what the API shows about a cron job. */
-export function cronJobStatus(state: Readonly<State>, stored: CronRun): CronJobStatus {
+export function cronJobStatus(state: Readonly<State>, stored: CronRun): ApiCronJob {
   const { name } = stored;
   const { status, output } = state.catalog.check(name, cronCheckId)!;
   const job = parsedOrNull('cron_jobs', state.fleet.cron_jobs.get(name)!);
   const run = byBothClocks(stored, job);
   return {
-    name,
-    status,
-    output,
-    schedule: job === null ? '' : scheduleText(job),
-    graceMs: job?.graceMs ?? 0,
-    expectedWallMs: run.expectedWallMs,
-    dueWallMs: deadlineOf(state, run),
-    startedWallMs: run.started.findLast(({ isLate }) => !isLate)?.atWallMs ?? null,
-    reportedWallMs: run.lastEnd?.atWallMs ?? null,
-    runs: run.past.toReversed(),
+    Name: name,
+    Status: status,
+    Output: output,
+    LastRun: isoTime(run.lastEnd?.atWallMs ?? null),
+    LateAfter: isoTime(deadlineOf(state, run)),
+    Schedule: job === null ? '' : scheduleText(job),
+    GraceSeconds: (job?.graceMs ?? 0) / 1_000,
+    NextRun: isoTime(run.expectedWallMs),
+    RunningSince: isoTime(run.started.findLast(({ isLate }) => !isLate)?.atWallMs ?? null),
+    Runs: run.past.toReversed().map(({ atWallMs, result, durationMs, exitCode }) => ({
+      Time: isoTime(atWallMs),
+      Result: result,
+      Seconds: durationMs === null ? null : durationMs / 1_000,
+      ExitCode: exitCode,
+    })),
   };
 }
 

@@ -170,7 +170,7 @@ const namesOfField: Readonly<Record<NameQuery['fields'][number], (host: Host) =>
 export function* listNames(
   hosts: Iterable<Host>,
   { fields, prefix, near }: NameQuery,
-): Work<ResultOf<'lists.names'>> {
+): Work<ResultOf<'GET /v1/lists/names'>> {
   const all = new Set<string>();
   yield* forEachSliced(hosts, (host) => {
     for (const field of fields) for (const name of namesOfField[field](host)) all.add(name);
@@ -179,7 +179,7 @@ export function* listNames(
   let names = yield* filterSliced(all, (name) => name.startsWith(prefix));
   if (near !== '') names = all.has(near) ? [near] : yield* nearest(near, names);
   const sorted = yield* sortSliced(names, (a, b) => (a < b ? -1 : 1));
-  return { names: sorted.slice(0, namesMax), matching: names.length, total: all.size };
+  return { Names: sorted.slice(0, namesMax), Matching: names.length, Total: all.size };
 }
 
 function* nearest(word: string, names: readonly string[]): Work<string[]> {

@@ -4,11 +4,11 @@
  */
 
 import { ExpectedError } from '../../proto/errors.ts';
+import type { Explanation } from '../../proto/schema/api/notify.ts';
 import { isReservedServiceId } from '../../proto/schema/built-in-checks.ts';
 import { affectsDiscovery, startPeriodOf } from '../../proto/schema/check-labels.ts';
 import { serfHealth } from '../../proto/schema/constants.ts';
 import type { NotifyConfig } from '../../proto/schema/notify/settings.ts';
-import type { NotifyExplanation } from '../../proto/schema/rpc/notify.ts';
 import type { Problem, ProblemNotifications } from '../../proto/schema/rpc/problems.ts';
 import { durationText } from '../../proto/text/duration.ts';
 import { joinNames } from '../../proto/text/join-names.ts';
@@ -143,7 +143,7 @@ export function explain(
   config: NotifyConfig | null,
   { node, check }: Pick<Subject, 'node' | 'check'>,
   wallMs: number,
-): NotifyExplanation {
+): Explanation {
   const row = state.catalog.check(node, check);
   const subject = knownSubject(state, node, check);
   const routes = config?.routes ?? [];
@@ -160,24 +160,26 @@ export function explain(
     return reachable.map((recipient) => {
       const { receiver, route, delayMs, escalatesAfterMs } = recipient;
       return {
-        severity,
-        receiver,
-        route: routes.indexOf(route) + 1,
-        afterMs: Math.max(delayMs + escalatesAfterMs, parentMs) + route.groupWaitMs,
-        escalation: escalatesAfterMs > 0,
-        repeatMs: route.repeatMs,
-        group: route.group,
-        activeNow: activeRecipient(recipients, receiver, wallMs) === recipient,
+        Severity: severity,
+        Receiver: receiver,
+        Route: routes.indexOf(route),
+        AfterMs: Math.max(delayMs + escalatesAfterMs, parentMs) + route.groupWaitMs,
+        Escalation: escalatesAfterMs > 0,
+        RepeatMs: route.repeatMs,
+        Group: route.group,
+        Active: activeRecipient(recipients, receiver, wallMs) === recipient,
       };
     });
   });
   const suppression = suppressedBy(state, { ...subject, name: subject.checkName }, wallMs);
   return {
-    configured: (config?.receivers.length ?? 0) > 0,
-    suppressed: suppression === null ? '' : `${suppression.kind}: ${suppression.reason}`,
-    startPeriodMs: row === undefined ? 0 : startPeriodOf(row),
-    receivers,
-    serviceReceivers: serviceReceivers(state, routes, subject, wallMs),
+    Node: node,
+    Check: check,
+    Configured: (config?.receivers.length ?? 0) > 0,
+    Suppressed: suppression === null ? '' : `${suppression.kind}: ${suppression.reason}`,
+    StartPeriodMs: row === undefined ? 0 : startPeriodOf(row),
+    Receivers: receivers,
+    ServiceReceivers: serviceReceivers(state, routes, subject, wallMs),
   };
 }
 

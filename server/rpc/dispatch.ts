@@ -43,12 +43,15 @@ async function runCall(
   const caller = knownCaller(context, method, peer) ?? (await waitForToken(context, method, peer));
   const request = new MethodRequest(context, caller);
   authorize(method, params, request);
+  const parsed = method.parse?.(params);
   // Reads that list data for API clients can be expensive, so they are queued and share limited time slices of the
   // event loop. Calls that agents and servers need to report a failure never wait in that queue.
   const isList = method.access === 'filtered' && method.idempotency === 'read' && !method.isCheap?.(params);
   const relay = isList && !peer.inProcess;
   const handle = (given: unknown) =>
-    isList ? startRead(clock, () => method.handle(given, request)) : method.handle(given, request);
+    isList
+      ? startRead(clock, () => method.handle(parsed ?? given, request))
+      : method.handle(parsed ?? given, request);
   if (evaluate(method.runsOn, params, request) === 'any') return handle(params);
   const paramsNow = () => method.paramsForLeader?.(params, Math.round(clock.nowMs() - receivedMs)) ?? params;
   const run = () =>

@@ -1,6 +1,8 @@
 /** The definition of an RPC method on a server. `dispatch.ts` runs it. */
 import type { Permission } from '../../proto/acl/permission.ts';
+import { type ForwardedRoute, forwardedRoutes } from '../../proto/forwarded-routes.ts';
 import type { CallMethod, ParamsOf, ResultOf, RpcMethod, StreamMethod } from '../../proto/rpc.ts';
+import type { operations } from '../../proto/schema/api/index.ts';
 import type { WireMethod } from '../../proto/schema/rpc/wire.ts';
 import type { Consensus } from '../consensus/consensus.ts';
 import type { Idempotency } from '../consensus/forward-to-leader.ts';
@@ -80,12 +82,21 @@ export interface CallDefinition<Params, Answer> extends Routed<Params> {
   handle(params: Params, request: MethodRequest): Answer | Promise<Answer>;
 }
 
+/** The definition of a forwarded HTTP route. Only `handle` receives the parsed query, and `forwardedRoutes` has the access rule. */
+type RouteDefinition<Route extends ForwardedRoute> = Omit<
+  CallDefinition<unknown, never>,
+  'access' | 'handle'
+> &
+  Pick<CallDefinition<ReturnType<(typeof operations)[Route]['parse']>, ResultOf<Route>>, 'handle'>;
+
 type Definitions = {
-  readonly [M in RpcMethod]: M extends CallMethod
-    ? CallDefinition<ParamsOf<M>, ResultOf<M>>
-    : M extends StreamMethod
-      ? StreamDefinition<ParamsOf<M>, ResultOf<M>>
-      : MessageDefinition<ParamsOf<M>>;
+  readonly [M in RpcMethod]: M extends ForwardedRoute
+    ? RouteDefinition<M>
+    : M extends CallMethod
+      ? CallDefinition<ParamsOf<M>, ResultOf<M>>
+      : M extends StreamMethod
+        ? StreamDefinition<ParamsOf<M>, ResultOf<M>>
+        : MessageDefinition<ParamsOf<M>>;
 };
 
 export type Method =
@@ -105,6 +116,10 @@ export function defineMethods<M extends RpcMethod>(
   definitions: NoInfer<Pick<Definitions, M>>,
 ): Record<M, Method> {
   const names = Object.keys(wire) as M[];
-  const methods = names.map((name) => [name, { ...wire[name], ...definitions[name] }]);
+  const methods = names.map((name) => {
+    const rule = forwardedRoutes[name as ForwardedRoute];
+    const access = typeof rule === 'object' ? 'filtered' : rule;
+    return [name, Object.assign({ access }, wire[name], definitions[name])];
+  });
   return Object.fromEntries(methods);
 }

@@ -9,8 +9,9 @@ import { isExpected } from '../../proto/errors.ts';
 import { Notifier, sleep } from '../../proto/notifier.ts';
 import type { ParamsOf } from '../../proto/rpc.ts';
 import { RunningClock } from '../../proto/running-time.ts';
+import type { ApiTarget } from '../../proto/schema/api/fleet.ts';
 import type { CheckRow } from '../../proto/schema/catalog.ts';
-import type { TargetResult, TargetStatus } from '../../proto/schema/rpc/fleet.ts';
+import type { TargetResult } from '../../proto/schema/rpc/fleet.ts';
 import { forEachSliced } from '../../proto/slices/lists.ts';
 import { runSliced, type Work } from '../../proto/slices/scheduler.ts';
 import type { TargetUpdate } from '../fsm/fleet/commands.ts';
@@ -103,7 +104,7 @@ export class TargetMonitor {
     this.#reports.heardOf(node);
   }
 
-  statusOf(row: FleetRow): TargetStatus {
+  statusOf(row: FleetRow): ApiTarget {
     return this.#statuses.describe(row);
   }
 

@@ -4,13 +4,14 @@
  * lack of any result, has lasted too long.
  */
 
+import type { ApiTarget } from '../../proto/schema/api/fleet.ts';
 import { builtInChecks, isReservedCheckId } from '../../proto/schema/built-in-checks.ts';
 import type { CheckRow } from '../../proto/schema/catalog.ts';
 import { targetCheckId } from '../../proto/schema/constants.ts';
 import type { Target } from '../../proto/schema/definitions/fleet.ts';
 import type { CheckDefinition } from '../../proto/schema/definitions.ts';
 import { isReachable } from '../../proto/schema/member-report.ts';
-import type { AgentView, TargetStatus } from '../../proto/schema/rpc/fleet.ts';
+import type { AgentView } from '../../proto/schema/rpc/fleet.ts';
 import { forEachSliced } from '../../proto/slices/lists.ts';
 import type { Work } from '../../proto/slices/scheduler.ts';
 import type { TargetUpdate } from '../fsm/fleet/commands.ts';
@@ -108,13 +109,17 @@ export class TargetStatuses {
     return checks.some(({ definition }) => this.#majority(row, definition.id, 'pending').isWaiting);
   }
 
-  describe(row: FleetRow): TargetStatus {
+  describe(row: FleetRow): ApiTarget {
     const checks = this.#ownChecks(row).map(({ id, status }) => ({
-      id,
-      status,
-      agents: this.#views(row, id),
+      CheckID: id,
+      Status: status,
+      Agents: this.#views(row, id).map((view) => ({
+        Node: view.node,
+        Status: view.status,
+        Output: view.output,
+      })),
     }));
-    return { name: row.name, checks };
+    return { Name: row.name, Checks: checks };
   }
 
   #compareTarget(

@@ -1,7 +1,7 @@
 /** `rollcall ack INCIDENT|NODE[/CHECK]`: acknowledges a failure, so that it is not notified again. */
 
 import { Command } from 'commander';
-import type { ApiProblem } from '../../http/notify/problems-schemas.ts';
+import type { ApiProblem } from '../../../proto/schema/api/problem.ts';
 import { apiOf, printJson, type SharedOptions, userName, withAgent } from '../common-options.ts';
 import { type Api, parseJson } from '../http-api.ts';
 import { type CheckNames, findTargets, unlessFailed } from '../names.ts';

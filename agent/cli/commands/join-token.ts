@@ -5,7 +5,8 @@
 import { Command, Option } from 'commander';
 import { hashSecret } from '../../../proto/acl/secret.ts';
 import { joinTokenId, parseJoinToken, type Role, roles } from '../../../proto/enrollment/join-token.ts';
-import type { ApiRevokedHosts, CreatedJoinToken } from '../../http/enrollment/join-tokens-schemas.ts';
+import type { ApiRevokedHosts } from '../../../proto/schema/api/join-tokens.ts';
+import type { CreatedJoinToken } from '../../http/enrollment/join-tokens-schemas.ts';
 import {
   apiOf,
   durationMs,

@@ -1,7 +1,7 @@
 /** `rollcall notify explain NODE[/CHECK]`: who would be notified of a failure, and when. */
 import { Command } from 'commander';
+import type { Explanation } from '../../../proto/schema/api/notify.ts';
 import { formatDuration } from '../../../proto/text/duration.ts';
-import type { Explanation } from '../../http/notify/status-schemas.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { findTargets } from '../names.ts';
 import { formatTable } from '../output/table.ts';

@@ -1,8 +1,8 @@
 /** `rollcall notify`: delivered and failed notifications. */
 
 import { Command } from 'commander';
+import type { ApiNotification, Retried } from '../../../proto/schema/api/notify.ts';
 import { formatDuration } from '../../../proto/text/duration.ts';
-import type { ApiNotification, Retried } from '../../http/notify/status-schemas.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { timeOrAge } from '../output/age.ts';
 import { firstLine, formatTable } from '../output/table.ts';

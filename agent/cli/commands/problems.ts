@@ -1,9 +1,9 @@
 /** `rollcall problems`: what is wrong now, and who was notified. */
 import { Command } from 'commander';
 import { combineProblems, countProblems, notifiedText } from '../../../proto/problem-summary.ts';
+import type { ApiProblem } from '../../../proto/schema/api/problem.ts';
 import type { ProblemCounts } from '../../../proto/schema/lists.ts';
 import { type NodeKind, nodeKindNames } from '../../../proto/schema/node-kind.ts';
-import type { ApiProblem } from '../../http/notify/problems-schemas.ts';
 import { expectedText, headlineOf, nodesText, outputOf } from '../../text/problems.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { awaySentences, readExpectedHosts, readKinds } from '../listed-nodes.ts';

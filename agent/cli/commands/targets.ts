@@ -3,7 +3,7 @@
  * the result of each checking agent.
  */
 import { Command } from 'commander';
-import type { ApiTarget } from '../../http/fleet/targets-schemas.ts';
+import type { ApiTarget } from '../../../proto/schema/api/fleet.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { HttpError, parseJson, pathSegment } from '../http-api.ts';
 import { notOfKind } from '../listed-nodes.ts';

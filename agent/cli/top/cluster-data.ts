@@ -5,13 +5,13 @@
 
 import { setTimeout as pause } from 'node:timers/promises';
 import { messageOf } from '../../../proto/errors.ts';
+import type { ApiProblemPage } from '../../../proto/schema/api/lists.ts';
 import { kindsWithoutProblems } from '../../../proto/schema/constants.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import type { ListedCheck, ListPage } from '../../../proto/schema/lists.ts';
 import type { ApiMember } from '../../http/consul/row-schemas.ts';
 import type { ClusterStatus } from '../../http/ui/cluster-status-schemas.ts';
 import type { GossipStatus } from '../../http/ui/gossip-status-schemas.ts';
-import type { ApiProblemPage } from '../../http/ui/lists-schemas.ts';
 import type { Api } from '../http-api.ts';
 
 export type TabName = 'problems' | 'checks' | 'members' | 'events';

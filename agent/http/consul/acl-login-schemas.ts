@@ -1,7 +1,7 @@
 /** Schemas and descriptions of the routes in `acl-login.ts`. */
 import { z } from 'zod';
 import { bindTypes, jwtConfig } from '../../../proto/schema/acl.ts';
-import { count, text } from '../openapi/fields.ts';
+import { count, text } from '../../../proto/schema/api/fields.ts';
 import type { JsonOf, Operations } from '../openapi/operation.ts';
 import { authMethodBody, bindingRuleBody, loginBody } from './acl-login-bodies.ts';
 import { token } from './acl-schemas.ts';

@@ -1,7 +1,7 @@
 /** Schemas and descriptions of the routes in `agent-checks.ts`. */
 import { z } from 'zod';
+import { anything, count, text } from '../../../proto/schema/api/fields.ts';
 import { checkInput } from '../../../proto/schema/definitions.ts';
-import { anything, count, text } from '../openapi/fields.ts';
 import type { JsonOf, Operations } from '../openapi/operation.ts';
 import { filter } from '../openapi/parameters.ts';
 import { localCheck } from './row-schemas.ts';

@@ -1,6 +1,6 @@
 /** Schemas and descriptions of the routes in `agent.ts`. */
 import { z } from 'zod';
-import { anything, count, text, texts } from '../openapi/fields.ts';
+import { anything, count, text, texts } from '../../../proto/schema/api/fields.ts';
 import type { JsonOf, Operations } from '../openapi/operation.ts';
 import { filter, maintenance } from '../openapi/parameters.ts';
 import { coordinate, member } from './row-schemas.ts';

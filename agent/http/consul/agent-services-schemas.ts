@@ -1,7 +1,7 @@
 /** Schemas and descriptions of the routes in `agent-services.ts`. */
 import { z } from 'zod';
+import { text } from '../../../proto/schema/api/fields.ts';
 import { serviceInput } from '../../../proto/schema/definitions.ts';
-import { text } from '../openapi/fields.ts';
 import type { JsonOf, Operations } from '../openapi/operation.ts';
 import { filter, maintenance } from '../openapi/parameters.ts';
 import { localService } from './row-schemas.ts';

@@ -1,6 +1,6 @@
 /** Schemas and descriptions of the routes in `catalog.ts`. */
 import { z } from 'zod';
-import { text } from '../openapi/fields.ts';
+import { text } from '../../../proto/schema/api/fields.ts';
 import type { JsonOf, Operations } from '../openapi/operation.ts';
 import { blocking, catalogRead, filter, tag } from '../openapi/parameters.ts';
 import { catalogService, instance, node, noMesh } from './row-schemas.ts';

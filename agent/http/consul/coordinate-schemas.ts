@@ -1,6 +1,6 @@
 /** Schemas and descriptions of the routes in `coordinate.ts`. */
 import { z } from 'zod';
-import { optionalText, text } from '../openapi/fields.ts';
+import { optionalText, text } from '../../../proto/schema/api/fields.ts';
 import type { JsonOf, Operations } from '../openapi/operation.ts';
 import { blocking } from '../openapi/parameters.ts';
 import { nodeCoordinate } from './row-schemas.ts';

@@ -1,6 +1,6 @@
 /** Schemas and descriptions of the routes in `event.ts`. */
 import { z } from 'zod';
-import { count, text } from '../openapi/fields.ts';
+import { count, text } from '../../../proto/schema/api/fields.ts';
 import type { JsonOf, Operations } from '../openapi/operation.ts';
 import { blocking } from '../openapi/parameters.ts';
 

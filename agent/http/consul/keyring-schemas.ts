@@ -1,6 +1,6 @@
 /** Schemas and descriptions of the routes in `keyring.ts`. */
 import { z } from 'zod';
-import { count, text } from '../openapi/fields.ts';
+import { count, text } from '../../../proto/schema/api/fields.ts';
 import type { JsonOf, Operations } from '../openapi/operation.ts';
 
 const gossipKey = z.object({ Key: text.describe('Gossip key in base64.') });

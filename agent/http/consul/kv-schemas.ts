@@ -2,11 +2,11 @@
 import { z } from 'zod';
 import { ExpectedError } from '../../../proto/errors.ts';
 import type { KeyOperation } from '../../../proto/rpc.ts';
+import { count, text } from '../../../proto/schema/api/fields.ts';
 import { operationsMax } from '../../../proto/schema/kv.ts';
 import { parseUint64, quoteFlags } from '../../../proto/text/flags-json.ts';
 import { tryParseJson } from '../../../proto/text/try-parse-json.ts';
 import { decodeBody } from '../decode-body.ts';
-import { count, text } from '../openapi/fields.ts';
 import type { Operations } from '../openapi/operation.ts';
 import { blocking, consistency } from '../openapi/parameters.ts';
 

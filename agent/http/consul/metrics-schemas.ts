@@ -1,6 +1,6 @@
 /** Schemas and descriptions of the routes in `metrics.ts`. */
 import { z } from 'zod';
-import { text, texts } from '../openapi/fields.ts';
+import { text, texts } from '../../../proto/schema/api/fields.ts';
 import type { JsonOf, Operations } from '../openapi/operation.ts';
 
 const metric = z.object({ Name: text, Value: z.number(), Labels: texts });

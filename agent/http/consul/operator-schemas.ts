@@ -1,7 +1,7 @@
 /** Schemas and descriptions of the routes in `operator.ts`. */
 import { z } from 'zod';
+import { count, text } from '../../../proto/schema/api/fields.ts';
 import { duration } from '../../../proto/schema/definitions/duration.ts';
-import { count, text } from '../openapi/fields.ts';
 import type { JsonOf, Operations } from '../openapi/operation.ts';
 import { blocking } from '../openapi/parameters.ts';
 

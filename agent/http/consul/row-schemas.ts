@@ -1,6 +1,6 @@
 /** Schemas of the nodes, services, checks and members that several route files return. */
 import { z } from 'zod';
-import { count, text, texts } from '../openapi/fields.ts';
+import { count, text, texts } from '../../../proto/schema/api/fields.ts';
 import type { JsonOf } from '../openapi/operation.ts';
 import { blocking } from '../openapi/parameters.ts';
 

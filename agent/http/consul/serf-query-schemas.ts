@@ -1,6 +1,6 @@
 /** Schemas and descriptions of the routes in `serf-query.ts`. */
 import { z } from 'zod';
-import { text } from '../openapi/fields.ts';
+import { text } from '../../../proto/schema/api/fields.ts';
 import type { JsonOf, Operations } from '../openapi/operation.ts';
 
 const serfQuery = {

@@ -2,12 +2,12 @@
 import { z } from 'zod';
 import { ExpectedError } from '../../../proto/errors.ts';
 import type { SessionDraft } from '../../../proto/rpc.ts';
+import { count, text } from '../../../proto/schema/api/fields.ts';
 import { serfHealth } from '../../../proto/schema/constants.ts';
 import { formatDuration, parseDuration } from '../../../proto/text/duration.ts';
 import { decodeJsonBody } from '../body.ts';
 import { error500 } from '../consul-errors.ts';
 import { decodeBody } from '../decode-body.ts';
-import { count, text } from '../openapi/fields.ts';
 import type { JsonOf, Operations } from '../openapi/operation.ts';
 import { blocking } from '../openapi/parameters.ts';
 import type { ApiRequest } from '../request.ts';

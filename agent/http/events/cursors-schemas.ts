@@ -1,6 +1,6 @@
 /** Schemas and descriptions of the routes in `cursors.ts`. */
 import { z } from 'zod';
-import { count, text } from '../openapi/fields.ts';
+import { count, text } from '../../../proto/schema/api/fields.ts';
 import type { JsonOf, Operations } from '../openapi/operation.ts';
 
 export const acknowledgement = z.strictObject({ offset: z.int().nonnegative() });

@@ -1,8 +1,8 @@
 /** Schemas and descriptions of the routes in `event-routes.ts`. */
 import { z } from 'zod';
+import { count, text } from '../../../proto/schema/api/fields.ts';
 import { healthEvent } from '../../../proto/schema/event.ts';
 import { catalogService, check, node } from '../consul/row-schemas.ts';
-import { count, text } from '../openapi/fields.ts';
 import type { JsonOf, Operations } from '../openapi/operation.ts';
 import { eventFilter } from '../openapi/parameters.ts';
 

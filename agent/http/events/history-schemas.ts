@@ -1,7 +1,7 @@
 /** Schemas and descriptions of the routes in `history.ts`. */
 import { z } from 'zod';
+import { count, text } from '../../../proto/schema/api/fields.ts';
 import { availability } from '../../../proto/schema/status-page.ts';
-import { count, text } from '../openapi/fields.ts';
 import type { JsonOf, Operations } from '../openapi/operation.ts';
 
 const span = z.object({

@@ -2,9 +2,9 @@
 
 import { z } from 'zod';
 import { ExpectedError } from '../../../proto/errors.ts';
+import { count, text } from '../../../proto/schema/api/fields.ts';
 import { fleetKinds } from '../../../proto/schema/constants.ts';
 import { parseUntrusted } from '../../../proto/schema/parse-untrusted.ts';
-import { count, text } from '../openapi/fields.ts';
 import type { JsonOf, Operations } from '../openapi/operation.ts';
 
 const list = z.array(z.unknown()).optional();

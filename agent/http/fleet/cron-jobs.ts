@@ -1,5 +1,5 @@
 /**
- * `/v1/cron-jobs`, and the secret ping URLs to which cron jobs report. The ping URLs use the paths and responses of
+ * The secret ping URLs to which cron jobs report. The ping URLs use the paths and responses of
  * Healthchecks.io.
  */
 
@@ -9,12 +9,10 @@ import { ExpectedError } from '../../../proto/errors.ts';
 import { freeBuffer } from '../../../proto/listeners/free-buffer.ts';
 import type { ParamsOf } from '../../../proto/rpc.ts';
 import { reportedLengthMax } from '../../../proto/schema/constants.ts';
-import { isoTime } from '../../../proto/text/iso-time.ts';
 import { type Redact, redactor } from '../../../proto/text/redact.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, json, text } from '../response.ts';
 import { defineRoutes, type Route, type RouteContext } from '../route.ts';
-import type { ApiCronJob } from './cron-jobs-schemas.ts';
 
 /**
  * Number of bytes that are kept from the end of the body that a cron job sends. Only the last `reportedLengthMax` bytes
@@ -43,34 +41,10 @@ export const pingRoutes = {
 };
 
 export const cronJobRoutes = defineRoutes(() => import('./cron-jobs-schemas.ts'), {
-  'GET /v1/cron-jobs': { access: { filtered: ['node:read'] }, handler: list },
   // The secret URLs have a separate route, so that the read-only listener can serve the job list without them.
   'GET /v1/cron-jobs/paths': { access: 'operator:write', handler: paths },
   ...pingRoutes,
 });
-
-async function list(request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse<ApiCronJob[]>> {
-  const { jobs } = await rpc.call('cron.list', { name: request.get('name') });
-  return json(
-    jobs.map((job) => ({
-      Name: job.name,
-      Status: job.status,
-      Output: job.output,
-      LastRun: isoTime(job.reportedWallMs),
-      LateAfter: isoTime(job.dueWallMs),
-      Schedule: job.schedule,
-      GraceSeconds: job.graceMs / 1_000,
-      NextRun: isoTime(job.expectedWallMs),
-      RunningSince: isoTime(job.startedWallMs),
-      Runs: job.runs.map(({ atWallMs, result, durationMs, exitCode }) => ({
-        Time: isoTime(atWallMs),
-        Result: result,
-        Seconds: durationMs === null ? null : durationMs / 1_000,
-        ExitCode: exitCode,
-      })),
-    })),
-  );
-}
 
 async function paths(
   _request: ApiRequest,

@@ -1,7 +1,8 @@
 /** Metrics of the whole cluster. Only the leader reports them, so that a sum over all agents counts nothing twice. */
 import { isExpected } from '../../../proto/errors.ts';
 import { isExpectedProblem } from '../../../proto/problem-summary.ts';
-import type { ReceiverStatus, Rpc } from '../../../proto/rpc.ts';
+import type { Rpc } from '../../../proto/rpc.ts';
+import type { ApiReceiver } from '../../../proto/schema/api/notify.ts';
 import { checkStatuses } from '../../../proto/schema/constants.ts';
 import type { NodeState } from '../../../proto/schema/status.ts';
 import type { HttpContext } from '../context.ts';
@@ -121,35 +122,35 @@ async function problemMetrics(rpc: Rpc): Promise<Metric[]> {
 }
 
 async function notificationMetrics(rpc: Rpc): Promise<Metric[]> {
-  const { configured, lag, receivers } = await rpc.call('notify.status', {});
-  if (!configured) return [];
-  const perReceiver = (valueIn: (receiver: ReceiverStatus) => number) =>
-    receivers.map((receiver) => ({ labels: { receiver: receiver.name }, value: valueIn(receiver) }));
+  const { Configured, Lag, Receivers } = await rpc.call('GET /v1/notify/status', { param: '', query: '' });
+  if (!Configured) return [];
+  const perReceiver = (valueIn: (receiver: ApiReceiver) => number) =>
+    Receivers.map((receiver) => ({ labels: { receiver: receiver.Name }, value: valueIn(receiver) }));
   return [
     gauge(
       'rollcall_notify_lag',
       'Number of events that the leader has not processed for notifications yet.',
-      lag,
+      Lag,
     ),
     counter(
       'rollcall_notifications_delivered_total',
       'Notifications that a receiver has accepted.',
-      perReceiver(({ delivered }) => delivered),
+      perReceiver(({ Delivered }) => Delivered),
     ),
     counter(
       'rollcall_notifications_failed_total',
       'Number of notifications that the leader has given up delivering to this receiver.',
-      perReceiver(({ failed }) => failed),
+      perReceiver(({ Failed }) => Failed),
     ),
     gauge(
       'rollcall_notifications_waiting',
       'Notifications that are not delivered yet.',
-      perReceiver(({ waiting }) => waiting),
+      perReceiver(({ Waiting }) => Waiting),
     ),
     gauge(
       'rollcall_receiver_reachable',
       '0 if several attempts in a row to deliver to this receiver have failed, and otherwise 1.',
-      perReceiver(({ reachable }) => (reachable ? 1 : 0)),
+      perReceiver(({ Reachable }) => (Reachable ? 1 : 0)),
     ),
   ];
 }

@@ -1,6 +1,6 @@
 /** Schemas and descriptions of the routes in `acknowledge.ts`. */
 import { z } from 'zod';
-import { optionalText, text } from '../openapi/fields.ts';
+import { optionalText, text } from '../../../proto/schema/api/fields.ts';
 import type { JsonOf, Operations } from '../openapi/operation.ts';
 
 export const incidentAck = z.strictObject({

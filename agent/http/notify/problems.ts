@@ -3,12 +3,9 @@
  */
 
 import { ExpectedError } from '../../../proto/errors.ts';
-import { isExpectedProblem, notificationsJson } from '../../../proto/problem-summary.ts';
-import type { ListedProblem } from '../../../proto/schema/rpc/problems.ts';
-import { isoTime } from '../../../proto/text/iso-time.ts';
+import { problemJson } from '../../../proto/problem-json.ts';
 import { empty, json } from '../response.ts';
 import { defineRoutes } from '../route.ts';
-import type { ApiProblem } from './problems-schemas.ts';
 
 const schemas = () => import('./problems-schemas.ts');
 
@@ -49,28 +46,3 @@ export const problemRoutes = defineRoutes(schemas, {
     },
   },
 });
-
-/** Converts a problem to JSON. `causes` are the ids of the problems that cause it. */
-export function problemJson(problem: ListedProblem, causes: readonly string[]): ApiProblem {
-  return {
-    ID: problem.id,
-    Kind: problem.kind,
-    Severity: problem.severity,
-    Status: problem.status,
-    Node: problem.node,
-    ServiceID: problem.kind === 'service' ? '' : problem.service,
-    ServiceName: problem.serviceName,
-    CheckID: problem.check,
-    CheckName: problem.checkName,
-    Labels: problem.labels,
-    Since: isoTime(problem.sinceWallMs),
-    ...(problem.healthyMs ? { HealthySeconds: Math.round(problem.healthyMs / 1_000) } : {}),
-    Output: problem.output,
-    Causes: causes,
-    Paused: problem.paused,
-    Expected: isExpectedProblem(problem),
-    Opened: problem.openedOffset,
-    Suppressed: problem.suppressed,
-    ...notificationsJson(problem),
-  };
-}

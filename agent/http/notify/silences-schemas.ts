@@ -1,8 +1,8 @@
 /** Schemas and descriptions of the routes in `silences.ts`. */
 import { z } from 'zod';
+import { count, optionalText, text } from '../../../proto/schema/api/fields.ts';
 import { duration } from '../../../proto/schema/definitions/duration.ts';
 import { silenceMsMax } from '../../../proto/schema/rpc/silences.ts';
-import { count, optionalText, text } from '../openapi/fields.ts';
 import type { JsonOf, Operations } from '../openapi/operation.ts';
 
 export const silenceBody = z.strictObject({

@@ -1,5 +1,8 @@
 /** How a route is described in the OpenAPI document. Its path, method and permissions come from the route table. */
 import type { z } from 'zod';
+import type { JsonOf } from '../../../proto/schema/api/operation.ts';
+
+export type { JsonOf };
 
 export interface Operation {
   readonly summary: string;
@@ -21,14 +24,6 @@ export interface Operation {
 
 /** Route descriptions, keyed by method and path as in the route table, such as `GET /v1/catalog/nodes`. */
 export type Operations = Readonly<Record<string, Operation>>;
-
-/** The type of the JSON that a schema describes. */
-export type JsonOf<Schema> = DeepReadonly<z.output<Schema>>;
-
-/** Makes a type recursively readonly. `unknown` and the recursive type of `z.json()` are left unchanged. */
-type DeepReadonly<Value> = z.core.util.JSONType extends Value
-  ? Value
-  : { readonly [Key in keyof Value]: DeepReadonly<Value[Key]> };
 
 /** The type of the JSON that an operation responds with, or `never` if its response is not JSON. */
 export type AnswerOf<Described> = Described extends { readonly answer: infer Schema extends z.ZodType }

@@ -1,5 +1,6 @@
 /** Loads pages of the lists of checks, instances, nodes and services. The servers filter and count the rows. */
 import { signal } from '@preact/signals';
+import type { ApiProblemPage } from '../../../proto/schema/api/lists.ts';
 import type {
   ListedCheck,
   ListedInstance,
@@ -8,7 +9,6 @@ import type {
   ListPage,
   ProblemCounts,
 } from '../../../proto/schema/lists.ts';
-import type { ApiProblemPage } from '../../http/ui/lists-schemas.ts';
 import { type Params, requestInTurn, withParams } from './api.ts';
 import { useLive } from './live.ts';
 

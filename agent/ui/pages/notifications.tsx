@@ -1,7 +1,7 @@
 /** The notifications page: the receivers, the notifications that were sent or have failed, and the silences. */
 
+import type { NotifyStatus } from '../../../proto/schema/api/notify.ts';
 import type { ApiSilence } from '../../http/notify/silences-schemas.ts';
-import type { NotifyStatus } from '../../http/notify/status-schemas.ts';
 import { request } from '../data/api.ts';
 import { usePolled } from '../data/polled.ts';
 import { silences } from '../data/silences.ts';

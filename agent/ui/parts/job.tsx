@@ -1,6 +1,6 @@
 /** The schedule, the next deadline and the last runs of a cron job. */
 import { useState } from 'preact/hooks';
-import type { ApiCronJob } from '../../http/fleet/cron-jobs-schemas.ts';
+import type { ApiCronJob } from '../../../proto/schema/api/fleet.ts';
 import { request, withParams } from '../data/api.ts';
 import { usePolled } from '../data/polled.ts';
 import { mayOperate } from '../data/rights.ts';

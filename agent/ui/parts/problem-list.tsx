@@ -1,10 +1,10 @@
 /** Problems with their output, and who was notified. */
 
 import { useState } from 'preact/hooks';
+import type { ApiProblemPage } from '../../../proto/schema/api/lists.ts';
+import type { ApiProblem } from '../../../proto/schema/api/problem.ts';
 import { nodeKindNames } from '../../../proto/schema/node-kind.ts';
 import { ownerOf, partOf } from '../../../proto/text/problem-sentence.ts';
-import type { ApiProblem } from '../../http/notify/problems-schemas.ts';
-import type { ApiProblemPage } from '../../http/ui/lists-schemas.ts';
 import { countText, outputOf } from '../../text/problems.ts';
 import type { Params } from '../data/api.ts';
 import { useProblems } from '../data/lists.ts';

@@ -2,7 +2,7 @@
  * Shows the result that each checking agent gets for a target (a node without an agent, which other agents check). An
  * agent that disagrees with the majority causes no event, so the disagreement is visible only here.
  */
-import type { ApiTarget } from '../../http/fleet/targets-schemas.ts';
+import type { ApiTarget } from '../../../proto/schema/api/fleet.ts';
 import { usePolled } from '../data/polled.ts';
 import { nodeHref } from '../route.ts';
 import { Status } from './status.tsx';

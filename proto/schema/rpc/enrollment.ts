@@ -2,7 +2,8 @@
 import { z } from 'zod';
 import type { Refusal, RejoinRefusal, RejoinRequest } from '../../enrollment/exchange.ts';
 import { roles } from '../../enrollment/join-token.ts';
-import { call, noParams } from './wire.ts';
+import { type ApiJoinToken, joinTokenOperations } from '../api/join-tokens.ts';
+import { call } from './wire.ts';
 
 const secretHash = z
   .string()
@@ -31,18 +32,6 @@ export type JoinTokenDraft = z.infer<typeof joinTokenDraft>;
 
 export const joinTokenRow = joinTokenDraft.extend({ uses: z.int().nonnegative(), isRevoked: z.boolean() });
 export type JoinTokenRow = Readonly<z.infer<typeof joinTokenRow>>;
-
-export interface ListedJoinToken extends Omit<JoinTokenRow, 'secretHash' | 'isRevoked'> {
-  readonly id: string;
-  readonly state: 'valid' | 'expired' | 'used' | 'revoked';
-  /**
-   * Up to `listedHostsMax` of the hosts that enrolled with this token. Hosts that are not in the catalog come first.
-   */
-  readonly hosts: ReadonlyArray<{ readonly node: string; readonly isInCatalog: boolean }>;
-  readonly hostCount: number;
-}
-
-export const listedHostsMax = 100;
 
 export interface RevokedHosts {
   /** Names of the revoked hosts, at most `listedHostsMax` of them. */
@@ -115,21 +104,14 @@ export interface InitialEnrollment {
 }
 
 export const enrollmentRpc = {
+  ...joinTokenOperations,
   /**
    * Creates a join token. Returns the CA fingerprint and the server addresses, which the caller combines with the
    * secret into the token's text. Rejects with BAD_REQUEST if the cluster does not use enrollment.
    */
   'joinToken.create': call(
     joinTokenDraft.omit({ expiresWallMs: true }).extend({ ttlMs: z.int().positive().max(joinTokenMsMax) }),
-  ).returns<{ token: ListedJoinToken; caFingerprint: string; servers: readonly string[] }>(),
-  'joinToken.list': call(noParams).returns<{ tokens: readonly ListedJoinToken[] }>(),
-  /**
-   * Revokes a join token. With `withHosts`, the hosts that enrolled with it are revoked too. Rejects with NOT_FOUND for
-   * an unknown ID.
-   */
-  'joinToken.revoke': call(
-    z.object({ id: z.string().max(64), withHosts: z.boolean().optional() }),
-  ).returns<RevokedHosts>(),
+  ).returns<{ token: ApiJoinToken; caFingerprint: string; servers: readonly string[] }>(),
   /**
    * Records the enrollment of a host. It is called by the server that the host has contacted. Repeating the call
    * changes nothing.

@@ -3,6 +3,7 @@
  * agent, which other agents check), and for the reports of cron jobs.
  */
 import { z } from 'zod';
+import { fleetOperations } from '../api/fleet.ts';
 import { checkStatuses, fleetKinds, reportedLengthMax } from '../constants.ts';
 import type { FleetCheckDefinition, FleetKind } from '../definitions/fleet.ts';
 import { call, type Nothing, noParams, stream } from './wire.ts';
@@ -84,42 +85,8 @@ export interface FleetChange {
  */
 export type AgentView = Pick<TargetResult, 'status' | 'output'> & { readonly node: string };
 
-export interface TargetStatus {
-  readonly name: string;
-  readonly checks: ReadonlyArray<{
-    readonly id: string;
-    readonly status: string;
-    readonly agents: readonly AgentView[];
-  }>;
-}
-
-export interface CronJobStatus {
-  readonly name: string;
-  readonly status: string;
-  readonly output: string;
-  /**
-   * The deadline for the job's next success, after which the job is late. Like `reportedWallMs`, it is in Unix
-   * milliseconds.
-   */
-  readonly dueWallMs: number | null;
-  readonly reportedWallMs: number | null;
-  /** Such as `every 15m` or `0 3 * * * (Europe/Berlin)`; '' if this server cannot read the definition. */
-  readonly schedule: string;
-  readonly graceMs: number;
-  /** The scheduled time of the first run that the job has not reported; null until the leader has computed it. */
-  readonly expectedWallMs: number | null;
-  /** When the run that is in progress reported its start; null if there is none. */
-  readonly startedWallMs: number | null;
-  /** The last 10 runs and missed deadlines, newest first. */
-  readonly runs: ReadonlyArray<{
-    readonly atWallMs: number;
-    readonly result: 'succeeded' | 'failed' | 'late';
-    readonly durationMs: number | null;
-    readonly exitCode: number | null;
-  }>;
-}
-
 export const fleetRpc = {
+  ...fleetOperations,
   /**
    * Stores all definitions atomically. Rejects with BAD_REQUEST if a definition is invalid, and with INDEX_CHANGED if
    * another call changed the definitions in the meantime. The returned `offset` is the offset of the resulting event,
@@ -168,15 +135,6 @@ export const fleetRpc = {
       results: z.array(targetResult).max(fleetDefinitionsMax.targets),
     }),
   ).returns<{ wantsAll: boolean; index: number }>(),
-  /**
-   * Returns the status of the target with this name, or of all targets if `name` is ''. The list is sorted by name and
-   * contains only targets that the token may read.
-   */
-  'targets.list': call(z.object({ name: z.string() })).returns<{ targets: readonly TargetStatus[] }>(),
-  /** Lists the cron jobs that the token may read, or only the one with this `name`. */
-  'cron.list': call(z.object({ name: z.string().max(1_000).optional() })).returns<{
-    jobs: readonly CronJobStatus[];
-  }>(),
   /** Returns pairs of each cron job's name and the secret in its report URL. */
   'cron.secrets': call(noParams).returns<{ secrets: ReadonlyArray<readonly [string, string]> }>(),
   /**

@@ -1,7 +1,8 @@
 /** Notifications: what was delivered, what waits, and what failed. */
 
 import { z } from 'zod';
-import { call, noParams } from './wire.ts';
+import { notifyOperations } from '../api/notify.ts';
+import { call } from './wire.ts';
 
 /** The state of the leader's deliveries to one receiver. */
 export interface ReceiverStatus {
@@ -43,47 +44,6 @@ export interface NotificationResult {
   readonly detail: string;
 }
 
-export interface NotifyStatus {
-  /** False if the leader has no receivers in its configuration. */
-  readonly configured: boolean;
-  /** One warning for each server whose `notify` configuration differs from that of the other servers. */
-  readonly warnings: readonly string[];
-  /** Number of events in the log that have not been processed for notifications yet. */
-  readonly lag: number;
-  readonly receivers: readonly ReceiverStatus[];
-  /** The results of the last 100 notifications, newest first. */
-  readonly recent: readonly NotificationResult[];
-}
-
-/** Who would be notified if a node or check failed. Durations are in milliseconds. */
-export interface NotifyExplanation {
-  /** False if the leader has no receivers. */
-  readonly configured: boolean;
-  /**
-   * Describes the silence, maintenance or failed dependency that currently suppresses notifications, or is '' if there
-   * is none.
-   */
-  readonly suppressed: string;
-  /** `start_period` of the check; 0 for a node. */
-  readonly startPeriodMs: number;
-  /** Receivers that are told if the failure leaves a service with too few instances. */
-  readonly serviceReceivers: readonly string[];
-  readonly receivers: ReadonlyArray<{
-    readonly severity: 'critical' | 'warning';
-    readonly receiver: string;
-    /** Position of the matching route in `notify.routes`, starting at 1. */
-    readonly route: number;
-    /** Time from the failure until this receiver is notified. */
-    readonly afterMs: number;
-    /** True if this is an escalation, which is sent only if nobody has acknowledged the problem by then. */
-    readonly escalation: boolean;
-    readonly repeatMs: number | null;
-    readonly group: readonly string[] | null;
-    /** Whether the route applies right now. It is false outside the route's hours and weekdays. */
-    readonly activeNow: boolean;
-  }>;
-}
-
 export type DeliveryResult =
   /**
    * The notification was delivered. `detail` is the receiver's answer in readable form, such as `HTTP 200`. If a part
@@ -112,6 +72,7 @@ export type DeliveryResult =
   | { readonly kind: 'rejected'; readonly reason: string };
 
 export const notifyRpc = {
+  ...notifyOperations,
   /**
    * Asks a follower to make one delivery attempt for the leader. The follower does not start the attempt if its
    * monotonic clock is past `startByMs`. The notification is not validated, because only the leader may send it.
@@ -119,14 +80,4 @@ export const notifyRpc = {
   'notify.relay': call(
     z.object({ notification: z.looseObject({ receiver: z.string() }), startByMs: z.number() }),
   ).returns<DeliveryResult>(),
-  /**
-   * Explains who would be notified if this check failed, or the node itself if `check` is ''. Rejects with NOT_FOUND if
-   * the node or check is not in the catalog.
-   */
-  'notify.explain': call(z.object({ node: z.string(), check: z.string() })).returns<NotifyExplanation>(),
-  'notify.status': call(noParams).returns<NotifyStatus>(),
-  /** Notifications that could not be delivered, oldest first. */
-  'notify.failed': call(noParams).returns<{ failed: readonly NotificationResult[] }>(),
-  /** Sends the failed notifications again, and returns how many there are. */
-  'notify.retry': call(noParams).returns<{ count: number }>(),
 };

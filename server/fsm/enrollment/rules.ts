@@ -5,7 +5,8 @@
 
 import type { Refusal, RejoinRefusal } from '../../../proto/enrollment/exchange.ts';
 import { joinTokenId } from '../../../proto/enrollment/join-token.ts';
-import type { EnrollingHost, JoinTokenRow, ListedJoinToken } from '../../../proto/schema/rpc/enrollment.ts';
+import type { ApiJoinToken } from '../../../proto/schema/api/join-tokens.ts';
+import type { EnrollingHost, JoinTokenRow } from '../../../proto/schema/rpc/enrollment.ts';
 import type { AclState } from '../acl/state.ts';
 import type { CoreState } from '../core-state.ts';
 import type { ProblemsState } from '../problems/state.ts';
@@ -21,7 +22,7 @@ export interface Applicant {
 
 const newToken = 'run `rollcall join-token create` on a server for a new one';
 
-export function joinTokenState(token: JoinTokenRow, nowWallMs: number): ListedJoinToken['state'] {
+export function joinTokenState(token: JoinTokenRow, nowWallMs: number): ApiJoinToken['State'] {
   if (token.isRevoked) return 'revoked';
   if (token.expiresWallMs <= nowWallMs) return 'expired';
   return token.usesMax !== null && token.uses >= token.usesMax ? 'used' : 'valid';

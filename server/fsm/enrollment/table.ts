@@ -6,6 +6,7 @@
 import { z } from 'zod';
 import type { Refusal } from '../../../proto/enrollment/exchange.ts';
 import { joinTokenId } from '../../../proto/enrollment/join-token.ts';
+import { listedHostsMax } from '../../../proto/schema/api/join-tokens.ts';
 import { boundedName } from '../../../proto/schema/bounded.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import {
@@ -13,7 +14,6 @@ import {
   enrollingHost,
   joinTokenDraft,
   joinTokenRow,
-  listedHostsMax,
   type RevokedHosts,
 } from '../../../proto/schema/rpc/enrollment.ts';
 import { type AclState, removeToken } from '../acl/state.ts';

@@ -3,12 +3,9 @@ import { isDeepStrictEqual } from 'node:util';
 import { fingerprintOf, joinTokenId } from '../../../proto/enrollment/join-token.ts';
 import { ExpectedError } from '../../../proto/errors.ts';
 import { isFormerCluster, sameCluster } from '../../../proto/rpc/handshake/handshake.ts';
-import {
-  enrollmentRpc,
-  type JoinTokenRow,
-  type ListedJoinToken,
-  listedHostsMax,
-} from '../../../proto/schema/rpc/enrollment.ts';
+import { type ApiJoinToken, listedHostsMax } from '../../../proto/schema/api/join-tokens.ts';
+import { enrollmentRpc, type JoinTokenRow } from '../../../proto/schema/rpc/enrollment.ts';
+import { isoTime } from '../../../proto/text/iso-time.ts';
 import { type Authority, makeAccessorIds, requireInitialized } from '../../enrollment/authority.ts';
 import {
   isRepetition,
@@ -20,7 +17,7 @@ import {
 import { defineMethods, leaderRead } from '../method.ts';
 import type { MethodContext } from './context.ts';
 
-type Hosts = Array<ListedJoinToken['hosts'][number]>;
+type Hosts = Array<ApiJoinToken['Hosts'][number]>;
 
 /** Maximum number of server addresses in a join token. More would make the token too long to copy. */
 const addressesMax = 5;
@@ -46,26 +43,25 @@ export const enrollmentMethods = defineMethods(enrollmentRpc, {
       };
     },
   },
-  'joinToken.list': {
-    access: 'acl:read',
+  'GET /v1/join-tokens': {
     ...leaderRead,
     handle: (_, { context, consensus }) => {
       const nowWallMs = context.clock.wallMs();
       const { joinTokens, enrolledNodes, catalog } = consensus.fsm.state;
       const hosts = new Map([...joinTokens.keys()].map((id) => [id, [] as Hosts]));
       for (const { node, joinTokenId } of enrolledNodes.values())
-        hosts.get(joinTokenId)?.push({ node, isInCatalog: catalog.node(node) !== undefined });
-      return { tokens: [...joinTokens].map(([id, row]) => listed(row, nowWallMs, hosts.get(id))) };
+        hosts.get(joinTokenId)?.push({ Node: node, InCatalog: catalog.node(node) !== undefined });
+      return [...joinTokens].map(([id, row]) => listed(row, nowWallMs, hosts.get(id)));
     },
   },
-  'joinToken.revoke': {
-    access: 'acl:write',
+  'DELETE /v1/join-tokens/{id}': {
     runsOn: 'leader',
     idempotency: 'idempotent',
-    handle: async ({ id, withHosts = false }, { consensus }) => {
+    handle: async ({ param: id, hosts: withHosts }, { consensus }) => {
+      if (id === '') throw new ExpectedError('BAD_REQUEST', 'Missing join token id');
       const command = { kind: 'joinToken.revoke', v: 1, id, withHosts } as const;
       const { revoked, revokedCount, servers } = await consensus.raftNode.propose(command);
-      return { revoked, revokedCount, servers };
+      return { Revoked: revoked, RevokedCount: revokedCount, Servers: servers };
     },
   },
   'enrollment.enroll': {
@@ -147,14 +143,16 @@ function authorityOf({ authority, name }: MethodContext): Authority {
   throw new ExpectedError('BAD_REQUEST', text);
 }
 
-function listed(row: JoinTokenRow, nowWallMs: number, all: Hosts = []): ListedJoinToken {
-  const { secretHash, isRevoked: _, ...shown } = row;
-  const hosts = all.sort((a, b) => Number(a.isInCatalog) - Number(b.isInCatalog)).slice(0, listedHostsMax);
+function listed(row: JoinTokenRow, nowWallMs: number, all: Hosts = []): ApiJoinToken {
   return {
-    ...shown,
-    id: joinTokenId(secretHash),
-    state: joinTokenState(row, nowWallMs),
-    hosts,
-    hostCount: all.length,
+    ID: joinTokenId(row.secretHash),
+    Role: row.role,
+    State: joinTokenState(row, nowWallMs),
+    Uses: row.uses,
+    MaxUses: row.usesMax,
+    Expires: isoTime(row.expiresWallMs),
+    Description: row.description,
+    Hosts: all.sort((a, b) => Number(a.InCatalog) - Number(b.InCatalog)).slice(0, listedHostsMax),
+    HostCount: all.length,
   };
 }

@@ -102,26 +102,21 @@ export const fleetMethods = defineMethods(fleetRpc, {
       };
     },
   },
-  'targets.list': {
-    access: 'filtered',
+  'GET /v1/targets': {
     ...leaderRead,
-    handle: async ({ name }, request) => {
-      const { context, consensus, caller } = request;
-      const { targets } = consensus.fsm.state.fleet;
-      const access = caller.access();
-      const names = name === '' ? [...targets.keys()].sort() : [name];
-      const rows = names.flatMap((each) => (access.allows('node:read', each) && targets.get(each)) || []);
-      const monitor = monitorOf(request);
-      return {
-        targets: await runSliced(
-          context.clock,
-          mapSliced(rows, (row) => monitor.statusOf(row)),
-        ),
-      };
+    handle: (_, request) =>
+      readTargets([...request.consensus.fsm.state.fleet.targets.keys()].sort(), request),
+  },
+  'GET /v1/targets/{target}': {
+    ...leaderRead,
+    handle: async ({ param: name }, request) => {
+      if (name === '') throw new ExpectedError('BAD_REQUEST', 'Missing target name');
+      const [target] = await readTargets([name], request);
+      if (target !== undefined) return target;
+      throw new ExpectedError('NOT_FOUND', `there is no target ${JSON.stringify(name)}`);
     },
   },
-  'cron.list': {
-    access: 'filtered',
+  'GET /v1/cron-jobs': {
     ...leaderRead,
     handle: async ({ name: wanted }, { context, consensus, caller }) => {
       const { state } = consensus.fsm;
@@ -135,7 +130,7 @@ export const fleetMethods = defineMethods(fleetRpc, {
         const run = state.cronRuns.get(name);
         return run === undefined ? [] : [cronJobStatus(state, run)];
       };
-      return { jobs: (await runSliced(context.clock, mapSliced(names, statusOf))).flat() };
+      return (await runSliced(context.clock, mapSliced(names, statusOf))).flat();
     },
   },
   'cron.secrets': {
@@ -180,4 +175,14 @@ function monitorOf({ context }: MethodRequest) {
   const { targets } = leaderTasksOf(context);
   if (targets === null) throw new ExpectedError('NO_LEADER');
   return targets;
+}
+
+/** Returns the status of those of the named targets that exist and that the token may read. */
+function readTargets(names: readonly string[], request: MethodRequest) {
+  const { targets } = request.consensus.fsm.state.fleet;
+  const access = request.caller.access();
+  const rows = names.flatMap((name) => (access.allows('node:read', name) && targets.get(name)) || []);
+  const monitor = monitorOf(request);
+  const statuses = mapSliced(rows, (row) => monitor.statusOf(row));
+  return runSliced(request.context.clock, statuses);
 }

@@ -2,11 +2,14 @@
  * RPC methods that return paginated lists. Any server answers for the catalog, so that the web page shows data even
  * without a leader.
  */
+
+import { problemJson } from '../../../proto/problem-json.ts';
 import { isExpectedProblem } from '../../../proto/problem-summary.ts';
 import type { PageQuery } from '../../../proto/rpc.ts';
 import { nodeKindOf } from '../../../proto/schema/node-kind.ts';
 import { listRpc } from '../../../proto/schema/rpc/lists.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
+import { mapSliced } from '../../../proto/slices/lists.ts';
 import { runSliced, type Work } from '../../../proto/slices/scheduler.ts';
 import { listChecks, listInstances, listNames, listNodes } from '../../lists/catalog-lists.ts';
 import { fleetMap } from '../../lists/fleet-map.ts';
@@ -17,19 +20,20 @@ import { listServices } from '../../lists/service-list.ts';
 import { defineMethods, leaderRead, type MethodRequest } from '../method.ts';
 import { readProblems, requireProblemRead } from './problems.ts';
 
-const anyServer = { access: 'filtered', runsOn: 'any', idempotency: 'read' } as const;
+const allHosts = { node: '', service: '', kind: '' } as const;
+const anyServer = { runsOn: 'any', idempotency: 'read' } as const;
 
 export const listMethods = defineMethods(listRpc, {
-  'lists.checks': catalogList(listChecks),
-  'lists.instances': catalogList(listInstances),
-  'lists.nodes': catalogList(listNodes),
-  'lists.names': catalogList(listNames),
-  'lists.locks': {
+  'GET /v1/lists/checks': catalogList(listChecks),
+  'GET /v1/lists/instances': catalogList(listInstances),
+  'GET /v1/lists/nodes': catalogList(listNodes),
+  'GET /v1/lists/names': catalogList(listNames),
+  'GET /v1/lists/locks': {
     ...anyServer,
     handle: (query, { consensus, caller, context }) =>
       runSliced(context.clock, listLocks(consensus.fsm.state, caller.access(), query)),
   },
-  'lists.services': {
+  'GET /v1/lists/services': {
     ...anyServer,
     handle: async (query, request) => {
       const hosts = hostsOf(request.consensus.fsm.state, query, request.caller.access());
@@ -42,17 +46,16 @@ export const listMethods = defineMethods(listRpc, {
       return runSliced(request.context.clock, listServices(hosts, services, new Set(failing), query));
     },
   },
-  'lists.map': {
+  'GET /v1/lists/map': {
     ...anyServer,
     handle: async ({ group }, request) => {
-      const hosts = hostsOf(request.consensus.fsm.state, { node: '', service: '' }, request.caller.access());
+      const hosts = hostsOf(request.consensus.fsm.state, allHosts, request.caller.access());
       const { problems } = await readProblems(request, ({ node }) => node !== '');
       return runSliced(request.context.clock, fleetMap(hosts, problems, group));
     },
   },
-  'lists.problems': {
+  'GET /v1/lists/problems': {
     ...leaderRead,
-    access: 'filtered',
     handle: async (query, request) => {
       const access = request.caller.access();
       requireProblemRead(access);
@@ -66,7 +69,19 @@ export const listMethods = defineMethods(listRpc, {
           .filter((name) => access.allows('service:read', name)),
       });
       const list = await readProblems(request, (problem) => isAbout(problem, query));
-      return runSliced(request.context.clock, problemPage(list, nodeOf, query));
+      const page = await runSliced(request.context.clock, problemPage(list, nodeOf, query));
+      const rows = mapSliced(page.entries, ({ problem, nodeKind, group, related, relatedCount }) => ({
+        Problem: problemJson(problem, problem.causes),
+        NodeKind: nodeKind,
+        Group: group,
+        Related: related.map((each) => problemJson(each, each.causes)),
+        RelatedCount: relatedCount,
+      }));
+      return {
+        Counts: page.counts,
+        Matching: page.matching,
+        Rows: await runSliced(request.context.clock, rows),
+      };
     },
   },
 });
@@ -77,7 +92,7 @@ function catalogList<Query extends object, Answer>(
   return {
     ...anyServer,
     handle: (query: Query, { consensus, caller, context }: MethodRequest) => {
-      const hosts = hostsOf(consensus.fsm.state, { node: '', service: '', ...query }, caller.access());
+      const hosts = hostsOf(consensus.fsm.state, { ...allHosts, ...query }, caller.access());
       return runSliced(context.clock, list(hosts, query));
     },
   };

@@ -1,7 +1,9 @@
 /** Notifications: what was delivered, what waits, and what failed. */
 import { canReadService } from '../../../proto/acl/event-access.ts';
-import type { RpcCalls } from '../../../proto/rpc.ts';
-import { notifyRpc } from '../../../proto/schema/rpc/notify.ts';
+import { ExpectedError } from '../../../proto/errors.ts';
+import type { ApiNotification, ApiReceiver } from '../../../proto/schema/api/notify.ts';
+import { type NotificationResult, notifyRpc, type ReceiverStatus } from '../../../proto/schema/rpc/notify.ts';
+import { isoTime } from '../../../proto/text/iso-time.ts';
 import { countEvents } from '../../fsm/offset-gaps.ts';
 import { recordsOf } from '../../fsm/tables/notify.ts';
 import { openWarnings } from '../../fsm/tables/server-warnings.ts';
@@ -13,8 +15,7 @@ import { leaderTasksOf } from './context.ts';
 
 export const notifyMethods = defineMethods(notifyRpc, {
   'notify.relay': { access: 'servers', runsOn: 'any', idempotency: 'notIdempotent', handle: relay },
-  'notify.status': {
-    access: 'operator:read',
+  'GET /v1/notify/status': {
     runsOn: 'leader',
     idempotency: 'read',
     handle: (_, { context, consensus }) => {
@@ -22,21 +23,21 @@ export const notifyMethods = defineMethods(notifyRpc, {
       const recent = recordsOf<RecentNotification>(notify, 'recent').sort((a, b) => b.atWallMs - a.atWallMs);
       const running = leaderTasksOf(context).notify.core;
       return {
-        configured: running !== null,
-        warnings: openWarnings(consensus.fsm.state)
+        Configured: running !== null,
+        Warnings: openWarnings(consensus.fsm.state)
           .filter(({ kind }) => kind === 'config')
           .map(({ output }) => output),
-        lag: running === null ? 0 : countEvents(events.gaps, running.offset + 1, events.last),
-        receivers: running?.status() ?? [],
-        recent: recent.map(withoutSequence),
+        Lag: running === null ? 0 : countEvents(events.gaps, running.offset + 1, events.last),
+        Receivers: running?.status().map(receiverJson) ?? [],
+        Recent: recent.map(resultJson),
       };
     },
   },
-  'notify.explain': {
-    access: 'operator:read',
+  'GET /v1/notify/explain': {
     runsOn: 'leader',
     idempotency: 'read',
     handle: (which, { caller, context, consensus }) => {
+      if (which.node === '') throw new ExpectedError('BAD_REQUEST', 'Missing node: add ?node=NAME');
       const { state } = consensus.fsm;
       const access = caller.access();
       access.require('node:read', which.node);
@@ -46,28 +47,45 @@ export const notifyMethods = defineMethods(notifyRpc, {
       return explain(state, context.notify.config(), which, context.clock.wallMs());
     },
   },
-  'notify.failed': {
-    access: 'operator:read',
+  'GET /v1/notify/failed': {
     runsOn: 'leader',
     idempotency: 'read',
     handle: (_, { consensus }) => {
       const failed = recordsOf<FailedNotice>(consensus.fsm.state.notify, 'failed').map(
         ({ result }) => result,
       );
-      return { failed: failed.sort((a, b) => a.sequence - b.sequence).map(withoutSequence) };
+      return failed.sort((a, b) => a.sequence - b.sequence).map(resultJson);
     },
   },
-  'notify.retry': {
-    access: 'operator:write',
+  'PUT /v1/notify/retry': {
     runsOn: 'leader',
     idempotency: 'idempotent',
-    handle: (_, { context }) => ({ count: leaderTasksOf(context).notify.retryFailed() }),
+    handle: (_, { context }) => ({ Count: leaderTasksOf(context).notify.retryFailed() }),
   },
 });
 
-function withoutSequence({
-  sequence: _,
-  ...result
-}: RecentNotification): RpcCalls['notify.status']['answer']['recent'][number] {
-  return result;
+function receiverJson(receiver: ReceiverStatus): ApiReceiver {
+  return {
+    Name: receiver.name,
+    Reachable: receiver.reachable,
+    Waiting: receiver.waiting,
+    OldestWaiting: receiver.oldestWallMs === null ? '' : isoTime(receiver.oldestWallMs),
+    OpenIncidents: receiver.openIncidents,
+    Delivered: receiver.delivered,
+    Failed: receiver.failed,
+    LastError: receiver.lastError,
+  };
+}
+
+function resultJson(result: NotificationResult): ApiNotification {
+  return {
+    Time: isoTime(result.atWallMs),
+    Receiver: result.receiver,
+    Incident: result.incident,
+    Number: result.number,
+    Kind: result.kind,
+    Title: result.title,
+    Result: result.result,
+    Detail: result.detail,
+  };
 }

@@ -213,9 +213,9 @@ export class FakeServer implements Rpc {
       case 'events.history':
         return { ...this.history, offset: this.lastOffset, logId: this.logId };
       case 'events.search':
-      case 'lists.checks':
-      case 'lists.names':
-      case 'lists.nodes':
+      case 'GET /v1/lists/checks':
+      case 'GET /v1/lists/names':
+      case 'GET /v1/lists/nodes':
         return this.#handle(method, params);
       case 'leader.time':
         return { wallMs: Date.UTC(2026, 10, 22, 3, 12) };
@@ -244,7 +244,8 @@ export class FakeServer implements Rpc {
     const events = { logId: this.logId, first: this.firstKept, last: this.lastOffset, missing: null, read };
     const consensus = { fsm: this.#fsm, events, history: { index: new EventIndex(events, realClock) } };
     const request = { consensus, context: { clock: realClock }, caller: { access: () => this.access } };
-    return realMethods[method].handle(params, request as never, new AbortController().signal);
+    const { parse, handle } = realMethods[method];
+    return handle(parse?.(params) ?? params, request as never, new AbortController().signal);
   }
 
   async *#read(

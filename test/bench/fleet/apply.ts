@@ -11,7 +11,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { connect } from '../../../agent/client/index.ts';
-import type { ApiTarget } from '../../../agent/http/fleet/targets-schemas.ts';
+import type { ApiTarget } from '../../../proto/schema/api/fleet.ts';
 import { machineLine } from '../support/figures.ts';
 import { until } from '../support/program.ts';
 import { CheckedService } from './client-host.ts';

@@ -35,7 +35,7 @@ export async function sampleMetrics(): Promise<{ agent: Metric[]; cluster: Metri
     'server.health': { servers: [{}], failureTolerance: 0 },
     'catalog.metrics': { nodes: { alive: ['web-1'], failed: [], left: [] }, checks: [] },
     'problems.list': { problems: [{ suppressed: '' }], nodes: { expected: 1 } },
-    'notify.status': { configured: true, lag: 0, receivers: [{}] },
+    'GET /v1/notify/status': { Configured: true, Lag: 0, Receivers: [{}] },
   };
   const context = {
     facts: { startedAtWallMs: 0 },

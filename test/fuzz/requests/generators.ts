@@ -6,6 +6,7 @@ import type { State } from '../../../server/fsm/state.ts';
 import { declaredBy } from '../../proto/failures.ts';
 import { signerOf } from '../../server/acl/fixtures.ts';
 import { applicant } from '../../server/enrollment/fixtures.ts';
+import { forwarded } from '../../server/rpc/forwarded.ts';
 import type { SeededRandom } from '../../sim/machine/random.ts';
 
 export interface World {
@@ -369,7 +370,7 @@ export const generators: Readonly<Record<string, readonly Generator[]>> = {
       }),
   ],
   'joinToken.revoke': [
-    (w) => request('joinToken.revoke', { id: keyOf(w, w.state.joinTokens), withHosts: true }),
+    (w) => request('DELETE /v1/join-tokens/{id}', forwarded('hosts', keyOf(w, w.state.joinTokens))),
   ],
   'silence.put': [
     (w) => request('silence.put', { silence: silence(w) }),

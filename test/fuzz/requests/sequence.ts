@@ -4,6 +4,7 @@ import { rootCertificates } from 'node:tls';
 import { inspect } from 'node:util';
 import { decode, encode } from '../../../proto/codec.ts';
 import { ExpectedError, isExpected } from '../../../proto/errors.ts';
+import { forwardedRoutes } from '../../../proto/forwarded-routes.ts';
 import type { Rpc } from '../../../proto/rpc.ts';
 import { decodeCommand } from '../../../server/fsm/command.ts';
 import { Fsm } from '../../../server/fsm/fsm.ts';
@@ -15,8 +16,8 @@ import { localRpc } from '../../../server/rpc/in-process.ts';
 import { startApi, type TestApi } from '../../agent/http/harness.ts';
 import { TestCluster, type TestServer } from '../../server/cluster.ts';
 import { hostOf, joinTokenOf } from '../../server/enrollment/fixtures.ts';
-import { listQuery, problemQuery } from '../../server/lists/queries.ts';
 import { TestReceivers, webhook } from '../../server/notify/receivers.ts';
+import { forwarded } from '../../server/rpc/forwarded.ts';
 import { SeededRandom } from '../../sim/machine/random.ts';
 import { agents, generators, managementSecret, type Request } from './generators.ts';
 import { mutate } from './mutate.ts';
@@ -46,15 +47,11 @@ const httpReads = [
   ...['/v1/problems', '/v1/session/list', '/v1/kv/?recurse', '/v1/operator/autopilot/configuration'],
 ];
 const rpcReads: ReadonlyArray<readonly [string, object]> = [
-  ...['checks', 'instances', 'nodes', 'services'].map(
-    (list) => [`lists.${list}`, listQuery({ withChoices: true })] as const,
-  ),
-  ...['notify.status', 'cron.list', 'fleet.list', 'acl.list', 'joinToken.list', 'cursor.list'].map(
-    (method) => [method, {}] as const,
-  ),
-  ['lists.map', { group: '' }],
-  ['lists.problems', problemQuery({ grouped: true })],
-  ['targets.list', { name: '' }],
+  // The routes that need the name of a node or target are left out.
+  ...Object.keys(forwardedRoutes)
+    .filter((route) => /^GET (?!.*(explain|\}))/.test(route))
+    .map((route) => [route, forwarded('choices&grouped')] as const),
+  ...['fleet.list', 'acl.list', 'cursor.list'].map((method) => [method, {}] as const),
   ['events.history', { node: 'web-1', check: 'door', sinceWallMs: 0 }],
   [
     'availability.report',
@@ -247,7 +244,7 @@ class Sequence {
   async #send({ to, body }: Request): Promise<void> {
     const [method, path] = to.split(' ') as [string, string?];
     try {
-      if (path === undefined) await this.call(method, withEncodedParts(body));
+      if (path === undefined || to in forwardedRoutes) await this.call(to, withEncodedParts(body));
       else await this.#api.request(path, { method, json: body });
     } catch (error) {
       if (!isExpected(error)) this.fail(to, error);

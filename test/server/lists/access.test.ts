@@ -3,25 +3,24 @@ import { expect, test } from 'vitest';
 import { everyEvent } from '../../../proto/filter/event-filter.ts';
 import type { Rpc } from '../../../proto/rpc.ts';
 import { allButPayroll, readAll, readServices, startAclCluster } from '../reads/acl-cluster.ts';
-import { listQuery, problemQuery } from './queries.ts';
+import { forwarded } from '../rpc/forwarded.ts';
 
-const lists = ['lists.checks', 'lists.instances', 'lists.nodes', 'lists.services'] as const;
-const queries = [
-  { withChoices: true },
-  { service: 'payroll' },
-  { text: 'payroll' },
-  { named: 'instance-7', recorded: true },
-  { group: 'tag' },
-].map(listQuery);
+const lists = [
+  'GET /v1/lists/checks',
+  'GET /v1/lists/instances',
+  'GET /v1/lists/nodes',
+  'GET /v1/lists/services',
+] as const;
+const queries = ['choices', 'service=payroll', 'q=payroll', 'named=instance-7&recorded', 'group=tag'];
 const search = { filter: everyEvent, text: '', after: 0, before: null, limit: 100 };
 
 function readEverything(rpc: Rpc): Promise<unknown[]> {
   return Promise.all([
-    ...lists.flatMap((method) => queries.map((query) => rpc.call(method, query))),
-    rpc.call('lists.names', { fields: ['ServiceID', 'ServiceName', 'CheckID'], prefix: '', near: '' }),
-    rpc.call('lists.names', { fields: ['ServiceName'], prefix: '', near: 'payrol' }),
-    rpc.call('lists.map', { group: '' }),
-    rpc.call('lists.problems', problemQuery({ grouped: true })),
+    ...lists.flatMap((method) => queries.map((query) => rpc.call(method, forwarded(query)))),
+    rpc.call('GET /v1/lists/names', forwarded('field=ServiceID&field=ServiceName&field=CheckID')),
+    rpc.call('GET /v1/lists/names', forwarded('field=ServiceName&near=payrol')),
+    rpc.call('GET /v1/lists/map', forwarded()),
+    rpc.call('GET /v1/lists/problems', forwarded('grouped')),
   ]);
 }
 
@@ -48,7 +47,7 @@ test('the services of one node do not include those of other nodes', async () =>
   const { wait, createToken } = await startAclCluster();
   const full = await createToken('full', readAll);
   const servicesOf = async (node: string) =>
-    JSON.stringify(await wait(full.call('lists.services', listQuery({ node }))));
+    JSON.stringify(await wait(full.call('GET /v1/lists/services', forwarded(`node=${node}`))));
   expect(await servicesOf('db-1')).toContain('shop');
   expect(await servicesOf('unknown')).not.toContain('shop');
 });

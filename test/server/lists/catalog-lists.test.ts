@@ -147,7 +147,7 @@ test.each<[Partial<NameQuery>, string[]]>([
   [{ near: 'unknown' }, []],
 ])('the names for %j are %j', (fields, names) => {
   const query = { fields: ['CheckID', 'ServiceName'] as const, prefix: '', near: '', ...fields };
-  expect(cluster().read((hosts) => listNames(hosts, query))).toMatchObject({ names, total: 3 });
+  expect(cluster().read((hosts) => listNames(hosts, query))).toMatchObject({ Names: names, Total: 3 });
 });
 
 test('hosts, targets and cron jobs are told apart, and `kind` lists and counts only one of them', () => {

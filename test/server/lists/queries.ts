@@ -13,7 +13,7 @@ const page = {
 
 export function listQuery(fields: Partial<ListQuery> = {}): ListQuery {
   const all = { named: '', recorded: false, statuses: [], tag: '', label: '', group: '', withChoices: false };
-  return { ...page, ...all, ...fields };
+  return { ...page, kind: '', ...all, ...fields };
 }
 
 export function problemQuery(fields: Partial<ProblemQuery> = {}): ProblemQuery {

@@ -49,13 +49,13 @@ test('a problem says who has got it, or why not', () => {
 test('explain says who would be notified and when, before anything fails', () => {
   const { fsm, wallMs } = new Scenario(route).fsm;
   expect(explain(fsm.state, config, disk, wallMs)).toMatchObject({
-    startPeriodMs: 60_000,
-    receivers: [
-      { receiver: 'ops', severity: 'critical', route: 1, afterMs: 3_000, escalation: false },
-      { receiver: 'boss', afterMs: 903_000, escalation: true },
+    StartPeriodMs: 60_000,
+    Receivers: [
+      { Receiver: 'ops', Severity: 'critical', Route: 0, AfterMs: 3_000, Escalation: false },
+      { Receiver: 'boss', AfterMs: 903_000, Escalation: true },
     ],
   });
-  expect(explain(fsm.state, config, { node: 'web', check: '' }, wallMs).receivers[0]!.afterMs).toBe(0);
+  expect(explain(fsm.state, config, { node: 'web', check: '' }, wallMs).Receivers[0]!.AfterMs).toBe(0);
   expect(() => explain(fsm.state, config, { node: 'web', check: 'x' }, wallMs)).toThrow('No check x on web');
 });
 
@@ -64,9 +64,9 @@ test('explain takes the failing check of a host that was shut down', () => {
   run.disk('critical');
   run.shutDown();
   const { fsm, wallMs } = run.fsm;
-  expect(explain(fsm.state, config, disk, wallMs).receivers).toMatchObject([
-    { receiver: 'ops' },
-    { receiver: 'boss' },
+  expect(explain(fsm.state, config, disk, wallMs).Receivers).toMatchObject([
+    { Receiver: 'ops' },
+    { Receiver: 'boss' },
   ]);
   expect(() => explain(fsm.state, config, { ...disk, check: 'other' }, wallMs)).toThrow('the node is down');
 });

@@ -10,8 +10,8 @@ import { applicant, joinTokenOf } from '../enrollment/fixtures.ts';
 import { cronReport } from '../fleet/cron-report.ts';
 import { sessionOf } from '../fsm/kv/fixtures.ts';
 import { checkOf, identityOf, membershipOf, put, serviceOf } from '../fsm-harness.ts';
-import { listQuery, problemQuery } from '../lists/queries.ts';
 import { observed } from '../liveness/fixtures.ts';
+import { forwarded } from './forwarded.ts';
 import { deleteToken, management, putToken, tokenOf, writeNode } from './tokens.ts';
 
 const web: RpcPeer = { kind: 'agent', node: 'web-1', nodeId: 'id-web-1', clusterId: '' };
@@ -91,10 +91,11 @@ const table: { [M in RpcMethod]: [allowed: Who[], params: ParamsOf<M>] } = {
   'fleet.list': [operators, {}],
   'fleet.put': [operators, { definitions: [], prune: false, dryRun: true, by: '' }],
   'fleet.work': [ownNode, { ...member, meta: {}, digest: '' }],
-  'cron.list': [validTokens, {}],
+  'GET /v1/cron-jobs': [validTokens, forwarded()],
   'cron.ping': [anyone, cronReport('x')],
   'cron.secrets': [operators, {}],
-  'targets.list': [validTokens, { name: '' }],
+  'GET /v1/targets': [validTokens, forwarded()],
+  'GET /v1/targets/{target}': [validTokens, forwarded('', 'x')],
   'targets.report': [ownNode, { ...member, runId: 's', sequence: 1, isComplete: true, results: [] }],
   'autopilot.config': [readers, {}],
   'autopilot.configure': [operators, { config, ifIndex: null }],
@@ -131,8 +132,8 @@ const table: { [M in RpcMethod]: [allowed: Who[], params: ParamsOf<M>] } = {
     { filter, text: '', after: 0, before: null, limit: 1 },
   ],
   'joinToken.create': [managers, { ...joinTokenOf('join'), ttlMs: 1_000 }],
-  'joinToken.list': [managers, {}],
-  'joinToken.revoke': [managers, { id: 'x' }],
+  'GET /v1/join-tokens': [managers, forwarded()],
+  'DELETE /v1/join-tokens/{id}': [managers, forwarded('', 'x')],
   'journal.compare': [ownNode, { ...journal, services: [], checks: [] }],
   'journal.deliver': [ownNode, { ...journal, records: [] }],
   'journal.digest': [ownNode, { ...journal, digest: '' }],
@@ -143,14 +144,14 @@ const table: { [M in RpcMethod]: [allowed: Who[], params: ParamsOf<M>] } = {
   'kv.write': [managers, { operations: [] }],
   'leader.time': [anyone, {}],
   'leader.transfer': [operators, { to: 'x' }],
-  'lists.checks': [validTokens, listQuery()],
-  'lists.instances': [validTokens, listQuery()],
-  'lists.locks': [validTokens, { text: '', status: '', offset: 0, limit: 100 }],
-  'lists.names': [validTokens, { fields: ['Node'], prefix: '', near: '' }],
-  'lists.map': [validTokens, { group: '' }],
-  'lists.nodes': [validTokens, listQuery()],
-  'lists.problems': [[...readers, 'agent', 'otherAgent', 'posingAgent'], problemQuery()],
-  'lists.services': [validTokens, listQuery()],
+  'GET /v1/lists/checks': [validTokens, forwarded()],
+  'GET /v1/lists/instances': [validTokens, forwarded()],
+  'GET /v1/lists/locks': [validTokens, forwarded()],
+  'GET /v1/lists/names': [validTokens, forwarded()],
+  'GET /v1/lists/map': [validTokens, forwarded()],
+  'GET /v1/lists/nodes': [validTokens, forwarded()],
+  'GET /v1/lists/problems': [[...readers, 'agent', 'otherAgent', 'posingAgent'], forwarded()],
+  'GET /v1/lists/services': [validTokens, forwarded()],
   'liveness.observe': [ownNode, { observations: [observed('x', { observer: node })] }],
   'liveness.probe': [servers, { ...member, ping: { host: '127.0.0.1', port: 1 } }],
   'liveness.reportGaps': [ownNode, { ...member, gaps: [] }],
@@ -160,10 +161,10 @@ const table: { [M in RpcMethod]: [allowed: Who[], params: ParamsOf<M>] } = {
     { node, target: { name: node, host: '127.0.0.1', gossipPort: 1, rpcPort: null } },
   ],
   'notify.acknowledge': [operators, { incident: 'x', node: '', check: '', by: 'me', signature: null }],
-  'notify.failed': [readers, {}],
-  'notify.retry': [operators, {}],
-  'notify.status': [readers, {}],
-  'notify.explain': [managers, { node: 'web-1', check: '' }],
+  'GET /v1/notify/failed': [readers, forwarded()],
+  'PUT /v1/notify/retry': [operators, forwarded()],
+  'GET /v1/notify/status': [readers, forwarded()],
+  'GET /v1/notify/explain': [managers, forwarded('node=web-1')],
   'outage.list': [agents, {}],
   'node.leaving': [ownNode, member],
   'node.retire': [operators, { node }],

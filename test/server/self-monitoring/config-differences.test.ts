@@ -3,6 +3,7 @@ import { type NotifySettings, notifyConfigOf } from '../../../proto/schema/notif
 import { digestsOf, findDifferences } from '../../../server/self-monitoring/config-differences.ts';
 import { TestCluster, until } from '../cluster.ts';
 import { TestReceivers, webhook } from '../notify/receivers.ts';
+import { forwarded } from '../rpc/forwarded.ts';
 
 const usual = { receivers: [webhook('ops')] };
 
@@ -46,7 +47,7 @@ test('a follower that differs is shown at once, and notified only if that lasts'
   const warningsWith = async (settings: NotifySettings) => {
     made[2]!.configure(settings);
     await cluster.settle(15_000);
-    return (await until(cluster, leader.rpc.call('notify.status', {}))).warnings;
+    return (await until(cluster, leader.rpc.call('GET /v1/notify/status', forwarded()))).Warnings;
   };
   expect(await warningsWith({ ...usual, routes: [] })).toEqual([expect.stringMatching(/s3 .*routes/)]);
   const warnings = await warningsWith({});

@@ -6,6 +6,7 @@ import { isExpected } from '../../../proto/errors.ts';
 import { type NotifySettings, notifyConfigOf } from '../../../proto/schema/notify/settings.ts';
 import { TestCluster, type TestServer, until } from '../../server/cluster.ts';
 import { webhook } from '../../server/notify/receivers.ts';
+import { forwarded } from '../../server/rpc/forwarded.ts';
 import { restoreSnapshot, saveSnapshot } from '../../server/snapshots.ts';
 import { NotificationsChecker } from '../checkers/notifications.ts';
 import { NotifiedProblems } from '../checkers/notified-problems.ts';
@@ -185,8 +186,10 @@ class NotifySimulation {
     for (let waitedMs = 0; waitedMs < convergeMsMax && this.#violations.none; waitedMs += 5_000) {
       await this.#cluster.settle(5_000);
       const markRecorded = this.#notifications.markerOfAnswered();
-      const { receivers: statuses } = await this.#onLeader(({ rpc }) => rpc.call('notify.status', {}));
-      const isIdle = statuses.length > 0 && statuses.every(({ waiting }) => waiting === 0);
+      const { Receivers: statuses } = await this.#onLeader(({ rpc }) =>
+        rpc.call('GET /v1/notify/status', forwarded()),
+      );
+      const isIdle = statuses.length > 0 && statuses.every(({ Waiting }) => Waiting === 0);
       missing = isIdle ? difference() : 'notifications are waiting';
       if (missing !== '') continue;
       await this.#cluster.settle(1_000);

@@ -2,6 +2,7 @@
 
 import { expect, test } from 'vitest';
 import { withoutProblems } from '../../server/fsm-harness.ts';
+import { forwarded } from '../../server/rpc/forwarded.ts';
 import { toldOf } from '../checkers/targets.ts';
 import { apply, callLeader, targetIntervalMs, targetOf } from './applying.ts';
 import { WholeSystem, type WholeSystemOptions } from './cluster.ts';
@@ -82,9 +83,9 @@ test('a dissenting agent is shown, and changes nothing even if it is the first t
   const [dissenting, ...others] = checkers() as [SystemHost, ...SystemHost[]];
   system.devices.blocked.add(dissenting);
   await wait(30_000);
-  const { targets } = await callLeader(system, 'targets.list', { name: 'printer' });
-  const critical = targets[0]!.checks[0]!.agents.filter(({ status }) => status === 'critical');
-  expect(critical.map(({ node }) => node)).toEqual([dissenting.name]);
+  const target = await callLeader(system, 'GET /v1/targets/{target}', forwarded('', 'printer'));
+  const critical = target.Checks[0]!.Agents.filter(({ Status }) => Status === 'critical');
+  expect(critical.map(({ Node }) => Node)).toEqual([dissenting.name]);
   const repair = system.cut(others, system.servers, { traffic: ['rpc'] });
   system.transferLeadership(system.servers.find(({ isLeader }) => !isLeader)!);
   await wait(6_000);

@@ -132,15 +132,14 @@ test('force-leave fails if the servers cannot retire the node', async () => {
   expect([response.status, response.text]).toEqual([500, 'No cluster leader']);
 });
 
-test.each([
-  ['PUT', '/v1/agent/force-leave/web?revoke', 'evenIfAlive'],
-  ['DELETE', '/v1/join-tokens/abc?hosts', 'withHosts'],
-] as const)('%s %s revokes hosts only with a true value', async (method, path, parameter) => {
+test('force-leave revokes a host only if `revoke` has a true value', async () => {
+  const method = 'PUT';
+  const path = '/v1/agent/force-leave/web?revoke';
   const api = await startApi();
   api.members.push(member('s1', { tags: { rc_port: '8300' } }), member('web'));
   const revokes: boolean[] = [];
   api.server.call = (_method, params) => {
-    revokes.push((params as Record<string, unknown>)[parameter] === true);
+    revokes.push((params as Record<string, unknown>).evenIfAlive === true);
     return Promise.reject(new ExpectedError('NO_LEADER'));
   };
   for (const value of ['', '=1', '=0', '=false']) await api.request(path + value, { method });

@@ -77,11 +77,11 @@ test('/metrics has the status of each check, and one series per status', async (
 test('the leader has the state of each node, the servers and the notifications', async () => {
   const api = await startApi(leads);
   const { call } = api.server;
-  const receiver = { name: 'pager', delivered: 3, failed: 1, waiting: 2, reachable: false };
+  const receiver = { Name: 'pager', Delivered: 3, Failed: 1, Waiting: 2, Reachable: false };
   const server = { id: 'id-1', node: 's1', healthy: true };
   const answers: Readonly<Record<string, unknown>> = {
     'server.health': { servers: [server], failureTolerance: 1 },
-    'notify.status': { configured: true, lag: 0, receivers: [receiver] },
+    'GET /v1/notify/status': { Configured: true, Lag: 0, Receivers: [receiver] },
   };
   api.server.call = (async (method, params) =>
     answers[method] ?? call(method as never, params)) as typeof call;

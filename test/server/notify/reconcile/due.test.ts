@@ -175,7 +175,7 @@ test.each([{ node: 'db' }, { node: 'db', check: 'tcp' }, { service: 'postgres' }
 
 test('the reason says how to end the maintenance of a parent that does not return', () => {
   const { fsm, wallMs } = withStoppedParent({ node: 'db' }, true).fsm;
-  expect(explain(fsm.state, null, { node: 'web', check: 'app' }, wallMs).suppressed).toContain(
+  expect(explain(fsm.state, null, { node: 'web', check: 'app' }, wallMs).Suppressed).toContain(
     'rollcall force-leave db',
   );
 });

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { TestCluster, until } from '../../cluster.ts';
+import { forwarded } from '../../rpc/forwarded.ts';
 import { startSystem } from '../../self-monitoring/system.ts';
 import { setCheck } from '../commands.ts';
 import { TestReceivers, webhook } from '../receivers.ts';
@@ -111,8 +112,8 @@ test('a mail is repeated only for its deferred recipients, and is listed as fail
   const [first, ...later] = receivers.received.filter(({ key }) => key === receivers.received[0]!.key);
   expect(first!.accepted).toBeUndefined();
   expect(new Set(later.map(({ accepted }) => accepted?.join()))).toEqual(new Set(['a']));
-  const { failed } = await until(cluster, leader.rpc.call('notify.failed', {}));
-  expect(failed).toMatchObject([{ detail: 'after 15 minutes still not accepted for b' }]);
+  const failed = await until(cluster, leader.rpc.call('GET /v1/notify/failed', forwarded()));
+  expect(failed).toMatchObject([{ Detail: 'after 15 minutes still not accepted for b' }]);
 });
 
 test('recipients that got quorum_lost while another one was deferred also get quorum_back', async () => {

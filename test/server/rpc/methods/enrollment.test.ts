@@ -2,9 +2,11 @@ import { expect, test } from 'vitest';
 import { encode } from '../../../../proto/codec.ts';
 import type { RpcPeer } from '../../../../proto/rpc.ts';
 import { viewState } from '../../../../server/fsm/snapshot.ts';
+import { startApi } from '../../../agent/http/harness.ts';
 import { TestCluster, until } from '../../cluster.ts';
 import { applicant, hostOf, joinTokenOf } from '../../enrollment/fixtures.ts';
 import { FsmHarness } from '../../fsm-harness.ts';
+import { forwarded } from '../forwarded.ts';
 
 async function start() {
   const cluster = new TestCluster('enrollment');
@@ -67,10 +69,29 @@ test('a removed server loses its vote', async () => {
 test('the list of join tokens names a host that never started, and force-leave removes it', async () => {
   const { cluster, follower, enroll } = await start();
   await enroll(applicant('hidden'));
-  const hosts = async () => (await until(cluster, follower.rpc.call('joinToken.list', {}))).tokens[0]!.hosts;
-  expect(await hosts()).toEqual([{ node: 'hidden', isInCatalog: false }]);
+  const hosts = async () =>
+    (await until(cluster, follower.rpc.call('GET /v1/join-tokens', forwarded())))[0]!.Hosts;
+  expect(await hosts()).toEqual([{ Node: 'hidden', InCatalog: false }]);
   await until(cluster, follower.rpc.call('node.retire', { node: 'hidden' }));
   expect(await hosts()).toEqual([]);
+});
+
+test('revoking a join token over HTTP revokes its hosts only if `hosts` has a true value', async () => {
+  const { cluster, leader, follower, enroll } = await start();
+  await enroll(applicant('web-1'));
+  const api = await startApi();
+  api.server.call = (method, params) => until(cluster, follower.rpc.call(method, params));
+  const { enrolledNodes, joinTokens } = leader.consensus.fsm.state;
+  const id = enrolledNodes.get('web-1')!.joinTokenId;
+  const revoke = async (query: string) => {
+    const { status } = await api.request(`/v1/join-tokens/${id}?${query}`, { method: 'DELETE' });
+    return { status, isRevoked: joinTokens.get(id)!.isRevoked, hasHost: enrolledNodes.has('web-1') };
+  };
+  for (const query of ['hosts=no', 'hosts=1&hosts=0'])
+    expect(await revoke(query)).toEqual({ status: 400, isRevoked: false, hasHost: true });
+  for (const query of ['hosts=0', 'hosts=false', ''])
+    expect(await revoke(query)).toEqual({ status: 200, isRevoked: true, hasHost: true });
+  expect(await revoke('hosts')).toEqual({ status: 200, isRevoked: true, hasHost: false });
 });
 
 test('a dead node of a restored snapshot fails without waiting for the next comparison', async () => {

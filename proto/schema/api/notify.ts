@@ -1,7 +1,7 @@
-/** Schemas and descriptions of the routes in `status.ts`. */
+/** The endpoints that show and retry the deliveries of notifications. */
 import { z } from 'zod';
-import { count, text } from '../openapi/fields.ts';
-import type { JsonOf, Operations } from '../openapi/operation.ts';
+import { count, text } from './fields.ts';
+import { type JsonOf, operation, textParameter } from './operation.ts';
 
 const notification = z.object({
   Time: text,
@@ -61,23 +61,26 @@ const explanation = z.object({
 });
 export type Explanation = JsonOf<typeof explanation>;
 
-export const operations = {
-  'GET /v1/notify/explain': {
+export const notifyOperations = {
+  'GET /v1/notify/explain': operation({
     summary: 'Says who would be notified if a node or check failed, and when. Nothing is sent.',
-    query: { node: 'Name of the node.', check: 'Id of the check; without it, the node itself.' },
+    query: {
+      node: textParameter('node', 'Name of the node.'),
+      check: textParameter('check', 'Id of the check; without it, the node itself.'),
+    },
     answer: explanation,
-  },
-  'GET /v1/notify/status': {
+  }),
+  'GET /v1/notify/status': operation({
     summary:
       'Lists the receivers, which are the destinations of notifications such as a Slack channel, each with the state of its deliveries.',
     answer: notifyStatus,
-  },
-  'GET /v1/notify/failed': {
+  }),
+  'GET /v1/notify/failed': operation({
     summary: 'Lists the notifications that could not be delivered.',
     answer: z.array(notification),
-  },
-  'PUT /v1/notify/retry': {
+  }),
+  'PUT /v1/notify/retry': operation({
     summary: 'Retries the notifications that could not be delivered.',
     answer: retried,
-  },
-} satisfies Operations;
+  }),
+};

@@ -1,0 +1,65 @@
+/** The endpoints that list targets and cron jobs. */
+import { z } from 'zod';
+import { text } from './fields.ts';
+import { type JsonOf, operation, textParameter } from './operation.ts';
+
+const job = z.object({
+  Name: text,
+  Status: text,
+  Output: text,
+  LastRun: text.describe("When a run last reported its end, or ''."),
+  LateAfter: text.describe('The job is critical without a success until then.'),
+  Schedule: text.describe('Such as `every 15m` or `0 3 * * * (Europe/Berlin)`.'),
+  GraceSeconds: z.number(),
+  NextRun: text.describe(
+    'The scheduled time of the first run that the job has not reported. It may have passed.',
+  ),
+  RunningSince: text.describe("When the run that is in progress reported its start, or ''."),
+  Runs: z
+    .array(
+      z.object({
+        Time: text.describe('When the run ended, or when the job became late.'),
+        Result: z.enum(['succeeded', 'failed', 'late']),
+        Seconds: z.number().nullable().describe('Length of the run; null if it reported no start.'),
+        ExitCode: z.number().nullable().describe('Of a failed run that reported one.'),
+      }),
+    )
+    .describe('The last 10, newest first.'),
+});
+export type ApiCronJob = JsonOf<typeof job>;
+
+const agent = z.object({
+  Node: text,
+  Status: text.describe('As that of a check, or `refused` if the agent does not run it.'),
+  Output: text.describe('Of its newest failure, or of the run that made it passing.'),
+});
+
+const target = z.object({
+  Name: text,
+  Checks: z.array(
+    z.object({
+      CheckID: text,
+      Status: text.describe('That of the majority. `stale`: unknown, because no agent has a result.'),
+      Agents: z.array(agent),
+    }),
+  ),
+});
+export type ApiTarget = JsonOf<typeof target>;
+
+export const fleetOperations = {
+  'GET /v1/cron-jobs': operation({
+    summary: 'Lists all cron jobs.',
+    query: { name: textParameter('name', 'Only the job with this name.') },
+    answer: z.array(job),
+  }),
+  'GET /v1/targets': operation({
+    summary:
+      'Lists all targets, each with the results of the agents that check it. A target is a website or a device without an agent.',
+    answer: z.array(target),
+  }),
+  'GET /v1/targets/{target}': operation({
+    summary:
+      'Returns one target, with the results of the agents that check it. A target is a website or a device without an agent.',
+    answer: target,
+  }),
+};

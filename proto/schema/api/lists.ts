@@ -1,0 +1,194 @@
+/** The endpoints that return one page of a list, with counts for the whole list. Only rows that the token may read count. */
+import { z } from 'zod';
+import {
+  fleetMap,
+  listedCheck,
+  listedInstance,
+  listedNode,
+  listedService,
+  listSummary,
+  lockPage,
+  nodeKind,
+  problemCounts,
+  problemGroup,
+} from '../lists.ts';
+import { nodeKinds } from '../node-kind.ts';
+import { count, text } from './fields.ts';
+import {
+  flagParameter,
+  type JsonOf,
+  operation,
+  parameter,
+  queryText,
+  textParameter,
+  type ValuesOf,
+  validated,
+} from './operation.ts';
+import { problem } from './problem.ts';
+
+/** A whole number with a default. A value above `max` counts as `max`. */
+const countOr = (fallback: number, max = Infinity) =>
+  parameter((query, name) => Math.min(max, query.count(name, 0) ?? fallback));
+const optionalFlag = parameter((query, name) => (query.get(name) === '' ? null : query.flag(name)));
+
+const page = {
+  node: textParameter('node', 'Only the rows of this node.'),
+  service: textParameter('service', 'Only the rows of the service with this name.'),
+  text: textParameter(
+    'q',
+    'Only rows that contain all of these words. Upper and lower case are treated alike.',
+  ),
+  offset: countOr(0)('offset', 'Number of rows to skip.'),
+  limit: countOr(100, 1_000)('limit', 'Maximum number of rows: at most 1,000; default 100.'),
+  check: textParameter('check', 'Only the rows of the check with this id.'),
+  outputMax: countOr(500)('output', 'Outputs are cut after this number of characters; default 500.'),
+};
+export type PageQuery = ValuesOf<typeof page>;
+
+const listQuery = {
+  ...page,
+  kind: validated(z.enum(['', ...nodeKinds]))(
+    'kind',
+    'List and count only the rows of this kind of node: `host`, `target` or `job` (a cron job).',
+  ),
+  statuses: validated(z.array(queryText).max(16))('status', 'Only rows with this status; repeatable.'),
+  tag: textParameter('tag', 'Only rows with this tag of a service.'),
+  label: textParameter(
+    'label',
+    'Only rows whose check has this label, or whose node has this metadata. Write it as `KEY=VALUE`.',
+  ),
+  group: textParameter(
+    'group',
+    'Group the rows by `tag` or by the label with this key, and list the groups instead of the rows.',
+  ),
+  inGroup: textParameter('in-group', 'With `group`: lists the rows of the group with this name.'),
+  withChoices: flagParameter('choices', 'Also return all tags and labels by which the list can be filtered.'),
+  named: textParameter(
+    'named',
+    'Only the checks that this text names. The text may be the id of a check, or the id or name of a service, which selects all checks of that service.',
+  ),
+  recorded: flagParameter(
+    'recorded',
+    'List the checks as the catalog stores them: include `serfHealth` and maintenance checks, and show each check with its own status even if its node has failed.',
+  ),
+};
+export type ListQuery = ValuesOf<typeof listQuery>;
+
+const problemQuery = {
+  ...page,
+  expected: optionalFlag(
+    'expected',
+    'With `true`, list only the expected problems, such as silenced ones. With `false`, list only the others. Default: all problems.',
+  ),
+  grouped: flagParameter(
+    'grouped',
+    'Combine related problems into one row: a failing service with its causes, or the same failure on four or more nodes.',
+  ),
+  inGroup: textParameter(
+    'in-group',
+    'List the single problems of one combined row, sorted by node. The value is the key of that row.',
+  ),
+};
+export type ProblemQuery = ValuesOf<typeof problemQuery>;
+
+const lockQuery = {
+  text: page.text,
+  status: textParameter('status', 'Only rows with this status.'),
+  offset: page.offset,
+  limit: page.limit,
+};
+export type LockQuery = ValuesOf<typeof lockQuery>;
+
+const nameQuery = {
+  fields: validated(z.array(z.enum(['Node', 'ServiceID', 'ServiceName', 'CheckID', 'Name'])).max(5))(
+    'field',
+    'Which names to list: `Node`, `ServiceID`, `ServiceName`, `CheckID`, or `Name` for the names of checks. Repeatable.',
+  ),
+  prefix: textParameter('prefix', 'Only names that begin with this text.'),
+  near: textParameter('near', 'Return only one name: this name if it exists, or else the most similar name.'),
+};
+export type NameQuery = ValuesOf<typeof nameQuery>;
+
+const pageOf = <Row extends z.ZodType>(row: Row) => listSummary.extend({ Rows: z.array(row) });
+
+const problemPage = z.object({
+  Counts: problemCounts.describe('Of all problems of `node`, `service` and `check`.'),
+  Matching: count.describe('Rows that match, on all pages.'),
+  Rows: z.array(
+    z.object({
+      Problem: problem.describe('Of a group: the newest.'),
+      NodeKind: nodeKind.describe('Of the node of the problem; `host` if it has none.'),
+      Group: problemGroup
+        .nullable()
+        .describe('The same failure on many nodes, or the many checks of a service.'),
+      Related: z
+        .array(problem)
+        .describe(
+          'With `grouped`: the first critical checks of a service, or the first 8 services that fail because of this row.',
+        ),
+      RelatedCount: count,
+    }),
+  ),
+});
+export type ApiProblemPage = JsonOf<typeof problemPage>;
+
+export const listOperations = {
+  'GET /v1/lists/checks': operation({
+    summary:
+      'Returns one page of the list of checks, with the worst status first. The checks of a failed node have the status `failed`.',
+    query: listQuery,
+    answer: pageOf(listedCheck),
+  }),
+  'GET /v1/lists/instances': operation({
+    summary: 'Returns one page of the list of service instances, with the worst status first.',
+    query: listQuery,
+    undocumented: ['check', 'named', 'recorded'],
+    answer: pageOf(listedInstance),
+  }),
+  'GET /v1/lists/nodes': operation({
+    summary:
+      'Returns one page of the list of nodes, with the worst status first. A node is a host, a target (a website or device without an agent) or a cron job. The list includes hosts that were shut down and are expected to rejoin.',
+    query: listQuery,
+    undocumented: ['check', 'named', 'recorded', 'output'],
+    answer: pageOf(listedNode),
+  }),
+  'GET /v1/lists/services': operation({
+    summary: 'Returns one page of the list of services, with the worst status first.',
+    query: listQuery,
+    undocumented: ['check', 'named', 'recorded', 'output'],
+    answer: pageOf(listedService),
+  }),
+  'GET /v1/lists/map': operation({
+    summary:
+      'Returns the name and the status of every host, in groups such as racks. The web page draws its map of the hosts from this list.',
+    query: {
+      group: textParameter(
+        'group',
+        'The key of `node_meta` to group by. If no host has it, the servers choose one.',
+      ),
+    },
+    answer: fleetMap,
+  }),
+  'GET /v1/lists/problems': operation({
+    summary:
+      'Returns one page of the list of current problems, such as failing checks and failed hosts, with the worst first. Problems that need no action right now, such as those of a host in maintenance mode, are called expected and come last. The request fails while the servers have no leader.',
+    query: problemQuery,
+    answer: problemPage,
+  }),
+  'GET /v1/lists/locks': operation({
+    summary:
+      'Returns one page of the list of locks, each with its key and its session. The list includes keys that cannot be locked yet because of a lock delay.',
+    query: lockQuery,
+    answer: lockPage,
+  }),
+  'GET /v1/lists/names': operation({
+    summary:
+      'Lists the names of nodes, services or checks in the catalog, each name once. The command line uses this list to complete and suggest names.',
+    query: nameQuery,
+    answer: z.object({
+      Names: z.array(text).describe('The first 10,000.'),
+      Matching: count,
+      Total: count.describe('Before `prefix` and `near`.'),
+    }),
+  }),
+};
