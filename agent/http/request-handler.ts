@@ -7,6 +7,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import { ExpectedError, isExpected, retryAfterMsOf } from '../../proto/errors.ts';
 import type { BudgetedConnection, ConnectionBudget } from '../../proto/listeners/connection-budget.ts';
 import { sleep } from '../../proto/notifier.ts';
+import { QueryParameters } from '../../proto/text/query-parameters.ts';
 import { answerChallenge } from './access/agent-proof.ts';
 import {
   authenticate,
@@ -143,13 +144,14 @@ export class RequestHandler {
     const target = parseTarget(request.url ?? '');
     try {
       let result: ApiResponse<unknown>;
+      let pretty = false;
       try {
         result = await this.#run(target, exchange);
+        pretty = result.json !== undefined && isPretty(target);
       } catch (error) {
         result = await this.#responseTo(error, target);
       }
       discardBody(request, response);
-      const pretty = target.query.has('pretty');
       try {
         await sendResponse(request, response, result, this.#headers, pretty, this.#context.clock);
       } catch (error) {
@@ -209,6 +211,8 @@ export class RequestHandler {
       const reason = '"ns" - Namespaces are a Consul Enterprise feature';
       throw new ExpectedError('BAD_REQUEST', `Bad request: Invalid query parameter: ${reason}`);
     }
+    // Refuse an unclear value before the handler changes anything.
+    isPretty(target);
     const makeSignal = () => this.#active.signalOf(response);
     const stream = route.streams ? request : null;
     const parts = { path, param, query, headers: request.headers, stream, makeSignal };
@@ -258,6 +262,11 @@ export class RequestHandler {
     };
     return route.queuesUploads ? this.#uploads.run(request, bytesMax, run) : run();
   }
+}
+
+/** Whether the client asks for indented JSON. Throws BAD_REQUEST for an unclear value. */
+function isPretty({ query, rawPath }: RequestTarget): boolean {
+  return new QueryParameters(query, rawPath).sharedFlag('pretty');
 }
 
 function holdUntilSent(budgeted: BudgetedConnection, response: ServerResponse, bytes: number): void {

@@ -6,7 +6,6 @@ import type { IncomingHttpHeaders } from 'node:http';
 import type { Readable } from 'node:stream';
 import { type Access, fullAccess } from '../../proto/acl/access.ts';
 import { ExpectedError } from '../../proto/errors.ts';
-import { parseDuration } from '../../proto/text/duration.ts';
 import { QueryParameters } from '../../proto/text/query-parameters.ts';
 
 /** The maximum and the default of `?wait` in a blocking query. */
@@ -68,8 +67,6 @@ export interface RequestParts {
 export const noBody = Buffer.alloc(0);
 
 export class ApiRequest extends QueryParameters {
-  /** The URL-decoded path, without the query. */
-  readonly path: string;
   /**
    * The path parameter: the decoded rest of the path after the route's prefix. It is '' for a route without a
    * parameter.
@@ -102,8 +99,7 @@ export class ApiRequest extends QueryParameters {
     findAccess,
     token,
   }: RequestParts) {
-    super(query);
-    this.path = path;
+    super(query, path);
     this.param = param;
     this.headers = headers;
     this.body = body;
@@ -145,10 +141,9 @@ export class ApiRequest extends QueryParameters {
 
   /** Returns `?wait=` in milliseconds, capped at `waitMsMax`. As in Consul, `0s` means the default. */
   waitMs(defaultMs = waitMsDefault): number {
-    const value = this.get('wait');
-    if (value === '') return defaultMs;
-    const parsed = parseDuration(value);
-    if (!parsed.ok || parsed.ms < 0) throw new ExpectedError('BAD_REQUEST', 'Invalid wait time');
-    return Math.min(waitMsMax, parsed.ms || defaultMs);
+    const message = 'Invalid wait time';
+    const ms = this.sharedDurationMs('wait', () => message) ?? 0;
+    if (ms < 0) throw new ExpectedError('BAD_REQUEST', message);
+    return Math.min(waitMsMax, ms || defaultMs);
   }
 }

@@ -18,7 +18,6 @@ import type {
 } from '../../../proto/rpc.ts';
 import { Admission } from '../../../proto/slices/admission.ts';
 import { runStep } from '../../../proto/slices/scheduler.ts';
-import { parseDuration } from '../../../proto/text/duration.ts';
 import { catalogRows } from '../../reads/catalog-rows.ts';
 import { type Answer, type Blocking, type Query, TableReader } from '../../reads/table-reader.ts';
 import { error500 } from '../consul-errors.ts';
@@ -89,7 +88,7 @@ export class CatalogReader {
     if (!isCached) return json<Body>(await this.encode(request, rows, toJson), headers);
     const key = cacheKey(request, answer);
     const version = this.#versionOf(answer);
-    const isHit = request.has('cached') && this.#responses.has(key, version);
+    const isHit = request.sharedFlag('cached') && this.#responses.has(key, version);
     const body = await this.#responses.get(key, version, () => this.encode(request, rows, toJson));
     return json<Body>(body, isHit ? { ...headers, 'X-Cache': 'HIT', Age: '0' } : headers);
   }
@@ -115,7 +114,7 @@ export class CatalogReader {
   encode(request: ApiRequest, rows: CatalogRows, toJson: (rows: CatalogRows) => unknown): Promise<JsonBody> {
     const { clock } = this.#context;
     const encode = async () =>
-      encodeJson(clock, await runStep(clock, () => toJson(rows)), request.has('pretty'));
+      encodeJson(clock, await runStep(clock, () => toJson(rows)), request.sharedFlag('pretty'));
     return catalogRows.count(rows) < manyRows ? encode() : this.#largeBodies.run(1, encode);
   }
 
@@ -200,28 +199,25 @@ function cacheKey({ path, query }: ApiRequest, { rights }: CatalogAnswer): strin
 }
 
 export function readOptions(request: ApiRequest): ReadOptions {
-  const maxStale = request.get('max_stale');
-  const stale = request.has('stale') || maxStale !== '';
-  const consistent = request.has('consistent');
-  const conflict = stale ? 'stale' : request.has('cached') ? 'cached' : '';
+  const maxStaleMs = request.sharedDurationMs('max_stale', (value) => `Invalid max_stale value "${value}"`);
+  const stale = request.sharedFlag('stale') || maxStaleMs !== null;
+  const consistent = request.sharedFlag('consistent');
+  const conflict = stale ? 'stale' : request.sharedFlag('cached') ? 'cached' : '';
   if (consistent && conflict !== '') {
     const message = `Cannot specify ?${conflict} with ?consistent, conflicting semantics.`;
     throw new ExpectedError('BAD_REQUEST', message);
   }
-  const parsed = maxStale === '' ? null : parseDuration(maxStale);
-  if (parsed?.ok === false) throw new ExpectedError('BAD_REQUEST', `Invalid max_stale value "${maxStale}"`);
   const mode = consistent ? 'consistent' : stale ? 'stale' : 'default';
-  return { mode, maxStaleMs: parsed?.ok ? parsed.ms : null };
+  return { mode, maxStaleMs };
 }
 
 /** Parses `?index=`, an unsigned 64-bit number. Returns 0 if the query does not block. */
 export function blockingIndex(request: ApiRequest): bigint {
-  const value = request.get('index');
-  if (value === '') return 0n;
-  if (!/^\d{1,20}$/.test(value)) throw new ExpectedError('BAD_REQUEST', 'Invalid index');
+  if (request.get('index') === '') return 0n;
+  const index = request.uint64('index', () => 'Invalid index')!;
   // Called only to validate `?wait=`.
   request.waitMs();
-  return BigInt(value);
+  return index;
 }
 
 const effectiveConsistency: Readonly<Record<ReadMode, string>> = {
@@ -246,6 +242,6 @@ export function readHeaders(metadata: ReadMetadata, mode: ReadMode, request: Api
     'X-Consul-Effective-Consistency': effectiveConsistency[mode],
     'X-Rollcall-Offset': String(metadata.offset),
     'X-Rollcall-Log': metadata.logId,
-    ...(request.has('cached') ? { 'X-Cache': 'MISS' } : {}),
+    ...(request.sharedFlag('cached') ? { 'X-Cache': 'MISS' } : {}),
   };
 }

@@ -45,7 +45,7 @@ export const keyringRoutes = defineRoutes(schemas, {
  * first.
  */
 async function list(request: ApiRequest, context: RouteContext): Promise<ApiResponse<Keyrings[]>> {
-  parseRelayFactor(request);
+  parseRelayFactor(request.get('relay-factor'));
   request.boolean('local-only', (value) => `Bad request: Error parsing local-only: ${JSON.stringify(value)}`);
   const report = await context.keys('list', '', request.token);
   rejectFailures(report, context);
@@ -70,7 +70,7 @@ async function changeKeys(
   request: ApiRequest,
   context: RouteContext,
 ): Promise<ApiResponse> {
-  parseRelayFactor(request);
+  parseRelayFactor(request.get('relay-factor'));
   const key = parseKey(request);
   const report = await context.keys(operation, key, request.token).catch((error: unknown) => {
     throw isExpected(error, 'BAD_REQUEST') ? lanError(error.message, context) : error;

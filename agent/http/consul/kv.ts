@@ -6,7 +6,7 @@ import type { KeyOperation, KeyQuery, KeyRow } from '../../../proto/rpc.ts';
 import { isWrite, kvBytesMax } from '../../../proto/schema/kv.ts';
 import { mapSliced } from '../../../proto/slices/lists.ts';
 import { runSliced } from '../../../proto/slices/scheduler.ts';
-import { parseUint64, unquoteFlags } from '../../../proto/text/flags-json.ts';
+import { unquoteFlags } from '../../../proto/text/flags-json.ts';
 import { error500 } from '../consul-errors.ts';
 import { encodeJson } from '../json/encode-json.ts';
 import { EncodedJson } from '../json/json-body.ts';
@@ -172,11 +172,7 @@ async function jsonWithFlags(
 
 /** Parses a query parameter as an unsigned 64-bit number and returns its digits, or '0' if the parameter is missing. */
 function uint64(request: ApiRequest, name: string): string {
-  const text = request.get(name);
-  const digits = request.has(name) ? parseUint64(text) : '0';
-  if (digits !== null) return digits;
-  const reason = /^\d+$/.test(text) ? 'value out of range' : 'invalid syntax';
-  throw error500(`strconv.ParseUint: parsing ${JSON.stringify(text)}: ${reason}`);
+  return String(request.uint64(name, (reason) => reason, 500) ?? 0);
 }
 
 function conflictingFlags({ query }: ApiRequest): ExpectedError {

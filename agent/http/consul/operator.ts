@@ -205,11 +205,7 @@ async function autopilotConfiguration(
  * `ModifyIndex` differs.
  */
 async function configureAutopilot(request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse<boolean>> {
-  const cas = request.get('cas');
-  if (!/^\d{0,15}$/.test(cas)) {
-    const reason = `strconv.ParseUint: parsing ${JSON.stringify(cas)}: invalid syntax`;
-    throw new ExpectedError('BAD_REQUEST', `Bad request: Error parsing cas value: ${reason}`);
-  }
+  const cas = request.uint64('cas', (reason) => `Bad request: Error parsing cas value: ${reason}`);
   const { autopilotConfig } = await schemas();
   const input = await parseBody(request, autopilotConfig).catch((error: unknown) => {
     const reason = messageOf(error).replace('Request decode failed: ', '');
@@ -223,7 +219,7 @@ async function configureAutopilot(request: ApiRequest, { rpc }: RouteContext): P
     serverStabilizationTimeMs: input.server_stabilization_time,
   };
   try {
-    await rpc.call('autopilot.configure', { config, ifIndex: request.has('cas') ? Number(cas) : null });
+    await rpc.call('autopilot.configure', { config, ifIndex: cas === null ? null : Number(cas) });
     return json(true);
   } catch (error) {
     if (isExpected(error, 'INDEX_CHANGED')) return json(false);

@@ -1,7 +1,7 @@
 /** `/v1/agent/query-members/NAME`: sends a Serf query to members and returns their responses. */
 import { ExpectedError } from '../../../proto/errors.ts';
 import { compileRegex } from '../../../proto/filter/regex.ts';
-import { parseDuration } from '../../../proto/text/duration.ts';
+import { parseCount } from '../../../proto/text/query-parameters.ts';
 import type { QueryRequest } from '../../gossip/membership.ts';
 import { internalPrefix } from '../../gossip/serf/internal-queries.ts';
 import { payloadText } from '../../gossip-events/user-events.ts';
@@ -38,7 +38,7 @@ async function query(
     nodes: request.all('node'),
     tags: parseTags(request),
     ack: request.flag('ack'),
-    relayFactor: parseRelayFactor(request),
+    relayFactor: parseRelayFactor(request.single('relay-factor')),
     timeoutMs: parseTimeout(request),
   });
   return json({
@@ -61,12 +61,9 @@ function parseTags(request: ApiRequest): QueryRequest['tags'] {
 }
 
 /** The number of other members that relay each response, in case a member cannot reach this agent. */
-export function parseRelayFactor(request: ApiRequest): number {
-  const text = request.get('relay-factor');
-  if (text === '') return 0;
-  if (/^\d+$/.test(text) && Number(text) <= relayFactorMax) return Number(text);
+export function parseRelayFactor(value: string): number {
   const message = `Bad request: Invalid relay-factor: Relay factor must be in range: [0, ${relayFactorMax}]`;
-  throw new ExpectedError('BAD_REQUEST', message);
+  return parseCount(value || '0', () => message, 0, relayFactorMax);
 }
 
 /**
@@ -74,10 +71,8 @@ export function parseRelayFactor(request: ApiRequest): number {
  * size.
  */
 function parseTimeout(request: ApiRequest): number {
-  const text = request.get('timeout');
-  if (text === '') return 0;
-  const parsed = parseDuration(text);
-  if (parsed.ok && parsed.ms > 0 && parsed.ms <= timeoutMsMax) return parsed.ms;
   const message = `Invalid timeout: it must be a duration of at most ${timeoutMsMax / 1_000}s`;
+  const ms = request.durationMs('timeout', () => message);
+  if (ms === null || (ms > 0 && ms <= timeoutMsMax)) return ms ?? 0;
   throw new ExpectedError('BAD_REQUEST', message);
 }

@@ -5,6 +5,7 @@ import { requirePossibleMatch } from '../../../proto/filter/possible-events.ts';
 import type { EventFilter, ServerStatus } from '../../../proto/rpc.ts';
 import { isCursorName } from '../../../proto/schema/cursor-name.ts';
 import type { StreamRecord } from '../../../proto/schema/event.ts';
+import { parseCount } from '../../../proto/text/query-parameters.ts';
 import type { EventStreamRequest } from '../../server-client/event-feed.ts';
 import type { ApiRequest } from '../request.ts';
 
@@ -55,7 +56,7 @@ export function parseEventFilter(request: ApiRequest): EventFilter {
 }
 
 function parseLast(request: ApiRequest): number | null {
-  if (request.get('last') === '') return null;
+  if (request.single('last') === '') return null;
   if (request.has('after') || request.has('cursor')) {
     throw new ExpectedError('BAD_REQUEST', 'Invalid last: it cannot be used with after or cursor');
   }
@@ -64,7 +65,7 @@ function parseLast(request: ApiRequest): number | null {
 
 function parseAfter(request: ApiRequest, lastId: string): number | null {
   if (lastId !== '') return parseOffset(lastId, 'Last-Event-ID');
-  return request.has('after') ? parseOffset(request.get('after'), 'after') : null;
+  return request.has('after') ? parseOffset(request.single('after'), 'after') : null;
 }
 
 export function parseCursorName(name: string): string {
@@ -73,10 +74,8 @@ export function parseCursorName(name: string): string {
 }
 
 export function parseOffset(text: string, name: string): number {
-  const value = Number(text);
-  if (/^\d{1,16}$/.test(text) && Number.isSafeInteger(value)) return value;
   const shown = JSON.stringify(text.slice(0, 40));
-  throw new ExpectedError('BAD_REQUEST', `Invalid ${name}: ${shown} is not an offset (a whole number)`);
+  return parseCount(text, () => `Invalid ${name}: ${shown} is not an offset (a whole number)`);
 }
 
 /**

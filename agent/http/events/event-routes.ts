@@ -27,7 +27,7 @@ export const eventRoutes = defineRoutes(schemas, {
 const searchLimitDefault = 100;
 
 async function search(request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse<ApiFoundEvents>> {
-  const offsetOf = (name: string) => parseOffset(request.get(name) || '0', name);
+  const offsetOf = (name: string) => parseOffset(request.single(name) || '0', name);
   const params = {
     filter: parseEventFilter(request),
     text: request.get('q'),

@@ -4,7 +4,6 @@
  */
 import { ExpectedError } from '../../../proto/errors.ts';
 import { runCheck, setMaintenance } from '../../local/remote-work.ts';
-import { parseEnable } from '../consul/agent.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, empty, json } from '../response.ts';
 import { defineRoutes, type RouteContext } from '../route.ts';
@@ -49,9 +48,11 @@ async function run(request: ApiRequest, context: RouteContext): Promise<ApiRespo
 async function maintenance(request: ApiRequest, { facts, local, rpc }: RouteContext): Promise<ApiResponse> {
   const node = request.required('Missing node name');
   request.access.require('node:write', node);
+  // An empty value is refused, so that an unset variable in a script does not stop the notifications of a node.
+  if (request.get('enable') === '') throw new ExpectedError('BAD_REQUEST', 'Missing value for enable');
   const wanted = {
     service: request.get('service'),
-    enable: parseEnable(request),
+    enable: request.flag('enable'),
     reason: request.get('reason'),
   };
   if (node === facts.node) await setMaintenance(local, wanted);

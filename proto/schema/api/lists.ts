@@ -29,7 +29,7 @@ import { problem } from './problem.ts';
 /** A whole number with a default. A value above `max` counts as `max`. */
 const countOr = (fallback: number, max = Infinity) =>
   parameter((query, name) => Math.min(max, query.count(name, 0) ?? fallback));
-const optionalFlag = parameter((query, name) => (query.get(name) === '' ? null : query.flag(name)));
+const optionalFlag = parameter((query, name) => (query.has(name) ? query.flag(name) : null));
 
 const page = {
   node: textParameter('node', 'Only the rows of this node.'),

@@ -49,7 +49,8 @@ header \`X-Consul-Token\`. [Errors](errors.md) lists the responses to requests t
     `For requests and responses in JSON, this page lists only the outer keys. Each agent serves the complete schemas at \`/v1/openapi.json\`. In a
 request, you can also spell a key as Consul does, such as \`ServiceID\` for \`service_id\`.`,
     `A flag in a query, such as \`hosts\`, is true without a value or with \`true\` or \`1\`, and false with \`false\` or \`0\`. An unclear value such as \`no\` gives status 400.
-Flags that Consul also has are read as Consul reads them. Most of those are true with any value, so \`?recurse=false\` means the same as \`?recurse\`.`,
+So does a number that is not a whole number in decimal digits, and a flag, number or duration that is given twice with different values. \`enable\` always needs a value.
+In the paths that Consul also has, such as \`/v1/kv/\` and \`/v1/agent/\`, Consul's parameters are read as Consul reads them. Most of Consul's flags are true with any value, so \`?recurse=false\` means the same as \`?recurse\`.`,
     groups.map((group) => `[${group}](#${group})`).join(' · '),
     '## Blocking queries',
     'As in Consul, a blocking query waits until its result has changed. Every endpoint that supports blocking queries accepts these parameters:',
