@@ -5,6 +5,7 @@
 import { z } from 'zod';
 import { ExpectedError } from '../../errors.ts';
 import { QueryParameters } from '../../text/query-parameters.ts';
+import { boundedName } from '../bounded.ts';
 import { call } from '../rpc/wire.ts';
 
 /** The type of the JSON that a schema describes. */
@@ -47,7 +48,7 @@ export const textParameter = validated(queryText);
 export const flagParameter = parameter((query, name) => query.flag(name));
 
 /** What an agent sends: the decoded path parameter, and the query without its `?`. */
-const forwarded = z.object({ param: queryText, query: z.string().max(64 * 1024) });
+const forwarded = z.object({ param: boundedName, query: z.string().max(64 * 1024) });
 
 /** Declares an endpoint. Its handler receives the path parameter as `param`, and each parameter under its key in `query`. */
 export function operation<
