@@ -116,7 +116,9 @@ export const announcement = z.object({
 } satisfies ShapeOf<Announcement>);
 
 const progress = z.object({
-  announced: z.object({ status, suppressed: text, serviceName: text, earlierMs: number, offset: number }).nullable(),
+  announced: z
+    .object({ status, suppressed: text, serviceName: text, earlierMs: number, offset: number })
+    .nullable(),
   severity: severity.nullable(),
   suppressedBy: text.nullable() as z.ZodType<Progress['suppressedBy']>,
   isAcknowledged: flag,

@@ -8,6 +8,7 @@ import type { EventFilter, ServerStatus } from '../../../proto/rpc.ts';
 import { isCursorName } from '../../../proto/schema/cursor-name.ts';
 import type { StreamRecord } from '../../../proto/schema/event.ts';
 import { parseWarnAfter } from '../../../proto/schema/warn-after.ts';
+import { parseCount } from '../../../proto/text/query-parameters.ts';
 import type { EventStreamRequest } from '../../server-client/event-feed.ts';
 import type { ApiRequest } from '../request.ts';
 
@@ -46,7 +47,7 @@ export function parseEventRequest(request: ApiRequest): EventRequest {
 function warnAfterOf(request: ApiRequest): number | null | undefined {
   if (!request.has('warn_after')) return undefined;
   if (!request.has('cursor')) throw new ExpectedError('BAD_REQUEST', 'Invalid warn_after: it needs a cursor');
-  return parseWarnAfter(request.get('warn_after'), 'warn_after');
+  return parseWarnAfter(request.single('warn_after') ?? '', 'warn_after');
 }
 
 export function parseEventFilter(request: ApiRequest): EventFilter {
@@ -67,7 +68,7 @@ export function parseEventFilter(request: ApiRequest): EventFilter {
 }
 
 function parseLast(request: ApiRequest): number | null {
-  if (request.get('last') === '') return null;
+  if (request.single('last') === '') return null;
   if (request.has('after') || request.has('cursor')) {
     throw new ExpectedError('BAD_REQUEST', 'Invalid last: it cannot be used with after or cursor');
   }
@@ -76,7 +77,7 @@ function parseLast(request: ApiRequest): number | null {
 
 function parseAfter(request: ApiRequest, lastId: string): number | null {
   if (lastId !== '') return parseOffset(lastId, 'Last-Event-ID');
-  return request.has('after') ? parseOffset(request.get('after'), 'after') : null;
+  return request.has('after') ? parseOffset(request.single('after'), 'after') : null;
 }
 
 export function parseCursorName(name: string): string {
@@ -85,10 +86,8 @@ export function parseCursorName(name: string): string {
 }
 
 export function parseOffset(text: string, name: string): number {
-  const value = Number(text);
-  if (/^\d{1,16}$/.test(text) && Number.isSafeInteger(value)) return value;
   const shown = JSON.stringify(text.slice(0, 40));
-  throw new ExpectedError('BAD_REQUEST', `Invalid ${name}: ${shown} is not an offset (a whole number)`);
+  return parseCount(text, () => `Invalid ${name}: ${shown} is not an offset (a whole number)`);
 }
 
 /**

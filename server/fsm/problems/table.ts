@@ -5,6 +5,7 @@
  */
 
 import { z } from 'zod';
+import { boundedName } from '../../../proto/schema/bounded.ts';
 import { setIn } from '../../catalog/by-node.ts';
 import { applyNodeLeft } from '../catalog/gossip-status.ts';
 import type { Change } from '../change.ts';
@@ -32,6 +33,13 @@ import {
   storeEarlierRow,
   storeRow,
 } from './state.ts';
+
+const retireBody = z.object({
+  node: boundedName,
+  isLeaving: z.boolean(),
+  evenIfAlive: z.boolean().optional(),
+});
+const retireServiceBody = z.object({ name: boundedName });
 
 export const problemsTable = defineTable({
   name: 'problems',
@@ -106,9 +114,9 @@ export const problemsTable = defineTable({
     for (const row of state.earlierProblems.values()) storeEarlierRow(state, withMovedTimes(row, stepOf));
   },
   commands: {
-    'problems.expire': { level: 1, version: 1, apply: applyExpire },
-    'node.retire': { level: 1, version: 1, apply: applyRetire },
-    'service.retire': { level: 1, version: 1, apply: applyRetireService },
+    'problems.expire': { level: 1, version: 1, schema: z.object({}), apply: applyExpire },
+    'node.retire': { level: 1, version: 1, schema: retireBody, apply: applyRetire },
+    'service.retire': { level: 1, version: 1, schema: retireServiceBody, apply: applyRetireService },
   },
   onEvent(change, event) {
     const { Kind } = event;
@@ -142,7 +150,7 @@ const removedServicesMax = 10_000;
 /** Applies the command `service.retire`, which `rollcall retire` sends. */
 function applyRetireService(
   change: Change<ProblemsState>,
-  { name }: { name: string },
+  { name }: z.infer<typeof retireServiceBody>,
 ): ApplyResult<{ isRetired: boolean }> {
   return { isRetired: retireService(change, name, 'operator') };
 }
@@ -162,7 +170,7 @@ const retiringMs = 120_000;
  */
 export function applyRetire(
   change: Change<ProblemsState & NodeExitsState> & EnrollmentChange,
-  { node, isLeaving, evenIfAlive }: { node: string; isLeaving: boolean; evenIfAlive?: boolean },
+  { node, isLeaving, evenIfAlive }: z.infer<typeof retireBody>,
 ): ApplyResult<{ isRetired: boolean; isRevoked: boolean }> {
   const { state, catalog } = change;
   const row = catalog.node(node);

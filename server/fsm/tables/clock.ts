@@ -48,6 +48,8 @@ export interface ClockState {
   clock: z.infer<typeof clockHistory>;
 }
 
+const clockStepBody = z.object({ stepMs: z.int().min(-unixMsMax).max(unixMsMax) });
+
 export const clockTable = defineTable({
   name: 'clock',
   empty: (): ClockState => ({
@@ -65,7 +67,7 @@ export const clockTable = defineTable({
   },
   // The cluster keeps its own record. `restoreSnapshot` reads that of the snapshot to find the steps since.
   restore() {},
-  commands: { 'clock.step': { level: 1, version: 1, apply: applyClockStep } },
+  commands: { 'clock.step': { level: 1, version: 1, schema: clockStepBody, apply: applyClockStep } },
 });
 
 /**
@@ -100,7 +102,7 @@ function addStop(state: ClockState, wallMs: number, lengthMs: number): void {
 }
 
 /** Records a step. The command already carries the new wall clock time. */
-function applyClockStep(change: Change<ClockState>, { stepMs }: { stepMs: number }): ApplyResult {
+function applyClockStep(change: Change<ClockState>, { stepMs }: z.infer<typeof clockStepBody>): ApplyResult {
   const { state, index, wallMs } = change;
   const { steps, steppedMs, steppedToWallMs, recentSteps } = state.clock;
   const unconfirmed = unconfirmedStop(state, wallMs - stepMs);

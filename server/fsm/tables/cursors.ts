@@ -5,7 +5,7 @@ import { cursorName } from '../../../proto/schema/command.ts';
 import type { Change } from '../change.ts';
 import { type ApplyResult, reject, unchanged } from '../outcome.ts';
 import { sharedLimits, tooMany } from '../shared-limits.ts';
-import { count, defineTable, sortedEntries } from '../table.ts';
+import { commandList, count, defineTable, sortedEntries } from '../table.ts';
 
 const warnAfterMsDefault = 5 * 60_000;
 
@@ -22,15 +22,18 @@ const cursorRow = z.object({
 export type CursorRow = Readonly<z.infer<typeof cursorRow>>;
 
 /** Says that the events after the offset `after` wait for a cursor from now on. `after` is null if no event waits any more. */
-export interface CursorWait {
-  readonly name: string;
-  readonly after: number | null;
-}
+const cursorWait = z.object({ name: cursorName, after: count.nullable() });
+export type CursorWait = z.infer<typeof cursorWait>;
 
 export interface CursorsState {
   /** The cursors by name. */
   readonly cursors: Map<string, CursorRow>;
 }
+
+const cursorPutBody = z.object({ name: cursorName, offset: count, pendingProblems: count.exactOptional() });
+const cursorConfigureBody = z.object({ name: cursorName, warnAfterMs: cursorRow.shape.warnAfterMs });
+const cursorWaitsBody = z.object({ waits: commandList(cursorWait) });
+const cursorRemoveBody = z.object({ name: cursorName });
 
 export const cursorsTable = defineTable({
   name: 'cursors',
@@ -57,10 +60,10 @@ export const cursorsTable = defineTable({
     }
   },
   commands: {
-    'cursor.put': { level: 1, version: 1, apply: applyCursorPut },
-    'cursor.configure': { level: 1, version: 1, apply: applyCursorConfigure },
-    'cursor.waits': { level: 1, version: 1, apply: applyCursorWaits },
-    'cursor.remove': { level: 1, version: 1, apply: applyCursorRemove },
+    'cursor.put': { level: 1, version: 1, schema: cursorPutBody, apply: applyCursorPut },
+    'cursor.configure': { level: 1, version: 1, schema: cursorConfigureBody, apply: applyCursorConfigure },
+    'cursor.waits': { level: 1, version: 1, schema: cursorWaitsBody, apply: applyCursorWaits },
+    'cursor.remove': { level: 1, version: 1, schema: cursorRemoveBody, apply: applyCursorRemove },
   },
 });
 
@@ -77,10 +80,7 @@ export function movesCursor(row: CursorRow | undefined, offset: number, pendingP
  * Stores a cursor's acknowledged offset. A cursor never moves back, so an acknowledgement that arrives late has no
  * effect.
  */
-function applyCursorPut(
-  change: Change<CursorsState>,
-  body: { name: string; offset: number; pendingProblems?: number },
-): ApplyResult {
+function applyCursorPut(change: Change<CursorsState>, body: z.infer<typeof cursorPutBody>): ApplyResult {
   const { cursors, events } = change.state;
   const known = cursors.get(body.name);
   if (known === undefined && cursors.size >= sharedLimits.cursors.max) {
@@ -102,7 +102,7 @@ function applyCursorPut(
 
 function applyCursorConfigure(
   { state: { cursors } }: Change<CursorsState>,
-  { name, warnAfterMs }: { name: string; warnAfterMs: number | null },
+  { name, warnAfterMs }: z.infer<typeof cursorConfigureBody>,
 ): ApplyResult {
   const row = cursors.get(name);
   if (row === undefined) return reject('NOT_FOUND', `No cursor ${JSON.stringify(name)}`);
@@ -112,7 +112,7 @@ function applyCursorConfigure(
 
 function applyCursorWaits(
   { state: { cursors, clusterMs } }: Change<CursorsState>,
-  { waits }: { waits: readonly CursorWait[] },
+  { waits }: z.infer<typeof cursorWaitsBody>,
 ): ApplyResult {
   for (const { name, after } of waits) {
     const row = cursors.get(name);
@@ -122,6 +122,9 @@ function applyCursorWaits(
   return {};
 }
 
-function applyCursorRemove(change: Change<CursorsState>, body: { name: string }): ApplyResult {
+function applyCursorRemove(
+  change: Change<CursorsState>,
+  body: z.infer<typeof cursorRemoveBody>,
+): ApplyResult {
   return change.state.cursors.delete(body.name) ? {} : unchanged;
 }

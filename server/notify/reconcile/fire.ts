@@ -83,7 +83,10 @@ function memberOf(pass: Pass, receiver: ReceiverInput, { kind }: Batch, news: Ne
     known === undefined ? pass.countChange(receiver.name, problem.key) : known.member.flapping !== 'no';
   // A missing host has been off for `missing_after`, although its problem is new.
   const mayFlap =
-    recipient.route.flapping && receiver.refreshMs === null && kind !== 'combined' && problem.status !== 'missing';
+    recipient.route.flapping &&
+    receiver.refreshMs === null &&
+    kind !== 'combined' &&
+    problem.status !== 'missing';
   // After a long `delay` or a silence, the failure has already lasted too long to be told as flapping.
   const lastedMs = pass.unchangedMs(problem.id);
   const phase = lastedMs >= lastingMs ? 'lasting' : 'yes';

@@ -111,7 +111,11 @@ function withCurrentProblem(
   const realStartWallMs =
     status === 'alive' && earlierHealthyMs >= 0 ? problem!.sinceWallMs : Number.POSITIVE_INFINITY;
   const sinceWallMs = Math.min(member.alert.sinceWallMs - unnoticedMs, realStartWallMs);
-  const isSteady = clusterMs - member.changedClusterMs >= steadyMs || status === '' || status === 'left' || member.alert.status === 'missing';
+  const isSteady =
+    clusterMs - member.changedClusterMs >= steadyMs ||
+    status === '' ||
+    status === 'left' ||
+    member.alert.status === 'missing';
   return {
     ...member,
     problem: problem?.id ?? member.problem,

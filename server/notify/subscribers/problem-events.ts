@@ -46,8 +46,13 @@ export function announceProblem(
   const { sinceWallMs, reopenedWallMs = sinceWallMs, healthyMs = 0 } = problem;
   const earlierMs = open?.earlierMs ?? reopenedWallMs - sinceWallMs - healthyMs;
   // A failure can begin and end between two passes, for example while there is no leader.
-  if (ended === null || open?.status !== severity) announcements.push([announcementOf(name, problem, severity, suppressed), record]);
-  if (ended !== null) announcements.push([endOf(pass, name, problem, { sinceWallMs: sinceWallMs + earlierMs, healthyMs }), record]);
+  if (ended === null || open?.status !== severity)
+    announcements.push([announcementOf(name, problem, severity, suppressed), record]);
+  if (ended !== null)
+    announcements.push([
+      endOf(pass, name, problem, { sinceWallMs: sinceWallMs + earlierMs, healthyMs }),
+      record,
+    ]);
   const status = ended === null ? severity : 'passing';
   return { ...progress, announced: { status, suppressed, serviceName, earlierMs, offset: pass.offset } };
 }

@@ -66,7 +66,8 @@ export class SimLeader {
     });
     this.#lead();
     this.#keepComparing();
-    for (const { atS, days } of this.#history.clockSteps ?? []) this.#clock.after(atS * 1_000, () => this.#stepClock(days));
+    for (const { atS, days } of this.#history.clockSteps ?? [])
+      this.#clock.after(atS * 1_000, () => this.#stepClock(days));
     await this.#clock.settleFor(endS * 1_000);
     await this.#restore();
   }
@@ -139,7 +140,8 @@ export class SimLeader {
       const agent = this.#agents.get(step.node) ?? new AgentCommands(step.node);
       this.#agents.set(step.node, agent);
       const life = this.#fsm.state.catalog.node(step.node)?.life ?? 0;
-      for (const body of agent.of(step, life, wallStartMs + this.#clock.steppedMs + step.atS * 1_000)) this.#commit(body);
+      for (const body of agent.of(step, life, wallStartMs + this.#clock.steppedMs + step.atS * 1_000))
+        this.#commit(body);
     } else if (step.kind === 'reload') {
       this.#config = notifyConfigOf(settingsOf(step.configuration));
       void this.#task?.reload();
@@ -191,7 +193,12 @@ export class SimLeader {
 
   #commit(body: CommandBody): void {
     const wallMs = this.#clock.wallMs();
-    const data = encodeCommand({ wallMs, clusterMs: wallMs - wallStartMs - this.#clock.steppedMs, idempotencyKey: null, body });
+    const data = encodeCommand({
+      wallMs,
+      clusterMs: wallMs - wallStartMs - this.#clock.steppedMs,
+      idempotencyKey: null,
+      body,
+    });
     const { events, result } = this.#fsm.apply({
       index: this.#fsm.state.index + 1,
       term: 1,

@@ -25,7 +25,10 @@ export function randomHistory(seed: number | string, durationS: number): History
   // The model looks at whole seconds, so it could not tell whether a failure or a silence came first.
   const ofCluster = clusterSteps(random, configuration, durationS, new Set(ofHosts.map(({ atS }) => atS)));
   const steps = [...ofHosts, ...ofCluster].sort((a, b) => a.atS - b.atS);
-  const clockSteps = Array.from({ length: random.int(0, 3) }, () => ({ atS: random.int(1, durationS), days: random.pick([-1, 1]) }));
+  const clockSteps = Array.from({ length: random.int(0, 3) }, () => ({
+    atS: random.int(1, durationS),
+    days: random.pick([-1, 1]),
+  }));
   return { configuration, steps, clockSteps, endS: steps.at(-1)!.atS + quietS };
 }
 

@@ -211,7 +211,7 @@ test('a restore brings back the rows of every table that is restored, and raises
   // A cluster keeps its own steps of the clock: see `clock.test.ts`.
   // Its subscribers have not heard what another cluster has announced.
   const isCopied = ([kind]: StateRecord) =>
- kind !== 'announced' &&     !['availability', 'clock'].includes(recordKinds.get(kind)!.table.name);
+    kind !== 'announced' && !['availability', 'clock'].includes(recordKinds.get(kind)!.table.name);
   const rowsOf = (of: State) =>
     JSON.stringify(
       viewState(of).records.slice(1).filter(isRestored).filter(isCopied),
