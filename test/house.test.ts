@@ -98,6 +98,29 @@ test('imports between the folders of server/ run in one direction', () => {
   expect(upward.map(({ from, to }) => `${from} → ${to}`)).toEqual([]);
 });
 
+test('imports between the folders of server/fsm/ run in one direction', () => {
+  // Problems and uptime only read the catalog. They come before the commands that change it, and so cannot call these commands.
+  const order = [
+    'acl',
+    'silences',
+    'tables',
+    'problems',
+    'availability',
+    'catalog',
+    'enrollment',
+    'fleet',
+    'kv',
+  ];
+  const isInFolder = (path: string) =>
+    /^server\/fsm\/.+\//.test(path) && path !== 'server/fsm/tables/index.ts';
+  const rankOf = (path: string) => order.indexOf(path.split('/')[2]!);
+  expect(sources.filter((path) => isInFolder(path) && rankOf(path) === -1)).toEqual([]);
+  const upward = imports.filter(
+    ({ from, to }) => isInFolder(from) && isInFolder(to) && rankOf(to) > rankOf(from),
+  );
+  expect(upward.map(({ from, to }) => `${from} → ${to}`)).toEqual([]);
+});
+
 // The build of the web page replaces everything in dist/agent/ui, so compiled modules there would be missing at run time.
 test('only the web page imports from agent/ui', () => {
   const wrong = imports.filter(({ from, to }) => to.startsWith('agent/ui/') && !from.startsWith('agent/ui/'));

@@ -337,3 +337,11 @@ export class Catalog {
 function hasSameTags({ tags: a }: ServiceRow, { tags: b }: ServiceRow): boolean {
   return a.length === b.length && a.every((tag, at) => tag === b[at]);
 }
+
+/**
+ * Whether `row`, a node from another catalog, was created by `rollcall apply` and also exists in `catalog` as the same
+ * kind of node (target or cron job).
+ */
+export function isFleetNodeIn(catalog: Catalog, row: NodeRow | undefined): boolean {
+  return row?.appliedAs !== undefined && catalog.node(row.name)?.appliedAs === row.appliedAs;
+}

@@ -16,13 +16,13 @@ import { EntryFailure } from './entry-failure.ts';
 import { type Gap, repairGapOffsets } from './offset-gaps.ts';
 import { type CommandResult, reject } from './outcome.ts';
 import { restoreSnapshot } from './restore-snapshot.ts';
+import { forgetIdleRestore } from './restore-table.ts';
 import { markOf } from './silences/planned-suppression.ts';
 import { setBootStop } from './silences/table.ts';
 import { captureState, encodeState, StateBuilder, stateOf } from './snapshot.ts';
 import type { State } from './state.ts';
 import { emptyState, tables } from './state.ts';
 import { noteStop } from './tables/clock.ts';
-import { forgetIdleRestore } from './tables/restore.ts';
 
 /** Result of applying one entry. */
 export interface Applied {

@@ -1,5 +1,5 @@
 /**
- * Validates a snapshot that an operator restores, and merges it into all tables. `tables/restore.ts` collects the
+ * Validates a snapshot that an operator restores, and merges it into all tables. `restore-table.ts` collects the
  * snapshot's chunks from the Raft log.
  */
 

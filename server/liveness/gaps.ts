@@ -7,10 +7,10 @@ import type { AbsenceEvidence } from '../../proto/schema/absence.ts';
 import type { NodeRow } from '../../proto/schema/catalog.ts';
 import { serfHealth } from '../../proto/schema/constants.ts';
 import type { RunGap, RunReport } from '../../proto/schema/rpc/liveness.ts';
+import { isReturnRecorded, type NodeExit } from '../fsm/catalog/node-exits.ts';
 import type { CommandBody } from '../fsm/command.ts';
 import type { State } from '../fsm/state.ts';
 import { lastChangeWallMs } from '../fsm/tables/clock.ts';
-import { isReturnRecorded, type NodeExit } from '../fsm/tables/node-exits.ts';
 import { mayStateDurations } from '../fsm/unconfirmed-stop.ts';
 import { wallMsOf } from './observation.ts';
 

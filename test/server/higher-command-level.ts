@@ -1,6 +1,6 @@
 import { afterAll, beforeAll } from 'vitest';
 import { commandLevels } from '../../proto/version.ts';
-import { restoreTable } from '../../server/fsm/tables/restore.ts';
+import { restoreTable } from '../../server/fsm/restore-table.ts';
 
 /**
  * During the tests of the calling file, this version supports command level 2, which `restore.begin` needs.

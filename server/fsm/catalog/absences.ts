@@ -5,9 +5,9 @@ import { boundedName, unixMs } from '../../../proto/schema/bounded.ts';
 import type { Change } from '../change.ts';
 import { type ApplyResult, unchanged } from '../outcome.ts';
 import { eventEvidence } from '../table.ts';
-import { isReturnRecorded, type NodeExitsState, recordExit } from '../tables/node-exits.ts';
 import { putCheck } from './checks.ts';
 import { failureFields, returnFields } from './node-event-fields.ts';
+import { isReturnRecorded, type NodeExitsState, recordExit } from './node-exits.ts';
 import { putService } from './services.ts';
 
 export const nodeAbsenceBody = z.object({

@@ -15,12 +15,12 @@ import {
 import { ownCheck, ownService } from '../../../proto/schema/catalog.ts';
 import { agentIdentity } from '../../../proto/schema/journal.ts';
 import type { Change } from '../change.ts';
-import type { EnrollmentState } from '../enrollment/state.ts';
 import type { FleetSelectors } from '../fleet-selection.ts';
 import type { ApplyResult } from '../outcome.ts';
 import { commandList, count } from '../table.ts';
 import type { EventMeta } from './checks.ts';
 import { checkInput, removeCheck } from './checks.ts';
+import type { RevokedNames } from './nodes.ts';
 import { upsertAgentNode } from './nodes.ts';
 import { removeService } from './services.ts';
 import { LimitedRows, setWarning, sizeLimit, warnOfSize } from './size-limit.ts';
@@ -45,7 +45,7 @@ export type SyncBody = z.infer<typeof syncBody>;
  * number (`revision`) of the agent's last change that the catalog has applied.
  */
 export function applySync(
-  change: Change<EnrollmentState & FleetSelectors>,
+  change: Change<RevokedNames & FleetSelectors>,
   body: SyncBody,
 ): ApplyResult<{ repairs: number; revision: number }> {
   const row = upsertAgentNode(change, body.identity);

@@ -9,13 +9,13 @@ import type { NodeRow } from '../../../proto/schema/catalog.ts';
 import type { WireBody } from '../../../proto/schema/command.ts';
 import { agentIdentity } from '../../../proto/schema/journal.ts';
 import type { Change } from '../change.ts';
-import type { EnrollmentState } from '../enrollment/state.ts';
 import { type ApplyResult, unchanged } from '../outcome.ts';
 import { expectBack } from '../problems/nodes.ts';
 import type { ProblemsState } from '../problems/state.ts';
 import { count, eventEvidence } from '../table.ts';
-import { type NodeExitsState, recordExit } from '../tables/node-exits.ts';
 import { failureFields } from './node-event-fields.ts';
+import { type NodeExitsState, recordExit } from './node-exits.ts';
+import type { RevokedNames } from './nodes.ts';
 import {
   deleteNode,
   failedOutput,
@@ -33,7 +33,7 @@ export const nodeAliveBody = z.object({
 
 /** Adds a new member to the catalog, or marks a failed or left node as alive. `evidence` says why a returning node was gone. */
 export function applyNodeAlive(
-  change: Change<EnrollmentState>,
+  change: Change<RevokedNames>,
   body: z.infer<typeof nodeAliveBody>,
 ): ApplyResult {
   const { identity } = body;

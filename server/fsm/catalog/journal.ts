@@ -22,7 +22,6 @@ import { revisionBefore } from '../../../proto/schema/journal-revision.ts';
 import { setIn } from '../../catalog/by-node.ts';
 import { type RecordChange, recordNode } from '../availability/record.ts';
 import type { Change } from '../change.ts';
-import type { EnrollmentState } from '../enrollment/state.ts';
 import type { FleetSelectors } from '../fleet-selection.ts';
 import type { ApplyResult } from '../outcome.ts';
 import { startsAnew } from '../problems/checks.ts';
@@ -30,6 +29,7 @@ import type { ProblemsState } from '../problems/state.ts';
 import { commandList } from '../table.ts';
 import type { EventMeta } from './checks.ts';
 import { checkInput, emitCheckEvent, removeCheck } from './checks.ts';
+import type { RevokedNames } from './nodes.ts';
 import { upsertAgentNode } from './nodes.ts';
 import { removeService } from './services.ts';
 import { LimitedRows, sizeLimit, warnOfSize } from './size-limit.ts';
@@ -57,7 +57,7 @@ const runsMax = 8;
  * batch ends.
  */
 export function applyJournal(
-  change: Change<ProblemsState & EnrollmentState & FleetSelectors> & RecordChange,
+  change: Change<ProblemsState & RevokedNames & FleetSelectors> & RecordChange,
   body: JournalBody,
 ): ApplyResult<{ revision: number }> {
   const row = upsertAgentNode(change, body.identity);

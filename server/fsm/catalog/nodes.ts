@@ -7,13 +7,15 @@ import type { EventCause, HealthEvent } from '../../../proto/schema/event.ts';
 import type { AgentIdentity } from '../../../proto/schema/journal.ts';
 import { withKeys } from '../../../proto/with-keys.ts';
 import type { Change } from '../change.ts';
-import type { EnrollmentState } from '../enrollment/state.ts';
 import type { CommandError } from '../outcome.ts';
 import { reject } from '../outcome.ts';
 import { isSameData } from '../plain-data.ts';
 import { writeCheck } from './checks.ts';
 import { returnFields } from './node-event-fields.ts';
 import { putConsulService } from './servers.ts';
+
+/** The part of the enrollment table that keeps revoked hosts out of the catalog. */
+export type RevokedNames = { readonly revokedNames: { has(node: string): boolean } };
 
 /** The outputs of the check `serfHealth`. Clients of Consul know the first two, so they must not change. */
 export const aliveOutput = 'Agent alive and reachable';
@@ -27,7 +29,7 @@ export const leftOutput = 'Agent left the cluster';
  * node id.
  */
 export function upsertAgentNode(
-  change: Change<EnrollmentState>,
+  change: Change<RevokedNames>,
   identity: AgentIdentity,
   evidence: HealthEvent['Evidence'] = null,
 ): NodeRow | { error: CommandError } {

@@ -6,10 +6,9 @@
 import { z } from 'zod';
 import { isReservedServiceId } from '../../../proto/schema/built-in-checks.ts';
 import { checkRow, type NodeRow, nodeRow, serviceRow } from '../../../proto/schema/catalog.ts';
-import { Catalog } from '../../catalog/catalog.ts';
+import { Catalog, isFleetNodeIn } from '../../catalog/catalog.ts';
 import type { Change } from '../change.ts';
 import type { CatalogState } from '../core-state.ts';
-import { isFleetNodeIn } from '../fleet/state.ts';
 import { count, defineTable, sortedEntries } from '../table.ts';
 import { applyNodeAbsence, nodeAbsenceBody } from './absences.ts';
 import { applyDeregister } from './catalog-deregister.ts';

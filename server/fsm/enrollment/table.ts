@@ -17,14 +17,14 @@ import {
   type RevokedHosts,
 } from '../../../proto/schema/rpc/enrollment.ts';
 import { type AclState, removeToken } from '../acl/state.ts';
+import type { NodeExitsState } from '../catalog/node-exits.ts';
 import type { Change } from '../change.ts';
 import { withMovedTimes } from '../move-times.ts';
 import { type ApplyResult, reject, unchanged } from '../outcome.ts';
 import type { ProblemsState } from '../problems/state.ts';
-import { applyRetire } from '../problems/table.ts';
 import { sharedLimits, tooMany } from '../shared-limits.ts';
 import { commandList, defineTable, type RestoreContext } from '../table.ts';
-import type { NodeExitsState } from '../tables/node-exits.ts';
+import { applyRetire, retireBody } from './retire-node.ts';
 import { isRepetition, joinTokenState, mayReadmit, refusalOf } from './rules.ts';
 import { type EnrollmentState, ensureReadPolicy, putEnrolledNode, revokeNode } from './state.ts';
 
@@ -91,6 +91,7 @@ export const enrollmentTable = defineTable({
       );
   },
   commands: {
+    'node.retire': { level: 1, version: 1, schema: retireBody, apply: applyRetire },
     'enrollment.init': { level: 1, version: 1, schema: initBody, apply: applyInit },
     'enrollment.enroll': { level: 1, version: 1, schema: enrollBody, apply: applyEnroll },
     'enrollment.readmit': { level: 1, version: 1, schema: readmitBody, apply: applyReadmit },

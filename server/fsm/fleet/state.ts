@@ -4,10 +4,8 @@
  */
 
 import { z } from 'zod';
-import type { NodeRow } from '../../../proto/schema/catalog.ts';
 import type { FleetKind } from '../../../proto/schema/definitions/fleet.ts';
 import { fleetSource } from '../../../proto/schema/rpc/fleet.ts';
-import type { Catalog } from '../../catalog/catalog.ts';
 import { count } from '../table.ts';
 
 const patterns = z.array(z.string()).readonly();
@@ -108,14 +106,6 @@ export interface FleetState {
   /** The state of each cron job, by job name. `cronSecrets` maps a job's secret to its name. */
   readonly cronRuns: Map<string, CronRun>;
   readonly cronSecrets: Map<string, string>;
-}
-
-/**
- * Whether `row`, a node from another catalog, was created by `rollcall apply` and also exists in `catalog` as the same
- * kind of node (target or cron job).
- */
-export function isFleetNodeIn(catalog: Catalog, row: NodeRow | undefined): boolean {
-  return row?.appliedAs !== undefined && catalog.node(row.name)?.appliedAs === row.appliedAs;
 }
 
 /** The id of the only check of a cron job. */

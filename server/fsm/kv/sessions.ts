@@ -15,13 +15,13 @@ import { consulStatus } from '../../../proto/schema/consul-status.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import { sessionDraft } from '../../../proto/schema/rpc/sessions.ts';
 import { formatDuration } from '../../../proto/text/duration.ts';
+import type { NodeExitsState } from '../catalog/node-exits.ts';
 import type { Change } from '../change.ts';
 import type { StateHead } from '../core-state.ts';
 import { type ApplyResult, reject, unchanged } from '../outcome.ts';
 import type { ProblemsState } from '../problems/state.ts';
 import { sharedLimits, tooMany } from '../shared-limits.ts';
 import { commandList, count } from '../table.ts';
-import type { NodeExitsState } from '../tables/node-exits.ts';
 import type { KeyChange } from './key-store.ts';
 import { isOver, type KvState, pendingWait, type SessionsState, startWait, type Wait } from './state.ts';
 

@@ -5,8 +5,8 @@
  */
 
 import { setIn } from '../../catalog/by-node.ts';
+import { isFleetNodeIn } from '../../catalog/catalog.ts';
 import type { Change } from '../change.ts';
-import { isFleetNodeIn } from '../fleet/state.ts';
 import type { FleetSelectors } from '../fleet-selection.ts';
 import type { RestoreContext } from '../table.ts';
 import { endRemovedFleetChecks } from './checks.ts';

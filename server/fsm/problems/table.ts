@@ -7,17 +7,14 @@
 import { z } from 'zod';
 import { boundedName } from '../../../proto/schema/bounded.ts';
 import { setIn } from '../../catalog/by-node.ts';
-import { applyNodeLeft } from '../catalog/gossip-status.ts';
 import type { Change } from '../change.ts';
-import { type EnrollmentChange, revokeNode } from '../enrollment/state.ts';
 import { withMovedTimes } from '../move-times.ts';
-import { type ApplyResult, reject } from '../outcome.ts';
+import { type ApplyResult } from '../outcome.ts';
 import { defineTable } from '../table.ts';
-import type { NodeExitsState } from '../tables/node-exits.ts';
 import { endRemovedFleetChecks, onCheckStatus, onChecksRemoved, refreshChecks } from './checks.ts';
 import { applyExpire } from './deadlines.ts';
 import { servicesOfMissingNodes } from './missing-instances.ts';
-import { onNodeEvent, retireAbsent } from './nodes.ts';
+import { onNodeEvent } from './nodes.ts';
 import { ProblemIndex } from './problem-index.ts';
 import { onInstanceRemoved } from './removed-instances.ts';
 import { restoreProblems } from './restore.ts';
@@ -34,11 +31,6 @@ import {
   storeRow,
 } from './state.ts';
 
-const retireBody = z.object({
-  node: boundedName,
-  isLeaving: z.boolean(),
-  evenIfAlive: z.boolean().optional(),
-});
 const retireServiceBody = z.object({ name: boundedName });
 
 export const problemsTable = defineTable({
@@ -115,7 +107,6 @@ export const problemsTable = defineTable({
   },
   commands: {
     'problems.expire': { level: 1, version: 1, schema: z.object({}), apply: applyExpire },
-    'node.retire': { level: 1, version: 1, schema: retireBody, apply: applyRetire },
     'service.retire': { level: 1, version: 1, schema: retireServiceBody, apply: applyRetireService },
   },
   onEvent(change, event) {
@@ -153,40 +144,4 @@ function applyRetireService(
   { name }: z.infer<typeof retireServiceBody>,
 ): ApplyResult<{ isRetired: boolean }> {
   return { isRetired: retireService(change, name, 'operator') };
-}
-
-/**
- * How long the servers remember that `rollcall leave` was started on a node. If the node leaves within this
- * time, it is retired instead of being expected back. The limit is needed because the leave can still be
- * refused; an ordinary reboot weeks later must not retire the node.
- */
-const retiringMs = 120_000;
-
-/**
- * Applies the command `node.retire`. A failed or stopped node is no longer expected back, and an enrolled node loses its credentials.
- *
- * A node that is alive is only affected with one of two options. `isLeaving` announces `rollcall leave`, so the node is retired when it
- * leaves. `evenIfAlive` revokes an enrolled node and retires it at once; for a running server the command is rejected with `QUORUM`.
- */
-export function applyRetire(
-  change: Change<ProblemsState & NodeExitsState> & EnrollmentChange,
-  { node, isLeaving, evenIfAlive }: z.infer<typeof retireBody>,
-): ApplyResult<{ isRetired: boolean; isRevoked: boolean }> {
-  const { state, catalog } = change;
-  const row = catalog.node(node);
-  if (evenIfAlive && row?.state === 'alive' && state.servers.has(row.id) && state.enrolledNodes.has(node)) {
-    return reject(
-      'QUORUM',
-      `${node} is a running server for the leader: stop it, and repeat this after some seconds`,
-    );
-  }
-  const isRevoked = (row?.state !== 'alive' || evenIfAlive === true) && revokeNode(change, node);
-  // The agent of a revoked node can no longer report its checks, so its services must not stay in service discovery.
-  if (row?.state === 'failed' || (isRevoked && row?.state === 'alive')) {
-    applyNodeLeft(change, { kind: 'node.left', v: 1, node, life: row.life, cause: 'operator' });
-    change.markChanged('catalog');
-    return { isRetired: true, isRevoked };
-  }
-  if (row?.state === 'alive' && isLeaving) state.retiringNodes.set(node, state.clusterMs + retiringMs);
-  return { isRetired: retireAbsent(change, node, 'operator'), isRevoked };
 }

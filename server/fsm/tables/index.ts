@@ -5,14 +5,16 @@
 
 import { aclTable } from '../acl/table.ts';
 import { availabilityTable } from '../availability/table.ts';
+import { nodeExitsTable } from '../catalog/node-exits.ts';
 import { catalogTable } from '../catalog/table.ts';
 import { enrollmentTable } from '../enrollment/table.ts';
 import { fleetTable } from '../fleet/table.ts';
 import { sessionsTable } from '../kv/sessions-table.ts';
 import { keysTable } from '../kv/table.ts';
+import { acknowledgementsTable } from '../problems/acknowledgements.ts';
 import { problemsTable } from '../problems/table.ts';
+import { restoreTable } from '../restore-table.ts';
 import { silencesTable } from '../silences/table.ts';
-import { acknowledgementsTable } from './acknowledgements.ts';
 import { autopilotTable } from './autopilot.ts';
 import { clockTable } from './clock.ts';
 import { clusterTable } from './cluster.ts';
@@ -20,10 +22,8 @@ import { cursorsTable } from './cursors.ts';
 import { eventsTable } from './events.ts';
 import { idempotencyTable } from './idempotency.ts';
 import { linkKeyTable } from './link-key.ts';
-import { nodeExitsTable } from './node-exits.ts';
 import { notifyTable } from './notify.ts';
 import { outagesTable } from './outages.ts';
-import { restoreTable } from './restore.ts';
 import { serverWarningsTable } from './server-warnings.ts';
 import { skippedIndexesTable } from './skipped-indexes.ts';
 

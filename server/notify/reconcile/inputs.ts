@@ -4,11 +4,11 @@
  */
 import type { RouteConfig } from '../../../proto/schema/notify/settings.ts';
 import type { Silence } from '../../../proto/schema/rpc/silences.ts';
+import type { Acknowledgement } from '../../fsm/problems/acknowledgements.ts';
 import type { Inputs } from '../../fsm/problems/change-feed.ts';
 import { matchesSubject, statusOf } from '../../fsm/silences/match.ts';
 import { namedOf, subjectOf as silenceSubjectOf } from '../../fsm/silences/planned-suppression.ts';
 import { type State, tableIndex } from '../../fsm/state.ts';
-import type { Acknowledgement } from '../../fsm/tables/acknowledgements.ts';
 import { earliest, never } from '../now.ts';
 import { isActive } from '../route-hours.ts';
 import type { IncidentIndex } from './incident-index.ts';

@@ -4,11 +4,11 @@
  */
 import { type Dependency, labelsOf } from '../../../proto/schema/check-labels.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
+import { ackKey } from '../../fsm/problems/acknowledgements.ts';
 import type { Inputs } from '../../fsm/problems/change-feed.ts';
 import { causeOf } from '../../fsm/problems/dependencies.ts';
 import { type Named, namedOf, plannedOf } from '../../fsm/silences/planned-suppression.ts';
 import type { State } from '../../fsm/state.ts';
-import { ackKey } from '../../fsm/tables/acknowledgements.ts';
 import type { Incident, Member } from '../../fsm/tables/notify.ts';
 
 export interface Suppression {

@@ -6,9 +6,9 @@
 import { ExpectedError } from '../../../proto/errors.ts';
 import { serfHealth } from '../../../proto/schema/constants.ts';
 import { acknowledgementRpc } from '../../../proto/schema/rpc/acknowledgements.ts';
+import type { AckTarget } from '../../fsm/problems/acknowledgements.ts';
 import { listOpenProblems } from '../../fsm/problems/list.ts';
 import type { State } from '../../fsm/state.ts';
-import type { AckTarget } from '../../fsm/tables/acknowledgements.ts';
 import { type Incident, recordsOf } from '../../fsm/tables/notify.ts';
 import { isSigned } from '../../notify/ack-links.ts';
 import { defineMethods } from '../method.ts';

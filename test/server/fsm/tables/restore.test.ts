@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { CommandBody } from '../../../../server/fsm/command.ts';
+import { restoreIdleMs } from '../../../../server/fsm/restore-table.ts';
 import { encodeState, StateBuilder, viewState } from '../../../../server/fsm/snapshot.ts';
-import { restoreIdleMs } from '../../../../server/fsm/tables/restore.ts';
 import { checkOf, FsmHarness, put } from '../../fsm-harness.ts';
 
 /** The pieces of a snapshot: one for each node, and one more. */

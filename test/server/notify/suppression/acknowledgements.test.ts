@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import type { RpcPeer } from '../../../../proto/rpc.ts';
+import { acknowledgementsMax } from '../../../../server/fsm/problems/acknowledgements.ts';
 import { listProblems } from '../../../../server/fsm/problems/list.ts';
 import { encodeState, StateBuilder, viewState } from '../../../../server/fsm/snapshot.ts';
-import { acknowledgementsMax } from '../../../../server/fsm/tables/acknowledgements.ts';
 import { ackUrl, isSigned } from '../../../../server/notify/ack-links.ts';
 import { acknowledgedBy } from '../../../../server/notify/suppression/suppression.ts';
 import { TestCluster, until } from '../../cluster.ts';

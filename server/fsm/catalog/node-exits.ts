@@ -5,12 +5,12 @@
 import { z } from 'zod';
 import { boundedName } from '../../../proto/schema/bounded.ts';
 import type { NodeRow } from '../../../proto/schema/catalog.ts';
-import { failureFields } from '../catalog/node-event-fields.ts';
 import type { Change } from '../change.ts';
 import { moveTimes } from '../move-times.ts';
 import { type ApplyResult, unchanged } from '../outcome.ts';
 import type { ProblemsState } from '../problems/state.ts';
 import { count, defineTable, eventEvidence, sortedEntries } from '../table.ts';
+import { failureFields } from './node-event-fields.ts';
 
 const pastAbsence = z.object({ goneWallMs: z.number(), returnedWallMs: z.number() });
 

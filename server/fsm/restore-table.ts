@@ -7,17 +7,17 @@
  * restore at a time: a new `begin` replaces an unfinished one, and an idle one is deleted.
  */
 import { z } from 'zod';
-import { assert } from '../../../proto/assert.ts';
-import { decode } from '../../../proto/codec.ts';
-import type { KeyRow } from '../../../proto/rpc.ts';
-import { boundedBytes } from '../../../proto/schema/bounded.ts';
-import { restoreId } from '../../../proto/schema/command.ts';
-import { keyRow } from '../../../proto/schema/rpc/kv.ts';
-import type { Change } from '../change.ts';
-import type { StateHead, StateRecord } from '../core-state.ts';
-import { KeyStore } from '../kv/key-store.ts';
-import { type ApplyResult, reject, unchanged } from '../outcome.ts';
-import { count, defineTable } from '../table.ts';
+import { assert } from '../../proto/assert.ts';
+import { decode } from '../../proto/codec.ts';
+import type { KeyRow } from '../../proto/rpc.ts';
+import { boundedBytes } from '../../proto/schema/bounded.ts';
+import { restoreId } from '../../proto/schema/command.ts';
+import { keyRow } from '../../proto/schema/rpc/kv.ts';
+import type { Change } from './change.ts';
+import type { StateHead, StateRecord } from './core-state.ts';
+import { KeyStore } from './kv/key-store.ts';
+import { type ApplyResult, reject, unchanged } from './outcome.ts';
+import { count, defineTable } from './table.ts';
 
 export interface PendingRestore {
   readonly id: string;

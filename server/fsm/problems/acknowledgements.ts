@@ -6,8 +6,8 @@ import { boundedCheckId, boundedName, shortenedText } from '../../../proto/schem
 import type { Change } from '../change.ts';
 import { moveTimes } from '../move-times.ts';
 import { type ApplyResult, unchanged } from '../outcome.ts';
-import type { ProblemsState } from '../problems/state.ts';
 import { count, defineTable } from '../table.ts';
+import type { ProblemsState } from './state.ts';
 
 const acknowledgement = z.object({
   /** Id of the acknowledged incident or problem; '' if a check or node was acknowledged by name. */
