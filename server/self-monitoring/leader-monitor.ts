@@ -17,8 +17,8 @@ import { findWarnings, type MonitorContext } from './find-warnings.ts';
 import { sendHeartbeats } from './heartbeat.ts';
 import { findLimitWarnings } from './limit-warnings.ts';
 import { ProgressProbes } from './progress-probes.ts';
-import { warningAnnouncements } from './warning-events.ts';
 import { findSubscriberWarnings, recordCursorWaits } from './subscriber-warnings.ts';
+import { warningAnnouncements } from './warning-events.ts';
 import { WarningSender } from './warning-sender.ts';
 
 const intervalMs = 2_500;

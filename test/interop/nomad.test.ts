@@ -171,7 +171,7 @@ describeWithPeers('Nomad', ['nomad'], () => {
       'default firing server-1: ready (broken) is critical',
       'delayed firing server-1: ready (broken) is critical',
     ]);
-    const opened = await agent.get<HealthEvent[]>('/v1/events?after=0&kind=problem.opened');
+    const opened = await agent.get<HealthEvent[]>('/v1/events?after=0&kind=problem.*');
     expect(new Set(opened?.map(({ ServiceName }) => ServiceName))).toEqual(new Set(['broken']));
   });
 });

@@ -1,6 +1,5 @@
 /** `rollcall events`: lists events, or follows the event log with `--follow`. */
 
-import { withClosedGaps } from '../events/close-gaps.ts';
 import { Command, Option } from 'commander';
 import { messageOf } from '../../../proto/errors.ts';
 import { kindsWithoutProblems } from '../../../proto/schema/constants.ts';
@@ -9,6 +8,7 @@ import type { LocalRecord } from '../../../proto/schema/local-event.ts';
 import { parseWarnAfter } from '../../../proto/schema/warn-after.ts';
 import type { GapRecord, PositionRecord } from '../../client/index.ts';
 import { apiOf, collect, durationMs, type SharedOptions, wholeNumber, withAgent } from '../common-options.ts';
+import { withClosedGaps } from '../events/close-gaps.ts';
 import {
   makeClient,
   makeFollowingClient,

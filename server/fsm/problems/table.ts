@@ -9,7 +9,7 @@ import { boundedName } from '../../../proto/schema/bounded.ts';
 import { setIn } from '../../catalog/by-node.ts';
 import type { Change } from '../change.ts';
 import { withMovedTimes } from '../move-times.ts';
-import { type ApplyResult } from '../outcome.ts';
+import type { ApplyResult } from '../outcome.ts';
 import { defineTable } from '../table.ts';
 import { endRemovedFleetChecks, onCheckStatus, onChecksRemoved, refreshChecks } from './checks.ts';
 import { applyExpire } from './deadlines.ts';

@@ -1,6 +1,5 @@
 /** Builds the fields of the events that tell subscribers of a problem. */
-import { mayStateDurations } from '../../fsm/unconfirmed-stop.ts';
-import type { Pass } from '../reconcile/pass.ts';
+
 import type { Dependency } from '../../../proto/schema/check-labels.ts';
 import type { ProblemEvidence } from '../../../proto/schema/event.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
@@ -9,6 +8,8 @@ import { isoTime } from '../../../proto/text/iso-time.ts';
 import { problemSentence } from '../../../proto/text/problem-sentence.ts';
 import { withoutMiddle } from '../../../proto/text/shorten.ts';
 import type { Announcement } from '../../fsm/tables/announcements.ts';
+import { mayStateDurations } from '../../fsm/unconfirmed-stop.ts';
+import type { Pass } from '../reconcile/pass.ts';
 import type { Suppression } from '../suppression/suppression.ts';
 
 /** Announces that the problem has the severity `To`. */
