@@ -65,7 +65,10 @@ export function compileEventFilter(
   const hasNames = compileNameFilter(filter, serviceOf, labelsOf);
   if (filter.expression === '') return hasNames;
   const matches = passWhenTooLong(compileFilter(filter.expression, eventFields));
-  return (event) => hasNames(event) && matches(event);
+  // The alert of a host also stands for the services on that host.
+  const matchesService = (event: HealthEvent) =>
+    problemEvidenceOf(event)?.Services?.some((ServiceName) => matches({ ...event, ServiceName })) ?? false;
+  return (event) => hasNames(event) && (matches(event) || matchesService(event));
 }
 
 type EventNames = Pick<HealthEvent, 'Kind' | 'Node' | 'Service' | 'ServiceName' | 'Check' | 'To'> &

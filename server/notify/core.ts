@@ -12,7 +12,6 @@
 import type { ReceiverStatus } from '../../proto/rpc.ts';
 import type { NotifyConfig } from '../../proto/schema/notify/settings.ts';
 import { ChangeFeed, noChanges } from '../fsm/problems/change-feed.ts';
-import type { Announcement } from '../fsm/tables/announcements.ts';
 import { type Incident, type RecordBatch, recordsOf } from '../fsm/tables/notify.ts';
 import { Deliveries, type DeliveriesOptions } from './deliveries.ts';
 import { alertsMax } from './notification.ts';
@@ -204,10 +203,6 @@ export class NotifyCore {
 
   #record({ updates, notices, refreshes }: Reconciled, now: Now): void {
     const changes = this.#changes;
-    // Subscribers hear of a whole service after the checks and nodes that are its causes, and of an alert after its problem.
-    const rank = ({ name, subject }: Announcement) =>
-      name.startsWith('alert ') ? 2 : Number(subject?.Node === '');
-    for (const each of updates.announcements.sort(([a], [b]) => rank(a) - rank(b))) changes.announce(...each);
     for (const [name, { before, holder }] of updates.incident) {
       if (holder === null) changes.remove(`incident/${name}`);
       else if (before === null || !isSaved(before, holder.incident))
@@ -216,6 +211,8 @@ export class NotifyCore {
     for (const notice of notices) if (notice.receiver !== eventLogReceiver) this.deliveries.add(notice, now);
     for (const notice of refreshes)
       this.deliveries.outboxes.get(notice.receiver)!.refresh({ ...notice, sequence: 0 });
+    // The progress says what was notified. It must come after the notifications, in case only the first commands are saved.
+    for (const each of updates.announcements) changes.announce(...each);
     for (const prefix of ['progress', 'flap'] as const) {
       for (const [key, value] of updates[prefix]) {
         if (value === null) changes.remove(`${prefix}/${key}`);

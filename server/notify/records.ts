@@ -141,5 +141,9 @@ function batchOf(changes: ReadonlyMap<Key, unknown>): RecordBatch {
     else if (value === undefined) batch.remove.push(key);
     else batch.put.push([key, value]);
   }
+  // Subscribers hear of a whole service after the checks and nodes that are its causes, and of an alert after its problem.
+  const rank = ({ name, subject }: Announcement) =>
+    name.startsWith('alert ') ? 2 : Number(subject?.Node === '');
+  batch.announcements.sort((a, b) => rank(a) - rank(b));
   return batch;
 }

@@ -6,9 +6,12 @@
 
 import { runSliced } from '../../proto/slices/scheduler.ts';
 import { every } from '../../proto/tasks.ts';
-import { namesOf } from '../fsm/problems/servers.ts';
-import { plannedOf } from '../fsm/silences/planned-suppression.ts';
-import { findOpenWarning, openWarnings, type WarningDraft } from '../fsm/tables/server-warnings.ts';
+import {
+  findOpenWarning,
+  openWarnings,
+  type ServerWarning,
+  type WarningDraft,
+} from '../fsm/tables/server-warnings.ts';
 import type { LeaderContext } from '../leader/context.ts';
 import type { CursorLeases } from '../leader/cursor-leases.ts';
 import type { NotifyTask } from '../notify/notify-task.ts';
@@ -18,7 +21,7 @@ import { sendHeartbeats } from './heartbeat.ts';
 import { findLimitWarnings } from './limit-warnings.ts';
 import { ProgressProbes } from './progress-probes.ts';
 import { findSubscriberWarnings, recordCursorWaits } from './subscriber-warnings.ts';
-import { warningAnnouncements } from './warning-events.ts';
+import { plannedForWarning, warningAnnouncements } from './warning-events.ts';
 import { WarningSender } from './warning-sender.ts';
 
 const intervalMs = 2_500;
@@ -77,20 +80,14 @@ async function recordWarnings(leader: LeaderContext, found: readonly WarningDraf
     await propose({ kind: 'warning.end', v: 1, offset });
   }
   for (const warning of found) {
-    if (findOpenWarning(state(), warning) !== undefined || isPlanned(leader, warning)) continue;
+    if (
+      findOpenWarning(state(), warning) !== undefined ||
+      plannedForWarning(state(), warning, leader.clock.wallMs()) !== null
+    )
+      continue;
     await propose({ kind: 'warning.begin', v: 1, warning });
     logger.warn(warning.output);
   }
-}
-
-/**
- * Whether a silence or maintenance suppresses the warning. Only warnings about a server's host (a voter is down, a disk
- * is nearly full) can be suppressed. Otherwise maintenance on the leader's host would also hide the warning that
- * notifications are failing.
- */
-function isPlanned({ state, clock }: LeaderContext, warning: WarningDraft): boolean {
-  const isAboutHost = warning.kind === 'voter' || warning.kind === 'disk';
-  return isAboutHost && plannedOf(state(), { ...namesOf(warning), labels: {} }, clock.wallMs()) !== null;
 }
 
 function forgetOldFailures({ leader, delivery, notifyTask }: MonitorContext): void {
@@ -101,10 +98,13 @@ function forgetOldFailures({ leader, delivery, notifyTask }: MonitorContext): vo
 }
 
 /**
- * Whether the leader can still reach a person. False while the notification task is stuck, or while a receiver is
+ * Whether the leader can still reach a person. False while the notification task is stuck, or while a receiver or subscriber is
  * failing and no receiver has been told about that.
  */
 function canNotify(context: MonitorContext): boolean {
+  const isUntold = ({ kind, receivers }: ServerWarning) =>
+    kind === 'subscriber' && receivers.every(({ sent }) => sent === 0);
+  if (openWarnings(context.leader.state()).some(isUntold)) return false;
   return findWarnings(context).every((warning) => {
     if (warning.kind !== 'delivery') return warning.kind !== 'notify';
     return findOpenWarning(context.leader.state(), warning)?.receivers.some(({ sent }) => sent > 0) ?? false;

@@ -1,11 +1,11 @@
 /** Tells subscribers of the warnings about the servers. Like `warning-sender.ts`, this must work while the notification task is stuck. */
 
 import type { ProblemEvidence } from '../../proto/schema/event.ts';
-import { serverProblem } from '../fsm/problems/servers.ts';
-import { namedOf, plannedOf } from '../fsm/silences/planned-suppression.ts';
+import { namesOf, serverProblem } from '../fsm/problems/servers.ts';
+import { plannedOf } from '../fsm/silences/planned-suppression.ts';
 import type { State } from '../fsm/state.ts';
 import type { Announcement } from '../fsm/tables/announcements.ts';
-import { openWarnings } from '../fsm/tables/server-warnings.ts';
+import { openWarnings, type ServerWarning } from '../fsm/tables/server-warnings.ts';
 import { announcementOf, endWithoutProblem, suppressedText } from '../notify/subscribers/event-content.ts';
 import { isTooShort } from './warning-sender.ts';
 
@@ -13,7 +13,7 @@ import { isTooShort } from './warning-sender.ts';
 export function warningAnnouncements(state: Readonly<State>, wallMs: number): Announcement[] {
   const current = openWarnings(state).flatMap((warning) => {
     const problem = serverProblem(state, warning, wallMs);
-    const planned = plannedOf(state, namedOf(problem), wallMs);
+    const planned = plannedForWarning(state, warning, wallMs);
     const suppressed = planned === null ? '' : suppressedText(problem, planned);
     return [
       announcementOf(`problem ${problem.id}`, problem, problem.severity, suppressed),
@@ -32,4 +32,18 @@ export function warningAnnouncements(state: Readonly<State>, wallMs: number): An
     return known?.Suppressed === Suppressed && known.Offset > state.lostHistory.offset;
   };
   return [...ends, ...current.filter((each) => !isKnown(each))];
+}
+
+/**
+ * Returns the silence or maintenance that suppresses the warning, or null. Only warnings about a server's host (a voter is down, a disk
+ * is nearly full) can be suppressed. Otherwise maintenance on the leader's host would also hide the warning that
+ * notifications are failing.
+ */
+export function plannedForWarning(
+  state: Readonly<State>,
+  warning: Pick<ServerWarning, 'kind' | 'node' | 'subject'>,
+  wallMs: number,
+) {
+  const isAboutHost = warning.kind === 'voter' || warning.kind === 'disk';
+  return isAboutHost ? plannedOf(state, { ...namesOf(warning), labels: {} }, wallMs) : null;
 }

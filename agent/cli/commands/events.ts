@@ -19,7 +19,7 @@ import {
   withExitErrors,
 } from '../events/event-client.ts';
 import { EventCommand } from '../events/exec-retry.ts';
-import { offsetAfterOpenProblems, withProgressReports } from '../events/new-cursor.ts';
+import { readCursor, withProgressReports } from '../events/new-cursor.ts';
 import type { Api } from '../http-api.ts';
 import {
   anyEquals,
@@ -232,9 +232,17 @@ async function* fromOpenProblems(
 ): AsyncGenerator<Shown> {
   const { cursor, follow } = options;
   const selection = { ...selectionOf(options), signal };
-  const resumedAt = cursor === undefined ? null : await offsetAfterOpenProblems(api, cursor);
+  const stored = cursor === undefined ? null : await readCursor(api, cursor);
+  const resumedAt = stored === null || stored.PendingProblems ? null : stored.Offset;
   const { events, ...position } = await makeClient(api).openProblems(selection);
   const start = { ...(resumedAt === null && position), ...cursorOptionsOf(options) };
+  if (stored?.PendingProblems) {
+    // An earlier run has handled some of the problems that were open then. Those that have ended since need their ends.
+    for await (const record of makeClient(api).read({ ...selection, after: stored.Offset })) {
+      const isEnd = 'Kind' in record && record.Kind.endsWith('.resolved');
+      if (isEnd && record.Ref <= stored.Offset && record.Offset <= position.after) yield record;
+    }
+  }
   if (resumedAt === null) yield* withProgressReports(api, events, start, io);
   if (!follow) return;
   const records = makeFollowingClient(api, io).records({ ...selection, ...start });

@@ -2,10 +2,12 @@
  * Makes up for a gap in the event log, for `rollcall events --open --follow`. The command of `--exec` is never run for a gap. So this code
  * remembers which problems it has passed on, and after a gap passes on the difference to the problems that the servers list.
  */
+import { setTimeout as pause } from 'node:timers/promises';
 import { LRUCache } from 'lru-cache';
 import { isAboutProblem } from '../../../proto/schema/constants.ts';
 import type { EventKind, HealthEvent, ProblemEvidence } from '../../../proto/schema/event.ts';
 import type { Client } from '../../client/client.ts';
+import { ConnectionError, RequestError } from '../../client/errors.ts';
 import type { EventSelection } from '../../client/query.ts';
 import type { Gap, LogRecord } from '../../client/records.ts';
 
@@ -25,13 +27,17 @@ const endsMax = 100_000;
 export async function* withClosedGaps(
   records: AsyncIterable<LogRecord>,
   open: readonly HealthEvent[],
-  selection: EventSelection,
+  selection: EventSelection & { readonly signal?: AbortSignal },
   connect: Connect,
 ): AsyncGenerator<LogRecord> {
   const known: Known = new Map(open.map((event) => [event.Offset, event]));
   const ended = new LRUCache<string, true>({ max: endsMax });
   for await (const record of records) {
-    const missed = 'Gap' in record ? await missedEvents(known, record.Gap, selection, connect) : [];
+    const missed =
+      'Gap' in record
+        ? await retried(() => missedEvents(known, record.Gap, selection, connect), selection.signal)
+        : [];
+    if (missed === null) return;
     for (const each of [record, ...missed]) {
       if ('Kind' in each && isAboutProblem(each.Kind)) {
         // Restored servers do not know which ends the reader has got already.
@@ -45,6 +51,24 @@ export async function* withClosedGaps(
       yield each;
     }
   }
+}
+
+/** Repeats `read` until the servers answer, because the command would forget the open problems if it exited. Returns null when it is stopped. */
+async function retried<Result>(
+  read: () => Promise<Result>,
+  signal: AbortSignal | undefined,
+): Promise<Result | null> {
+  while (!signal?.aborted) {
+    try {
+      return await read();
+    } catch (error) {
+      const isTemporary =
+        error instanceof ConnectionError || (error instanceof RequestError && !error.isFinal);
+      if (!isTemporary) throw error;
+      await pause(1_000);
+    }
+  }
+  return null;
 }
 
 async function missedEvents(

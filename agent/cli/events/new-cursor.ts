@@ -11,11 +11,10 @@ import type { Io } from '../terminal.ts';
 /** Minimum time between two reports, each of which is a Raft write. */
 const reportEveryMs = 1_000;
 
-/** Returns the offset of the cursor if a subscriber has handled all open problems with it, and otherwise null. */
-export async function offsetAfterOpenProblems(api: Api, cursor: string): Promise<number | null> {
+/** Returns the cursor, or null if it does not exist. */
+export async function readCursor(api: Api, cursor: string): Promise<Cursor | null> {
   try {
-    const { Offset, PendingProblems } = parseJson<Cursor>(await api.get(pathOf(cursor)), api.base);
-    return PendingProblems ? null : Offset;
+    return parseJson<Cursor>(await api.get(pathOf(cursor)), api.base);
   } catch (error) {
     if (error instanceof HttpError && error.status === 404) return null;
     throw error;

@@ -6,13 +6,15 @@
 import { z } from 'zod';
 import type { FleetKind } from '../../../proto/schema/definitions/fleet.ts';
 import { fleetSource } from '../../../proto/schema/rpc/fleet.ts';
-import { count } from '../table.ts';
+import { commandList, count } from '../table.ts';
 
-const patterns = z.array(z.string()).readonly();
+/** No text in a selector is longer than the source of its definition may be. */
+const selectorText = z.string().max(8 * 1024 * 1024);
+const patterns = commandList(selectorText);
 /** The hosts that a fleet check selects, as the leader has parsed them. */
 export const fleetSelector = z.object({
   node: patterns,
-  meta: z.array(z.tuple([z.string(), patterns]).readonly()).readonly(),
+  meta: commandList(z.tuple([selectorText, patterns]).readonly()),
 });
 
 /** A stored definition. `revision` is the Raft index of the command that wrote it. Only fleet checks have `select`. */

@@ -144,7 +144,8 @@ export function onChecksRemoved(change: ProblemChange, event: HealthEvent): void
 /** Ends the problems of the fleet checks that no longer apply to their hosts, also on hosts that are off. */
 export function endRemovedFleetChecks(change: ProblemChange, definitions: FleetSelectors): void {
   for (const row of newestRows(change.state)) {
-    const { node: name, meta } = row.subject;
+    // In the problem of a service's check, the metadata of the service hides that of the host.
+    const { node: name, meta } = (change.state.absentNodes.get(row.subject.node) ?? row).subject;
     const host = change.catalog.node(name) ?? { name, meta };
     if (isRemovedFleetCheck(definitions, fleetCheckAt(change, row.subject, row), host))
       end(change, row, momentOf(change), '');

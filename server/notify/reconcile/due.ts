@@ -199,7 +199,8 @@ function dueOf(pass: Pass, problem: Problem, receiver: string, known: KnownFailu
   return null;
 }
 
-function isUnseenAs(pass: Pass, problem: Problem, severity: Severity): boolean {
+/** Whether the problem has reached this severity since the previous pass. */
+export function isUnseenAs(pass: Pass, problem: Problem, severity: Severity): boolean {
   if (!isUnseen(pass, problem)) return false;
   if (severity === problem.severity) return true;
   // The problem is a warning now, but was critical at some earlier time. Decide whether that critical phase
@@ -212,12 +213,9 @@ function isUnseenAs(pass: Pass, problem: Problem, severity: Severity): boolean {
 function knows(pass: Pass, problem: Problem, severity: Severity, known: KnownFailure | undefined): boolean {
   if (known === undefined || isEnding(problem, known)) return false;
   const { member } = known;
-  if (
-    problem.ended === null &&
-    problem.paused === '' &&
-    isBeforeLoss(pass.input.state, member.notifiedOffset)
-  )
-    return false;
+  // After a loss of history the receiver is told again, as soon as the check has a result.
+  if (problem.ended === null && isBeforeLoss(pass.input.state, member.notifiedOffset))
+    return problem.paused !== '';
   if (member.isAcknowledged && problem.ended === null && pass.acknowledgedBy(problem) === null) return false;
   return member.severity === 'critical' || severity === 'warning';
 }

@@ -432,7 +432,9 @@ export class Reconciler {
     const before = this.#updates.incident.get(name)?.before ?? old?.incident ?? null;
     const mark = (key: string) => this.#mark(key, this.#nextKeys);
     this.#receivers.get(incident.receiver)!.queue.review(incident.lane);
-    if (incident.receiver === eventLogReceiver)
+    // An acknowledgement is no news for subscribers, and must not open an alert from before a loss of history again.
+    const isNews = kind !== 'changed' || incident.members[0]?.severity !== old?.incident.members[0]?.severity;
+    if (incident.receiver === eventLogReceiver && isNews)
       this.#updates.announcements.push([
         alertAnnouncement(pass, incident, kind === 'deleted'),
         `incident/${name}`,

@@ -8,7 +8,7 @@
 
 import { stoppingMs } from '../../../proto/schema/constants.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
-import { parentWaitMs } from '../reconcile/due.ts';
+import { isUnseenAs, parentWaitMs } from '../reconcile/due.ts';
 import type { Pass } from '../reconcile/pass.ts';
 import type { Progress, RecordUpdates } from '../reconcile/types.ts';
 import { isBeforeLoss } from '../suppression/lost-history.ts';
@@ -23,7 +23,9 @@ export function announceProblem(
 ): Progress {
   const { id, severity, ended, serviceName } = problem;
   const { announced } = progress;
-  if (ended === null && progress.suppressedBy === 'unconfirmed') return progress;
+  const isOutdated = announced !== null && isBeforeLoss(pass.input.state, announced.offset);
+  const isUnconfirmed = progress.suppressedBy === 'unconfirmed' || (isOutdated && problem.paused !== '');
+  if (ended === null && isUnconfirmed) return progress;
   const open = announced?.status === 'passing' ? null : announced;
   const suppressed = currentSuppressedText(pass, problem, progress) ?? open?.suppressed;
   if (suppressed === undefined) return progress;
@@ -40,13 +42,23 @@ export function announceProblem(
     open?.status === severity &&
     open.suppressed === suppressed &&
     open.serviceName === serviceName &&
-    !isBeforeLoss(pass.input.state, open.offset);
-  if (ended === null && isKnown) return progress;
+    !isOutdated;
+  // A failure or its critical phase can begin and end between two passes, for example while there is no leader.
+  const wasCritical =
+    severity === 'warning' &&
+    problem.criticalSinceWallMs !== null &&
+    problem.severityOffset > (announced?.offset ?? 0) &&
+    isUnseenAs(pass, problem, 'critical');
+  if (ended === null && isKnown && !wasCritical) return progress;
   const [name, record] = [`problem ${id}`, `progress/${id}`];
   const { sinceWallMs, reopenedWallMs = sinceWallMs, healthyMs = 0 } = problem;
   const earlierMs = open?.earlierMs ?? reopenedWallMs - sinceWallMs - healthyMs;
-  // A failure can begin and end between two passes, for example while there is no leader.
-  if (ended === null || open?.status !== severity)
+  if (wasCritical)
+    announcements.push([
+      announcementOf(name, { ...problem, status: 'critical', output: '' }, 'critical', suppressed),
+      record,
+    ]);
+  if (wasCritical || ended === null || open?.status !== severity)
     announcements.push([announcementOf(name, problem, severity, suppressed), record]);
   if (ended !== null)
     announcements.push([

@@ -68,7 +68,9 @@ test('a reserved id in a file is an error with its line, and the API can neither
   for (const id of ['_agent_config', '_node_maintenance']) {
     expect(await put(`/v1/agent/check/deregister/${id}`)).toMatchObject(refused);
     expect((await put(`/v1/agent/check/pass/${id}`)).status).toBe(404);
-    expect((await get('/v1/agent/checks')).json()).toMatchObject({ [id]: { Status: 'critical' } });
+    expect((await get('/v1/agent/checks')).json()).toMatchObject({
+      [id]: { Status: id === '_agent_config' ? 'warning' : 'critical' },
+    });
   }
 });
 

@@ -4,6 +4,7 @@ import { expect, test } from 'vitest';
 import { isExpected } from '../../../proto/errors.ts';
 import type { CallMethod, ParamsOf } from '../../../proto/rpc.ts';
 import type { OwnCheck } from '../../../proto/schema/catalog.ts';
+import { nodeMaintenance } from '../../../proto/schema/constants.ts';
 import type { JournalRecord } from '../../../proto/schema/journal.ts';
 import type { NodeLimits } from '../../../proto/schema/node-limits.ts';
 import { TestCluster, until } from '../cluster.ts';
@@ -222,4 +223,26 @@ test('a cron URL is limited, and many successes do not keep a failure out', asyn
   const before = eventsOf('backup').length;
   for (const round of range(100)) await done(ping(round % 2 ? 'fail' : 'success'));
   expect(eventsOf('backup').length - before).toBeLessThan(65);
+});
+
+test('a host that turns maintenance on and off is charged for the events of its failing checks', async () => {
+  const { cluster, deliver, done } = await start();
+  const failing = range(50).map((at) =>
+    checkOf(`c${at}`, { status: 'critical', definition: { StartPeriodMs: 0 } }),
+  );
+  await done(deliver('web', putAll(failing)));
+  const answers: string[] = [];
+  for (const round of range(8)) {
+    await cluster.settle(1_000);
+    const revision = 51 + round;
+    const enable = put(revision, checkOf(nodeMaintenance, { status: 'critical', type: 'maintenance' }));
+    const disable = {
+      kind: 'check.remove',
+      check: nodeMaintenance,
+      revision,
+      observedAtWallMs: enable.observedAtWallMs,
+    } as const;
+    answers.push(await done(deliver('web', [round % 2 === 0 ? enable : disable])));
+  }
+  expect([answers[0], answers.at(-1)]).toEqual(['ok', 'RATE_LIMITED']);
 });

@@ -106,3 +106,16 @@ test('many abandoned cursors cause a limited number of warnings', async () => {
   expect(told()).toHaveLength(21);
   expect(told().at(-1)).toBe('firing Subscribers');
 });
+
+test('without receivers, a subscriber that is gone stops the heartbeat', async () => {
+  const { system, wait, setShop, hasHeartbeat } = await startSystem(1, {
+    receivers: [],
+    routes: [],
+    on_quorum_loss: [],
+  });
+  await callLeader(system, 'cursor.acknowledge', { name: 'pager', offset: system.referenceLog.last });
+  setShop(false);
+  expect(await hasHeartbeat()).toBe(true);
+  await wait(260);
+  expect(await hasHeartbeat()).toBe(false);
+});

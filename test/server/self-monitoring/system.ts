@@ -1,5 +1,5 @@
 /** A simulated cluster with default deny, whose only route matches critical problems. */
-import { notifyConfigOf } from '../../../proto/schema/notify/settings.ts';
+import { type NotifySettings, notifyConfigOf } from '../../../proto/schema/notify/settings.ts';
 import { WholeSystem } from '../../sim/system/cluster.ts';
 import { notifySettings, receiverNames } from '../../sim/system/receivers.ts';
 
@@ -9,9 +9,9 @@ const accessControl = {
   aclTokens: { initialManagement: root, agent: root, default: '', dns: '', agentRecovery: '' },
 } as const;
 
-export async function startSystem(servers = 3) {
+export async function startSystem(servers = 3, changed: NotifySettings = {}) {
   const routes = [{ receiver: [...receiverNames], match: { severity: 'critical' as const } }];
-  const settings = { ...accessControl, notify: notifyConfigOf({ ...notifySettings, routes }) };
+  const settings = { ...accessControl, notify: notifyConfigOf({ ...notifySettings, routes, ...changed }) };
   const system = await WholeSystem.create({ seed: 'self-monitoring', servers, agents: 1, settings });
   const wait = (seconds: number) => system.clock.settleFor(seconds * 1_000);
   system.start();

@@ -224,6 +224,7 @@ test('a restore brings back the rows of every table that is restored, and raises
   expect(withoutJobTimes(rowsOf(harness.fsm.state))).toBe(withoutJobTimes(rowsOf(state)));
   const omitted = kindsOf(state).filter((kind) => !kindsOf(harness.fsm.state).includes(kind));
   expect(omitted).toEqual([
+    'index',
     'electedTerm',
     'leaderless',
     'votersIndex',
@@ -239,7 +240,6 @@ test('a restore brings back the rows of every table that is restored, and raises
     'earlierProblem',
     'failedStarts',
     'retiringNode',
-    'activeSilence',
     'targetAgents',
     'forgottenTracks',
     'restoring',

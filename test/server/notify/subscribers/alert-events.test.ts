@@ -94,3 +94,29 @@ test('a filter by service gets the alert of a host with that service, if its tok
   expect(kindsFor('shop', true)).toEqual(['alert.opened', 'alert.resolved']);
   expect([kindsFor('blog', true), kindsFor('shop', false)]).toEqual([[], []]);
 });
+
+test.each([1, 2, 3])(
+  'if a leader saves only %i commands of a large pass, the next leader loses and repeats nothing',
+  (saved) => {
+    const scenario = new Scenario();
+    const checks = Array.from({ length: 200 }, (_, at) => `check-${at}`);
+    for (const status of ['passing', 'critical', 'passing'] as const) {
+      for (const check of checks) scenario.check(check, { status, output: 'x'.repeat(2_000) });
+      scenario.withoutLeader(10);
+    }
+    const batches = [];
+    while (batches.length === 0) batches.push(...(scenario.core.run(scenario.fsm) ?? []));
+    expect(batches.length).toBeGreaterThan(saved);
+    for (const batch of batches.slice(0, saved)) scenario.write({ kind: 'notify.save', v: 1, ...batch });
+    scenario.restart();
+    scenario.seconds(60);
+    for (const kind of ['alert.opened', 'alert.resolved', 'problem.opened', 'problem.resolved'])
+      expect(
+        scenario.fsm.log
+          .filter(({ Kind }) => Kind === kind)
+          .map(({ Check }) => Check)
+          .sort(),
+        kind,
+      ).toEqual(checks.toSorted());
+  },
+);

@@ -273,3 +273,22 @@ test('a check that fails 2 s before its router is suppressed from its first even
     'opened web-1/app critical parent: node router',
   ]);
 });
+
+test('a warning that was critical while there was no leader is heard as critical, once', () => {
+  const { cluster, heard } = clusterOf('web-1');
+  cluster.addCheck('web-1', 'disk');
+  cluster.set('web-1', 'disk', 'warning');
+  cluster.wait(100);
+  const result = { kind: 'check.status', check: 'disk', output: '', cause: 'check' } as const;
+  cluster.send(
+    'web-1',
+    { ...result, status: 'critical', ageMs: 50_000 },
+    { ...result, status: 'warning', ageMs: 20_000 },
+  );
+  cluster.wait(5);
+  expect(heard()).toEqual([
+    'opened web-1/disk warning',
+    'changed web-1/disk critical',
+    'changed web-1/disk warning',
+  ]);
+});

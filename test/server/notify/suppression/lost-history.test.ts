@@ -91,3 +91,13 @@ test.each(['alert.', 'problem.'])(
     expect(new Set(heard.map(({ Offset }) => Offset)).size).toBe(heard.length);
   },
 );
+
+test('neither an acknowledgement nor a check without a result opens a problem from the backup again', () => {
+  const { scenario } = restoredCluster();
+  scenario.fsm.log.length = 0;
+  scenario.write(acknowledge({ node: 'web', check: 'still' }));
+  for (const check of ['still', 'again', 'ended']) scenario.check(check, { status: 'pending' });
+  scenario.hasSynced = true;
+  scenario.seconds(20);
+  expect(scenario.fsm.log.filter(({ Kind }) => Kind.endsWith('.opened'))).toEqual([]);
+});
