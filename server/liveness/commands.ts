@@ -2,6 +2,7 @@
  * Builds the Raft commands with which the leader logs that a node has joined, returned, failed or left. `rules.ts` chooses the
  * command.
  */
+import { keepaliveMs } from '../../proto/rpc/keepalive.ts';
 import type { Observation } from '../../proto/rpc.ts';
 import type { NodeRow } from '../../proto/schema/catalog.ts';
 import type { HealthEvent } from '../../proto/schema/event.ts';
@@ -65,13 +66,17 @@ export function exitCommand(facts: RowFacts): CommandBody {
   };
 }
 
-/** Returns when a server last heard from the node, unless none of the servers that have replied was connected to the node. */
+/** Returns when a server last heard from the node, if the servers that have replied know that. */
 function lastContact({ verification, verifiedAgoMs, reachedAgoMs, rowAgoMs, wallMs }: RowFacts): {
   contactWallMs?: number;
 } {
   const agesMs = verification?.answers.flatMap(({ contactAgoMs }) => contactAgoMs ?? []) ?? [];
-  const agoMs = Math.min(reachedAgoMs, rowAgoMs, verifiedAgoMs + Math.min(...agesMs));
-  return agesMs.length === 0 ? {} : { contactWallMs: wallMsOf(agoMs, wallMs) };
+  const connectedAgoMs = verifiedAgoMs + Math.min(...agesMs);
+  const agoMs = Math.min(reachedAgoMs, rowAgoMs, connectedAgoMs);
+  // An agent leaves a connection that has been silent for this long. Its next server may have restarted or may not have replied.
+  const silentMsMax = 3 * keepaliveMs;
+  const mayHaveMoved = connectedAgoMs - (verification?.isComplete ? agoMs : 0) > silentMsMax;
+  return agesMs.length === 0 || mayHaveMoved ? {} : { contactWallMs: wallMsOf(agoMs, wallMs) };
 }
 
 /**

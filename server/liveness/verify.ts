@@ -18,6 +18,8 @@ export interface Verification {
    */
   readonly outcome: 'reached' | 'left' | 'silent' | 'unknown';
   readonly answers: readonly NodeProbe[];
+  /** Whether every voter has replied, except for the node itself. Set only if the agent has not answered. */
+  readonly isComplete?: boolean;
 }
 
 /** How long the leader waits for the answer of a server. This is longer than the longest ping. */
@@ -43,7 +45,8 @@ export async function verify(
   });
   if (answers.some(hasLeft)) return { outcome: 'left', answers };
   if (answers.some(isAnswer)) return { outcome: 'reached', answers };
-  return { outcome: isEnough ? 'silent' : 'unknown', answers };
+  const isComplete = answers.length >= context.voters().filter((id) => id !== row.id).length;
+  return { outcome: isEnough ? 'silent' : 'unknown', answers, isComplete };
 }
 
 /**

@@ -11,10 +11,9 @@ import { Notifier, sleep } from '../../proto/notifier.ts';
 import type { NotifyConfig, ReceiverConfig } from '../../proto/schema/notify/settings.ts';
 import type { EventLog } from '../events/event-log.ts';
 import type { CommandBody } from '../fsm/command.ts';
-import { withMovedTimes } from '../fsm/move-times.ts';
 import type { State } from '../fsm/state.ts';
 import { stepsAfter } from '../fsm/tables/clock.ts';
-import type { RecordBatch } from '../fsm/tables/notify.ts';
+import { type RecordBatch, withMovedRecords } from '../fsm/tables/notify.ts';
 import { NotifyCore } from './core.ts';
 import { unknownReceiver } from './deliveries.ts';
 import type { Receiver } from './notification.ts';
@@ -209,11 +208,11 @@ export class NotifyRun {
     }
   }
 
-  #onPresentClock<Batch>(batch: Batch): Batch {
+  #onPresentClock(batch: RecordBatch): RecordBatch {
     const state = this.#ports.state();
     return state.notify === this.#records
       ? batch
-      : withMovedTimes(batch, stepsAfter(state, this.#loadedIndex));
+      : { ...batch, put: withMovedRecords(batch.put, stepsAfter(state, this.#loadedIndex)) };
   }
 
   #sendAll(core: NotifyCore): void {

@@ -6,7 +6,7 @@
 import { z } from 'zod';
 import { boundedMap, customLimits, shortenedTo } from '../../../proto/schema/bounded.ts';
 import { healthEvent } from '../../../proto/schema/event.ts';
-import type { Change } from '../change.ts';
+import type { Change, StepOf } from '../change.ts';
 import { withMovedTimes } from '../move-times.ts';
 import type { ApplyResult } from '../outcome.ts';
 import { count, defineTable, sortedEntries } from '../table.ts';
@@ -141,7 +141,7 @@ export const notifyTable = defineTable({
   },
   // A new map makes the leader load the records again.
   onClockStep(state, { stepOf }) {
-    state.notify = new Map(withMovedTimes([...state.notify], stepOf));
+    state.notify = new Map(withMovedRecords([...state.notify], stepOf));
   },
   commands: {
     'notify.save': { level: 1, version: 1, apply: applyNotifySave },
@@ -164,6 +164,13 @@ function applyNotifySave(
   for (const key of remove) state.notify.delete(key);
   for (const [key, value] of put) state.notify.set(key, value);
   return {};
+}
+
+/** Moves the times in these records by a step of the clock. A notification stays as it is, so that each attempt sends the same text. */
+export function withMovedRecords(records: RecordBatch['put'], stepOf: StepOf): RecordBatch['put'] {
+  return records.map((record) =>
+    /^(notice|failed)\//.test(record[0]) ? record : withMovedTimes(record, stepOf),
+  );
 }
 
 export type SavedRecords = ReadonlyMap<string, unknown>;
