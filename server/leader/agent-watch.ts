@@ -51,8 +51,8 @@ export class AgentWatch {
   readonly #hints = new Map<string, { readonly hint: CheckHint; waitedMs: number | null }>();
   /** The nodes whose agent the leader is calling right now to verify that its main thread is blocked. */
   readonly #verifying = new Set<string>();
-  /** The nodes whose agents have synced in this term. */
-  readonly #synced = new Set<string>();
+  /** The nodes whose agents have compared all their checks with the catalog in this term. */
+  readonly #compared = new Set<string>();
 
   constructor(leader: LeaderContext) {
     this.#leader = leader;
@@ -64,7 +64,7 @@ export class AgentWatch {
     const { clock, gossip } = this.#leader;
     this.#remainingMs.clear();
     this.#hints.clear();
-    this.#synced.clear();
+    this.#compared.clear();
     void every({ clock, signal, intervalMs: tickMs }, () => runSliced(clock, this.#findUnsynced(signal)));
     const unsubscribe = gossip.onStallHint((node) => void this.#verifyStall(node, signal));
     onAbort(signal, unsubscribe);
@@ -76,14 +76,19 @@ export class AgentWatch {
    */
   synced(node: string): void {
     this.#remainingMs.delete(node);
-    this.#synced.add(node);
     const missing = this.#hints.get(node);
     if (missing !== undefined) missing.waitedMs = null;
   }
 
-  /** Whether the node is alive, and its agent has synced in this term. */
+  /** Records that the catalog has all services and checks of the agent. After a restore, a single accepted change does not show that. */
+  compared(node: string): void {
+    this.synced(node);
+    this.#compared.add(node);
+  }
+
+  /** Whether the node is alive, and its agent has compared all its checks with the catalog in this term. */
   hasSynced(node: string): boolean {
-    return this.#synced.has(node);
+    return this.#compared.has(node);
   }
 
   *#findUnsynced(signal: AbortSignal): Work<void> {
@@ -102,7 +107,7 @@ export class AgentWatch {
       if (remainingMs < 0) void this.#writeUnsynced(row);
       else if (this.#countMissingChange(member, passedMs) >= hintMs) void this.#verifyUnsynced(row.name);
     });
-    for (const byNode of [this.#remainingMs, this.#hints, this.#synced])
+    for (const byNode of [this.#remainingMs, this.#hints, this.#compared])
       yield* forEachSliced(byNode.keys(), (node) => watched.has(node) || byNode.delete(node));
   }
 

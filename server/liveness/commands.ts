@@ -67,7 +67,13 @@ export function exitCommand(facts: RowFacts): CommandBody {
 }
 
 /** Returns when a server last heard from the node, if the servers that have replied know that. */
-function lastContact({ verification, verifiedAgoMs, reachedAgoMs, rowAgoMs, wallMs }: RowFacts): {
+export function lastContact({
+  verification,
+  verifiedAgoMs,
+  reachedAgoMs,
+  rowAgoMs,
+  wallMs,
+}: Pick<RowFacts, 'verification' | 'verifiedAgoMs' | 'reachedAgoMs' | 'rowAgoMs' | 'wallMs'>): {
   contactWallMs?: number;
 } {
   const agesMs = verification?.answers.flatMap(({ contactAgoMs }) => contactAgoMs ?? []) ?? [];

@@ -25,8 +25,8 @@ export interface Alert {
   readonly resolvedWallMs: number | null;
   /** Milliseconds since `sinceWallMs` in which the node, service or check was healthy between two failures. Default: 0. */
   readonly healthyMs?: number | undefined;
-  /** True if the text must state no duration, because the servers have just booted and their clock may be wrong. */
-  readonly isClockUnconfirmed?: boolean | undefined;
+  /** True if the text must state no duration, because the servers' clock may be wrong after a boot, or history was lost. */
+  readonly isDurationUncertain?: boolean | undefined;
   /** Labels of the check, plus the label `datacenter`. */
   readonly labels: Readonly<Record<string, string>>;
   /** Offset of the event that this alert is based on, in the event log. */

@@ -120,7 +120,7 @@ export class WarningSender {
       sinceWallMs,
       resolvedWallMs: isEnd ? warning.endedWallMs : null,
       ...(!mayStateDurations(this.#leader.state(), this.#leader.clock.wallMs()) && {
-        isClockUnconfirmed: true,
+        isDurationUncertain: true,
       }),
       labels: { datacenter },
       offset,

@@ -56,6 +56,22 @@ test('the command gets SIGTERM and SIGKILL when rollcall lock is killed', async 
   expect(holder.lines).toEqual(['started', 'stopping']);
 });
 
+test('the command is stopped if rollcall lock is killed before its watchdog knows the command', async () => {
+  // The preloaded module kills rollcall lock at the moment when it has started the command.
+  const preload = `
+    const { prototype } = require('node:child_process').ChildProcess;
+    const { spawn } = prototype;
+    prototype.spawn = function (options) {
+      spawn.call(this, options);
+      if (options.args.includes('600')) process.kill(process.pid, 'SIGKILL');
+    };`;
+  // The output ends only when the command has ended too.
+  const { ended } = caller(
+    `echo "${preload}" >kill.cjs; node --require ./kill.cjs ${program} lock --http-addr ${agent.url} --stop-timeout 100ms early -- sleep 600; echo "status $?"`,
+  );
+  expect(await ended).toContain('status 137');
+});
+
 /**
  * Runs a bash script in an empty folder and without a terminal. In the script, `$LOCK` starts `rollcall lock` through
  * the shell line at the top of the program, as the installed command does.

@@ -24,6 +24,7 @@ import type { RunningCommand } from './supervise.ts';
  * lock` was killed.
  *
  * Details of the script:
+ * - If `rollcall lock` is killed before it has sent the pid, the command may run already. The search finds it.
  * - A timer ends its `sleep` with SIGKILL, because a process that the shell has only just forked can lose a
  *   SIGTERM.
  * - `kill_all` runs twice, to catch processes that were started during the first run.
@@ -32,8 +33,8 @@ import type { RunningCommand } from './supervise.ts';
  */
 const watchdogScript = `
 marker=$1 stop_timeout=$2
-read -r group || exit
-known=$group
+read -r known
+group=\${known:-none}
 with_descendants() {
   for pid; do echo "$pid"; with_descendants $(cat /proc/"$pid"/task/*/children); done
 }

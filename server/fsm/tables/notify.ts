@@ -34,7 +34,7 @@ export const alertFields = {
   sinceWallMs: number,
   resolvedWallMs: number.nullable(),
   healthyMs: number.optional(),
-  isClockUnconfirmed: z.boolean().optional(),
+  isDurationUncertain: z.boolean().optional(),
   labels: texts,
   offset: number,
 };

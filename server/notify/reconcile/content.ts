@@ -2,12 +2,14 @@
  * Builds the content of a notification from the failing nodes, checks and services that an incident covers. The code
  * calls these the incident's members.
  */
+
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import { withoutMiddle } from '../../../proto/text/shorten.ts';
 import type { Incident, Member } from '../../fsm/tables/notify.ts';
 import { mayStateDurations } from '../../fsm/unconfirmed-stop.ts';
 import { type Alert, alertsMax, type NotificationKind } from '../notification.ts';
 import type { Notice } from '../records.ts';
+import { spansLoss } from '../suppression/lost-history.ts';
 import { causeLines, commonMeta, problemLines } from '../text/context-text.ts';
 import { downMsOf, isAboutNode } from '../text/message-text.ts';
 import { beforeParentMs } from './due.ts';
@@ -139,12 +141,16 @@ export function noticeOf(
   content: Content,
 ): NewNotice {
   const notice = { ...content, receiver, lane, number, incident: id, createdWallMs: now.wallMs };
-  if (mayStateDurations(input.state, now.wallMs)) return notice;
+  if (
+    mayStateDurations(input.state, now.wallMs) &&
+    !content.alerts.some((alert) => spansLoss(input.state, alert))
+  )
+    return notice;
   return { ...withoutDurations(notice), ...(notice.open && { open: withoutDurations(notice.open) }) };
 }
 
 function withoutDurations<Part extends Pick<Content, 'alerts'>>(part: Part): Part {
-  return { ...part, alerts: part.alerts.map((alert) => ({ ...alert, isClockUnconfirmed: true })) };
+  return { ...part, alerts: part.alerts.map((alert) => ({ ...alert, isDurationUncertain: true })) };
 }
 
 /** Adds the incident's next notification to `pass.notices`, and returns the updated incident. */

@@ -84,7 +84,7 @@ export function progressOf(pass: Pass, problem: Problem): Progress | null {
     suppressedBy,
     isAcknowledged,
     releasedClusterMs: isReleased ? pass.now.clusterMs + graceMs : (before?.releasedClusterMs ?? null),
-    parent: suppression?.parent?.name ?? before?.parent ?? '',
+    parent: suppressedBy === 'unconfirmed' ? '' : (suppression?.parent?.name ?? before?.parent ?? ''),
     due: [],
     announced: before?.announced ?? null,
     ended: isOpen ? null : problem,

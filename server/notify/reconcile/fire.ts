@@ -1,6 +1,8 @@
 /** Adds new problems to a new or existing incident, and creates the notification about them. */
+
 import { createHash } from 'node:crypto';
 import type { Incident, Member } from '../../fsm/tables/notify.ts';
+import { eventLogReceiver } from '../subscribers/alert-events.ts';
 import { lastingMs } from '../suppression/flapping.ts';
 import { outageOf } from '../suppression/outage-guard.ts';
 import { alertStart } from './alert-start.ts';
@@ -55,7 +57,11 @@ export function fire(pass: Pass, receiver: ReceiverInput, batch: Batch): Inciden
     notify(pass, ended, { ...contentOf('resolved', ended.members), context });
     return [];
   }
-  const content = failingContent(pass, incident, failing);
+  // An event has no text about the causes, which takes time to build.
+  const content =
+    receiver.name === eventLogReceiver
+      ? contentOf('firing', failing)
+      : failingContent(pass, incident, failing);
   const isFlapping = content.kind === 'firing' && failing.every(({ flapping }) => flapping === 'yes');
   const kind = isFlapping && knownCount === 0 ? 'flapping' : content.kind;
   return [notify(pass, incident, { ...content, kind })];

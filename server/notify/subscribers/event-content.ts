@@ -10,6 +10,7 @@ import { withoutMiddle } from '../../../proto/text/shorten.ts';
 import type { Announcement } from '../../fsm/tables/announcements.ts';
 import { mayStateDurations } from '../../fsm/unconfirmed-stop.ts';
 import type { Pass } from '../reconcile/pass.ts';
+import { spansLoss } from '../suppression/lost-history.ts';
 import type { Suppression } from '../suppression/suppression.ts';
 
 /** Announces that the problem has the severity `To`. */
@@ -33,7 +34,7 @@ export function endOf(
   // An alert also ends when its problem continues as a warning.
   const { ended } = problem;
   const downMs =
-    ended !== null && mayStateDurations(input.state, now.wallMs)
+    ended !== null && mayStateDurations(input.state, now.wallMs) && !spansLoss(input.state, problem)
       ? ended.atWallMs - sinceWallMs - healthyMs
       : 0;
   const Output = outputOf(problem, ended ?? problem, downMs);

@@ -14,6 +14,11 @@ export function isBeforeLoss({ lostHistory }: Readonly<State>, offset: number): 
   return offset < lostHistory.offset;
 }
 
+/** Whether a problem that began with the event `offset` may have recovered at an unknown time, so that its length is unknown. */
+export function spansLoss({ lostHistory }: Readonly<State>, { offset }: Pick<Problem, 'offset'>): boolean {
+  return lostHistory.offset > 0 && offset <= lostHistory.offset;
+}
+
 /** Whether the problem is held back at `clusterMs` unless its agent has synced. A whole service waits through its causes. */
 export function needsConfirmation(
   { lostHistory }: Readonly<State>,

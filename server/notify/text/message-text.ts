@@ -158,7 +158,7 @@ function plural(phrase: string): string {
  * differ. Returns '' if an alert is still open or the time is not known.
  */
 function afterText(alerts: readonly Alert[], total: number): string {
-  if (!alerts.every(hasEnded) || isLengthUnknown(alerts) || isClockUnconfirmed(alerts)) return '';
+  if (!alerts.every(hasEnded) || isLengthUnknown(alerts) || isDurationUncertain(alerts)) return '';
   const isSame = alerts.length === total && new Set(alerts.map((alert) => durationOf([alert], 0))).size === 1;
   return ` after ${isSame ? '' : 'up to '}${durationOf(alerts, 0)}`;
 }
@@ -168,7 +168,7 @@ function afterText(alerts: readonly Alert[], total: number): string {
  * alerts were healthy for a part of that span, the text says so. Returns '' if there are no alerts, or if the clock may be wrong.
  */
 export function timeOf({ alerts, kind }: Content, atWallMs: number): string {
-  if (alerts.length === 0 || kind === 'quorum_back' || isClockUnconfirmed(alerts)) return '';
+  if (alerts.length === 0 || kind === 'quorum_back' || isDurationUncertain(alerts)) return '';
   const { startWallMs, endWallMs } = spanOf(alerts);
   const start = clockTime(startWallMs, atWallMs);
   const spanMs = Math.max(0, (endWallMs ?? atWallMs) - startWallMs);
@@ -196,7 +196,7 @@ export function downMsOf({ sinceWallMs, resolvedWallMs, healthyMs = 0 }: Alert, 
 
 /** Formats the longest time for which one of the alerts was failing. Returns '' if there are no alerts, or if the clock may be wrong. */
 export function durationOf(alerts: readonly Alert[], atWallMs: number): string {
-  if (alerts.length === 0 || isClockUnconfirmed(alerts)) return '';
+  if (alerts.length === 0 || isDurationUncertain(alerts)) return '';
   return durationText(Math.max(...alerts.map((alert) => downMsOf(alert, atWallMs))));
 }
 
@@ -211,8 +211,8 @@ function isLengthUnknown(alerts: readonly Alert[]): boolean {
   );
 }
 
-function isClockUnconfirmed(alerts: readonly Alert[]): boolean {
-  return alerts.some((alert) => alert.isClockUnconfirmed);
+function isDurationUncertain(alerts: readonly Alert[]): boolean {
+  return alerts.some((alert) => alert.isDurationUncertain);
 }
 
 function spanOf(alerts: readonly Alert[]): { startWallMs: number; endWallMs: number | null } {

@@ -73,7 +73,7 @@ export const journalMethods = defineMethods(journalRpc, {
       const isCurrent =
         row?.state === 'alive' && row.journalId === journalId && row.revision === revision && !row.external;
       const same = isCurrent && digest === digestOf(catalog, row);
-      if (same) synced(context, identity);
+      if (same) context.leaderTasks()?.agentWatch.compared(identity.node);
       const isOwnRow = row?.id === identity.nodeId && row.journalId === journalId;
       if (same || !isOwnRow || row.revision < revision) return { same, index };
       const statuses = catalog.checksOf(row.name).map(({ id, serviceId, status, output }) => ({
@@ -109,7 +109,7 @@ export const journalMethods = defineMethods(journalRpc, {
         params.checks.length +
         consensus.fsm.state.catalog.sizeOf(identity.node).rows;
       const { repairs, revision } = await proposeForAgent(request, () => command, rows);
-      synced(context, identity);
+      context.leaderTasks()?.agentWatch.compared(identity.node);
       return { repairs, revision };
     },
   },

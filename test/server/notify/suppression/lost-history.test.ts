@@ -51,6 +51,7 @@ test('each problem that its agent confirms is notified once more, and no key rep
   scenario.restart();
   scenario.seconds(600);
   expect(told()).toEqual(expected);
+  expect(scenario.sent.map((notice) => scenario.render(notice).title)).toContain('web: ended has recovered');
   const keys = [...sentBefore, ...scenario.sent].map((notice) => scenario.render(notice).key);
   expect(keys).toEqual([...new Set(keys)]);
 });
