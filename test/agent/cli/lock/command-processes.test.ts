@@ -49,5 +49,5 @@ test.each([
 });
 
 test('a program that does not exist has the exit status 127', async () => {
-  await expect(start('no-such-program').exited).rejects.toMatchObject({ code: 127 });
+  await expect(start('/no-such-program').exited).rejects.toMatchObject({ code: 127 });
 });
