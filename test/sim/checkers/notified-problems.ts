@@ -52,7 +52,7 @@ export class NotifiedProblems {
     for (const alert of alerts) {
       if (alert.resolvedWallMs !== null) open.nodes.delete(alert.node);
       else if (!open.nodes.has(alert.node)) {
-        this.#checkStart(notification, alert, open.first.kind === 'outage');
+        this.#checkStart(notification, alert, kind === 'outage' || open.first.kind === 'outage');
         open.nodes.add(alert.node);
       }
     }
