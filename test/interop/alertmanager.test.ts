@@ -144,7 +144,7 @@ describeWithPeers('Alertmanager', [program], () => {
 
   test('the end of an older problem does not end the one that fires now', async () => {
     const sinceWallMs = Date.now() - 1_000;
-    await send(config(), { ...firing, alerts: [{ ...alert, sinceWallMs }] });
+    await send(config(), { ...firing, incident: 'newer', alerts: [{ ...alert, sinceWallMs }] });
     await send(config(), resolved);
     for (const peer of peers) expect(await peer.firing()).toEqual(['critical']);
   });

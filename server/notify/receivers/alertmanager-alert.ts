@@ -30,7 +30,9 @@ export interface PostableAlert {
 }
 
 /** The fields that rollcall reads from an alert that Alertmanager returns. */
-export type KnownAlert = Pick<PostableAlert, 'labels' | 'startsAt'>;
+export type KnownAlert = Pick<PostableAlert, 'labels' | 'startsAt'> & {
+  readonly annotations?: Labels | undefined;
+};
 
 /**
  * Converts a notification to Alertmanager alerts, one for each node or check that it lists. If the notification is
@@ -84,11 +86,11 @@ interface Draft {
 }
 
 function postable(
-  { title, url, ackUrl, kind }: Notification,
+  { title, url, ackUrl, kind, incident }: Notification,
   nowWallMs: number,
   { labels, description, sinceWallMs, resolvedWallMs }: Draft,
 ): PostableAlert {
-  const annotations = { summary: title, description, acknowledge: ackUrl };
+  const annotations = { summary: title, description, acknowledge: ackUrl, incident };
   // The agent's clock may be ahead of this server's, and Alertmanager rejects an alert that ends before it starts.
   const startWallMs = Math.min(sinceWallMs, nowWallMs);
   const expiresWallMs = nowWallMs + (kind === 'quorum_lost' ? quorumExpiryMs : expiryMs);
@@ -118,7 +120,10 @@ export function withKnown(
 ): readonly PostableAlert[] {
   const isOver = Date.parse(alert.endsAt) <= nowWallMs;
   const startWallMs = Date.parse(alert.startsAt);
-  if (isOver && known.some(({ startsAt }) => Date.parse(startsAt) > startWallMs)) return [];
+  // The start of the same incident can have moved, for example because the clock was set back.
+  const isNewer = ({ startsAt, annotations }: KnownAlert) =>
+    Date.parse(startsAt) > startWallMs && annotations?.incident !== alert.annotations.incident;
+  if (isOver && known.some(isNewer)) return [];
   const others = known.filter(({ labels }) => labels.severity !== alert.labels.severity);
   return [
     alert,

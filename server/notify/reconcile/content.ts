@@ -143,7 +143,7 @@ export function noticeOf(
   const notice = { ...content, receiver, lane, number, incident: id, createdWallMs: now.wallMs };
   if (
     mayStateDurations(input.state, now.wallMs) &&
-    !content.alerts.some((alert) => spansLoss(input.state, alert))
+    ![...content.alerts, ...(content.open?.alerts ?? [])].some((alert) => spansLoss(input.state, alert))
   )
     return notice;
   return { ...withoutDurations(notice), ...(notice.open && { open: withoutDurations(notice.open) }) };

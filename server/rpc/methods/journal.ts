@@ -109,7 +109,9 @@ export const journalMethods = defineMethods(journalRpc, {
         params.checks.length +
         consensus.fsm.state.catalog.sizeOf(identity.node).rows;
       const { repairs, revision } = await proposeForAgent(request, () => command, rows);
-      context.leaderTasks()?.agentWatch.compared(identity.node);
+      // The state machine ignores a comparison that is older than the last change that it has from this agent.
+      if (revision === params.revision) context.leaderTasks()?.agentWatch.compared(identity.node);
+      else synced(context, identity);
       return { repairs, revision };
     },
   },
