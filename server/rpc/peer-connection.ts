@@ -10,6 +10,7 @@
 import { ExpectedError, isExpected } from '../../proto/errors.ts';
 import type { Endpoint, Timer } from '../../proto/host.ts';
 import type { RaftMessage, ServerId } from '../../proto/raft.ts';
+import { packMessage } from '../../proto/raft-encoding.ts';
 import { connectRpc, type RpcHost } from '../../proto/rpc/client.ts';
 import type { RpcConnection } from '../../proto/rpc/connection.ts';
 import { HandshakeError } from '../../proto/rpc/handshake/handshake-error.ts';
@@ -84,7 +85,7 @@ export class PeerConnection {
   send(messages: readonly RaftMessage[]): void {
     const connection = this.#connection;
     if (connection?.usable && connection.waitingBytes < waitingBytesMax) {
-      connection.send('raft.messages', { messages });
+      connection.send('raft.messages', { messages: messages.map(packMessage) });
     } else if (this.#dialing !== undefined) {
       this.#batches.push(messages);
       if (this.#batches.length > batchesWaitingMax) this.#drop(this.#batches.splice(0, 1));

@@ -1,6 +1,8 @@
 /** Status of a server, and what servers ask of each other. */
+
 import { z } from 'zod';
-import type { HistorySummary, RaftMessage, SnapshotMeta } from '../../raft.ts';
+import type { HistorySummary, SnapshotMeta } from '../../raft.ts';
+import type { PackedMessage } from '../../raft-encoding.ts';
 import { call, message, type Nothing, noParams } from './wire.ts';
 
 export interface ServerStatus {
@@ -100,7 +102,7 @@ const snapshotMeta = z.custom<SnapshotMeta>((meta) => snapshotPosition.safeParse
  * A batch of Raft messages. They are not validated, because only servers may send them and validation would slow down
  * every write.
  */
-const raftMessages = z.object({ messages: z.custom<readonly RaftMessage[]>(Array.isArray) });
+const raftMessages = z.object({ messages: z.custom<readonly PackedMessage[]>(Array.isArray) });
 
 export const clusterRpc = {
   status: call(noParams).returns<ServerStatus>(),

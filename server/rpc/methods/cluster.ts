@@ -1,4 +1,5 @@
 /** Status of a server, and changes of leadership and membership. */
+import { unpackMessage } from '../../../proto/raft-encoding.ts';
 import type { RpcCalls } from '../../../proto/rpc.ts';
 import { clusterRpc } from '../../../proto/schema/rpc/cluster.ts';
 import type { State } from '../../fsm/state.ts';
@@ -77,7 +78,7 @@ export const clusterMethods = defineMethods(clusterRpc, {
     access: 'servers',
     handle: ({ messages }, { context, caller }) => {
       // Drop messages whose sender is not the connected server, because Raft trusts the `from` field.
-      const own = messages.filter((message) => message?.from === caller.nodeId);
+      const own = messages.map(unpackMessage).filter((message) => message?.from === caller.nodeId);
       context.receive(own);
     },
   },

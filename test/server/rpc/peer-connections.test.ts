@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import type { RaftMessage } from '../../../proto/raft.ts';
+import { unpackMessage } from '../../../proto/raft-encoding.ts';
 import { RpcListener } from '../../../server/rpc/listener.ts';
 import { PeerConnections } from '../../../server/rpc/peer-connections.ts';
 import { MemoryNetwork, statusOf, testHost } from '../../proto/rpc/memory-network.ts';
@@ -38,7 +39,7 @@ async function start(
     seed: `${id} ${life}`,
     handlers: {
       calls: { status: async () => statusOf(life) },
-      messages: { 'raft.messages': ({ messages }) => received.push(...messages) },
+      messages: { 'raft.messages': ({ messages }) => received.push(...messages.map(unpackMessage)) },
     },
     admit: (serverId, nonce) => server.peerConnections.admit(serverId, nonce),
     onIdInUse: () => {

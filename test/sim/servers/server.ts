@@ -1,10 +1,12 @@
 /**
  * One simulated server: the real `Server` on a simulated host, with simulated gossip and RPC.
  */
+
 import { type ExpectedError, isExpected, messageOf } from '../../../proto/errors.ts';
 import type { Endpoint } from '../../../proto/host.ts';
 import type { Logger } from '../../../proto/logger.ts';
 import type { Entry, RaftMessage, ServerId } from '../../../proto/raft.ts';
+import { unpackMessage } from '../../../proto/raft-encoding.ts';
 import { DataFolder } from '../../../proto/store/data-dir.ts';
 import type { Consensus } from '../../../server/consensus/consensus.ts';
 import type { Applied, Fsm } from '../../../server/fsm/fsm.ts';
@@ -167,7 +169,7 @@ export class SimServer implements FakeMember {
     const receive: (typeof messages)['raft.messages'] = (params, peer) => {
       messages['raft.messages'](params, peer);
       if (process.stopped || this.consensus === null) return;
-      for (const message of params.messages) this.#ports.watch.received(this, message);
+      for (const message of params.messages) this.#ports.watch.received(this, unpackMessage(message));
     };
     return { ...handlers, messages: { ...messages, 'raft.messages': receive } };
   }
