@@ -187,7 +187,7 @@ export class LeaderTasks {
     this.notify = new NotifyTask(
       {
         ...leader,
-        hasSynced: (node) => this.agentWatch.hasSynced(node),
+        hasComparedAll: (node) => this.agentWatch.hasComparedAll(node),
         onSuppressionChange: (node) => this.rateLimits.countSuppression(node),
       },
       options.notify,

@@ -14,6 +14,7 @@ export default function setUp() {
       delete process.env[name];
   const folder = mkdtempSync(join(tmpdir(), 'rollcall-user-config-'));
   process.env.XDG_CONFIG_HOME = folder;
+  process.env.XDG_STATE_HOME = folder;
   // The workers, agents and commands of a run load the same modules hundreds of times. Node.js 20 ignores this variable.
   process.env.NODE_COMPILE_CACHE = join(folder, 'compile-cache');
   return () => rmSync(folder, { recursive: true, force: true });

@@ -87,7 +87,7 @@ export class AgentWatch {
   }
 
   /** Whether the node is alive, and its agent has compared all its checks with the catalog in this term. */
-  hasSynced(node: string): boolean {
+  hasComparedAll(node: string): boolean {
     return this.#compared.has(node);
   }
 

@@ -33,8 +33,8 @@ export interface NotifyRunPorts {
   clusterMs(): number;
   /** Writes a command to Raft. Rejects with an `ExpectedError` when this server is no longer the leader. */
   propose(body: CommandBody): Promise<unknown>;
-  /** Whether the node's agent has synced with this leader. */
-  hasSynced?(node: string): boolean;
+  /** Whether the node's agent has compared all its checks with this leader's catalog. */
+  hasComparedAll?(node: string): boolean;
   /** Called for each event that only reports another suppression of a problem of this node. */
   onSuppressionChange?(node: string): void;
 }
@@ -172,7 +172,7 @@ export class NotifyRun {
         ),
         logId: events.logId,
         state,
-        isConfirmed: ({ node }) => this.#ports.hasSynced?.(node) ?? false,
+        isConfirmed: ({ node }) => this.#ports.hasComparedAll?.(node) ?? false,
         random: () => random.unit(),
         onUnknownReceiver: (name) => this.#warn(name, unknownReceiver, 'failed'),
       },

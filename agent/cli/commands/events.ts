@@ -8,7 +8,6 @@ import type { LocalRecord } from '../../../proto/schema/local-event.ts';
 import { parseWarnAfter } from '../../../proto/schema/warn-after.ts';
 import type { GapRecord, PositionRecord } from '../../client/index.ts';
 import { apiOf, collect, durationMs, type SharedOptions, wholeNumber, withAgent } from '../common-options.ts';
-import { withClosedGaps } from '../events/close-gaps.ts';
 import {
   makeClient,
   makeFollowingClient,
@@ -19,7 +18,7 @@ import {
   withExitErrors,
 } from '../events/event-client.ts';
 import { EventCommand } from '../events/exec-retry.ts';
-import { readCursor, withProgressReports } from '../events/new-cursor.ts';
+import { followOpenProblems } from '../events/open-problems.ts';
 import type { Api } from '../http-api.ts';
 import {
   anyEquals,
@@ -209,7 +208,8 @@ async function* fromLog(api: Api, options: Options, signal: AbortSignal, io: Io)
     ...(after === undefined ? {} : { after }),
     signal,
   };
-  if (options.open) yield* fromOpenProblems(api, options, signal, io);
+  if (options.open && follow) yield* followOpenProblems(api, start, cursorOptionsOf(options), io);
+  else if (options.open) yield* (await makeClient(api).openProblems(start)).events;
   else if (follow) {
     // Make one plain request first, so that the command fails at once if the agent is unreachable. The client for
     // `--follow` would keep reconnecting instead.
@@ -218,36 +218,6 @@ async function* fromLog(api: Api, options: Options, signal: AbortSignal, io: Io)
   } else if (after !== undefined) yield* makeClient(api).read(start);
   else if (Object.keys(selection).length === 0) yield* makeClient(api).read({ ...start, last });
   else if (last > 0) yield* await newestMatching(api, options, signal);
-}
-
-/**
- * Yields the open problems, and with `--follow` the later events. A cursor that has had its open problems just continues.
- * A command that is stopped before it has handled the last open problem begins again.
- */
-async function* fromOpenProblems(
-  api: Api,
-  options: Options,
-  signal: AbortSignal,
-  io: Io,
-): AsyncGenerator<Shown> {
-  const { cursor, follow } = options;
-  const selection = { ...selectionOf(options), signal };
-  const stored = cursor === undefined ? null : await readCursor(api, cursor);
-  const resumedAt = stored === null || stored.PendingProblems ? null : stored.Offset;
-  const { events, ...position } = await makeClient(api).openProblems(selection);
-  const start = { ...(resumedAt === null && position), ...cursorOptionsOf(options) };
-  if (stored?.PendingProblems) {
-    // An earlier run has handled some of the problems that were open then. Those that have ended since need their ends.
-    for await (const record of makeClient(api).read({ ...selection, after: stored.Offset })) {
-      const isEnd = 'Kind' in record && record.Kind.endsWith('.resolved');
-      if (isEnd && record.Ref <= stored.Offset && record.Offset <= position.after) yield record;
-    }
-  }
-  if (resumedAt === null) yield* withProgressReports(api, events, start, io);
-  if (!follow) return;
-  const records = makeFollowingClient(api, io).records({ ...selection, ...start });
-  const known = events.filter(({ Offset }) => Offset <= (resumedAt ?? position.after));
-  yield* withClosedGaps(records, known, selection, () => makeClient(api));
 }
 
 function cursorOptionsOf({ cursor, warnAfter }: Options) {

@@ -1,59 +1,44 @@
 /**
  * Makes up for a gap in the event log, for `rollcall events --open --follow`. The command of `--exec` is never run for a gap. So this code
- * remembers which problems it has passed on, and after a gap passes on the difference to the problems that the servers list.
+ * passes on the difference between the problems that the reader has received and those that the servers list.
  */
 import { setTimeout as pause } from 'node:timers/promises';
-import { LRUCache } from 'lru-cache';
 import { isAboutProblem } from '../../../proto/schema/constants.ts';
-import type { EventKind, HealthEvent, ProblemEvidence } from '../../../proto/schema/event.ts';
+import type { EventKind, HealthEvent } from '../../../proto/schema/event.ts';
 import type { Client } from '../../client/client.ts';
 import { ConnectionError, RequestError } from '../../client/errors.ts';
 import type { EventSelection } from '../../client/query.ts';
 import type { Gap, LogRecord } from '../../client/records.ts';
+import { identityOf, type ReceivedProblems } from './received-problems.ts';
 
 /** Returns a client that has not read anything yet, because the servers may have started a new event log. */
 type Connect = () => Pick<Client, 'openProblems' | 'read'>;
 
-/** The newest event of each problem that the reader knows as open, by the offset of the problem's beginning. */
-type Known = Map<number, HealthEvent>;
-
-/** Number of passed ends that are remembered. */
-const endsMax = 100_000;
-
-/**
- * Yields `records`, and after each gap the ends, changes and beginnings that the reader has missed. `open` are the problems that the
- * reader has got before the first record, possibly from an earlier run of the command.
- */
+/** Yields `records`, and after each gap the ends, changes and beginnings that the reader has missed. Adds all of them to `received`. */
 export async function* withClosedGaps(
   records: AsyncIterable<LogRecord>,
-  open: readonly HealthEvent[],
+  received: ReceivedProblems,
   selection: EventSelection & { readonly signal?: AbortSignal },
   connect: Connect,
 ): AsyncGenerator<LogRecord> {
-  const known: Known = new Map(open.map((event) => [event.Offset, event]));
-  const ended = new LRUCache<string, true>({ max: endsMax });
   for await (const record of records) {
     const missed =
       'Gap' in record
-        ? await retried(() => missedEvents(known, record.Gap, selection, connect), selection.signal)
+        ? await retried(() => missedEvents(received, record.Gap, selection, connect), selection.signal)
         : [];
     if (missed === null) return;
     for (const each of [record, ...missed]) {
-      if ('Kind' in each && isAboutProblem(each.Kind)) {
-        // Restored servers do not know which ends the reader has got already.
-        if (ended.has(identityOf(each))) continue;
-        known.set(each.Ref || each.Offset, each);
-        if (each.To === 'passing') {
-          known.delete(each.Ref);
-          ended.set(identityOf(each), true);
-        }
+      if (!('Kind' in each && isAboutProblem(each.Kind))) yield each;
+      // Restored servers do not know which ends the reader has got already.
+      else if (!received.hasEnded(each)) {
+        yield each;
+        received.add(each);
       }
-      yield each;
     }
   }
 }
 
-/** Repeats `read` until the servers answer, because the command would forget the open problems if it exited. Returns null when it is stopped. */
+/** Repeats `read` until the servers answer, because a command without a cursor forgets the open problems if it exits. Returns null when it is stopped. */
 async function retried<Result>(
   read: () => Promise<Result>,
   signal: AbortSignal | undefined,
@@ -72,7 +57,7 @@ async function retried<Result>(
 }
 
 async function missedEvents(
-  known: Known,
+  { open: known, ended }: ReceivedProblems,
   gap: Gap,
   selection: EventSelection,
   connect: Connect,
@@ -86,7 +71,8 @@ async function missedEvents(
     if ('Kind' in later && later.Ref !== 0 && later.Ref <= gap.To) followedUp.add(identityOf(later));
 
   // Scripts recognize a repeated event by its offset, so these events take offsets from the gap, which the reader has never seen.
-  const taken = new Set(selected.map(({ Offset }) => Offset));
+  // An earlier run of the command may have used some of them.
+  const taken = new Set([...[...selected, ...known.values()].map(({ Offset }) => Offset), ...ended.values()]);
   let offset = gap.To + 1;
   const followUp = (before: HealthEvent, step: string, fields: Partial<HealthEvent>): HealthEvent => {
     do offset -= 1;
@@ -116,9 +102,4 @@ async function missedEvents(
     return isSame || followedUp.has(identityOf(event)) ? [] : followUp(before, 'changed', event);
   });
   return [...ends, ...others];
-}
-
-/** The offset of the beginning alone is not enough, because a new event log starts at 1 again. */
-function identityOf({ Ref, Offset, Evidence }: HealthEvent): string {
-  return `${Ref || Offset} ${(Evidence as ProblemEvidence).ID}`;
 }

@@ -24,7 +24,7 @@ export class CoreHarness {
   waitingMax = 10_000;
   traits: Partial<ReceiverTraits> = {};
   /** Whether the agents have synced with the leader. */
-  hasSynced = false;
+  hasComparedAll = false;
   core!: NotifyCore;
   #settings: NotifySettings;
 
@@ -49,7 +49,14 @@ export class CoreHarness {
     }));
     const state = () => this.fsm.fsm.state;
     this.core = new NotifyCore(
-      { config, receivers, logId: 'log-1234', state, random: () => 0.5, isConfirmed: () => this.hasSynced },
+      {
+        config,
+        receivers,
+        logId: 'log-1234',
+        state,
+        random: () => 0.5,
+        isConfirmed: () => this.hasComparedAll,
+      },
       this.#now,
     );
   }

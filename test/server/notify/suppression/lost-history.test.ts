@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { withClosedGaps } from '../../../../agent/cli/events/close-gaps.ts';
+import { ReceivedProblems } from '../../../../agent/cli/events/received-problems.ts';
 import type { HealthEvent } from '../../../../proto/schema/event.ts';
 import { acknowledge } from '../commands.ts';
 import { Scenario } from '../scenario.ts';
@@ -35,7 +36,7 @@ function restoredCluster() {
   const sync = () => {
     set('passing', 'ended');
     set('critical', 'later');
-    scenario.hasSynced = true;
+    scenario.hasComparedAll = true;
     scenario.seconds(20);
   };
   const told = () => scenario.sent.map(({ kind, alerts }) => `${kind} ${alerts[0]!.check}`).sort();
@@ -79,7 +80,7 @@ test.each(['alert.', 'problem.'])(
     // When the gap arrives, the servers have confirmed no problem and have written no event.
     const client = { openProblems: async () => ({ events: [], after: gap.To, log: '' }), async *read() {} };
     const heard: HealthEvent[] = [];
-    for await (const record of withClosedGaps(records(), [], {}, () => client))
+    for await (const record of withClosedGaps(records(), new ReceivedProblems(), {}, () => client))
       if ('Kind' in record) heard.push(record);
     const opened = heard.filter(({ Ref }) => Ref === 0);
     expect(
@@ -98,7 +99,7 @@ test('neither an acknowledgement nor a check without a result opens a problem fr
   scenario.fsm.log.length = 0;
   scenario.write(acknowledge({ node: 'web', check: 'still' }));
   for (const check of ['still', 'again', 'ended']) scenario.check(check, { status: 'pending' });
-  scenario.hasSynced = true;
+  scenario.hasComparedAll = true;
   scenario.seconds(20);
   expect(scenario.fsm.log.filter(({ Kind }) => Kind.endsWith('.opened'))).toEqual([]);
 });

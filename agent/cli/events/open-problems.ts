@@ -1,0 +1,66 @@
+/** The events of `rollcall events --open --follow`: the open problems, and then all later events. */
+import type { HealthEvent } from '../../../proto/schema/event.ts';
+import type { EventSelection } from '../../client/query.ts';
+import type { LogRecord } from '../../client/records.ts';
+import type { Api } from '../http-api.ts';
+import type { Io } from '../terminal.ts';
+import { withClosedGaps } from './close-gaps.ts';
+import { makeClient, makeFollowingClient } from './event-client.ts';
+import { readCursor, withProgressReports } from './new-cursor.ts';
+import { keepInFile, ReceivedProblems } from './received-problems.ts';
+
+/**
+ * A cursor that has had its open problems just continues. A command that is stopped before it has handled the last open problem begins
+ * again.
+ */
+export async function* followOpenProblems(
+  api: Api,
+  selection: EventSelection & { readonly signal: AbortSignal },
+  cursorOptions: { readonly cursor?: string; readonly warnAfter?: string },
+  io: Io,
+): AsyncGenerator<LogRecord> {
+  const { cursor } = cursorOptions;
+  const connect = () => makeClient(api);
+  const stored = cursor === undefined ? null : await readCursor(api, cursor);
+  const isResumed = stored !== null && !stored.PendingProblems;
+  const { events, ...position } = await connect().openProblems(selection);
+  const start = { ...(!isResumed && position), ...cursorOptions };
+  const startOffset = isResumed ? stored.Offset : position.after;
+  const received = new ReceivedProblems();
+  const save = cursor === undefined ? null : await keepInFile(received, { cursor, log: position.log }, io);
+
+  async function* upToStart(after: number): AsyncGenerator<LogRecord> {
+    if (after >= startOffset) return;
+    for await (const record of connect().read({ ...selection, after })) {
+      if (('Gap' in record ? record.Gap.From : record.Offset) > startOffset) return;
+      yield record;
+    }
+  }
+
+  try {
+    if (stored?.PendingProblems || received.open.size > 0) {
+      // An earlier run has handled problems up to this offset, and some of them may have ended since. If the cursor has passed these
+      // ends, a subscriber has got them. Otherwise the reader needs them, for example if the cursor is newer than a restored backup.
+      const after = stored?.PendingProblems ? stored.Offset : received.offset;
+      for await (const record of withClosedGaps(upToStart(after), received, selection, connect))
+        if (!isResumed && isEnd(record) && record.Ref <= after) yield record;
+    }
+    if (isResumed) {
+      for (const event of events)
+        if (event.Offset <= startOffset && !received.open.has(event.Offset)) received.add(event);
+    } else {
+      for await (const event of withProgressReports(api, events, start, io)) {
+        yield event;
+        received.add(event);
+      }
+    }
+    const records = makeFollowingClient(api, io).records({ ...selection, ...start });
+    yield* withClosedGaps(records, received, selection, connect);
+  } finally {
+    await save?.();
+  }
+}
+
+function isEnd(record: LogRecord): record is HealthEvent {
+  return 'Kind' in record && record.Kind.endsWith('.resolved');
+}

@@ -1,0 +1,97 @@
+import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { run } from '../../../../agent/cli/program.ts';
+import { fakeAgent, type Reply, Terminal } from '../harness.ts';
+
+const opened = (Offset: number) => ({
+  Offset,
+  Ref: 0,
+  Kind: 'alert.opened',
+  To: 'critical',
+  Evidence: { ID: `p${Offset}` },
+});
+const resolved = (Offset: number, Ref: number) => ({
+  ...opened(Ref),
+  Offset,
+  Ref,
+  Kind: 'alert.resolved',
+  To: 'passing',
+});
+const gap = (From: number, Reason: string) => ({ Gap: { From, To: 100, Reason } });
+type Entry = ReturnType<typeof opened | typeof gap>;
+const lastOffsetOf = (entry: Entry) => ('Gap' in entry ? entry.Gap.To : entry.Offset);
+const lines = (...records: object[]) => records.map((record) => `${JSON.stringify(record)}\n`).join('');
+
+/** `start` runs the subscriber once, up to the end of `log`. `cursor` is the offset that the servers have stored for it. */
+function subscriber() {
+  const home = mkdtempSync(join(tmpdir(), 'rollcall-subscriber-'));
+  onTestFinished(() => rmSync(home, { recursive: true }));
+  const start = async (cursor: number | null, log: Entry[], open: Entry[] = []) => {
+    const end = { Position: lastOffsetOf(log.at(-1)!) };
+    const last = { Offset: 999, Kind: 'node.joined' };
+    const agent = await fakeAgent(({ path, query, method }) => {
+      const later = log.filter((entry) => lastOffsetOf(entry) > Number(query.get('after') ?? cursor));
+      const replies: Record<string, Reply> = {
+        '/v1/events/cursors/pager':
+          cursor === null && method === 'GET' ? { status: 404 } : { body: { Offset: cursor } },
+        '/v1/events': { body: lines(...later, end) },
+        '/v1/events/problems': { body: lines(...open, end) },
+        '/v1/events/stream': { stream: (response) => response.write(lines(...later, last)) },
+      };
+      return replies[path];
+    });
+    const terminal = new Terminal();
+    Object.assign(terminal.env, { HOME: home, XDG_STATE_HOME: '' });
+    const ended = run(
+      `events -f --open --cursor pager --format json --http-addr ${agent.address}`.split(' '),
+      terminal,
+    );
+    await expect.poll(() => terminal.out).toContain(last.Kind);
+    terminal.stop.abort();
+    await ended;
+    const events = terminal.out
+      .split('\n')
+      .filter((line) => line.includes('alert.'))
+      .map((line) => JSON.parse(line));
+    return { told: events.map(({ Kind, Evidence }) => `${Kind} ${Evidence.ID}`), error: terminal.error };
+  };
+  return { start, folder: join(home, '.local/state/rollcall/cursors') };
+}
+
+test.each([1, null])(
+  'a subscriber that restarts across a restore gets each end once (cursor in the backup: %s)',
+  async (cursor) => {
+    const { start } = subscriber();
+    await start(0, [opened(1), resolved(2, 1), opened(3)]);
+    const restored = [opened(1), gap(2, 'restored'), resolved(101, 1)];
+    expect(await start(cursor, restored)).toEqual({ told: ['alert.resolved p3'], error: '' });
+    expect((await start(cursor, restored)).told).toEqual([]);
+  },
+);
+
+test('a subscriber gets an end that was deleted while it was stopped', async () => {
+  const { start } = subscriber();
+  await start(null, [opened(1), opened(2)], [opened(1), opened(2)]);
+  expect((await start(2, [gap(3, 'trimmed')], [opened(2)])).told).toEqual(['alert.resolved p1']);
+});
+
+test('an end that another subscriber of the cursor has handled is not repeated after a gap', async () => {
+  const { start } = subscriber();
+  await start(0, [opened(1), opened(2)]);
+  const log = [opened(1), opened(2), resolved(3, 1), gap(4, 'restored')];
+  expect((await start(3, log)).told).toEqual(['alert.resolved p2']);
+});
+
+test('a damaged file causes a warning, and is replaced', async () => {
+  const { start, folder } = subscriber();
+  const log = [opened(1), resolved(2, 1)];
+  await start(0, log.slice(0, 1));
+  writeFileSync(join(folder, readdirSync(folder)[0]!), '{}');
+  expect(await start(1, log)).toEqual({
+    told: ['alert.resolved p1'],
+    error: expect.stringContaining('cannot use'),
+  });
+  expect(await start(2, log)).toEqual({ told: [], error: '' });
+});
