@@ -13,16 +13,24 @@ export function withoutMiddle(
 ): string {
   if (sizeOf(text) <= sizeMax) return text;
   const room = sizeMax - sizeOf(cutMark);
-  const [headSize, tailSize] = [Math.floor(room / 2), Math.ceil(room / 2)];
-  const fitting = (characters: string[], partSizeMax: number) => {
-    let size = 0;
-    return characters.filter((character) => {
-      size += sizeOf(character);
-      return size <= partSizeMax;
-    });
+  const headOf = (length: number) => text.slice(0, length - Number(isInsidePair(text, length)));
+  const tailOf = (length: number) =>
+    text.slice(text.length - length + Number(isInsidePair(text, text.length - length)));
+  // A binary search for the longest part that fits. No code unit has a size below 1.
+  const longest = (partOf: (length: number) => string, partSizeMax: number) => {
+    let [low, high] = [0, Math.min(partSizeMax, text.length)];
+    while (low < high) {
+      const middle = Math.ceil((low + high) / 2);
+      if (sizeOf(partOf(middle)) <= partSizeMax) low = middle;
+      else high = middle - 1;
+    }
+    return partOf(low);
   };
-  // Take one unit more than can fit, so that half of a surrogate pair at the edge is never kept.
-  const head = fitting([...text.slice(0, headSize + 1)], headSize);
-  const tail = fitting([...text.slice(-tailSize - 1)].reverse(), tailSize).reverse();
-  return `${head.join('')}${cutMark}${tail.join('')}`;
+  // `join` copies the parts. A template string would refer to them, and so keep all of `text` in memory.
+  return [longest(headOf, Math.floor(room / 2)), cutMark, longest(tailOf, Math.ceil(room / 2))].join('');
+}
+
+/** Whether a cut before this code unit would split a surrogate pair. */
+function isInsidePair(text: string, index: number): boolean {
+  return (text.codePointAt(index - 1) ?? 0) > 0xffff;
 }

@@ -80,15 +80,30 @@ export async function* untilStopped<Item>(
 ): AsyncGenerator<Item, void, undefined> {
   const ended = new AbortController();
   const end = () => ended.abort();
-  const sources = [signal, stopping];
-  for (const source of sources) source.addEventListener('abort', end, { once: true });
+  const streams = streamsOf(stopping).add(ended);
+  signal.addEventListener('abort', end, { once: true });
   try {
-    if (sources.some((source) => source.aborted)) end();
+    if (signal.aborted || stopping.aborted) end();
     yield* stream(ended);
   } finally {
-    for (const source of sources) source.removeEventListener('abort', end);
+    signal.removeEventListener('abort', end);
+    streams.delete(ended);
   }
   if (stopping.aborted) throw new ExpectedError('STOPPING');
+}
+
+const openStreams = new WeakMap<AbortSignal, Set<AbortController>>();
+
+/** Returns the streams that `stopping` ends. They share one listener, because Node.js compares each new listener with all earlier ones. */
+function streamsOf(stopping: AbortSignal): Set<AbortController> {
+  const known = openStreams.get(stopping);
+  if (known !== undefined) return known;
+  const streams = new Set<AbortController>();
+  openStreams.set(stopping, streams);
+  stopping.addEventListener('abort', () => {
+    for (const stream of streams) stream.abort();
+  });
+  return streams;
 }
 
 /** Returns this server's Raft node and state machine. Throws NO_LEADER while the server is in no cluster. */
