@@ -1,6 +1,7 @@
 /** The folder or suffix of a test file decides its project, and so the command that runs it. See "Tests" in CONTRIBUTING.md. */
 import { availableParallelism } from 'node:os';
 import { defineConfig } from 'vitest/config';
+import { BaseSequencer, type TestSpecification } from 'vitest/node';
 import { workersMax } from './test/ports.ts';
 
 const slow = 'test/**/*.slow.test.ts';
@@ -12,6 +13,19 @@ const inSharedWorkers = { isolate: false, setupFiles: ['test/setup.ts'] };
 
 const workers = (perCore: number) => Math.min(perCore * availableParallelism(), workersMax);
 
+/**
+ * Starts the simulations first. They take longest, although their files are short, and would otherwise leave a core idle at the end. In
+ * CI they then also run while the machine is busiest, which does not matter in virtual time.
+ */
+class SimulationsFirst extends BaseSequencer {
+  override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
+    const rank = ({ moduleId }: TestSpecification) => Number(!/\/test\/(sim|mutants)\//.test(moduleId));
+    return (await super.sort(files)).sort(
+      (a, b) => a.project.name.localeCompare(b.project.name) || rank(a) - rank(b),
+    );
+  }
+}
+
 /** The file for the machine-readable report that CI asks for. */
 const report = process.env.ROLLCALL_TEST_REPORT;
 
@@ -22,6 +36,7 @@ export default defineConfig({
     experimental: { viteModuleRunner: false, nodeLoader: false },
     execArgv: ['--import', new URL('test/strip-types.js', import.meta.url).href],
     maxWorkers: workers(1),
+    sequence: { sequencer: SimulationsFirst },
     // Real processes take their time on a busy machine; what hangs is found all the same.
     testTimeout: 300_000,
     hookTimeout: 240_000,

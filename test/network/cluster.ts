@@ -75,7 +75,12 @@ export class Cluster {
   }
 
   async startAll(): Promise<void> {
-    for (const host of hosts) this.start(host);
+    // The agents of a scenario share one session's CPU time (see `spawnInNamespaces`). If all nine started at once on a busy machine,
+    // a server could get so little of that time that it rightly reports itself as stalled.
+    for (const host of hosts) {
+      this.start(host);
+      await until(`${host} answers`, () => this.get(host, '/v1/agent/members'), 180_000);
+    }
     await this.untilHealthy();
   }
 

@@ -4,96 +4,9 @@ import { notifyConfigOf } from '../../../proto/schema/notify/settings.ts';
 import { operationOf, sessionOf } from '../../server/fsm/kv/fixtures.ts';
 import { wallStartMs } from '../machine/clock.ts';
 import { apply, callLeader } from './applying.ts';
+import { about, graceMs, hourMs, minuteMs, periodMs, started, wrongHosts, yearMs } from './clock-scenario.ts';
 import { WholeSystem } from './cluster.ts';
 import type { SystemHost } from './host.ts';
-
-const [minuteMs, hourMs, yearMs] = [60_000, 3_600_000, 365 * 86_400_000];
-const periodMs = 2 * minuteMs;
-const graceMs = 20_000;
-
-/** A cluster with one client agent, through which two jobs report every second minute until `isJobRunning` is false. */
-async function started(seed: string, servers: number) {
-  const system = await WholeSystem.create({ seed, servers, agents: 1 });
-  const { clock } = system;
-  const client = system.clients[0]!;
-  for (const host of system.servers) host.programs = [];
-  client.programs = [{ name: 'web', port: 80, isUp: true }];
-  system.start();
-  await clock.settleFor(10_000);
-  await apply(system, {
-    cron_jobs: [
-      { name: 'interval', every: '2m', grace: '20s' },
-      { name: 'schedule', cron: '*/2 * * * *', grace: '20s' },
-    ],
-  });
-  const { secrets } = await callLeader(system, 'cron.secrets', {});
-  const jobs = { isRunning: true, reportedMs: 0 };
-  const report = () => {
-    if (!jobs.isRunning) return;
-    jobs.reportedMs = clock.nowMs();
-    for (const [, secret] of secrets)
-      void client.api!.cronReports.submit({ secret, signal: 'success', body: '', runId: '', isPost: false });
-    clock.after(periodMs, report);
-  };
-  clock.after(periodMs - (clock.wallMs() % periodMs) + 1_000, report);
-  /** The seconds from `sinceMs` to each time at which a receiver was told that this node is critical. */
-  const pagedAfter = (node: string, sinceMs: number) =>
-    system.receivers.arrivals
-      .filter(({ notification: { receiver } }) => receiver === 'steady')
-      .filter(({ notification: { alerts } }) =>
-        alerts.some((alert) => alert.node === node && alert.status === 'critical'),
-      )
-      .map(({ atMs }) => Math.round((atMs - sinceMs) / 1_000));
-  /** Silences the client agent, lets its program fail, and returns when the silence began. */
-  const silenceFailure = async (durationMs: number) => {
-    const match = { node: client.name, service: '', check: '', tag: '', labels: {} };
-    const silence = { id: 's', by: 'ann', reason: 'work', match, startWallMs: null, durationMs };
-    await callLeader(system, 'silence.put', { silence: { ...silence, recurring: null } });
-    client.programs[0]!.isUp = false;
-    return clock.nowMs();
-  };
-  return { system, clock, client, jobs, pagedAfter, silenceFailure };
-}
-
-function about(ms: number, lateMs = 5_000) {
-  return expect.toSatisfy((seconds: number) => seconds >= ms / 1_000 - 2 && seconds <= (ms + lateMs) / 1_000);
-}
-
-const wrongHosts = {
-  'the leader': (system: WholeSystem) => [system.leader!],
-  'the next leader': (system: WholeSystem) => [system.servers.find((each) => each !== system.leader)!],
-  'all servers': (system: WholeSystem) => system.servers,
-  'the client agent': (system: WholeSystem) => system.clients,
-};
-
-test.each([
-  [3, 'the leader', yearMs, true],
-  [3, 'the next leader', -minuteMs, false],
-  [3, 'all servers', hourMs + minuteMs, true],
-  [1, 'the leader', yearMs, true],
-  [1, 'the leader', -yearMs, true],
-  [1, 'the leader', minuteMs, false],
-  [1, 'the leader', -minuteMs, false],
-  [1, 'the client agent', -yearMs, false],
-] as const)(
-  'with %i servers and the clock of %s stepped by %i ms (corrected: %s), silences and cron jobs keep their times',
-  async (servers, who, stepMs, isCorrected) => {
-    const { system, clock, jobs, pagedAfter, silenceFailure } = await started(`${who} ${stepMs}`, servers);
-    await clock.settleFor(periodMs);
-    const silencedMs = await silenceFailure(5 * minuteMs);
-    const hosts: SystemHost[] = wrongHosts[who](system);
-    for (const { host } of hosts) host.shiftWallClock(stepMs);
-    if (who === 'the next leader') system.transferLeadership(hosts[0]!);
-    await clock.settleFor(2 * periodMs + 5_000);
-    if (who === 'the next leader') expect(system.leader).toBe(hosts[0]);
-    jobs.isRunning = false;
-    if (isCorrected) for (const { host } of hosts) host.shiftWallClock(-stepMs);
-    await clock.settleFor(periodMs + 2 * graceMs);
-    expect(pagedAfter('a1', silencedMs)).toEqual([about(5 * minuteMs)]);
-    expect(pagedAfter('interval', jobs.reportedMs)).toEqual([about(periodMs + graceMs)]);
-    expect(pagedAfter('schedule', jobs.reportedMs)).toEqual([about(periodMs + graceMs)]);
-  },
-);
 
 test.each([yearMs, -yearMs])(
   'after a step by %i ms, a host is reported when it fails and returns',
