@@ -173,7 +173,7 @@ export class Server {
     this.#notedLevel = ports.folder.meta.finalized?.level ?? 1;
     this.#hostClock = hostClock;
     const { config } = ports;
-    // Turn off the warning that Node.js prints for more than ten listeners, because each open stream adds a
+    // Turn off the warning that Node.js prints for more than ten listeners, because each waiting call adds a
     // listener to this signal.
     setMaxListeners(0, this.#stopping.signal);
     const rpc = (id: ServerId): Rpc => this.#transport.peerConnections.rpc(id);

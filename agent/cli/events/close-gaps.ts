@@ -30,7 +30,7 @@ export async function* withClosedGaps(
     for (const each of [record, ...missed]) {
       if (!('Kind' in each && isAboutProblem(each.Kind))) yield each;
       // Restored servers do not know which ends the reader has got already.
-      else if (!received.hasEnded(each)) {
+      else if (!received.isAfterEnd(each)) {
         yield each;
         received.add(each);
       }

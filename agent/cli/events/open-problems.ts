@@ -27,7 +27,10 @@ export async function* followOpenProblems(
   const start = { ...(!isResumed && position), ...cursorOptions };
   const startOffset = isResumed ? stored.Offset : position.after;
   const received = new ReceivedProblems();
-  const save = cursor === undefined ? null : await keepInFile(received, { cursor, log: position.log }, io);
+  const save =
+    cursor === undefined
+      ? null
+      : await keepInFile(received, { cursor, log: position.log, kinds: selection.kinds ?? [] }, io);
 
   async function* upToStart(after: number): AsyncGenerator<LogRecord> {
     if (after >= startOffset) return;
@@ -38,17 +41,21 @@ export async function* followOpenProblems(
   }
 
   try {
-    if (stored?.PendingProblems || received.open.size > 0) {
-      // An earlier run has handled problems up to this offset, and some of them may have ended since. If the cursor has passed these
-      // ends, a subscriber has got them. Otherwise the reader needs them, for example if the cursor is newer than a restored backup.
-      const after = stored?.PendingProblems ? stored.Offset : received.offset;
-      for await (const record of withClosedGaps(upToStart(after), received, selection, connect))
-        if (!isResumed && isEnd(record) && record.Ref <= after) yield record;
-    }
+    // An earlier run has handled problems up to this offset, and some of them may have ended since.
+    const handled = stored?.PendingProblems
+      ? stored.Offset
+      : received.open.size > 0
+        ? received.offset
+        : startOffset;
     if (isResumed) {
+      // The cursor has passed these ends, so a subscriber has got them.
+      for await (const record of upToStart(handled)) if (isEnd(record)) received.add(record);
       for (const event of events)
-        if (event.Offset <= startOffset && !received.open.has(event.Offset)) received.add(event);
+        if (event.Offset <= startOffset && !received.knows(event)) received.add(event);
     } else {
+      // Nobody has got these ends, for example because the cursor is newer than a restored backup.
+      for await (const record of withClosedGaps(upToStart(handled), received, selection, connect))
+        if (isEnd(record) && record.Ref <= handled) yield record;
       for await (const event of withProgressReports(api, events, start, io)) {
         yield event;
         received.add(event);

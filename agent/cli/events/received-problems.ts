@@ -32,14 +32,22 @@ export class ReceivedProblems {
     if (event.To === 'passing') {
       this.open.delete(event.Ref);
       this.ended.set(identityOf(event), event.Offset);
-    } else if (!this.hasEnded(event)) this.open.set(event.Ref || event.Offset, { ...event, Output: '' });
+    } else {
+      this.open.set(event.Ref || event.Offset, { ...event, Output: '' });
+      this.ended.delete(identityOf(event));
+    }
     this.offset = Math.max(this.offset, event.Offset);
     this.onChange();
   }
 
-  /** Whether the reader has got the end of this event's problem. */
-  hasEnded(event: HealthEvent): boolean {
-    return this.ended.has(identityOf(event));
+  /** Whether the reader has got any event of the problem that begins with this event. */
+  knows(beginning: HealthEvent): boolean {
+    return this.open.has(beginning.Offset) || this.ended.has(identityOf(beginning));
+  }
+
+  /** Whether the event follows an end that the reader has got. That is not so for events that are read again from an earlier offset. */
+  isAfterEnd(event: HealthEvent): boolean {
+    return event.Offset > (this.ended.peek(identityOf(event)) ?? Number.POSITIVE_INFINITY);
   }
 }
 
@@ -56,18 +64,22 @@ interface Saved {
 }
 
 /**
- * Fills `received` from the file of this cursor and event log in `~/.local/state/rollcall/cursors`, and saves later changes there. Returns a
+ * Fills `received` from the file of this subscription in `~/.local/state/rollcall/cursors`, and saves later changes there. Returns a
  * function that saves the last changes. An error is only printed, because a subscriber must also work on a full disk.
  */
 export async function keepInFile(
   received: ReceivedProblems,
-  { cursor, log }: { readonly cursor: string; readonly log: string },
+  {
+    cursor,
+    log,
+    kinds,
+  }: { readonly cursor: string; readonly log: string; readonly kinds: readonly string[] },
   io: Pick<Io, 'env' | 'printError'>,
 ): Promise<() => Promise<void>> {
   const home = io.env.XDG_STATE_HOME || (io.env.HOME && join(io.env.HOME, '.local', 'state'));
   if (!home) return async () => {};
   // The name of a cursor may contain any character.
-  const name = createHash('sha256').update(`${log} ${cursor}`).digest('hex').slice(0, 16);
+  const name = createHash('sha256').update(`${log} ${kinds} ${cursor}`).digest('hex').slice(0, 16);
   const path = join(home, 'rollcall', 'cursors', `${name}.json`);
   const disk = new RealDisk();
   let hasWarned = false;

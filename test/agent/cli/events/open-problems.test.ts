@@ -95,3 +95,27 @@ test('a damaged file causes a warning, and is replaced', async () => {
   });
   expect(await start(2, log)).toEqual({ told: [], error: '' });
 });
+
+test('a gap that begins before the cursor hides neither an end nor a beginning', async () => {
+  const { start } = subscriber();
+  await start(0, [opened(1)]);
+  expect((await start(50, [gap(2, 'trimmed')], [opened(70)])).told).toEqual([
+    'alert.resolved p1',
+    'alert.opened p70',
+  ]);
+});
+
+test('a cursor that an operator has set back gets its events again', async () => {
+  const { start } = subscriber();
+  const log = [opened(1), resolved(2, 1)];
+  await start(0, log);
+  expect((await start(0, log)).told).toEqual(['alert.opened p1', 'alert.resolved p1']);
+});
+
+test('a problem that restored servers list for a new cursor gets another end', async () => {
+  const { start } = subscriber();
+  await start(0, [opened(1), resolved(2, 1)]);
+  const restored = [opened(1), gap(2, 'restored')];
+  expect((await start(null, restored, [opened(1)])).told).toEqual(['alert.opened p1']);
+  expect((await start(100, [...restored, resolved(101, 1)])).told).toEqual(['alert.resolved p1']);
+});
