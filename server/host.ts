@@ -9,7 +9,8 @@ import type { Meta } from '../proto/store/data-dir.ts';
 
 /** Connections to the other servers (`rpc/peer-connections.ts`). */
 export interface ServerLinks {
-  setAddress(id: ServerId, address: Endpoint): void;
+  /** With `fallback`, both addresses are dialed. */
+  setAddress(id: ServerId, address: Endpoint, fallback?: Endpoint): void;
   forget(id: ServerId): void;
   send(to: ServerId, messages: readonly RaftMessage[]): void;
   isConnected(to: ServerId): boolean;

@@ -17,7 +17,7 @@ import type { SizeLimit } from './fsm/catalog/size-limit.ts';
 import { AgentWatch } from './leader/agent-watch.ts';
 import { Autopilot, type AutopilotLimits } from './leader/autopilot.ts';
 import { watchClock } from './leader/clock-watch.ts';
-import type { LeaderContext, LeaderTask, RetentionLimits } from './leader/context.ts';
+import type { EnrollmentConfig, LeaderContext, LeaderTask, RetentionLimits } from './leader/context.ts';
 import { CursorLeases } from './leader/cursor-leases.ts';
 import { expireProblems } from './leader/expire-problems.ts';
 import { finalizeAfterWait, finalizeNow } from './leader/finalize-upgrade.ts';
@@ -45,6 +45,8 @@ export interface LeaderTasksLimits {
   readonly nodeLimits?: Partial<NodeLimits>;
   /** The ACL configuration. If it is null or missing, access control is off. */
   readonly acl?: ServerAclConfig | null;
+  /** Null or missing unless the cluster was made with `rollcall init`. */
+  readonly enrollment?: EnrollmentConfig | null;
 }
 
 export interface ServerAclConfig {
@@ -72,6 +74,7 @@ export interface LeaderTasksOptions
   readonly name: string;
   readonly consensus: Consensus;
   readonly localRpc: Rpc;
+  isConnected(server: string): boolean;
   /** See `HistoryGuard.mayHaveLostEntries`. */
   mayHaveLostEntries(): boolean;
 }
@@ -137,6 +140,7 @@ export class LeaderTasks {
       ...options,
       storeBytesMax: this.storeBytesMax,
       events,
+      enrollment: limits.enrollment ?? null,
       retention: limits.retention ?? {},
       initialManagement: limits.acl?.initialManagement ?? null,
       state: () => fsm.state,
@@ -170,6 +174,8 @@ export class LeaderTasks {
       {
         ...leader,
         identity,
+        ensureNode: (node) => this.liveness().ensureNode(node),
+        isConnected: options.isConnected,
         raftNode,
         servers: () => fsm.state.servers,
         catalogName: (id) => fsm.state.catalog.nodeById(id)?.name,

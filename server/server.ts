@@ -4,6 +4,7 @@
  *     listen for RPC ──▶ is there a cluster identity on disk? ── no ──▶ bootstrap ──▶ consensus ──▶ leader tasks
  *                                          └─────────────────── yes ────────────────────┘
  */
+
 import { setMaxListeners } from 'node:events';
 import { dirname } from 'node:path';
 import { ExpectedError, isExpected, messageOf } from '../proto/errors.ts';
@@ -15,7 +16,7 @@ import { isReachable } from '../proto/schema/member-report.ts';
 import type { PortTester } from '../proto/schema/rpc/liveness.ts';
 import { KeyWrites, serverWaitMs } from '../proto/slices/key-writes.ts';
 import { startTask } from '../proto/tasks.ts';
-import { formatAddress, parseAddress } from '../proto/text/address.ts';
+import { formatAddress } from '../proto/text/address.ts';
 import { commandLevels, programVersion } from '../proto/version.ts';
 import { JwtVerifier } from './acl/jwt-verifier.ts';
 import { aclResetFile } from './acl/reset-file.ts';
@@ -36,13 +37,14 @@ import { backfillEvents } from './events/backfill.ts';
 import { findServers } from './find-servers.ts';
 import { EntryFailure, outlineOf } from './fsm/entry-failure.ts';
 import type { Applied, Fsm } from './fsm/fsm.ts';
-import { type GossipView, memberWithId, withShiftedTimes } from './gossip-view.ts';
+import { type GossipView, withShiftedTimes } from './gossip-view.ts';
 import type { ServerFolder, ServerTransport, TransportHost } from './host.ts';
 import { LeaderTasks, type LeaderTasksLimits } from './leader-tasks.ts';
 import type { NotifyPorts } from './notify/notify-task.ts';
 import type { SoftState } from './raft/ready.ts';
 import { makeHandlers } from './rpc/dispatch.ts';
 import { localRpc } from './rpc/in-process.ts';
+import { PeerAddresses } from './rpc/peer-addresses.ts';
 import { ServerMonitor } from './self-monitoring/server-monitor.ts';
 
 export type { ServerFolder, ServerLinks, ServerTransport, TransportHost } from './host.ts';
@@ -113,8 +115,6 @@ export interface ServerPorts {
  * still running afterwards, it rejoins.
  */
 const leaveMs = 60_000;
-/** RPC port to use for a server address that has no port. */
-const defaultPort = 8300;
 
 const noNotifications: NotifyPorts = {
   config: () => null,
@@ -134,6 +134,7 @@ export class Server {
   readonly #ports: ServerPorts;
   readonly #hostClock: Clock;
   readonly #transport: ServerTransport;
+  readonly #peerAddresses: PeerAddresses;
   readonly #bootstrap: Bootstrap;
   readonly #handlers: RpcHandlers;
   readonly #skipped: SkippedEntries;
@@ -235,6 +236,13 @@ export class Server {
       onClosed: ({ node }) => {
         if (!this.#stopping.signal.aborted) ports.gossip.probe(node);
       },
+    });
+    const links = this.#transport.peerConnections;
+    this.#peerAddresses = new PeerAddresses({
+      id: this.id,
+      gossip,
+      links,
+      isEnrolled: Boolean(config.enrollment),
     });
     this.#bootstrap = this.#makeBootstrap(rpc);
   }
@@ -466,6 +474,7 @@ export class Server {
         commandLevel: this.#commandLevel,
         initialEnrollment: this.#ports.authority?.initial ?? undefined,
         rpc,
+        isConnected: (id) => peerConnections.isConnected(id),
         probeSelf: (params) => monitor.probe(params),
         localRpc: this.localRpc(),
         mayHaveLostEntries: () => guard.mayHaveLostEntries(),
@@ -623,26 +632,8 @@ export class Server {
     }
   }
 
-  /**
-   * Updates the addresses at which the other servers are dialed. Addresses from gossip take precedence over those in
-   * the Raft configuration.
-   */
   #followAddresses(): void {
-    const addresses = new Map<ServerId, Endpoint>();
-    const { membership } = this.#consensus?.raftNode.status() ?? {};
-    for (const [id, text] of Object.entries(membership?.addresses ?? {})) {
-      if (text !== '') addresses.set(id, parseAddress(text, defaultPort));
-    }
-    const servers = this.#ports.gossip
-      .members()
-      .filter((member) => member.server !== null && isReachable(member));
-    for (const { id } of servers) {
-      const name = this.#consensus?.fsm.state.catalog.nodeById(id)?.name;
-      addresses.set(id, memberWithId({ members: () => servers }, id, name)!.server!.rpc);
-    }
-    for (const [id, address] of addresses) {
-      if (id !== '' && id !== this.id) this.#transport.peerConnections.setAddress(id, address);
-    }
+    this.#peerAddresses.update(this.#consensus?.raftNode.status().membership, this.#consensus?.fsm.state);
   }
 
   async #giveUpLeadership({ raftNode }: Consensus): Promise<void> {

@@ -217,8 +217,13 @@ async function takeNewNodeId(
   logger: Logger,
 ): Promise<void> {
   const { nodeName, nodeId } = config;
-  const { node, address } = data as NodeIdHolder;
+  const { node, address, hasOtherId } = data as NodeIdHolder;
   const other = `the agent ${node} (${address})`;
+  if (hasOtherId)
+    throw new ExpectedError(
+      'NAME_TAKEN',
+      `the node name ${nodeName} is in use by ${other}: ${nameConflictAdvice(config)}`,
+    );
   if (nodeId !== null) {
     const text = `node_id ${nodeId} is in use by ${other}: remove node_id from the configuration, or set another one`;
     throw new ExpectedError('NODE_ID_IN_USE', text);

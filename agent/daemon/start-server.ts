@@ -77,7 +77,6 @@ export async function startServer(
       clock,
       logger,
       gossip,
-      isServer: (nodeId) => nodeId === server.id || state()?.servers.has(nodeId) === true,
       state,
       name: identity.node,
       cluster: () => server.clusterIdentity(),
@@ -104,6 +103,7 @@ export async function startServer(
         eventsPerSecond: config.nodeEventsPerSecond,
         bytesPerSecond: config.nodeBytesPerSecond,
       },
+      enrollment: config.enrollment,
       acl: config.acl && {
         defaultPolicy: config.acl.defaultPolicy,
         initialManagement: config.aclTokens.initialManagement || null,

@@ -25,6 +25,8 @@ export interface EnrolledHost extends HostSetup, Credentials {
   readonly rpcAddress?: string | undefined;
   /** Version of the gossip keyring that this host has. Default: 0. */
   readonly keyringVersion?: number;
+  /** The addresses that only gossip has named. No advice is based on an unverified answer from there. Default: none. */
+  readonly onlyInGossip?: readonly string[];
   readonly secretHashes?: RejoinRequest['secretHashes'];
 }
 
@@ -120,7 +122,7 @@ async function ask(address: string, host: EnrolledHost, signal: AbortSignal): Pr
     });
   } catch (error) {
     const unreachable = lockout('unreachable', `${address} (${reasonOf(error)})`, '');
-    if (isExpected(error)) return unreachable;
+    if (isExpected(error) || host.onlyInGossip?.includes(address)) return unreachable;
     // The TLS handshake failed. Read the server's greeting without verification to find out why. The greeting cannot be
     // trusted, so it is only used for this explanation.
     const greeting = await readGreeting(address, signal).catch(() => null);

@@ -31,6 +31,8 @@ export interface RejoinPorts {
   isOnlyServer(): boolean;
   /** RPC addresses of the other servers that are alive in gossip. */
   serversInGossip(): readonly string[];
+  /** Those of `serversInGossip` that a server has confirmed. Only they are saved, so that invented servers cannot displace them. */
+  confirmedServers(): readonly string[];
   /** Reads the saved server addresses, see `server-list.ts`. */
   readServers(): Promise<readonly string[]>;
   writeServers(addresses: readonly string[]): Promise<void>;
@@ -138,16 +140,16 @@ export class Rejoin {
    * that it enrolled with may have been replaced.
    */
   async #rememberNewServers(): Promise<void> {
-    const addresses = this.#ports.serversInGossip();
+    const addresses = this.#ports.confirmedServers();
     if (addresses.join() === this.#lastSeenServers) return;
     this.#lastSeenServers = addresses.join();
     await this.#storeServers(addresses, 'add');
   }
 
   async #storeServers(addresses: readonly string[], how: 'add' | 'replace'): Promise<void> {
-    const { readServers, writeServers, serversInGossip, logger } = this.#ports;
+    const { readServers, writeServers, confirmedServers, logger } = this.#ports;
     const stored = await readServers();
-    const next = [...new Set([...addresses, ...(how === 'add' ? stored : serversInGossip())])];
+    const next = [...new Set([...addresses, ...(how === 'add' ? stored : confirmedServers())])];
     if (next.length === stored.length && next.every((address) => stored.includes(address))) return;
     await writeServers(next).catch((error: unknown) =>
       logger.warn(`cannot store the addresses of the servers: ${messageOf(error)}`),

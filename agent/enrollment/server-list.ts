@@ -3,10 +3,12 @@
  * `enrollment/servers` of the data directory, one RPC address on each line. The agent reads the file for each attempt, so a repeated
  * `rollcall enroll` helps without a restart.
  */
+import { isExpected } from '../../proto/errors.ts';
 import type { Disk } from '../../proto/host.ts';
 import { writeFileAtomically } from '../../proto/store/atomic-file.ts';
 import { formatAddress, parseAddress } from '../../proto/text/address.ts';
 import type { AgentConfig } from '../config/agent-config.ts';
+import type { KnownServer } from '../server-client/server-pool.ts';
 import { filesIn } from './files.ts';
 
 /**
@@ -34,6 +36,21 @@ export async function readServerList(
   const bytes = await disk.readFile(filesIn(enrollment.directory).servers).catch(() => undefined);
   const lines = Buffer.from(bytes ?? []).toString();
   return (lines.match(/\S+/g) ?? []).slice(0, addressesMax);
+}
+
+/** Returns the servers for the first start of the agent. Only their addresses are known. Invalid lines of the file are skipped. */
+export async function serversAtEnrollment(
+  disk: Pick<Disk, 'readFile'>,
+  config: Pick<AgentConfig, 'enrollment'>,
+): Promise<KnownServer[]> {
+  return (await readServerList(disk, config)).flatMap((text) => {
+    try {
+      return [{ nodeId: '', name: text, address: parseAddress(text, defaultRpcPort) }];
+    } catch (error) {
+      if (!isExpected(error)) throw error;
+      return [];
+    }
+  });
 }
 
 /** Saves the server addresses. Rejects if the file cannot be written. */

@@ -7,6 +7,7 @@ import { createHash } from 'node:crypto';
 import type { Clock } from '../../proto/host.ts';
 import type { Logger } from '../../proto/logger.ts';
 import type { JournalDraft } from '../../proto/schema/journal.ts';
+import type { ConflictingNode } from '../gossip/gossip-event.ts';
 import type { GossipThreadMessage } from '../gossip-runtime/thread-messages.ts';
 import type { AgentChecks } from '../local/agent-checks.ts';
 
@@ -28,6 +29,8 @@ const sourceLengthMax = 200;
  * Without encryption, anybody could flood the log with false addresses.
  */
 const observedAddressLogMs = 60_000;
+/** Minimum time between two reports that gossip has this node's name at another address. Each report writes an event. */
+const nameClaimReportMs = 60_000;
 
 /**
  * An address from which another member receives this agent's packets, although this agent advertises a different
@@ -45,6 +48,8 @@ export interface GossipThreadMessagesPorts {
   readonly logger: Logger;
   readonly checks: AgentChecks;
   readonly hasAccessControl: boolean;
+  /** Whether this host is enrolled. A name conflict in gossip then proves nothing. Default: false. */
+  readonly isEnrolled?: boolean;
   /** Advice for the operator when two agents have this node name. */
   readonly nameAdvice: string;
   record(draft: JournalDraft): void;
@@ -55,6 +60,7 @@ export interface GossipThreadMessagesPorts {
 export class GossipThreadMessages {
   readonly #ports: GossipThreadMessagesPorts;
   readonly #observedAddresses = new Map<string, ObservedAddress>();
+  #claimReportedMs = Number.NEGATIVE_INFINITY;
   #addressLoggedMs = Number.NEGATIVE_INFINITY;
 
   constructor(ports: GossipThreadMessagesPorts) {
@@ -62,7 +68,7 @@ export class GossipThreadMessages {
   }
 
   receive(message: GossipThreadMessage): void {
-    const { logger, checks, hasAccessControl, nameAdvice } = this.#ports;
+    const { logger, checks, isEnrolled, nameAdvice } = this.#ports;
     switch (message.kind) {
       case 'name-taken': {
         const { name, address, id } = message.other;
@@ -71,23 +77,10 @@ export class GossipThreadMessages {
         );
         return;
       }
-      case 'name-conflict': {
-        const { name, address, id } = message.other;
-        logger.warn('another agent uses the name of this node', { ...message.other });
-        this.#record('security.name_conflict', `${address} uses the name ${name}`, {
-          Address: address,
-          Id: id,
-        });
-        // With ACLs, the check for the name conflict is only a warning. Any member can claim this node's name without a
-        // token, and must not be able to make a healthy node critical.
-        const severity = hasAccessControl ? 'warning' : 'critical';
-        checks.report(
-          'nameConflict',
-          `an agent at ${address} also uses the node name ${name}, so its host is not monitored: ${nameAdvice}`,
-          severity,
-        );
+      case 'name-conflict':
+        if (isEnrolled) this.#onNameClaim(message.other);
+        else this.reportSecondAgent(message.other);
         return;
-      }
       case 'rejected-packets': {
         const { reasons, sources } = message.report;
         const total = Object.values(reasons).reduce((sum, count) => sum + count, 0);
@@ -131,6 +124,32 @@ export class GossipThreadMessages {
         logger.error(message.message);
         return;
     }
+  }
+
+  /** Reports that a second agent runs with this node's name. */
+  reportSecondAgent(other: ConflictingNode): void {
+    this.#ports.logger.warn('another agent uses the name of this node', { ...other });
+    this.#reportConflict(
+      other,
+      `an agent at ${other.address} also uses the node name ${other.name}, so its host is not monitored: ${this.#ports.nameAdvice}`,
+    );
+  }
+
+  #onNameClaim(other: ConflictingNode): void {
+    const { clock, logger } = this.#ports;
+    if (clock.nowMs() - this.#claimReportedMs < nameClaimReportMs) return;
+    this.#claimReportedMs = clock.nowMs();
+    const text = `gossip says that an agent at ${other.address} also uses the node name ${other.name}. Any host with the gossip key can say that, so this agent keeps running. If that address is not a copy of this host, find the host that sends it, revoke that host, and run \`rollcall keyring rotate\``;
+    logger.warn(text);
+    this.#reportConflict(other, text);
+  }
+
+  #reportConflict({ name, address, id }: ConflictingNode, output: string): void {
+    const { checks, hasAccessControl } = this.#ports;
+    this.#record('security.name_conflict', `${address} uses the name ${name}`, { Address: address, Id: id });
+    // With ACLs, the check for the name conflict is only a warning. Any member can claim this node's name without a
+    // token, and must not be able to make a healthy node critical.
+    checks.report('nameConflict', output, hasAccessControl ? 'warning' : 'critical');
   }
 
   /** Returns the addresses from which other members see this agent's packets, most recently reported last. */

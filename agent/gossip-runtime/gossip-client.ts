@@ -55,6 +55,8 @@ export interface GossipMembership extends Membership {
   ping(name: string, address: Endpoint): Promise<PingResult>;
   /** Probes a member at once to find out whether its process has ended, see `Gossip.probe`. */
   probe(name: string): Promise<void>;
+  /** See `Gossip.limitMembers`. */
+  limitMembers(max: number): Promise<void>;
   /** The current keyring, the primary key first. */
   ring(): KeyringCopy;
   /** Changes the keyring of this agent only, and stores it. Rejects with BAD_REQUEST. */
@@ -247,6 +249,10 @@ class GossipClient implements GossipMembership {
 
   ping(name: string, address: Endpoint): Promise<PingResult> {
     return this.#call('ping', { name, address });
+  }
+
+  async limitMembers(max: number): Promise<void> {
+    await this.#call('limitMembers', { max });
   }
 
   async probe(name: string): Promise<void> {

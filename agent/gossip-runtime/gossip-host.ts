@@ -129,7 +129,7 @@ export class GossipHost {
     const config = {
       ...gossipProfiles[settings.profile],
       ...settings.config,
-      acceptsKeyQueries: !settings.isEnrolled,
+      isEnrolled: settings.isEnrolled,
     };
     const keyring = await loadKeyring(ports.disk, settings.keyringPath, settings.keys);
     let host: GossipHost | null = null;
@@ -198,6 +198,10 @@ export class GossipHost {
       ),
     probe: async ({ name }) => {
       this.#gossip.probe(name);
+      return null;
+    },
+    limitMembers: async ({ max }) => {
+      this.#gossip.limitMembers(max);
       return null;
     },
     query: (request) => new Promise((resolve) => this.#gossip.query(request, { onDone: resolve })),

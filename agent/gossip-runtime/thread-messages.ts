@@ -63,6 +63,7 @@ export interface GossipCalls {
   setTags: { params: { tags: Readonly<Record<string, string>> }; result: null };
   fireEvent: { params: { name: string; payload: Uint8Array; coalesce: boolean }; result: null };
   ping: { params: { name: string; address: Endpoint }; result: PingResult };
+  limitMembers: { params: { max: number }; result: null };
   probe: { params: { name: string }; result: null };
   query: { params: QueryRequest; result: QueryResult };
   keys: { params: { operation: KeyringOperation; key: string }; result: KeyReport };

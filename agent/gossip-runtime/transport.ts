@@ -114,7 +114,8 @@ export class Transport implements Streams {
 
   readonly send = (to: Endpoint, packet: Uint8Array): void => {
     const host = reachableFrom(this.local.host, to.host);
-    if (this.#closed || host === undefined) {
+    // A query or a relay message of another member can name port 0, for which Node.js throws.
+    if (this.#closed || host === undefined || to.port === 0) {
       this.#countUnsendable();
       return;
     }

@@ -1,5 +1,5 @@
 /** Pings that wait for an ack. As in memberlist, an ack is matched by its sequence number and not by its sender. */
-import type { Endpoint } from '../../proto/host.ts';
+import type { Endpoint, Random } from '../../proto/host.ts';
 
 export interface AckHandler {
   /** Called when the ack arrives. It is called at most once, after the handler has been removed. */
@@ -30,6 +30,14 @@ export class AckHandlers {
     this.#last = this.#last === seqNoMax ? 1 : this.#last + 1;
     this.#handlers.set(this.#last, handler);
     return this.#last;
+  }
+
+  /** Like `register`, but with a random sequence number, so that only the receiver of the ping can answer it. */
+  registerSecret(handler: AckHandler, random: Pick<Random, 'unit'>): number {
+    let seqNo = 1 + Math.floor(random.unit() * seqNoMax);
+    while (this.#handlers.has(seqNo)) seqNo = (seqNo % seqNoMax) + 1;
+    this.#handlers.set(seqNo, handler);
+    return seqNo;
   }
 
   remove(seqNo: number): void {

@@ -70,8 +70,11 @@ export interface GossipConfig {
   readonly userEventBytesMax: number;
   readonly queryBytesMax: number;
   readonly queryResponseBytesMax: number;
-  /** Whether any member may list and change this agent's gossip keys with a query, as in Serf. */
-  readonly acceptsKeyQueries: boolean;
+  /**
+   * Whether this host is enrolled, so that the gossip key proves nothing. Other members can then neither change this agent's keys, nor
+   * make it give up its name, nor forge the answer to a direct ping.
+   */
+  readonly isEnrolled: boolean;
   /** Number of Lamport times for which received events and queries are remembered, to detect duplicates. */
   readonly recentMessagesMax: number;
   /**
@@ -117,7 +120,7 @@ const lan: GossipConfig = {
   userEventBytesMax: 512,
   queryBytesMax: 1_024,
   queryResponseBytesMax: 1_024,
-  acceptsKeyQueries: true,
+  isEnrolled: false,
   recentMessagesMax: 512,
   queueMax: 4_096,
   rollcallTag: 'rc_gossip',

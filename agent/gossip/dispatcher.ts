@@ -1,8 +1,10 @@
 /** Decodes packets and streams and passes each message to the class that handles it. */
+
 import type { AckResp, PacketMessage, Ping, StreamMessage } from '../../proto/gossip/messages.ts';
 import { decodePacket } from '../../proto/gossip/packet.ts';
 import type { Endpoint } from '../../proto/host.ts';
 import { formatAddress } from '../../proto/text/address.ts';
+import { exitingPayload, ownPingResult } from './detector/direct-pings.ts';
 import { type IndirectPings, replyTo } from './detector/indirect-ping.ts';
 import type { MemberUpdates } from './detector/member-updates.ts';
 import type { GossipCore } from './gossip-core.ts';
@@ -104,12 +106,14 @@ export class Dispatcher {
       counters.add('pings_for_others');
       return;
     }
-    const ack: AckResp = { type: 'ackResp', seqNo: ping.seqNo, payload: coordinates.payload() };
+    const result = ownPingResult(this.#options);
+    const payload = result === 'exiting' ? exitingPayload : coordinates.payload();
+    const ack: AckResp = { type: 'ackResp', seqNo: ping.seqNo, payload };
     peers.checkSource(ping.sourceNode, from);
     const refutation = missedRefutation && localNode.status === 'present' ? [localNode.aliveMessage()] : [];
     // While this node is stopping, it sends a nack along with the ack. A server that has heard of this node's leave or
     // exit pings it to verify that, and takes the nack as confirmation. Normal probes only look at the ack.
-    const leave = localNode.isStopping ? [{ type: 'nackResp' as const, seqNo: ping.seqNo }] : [];
+    const leave = result === 'left' ? [{ type: 'nackResp' as const, seqNo: ping.seqNo }] : [];
     sender.send(replyTo(ping, from), ...leave, ack, ...refutation);
   }
 

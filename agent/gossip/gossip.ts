@@ -9,6 +9,7 @@ import type { KeyReport, KeyringOperation } from '../../proto/gossip/keyring-ope
 import type { Coordinate } from '../../proto/gossip/serf/coordinate.ts';
 import type { Endpoint } from '../../proto/host.ts';
 import type { PingResult } from '../../proto/schema/member-report.ts';
+import { ownPingResult } from './detector/direct-pings.ts';
 import { encodeMeta } from './members/local-node.ts';
 import type { MemberRecord } from './members/node-records.ts';
 import type { Member, QueryRequest } from './membership.ts';
@@ -116,7 +117,7 @@ export class Gossip {
   ping(name: string, to: Endpoint, onDone: (result: PingResult) => void): void {
     const { directPings, localNode } = this.#parts;
     if (name === localNode.name) {
-      onDone(localNode.isStopping ? 'left' : 'answered');
+      onDone(ownPingResult(this.#parts));
       return;
     }
     if (directPings.isFull)
@@ -154,6 +155,11 @@ export class Gossip {
   setTags(tags: Readonly<Record<string, string>>, onDone: () => void): void {
     this.#parts.localNode.setMeta(encodeMeta(tags));
     this.#whenSent((onSent) => this.#parts.localUpdates.announce(onSent), onDone);
+  }
+
+  /** Accepts no new members while the list has `max` members. `membersMax` of the configuration applies too. */
+  limitMembers(max: number): void {
+    this.#parts.memberUpdates.membersMax = Math.min(max, this.#parts.config.membersMax);
   }
 
   /** Broadcasts a user event. Throws BAD_REQUEST if the event is too large. */

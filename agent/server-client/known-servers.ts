@@ -10,6 +10,8 @@ import type { KnownServer } from './server-pool.ts';
 
 /** Maximum number of saved servers, including servers that have failed. */
 const savedMax = 16;
+/** Maximum number of servers that are taken from gossip, where any member can invent them. */
+const announcedMax = 32;
 
 export class SavedServers {
   /** The servers that were saved when this agent last ran. */
@@ -23,9 +25,26 @@ export class SavedServers {
     this.#datacenter = datacenter;
   }
 
-  /** The servers that gossip reports or has reported, except those that left. */
+  /** The servers that gossip reports or has reported, except those that left. On an enrolled host, those that a server has named. */
   current(): readonly KnownServer[] {
     return this.#saved.read() ?? [];
+  }
+
+  /** The saved servers that gossip lists as reachable at their saved address. */
+  reachable(membership: Pick<Membership, 'member'>): readonly KnownServer[] {
+    return this.current().filter(({ name, address }) => {
+      const member = membership.member(name);
+      return (
+        member !== undefined &&
+        isReachable(member) &&
+        isDeepStrictEqual(serverAddressFromTags(member)?.rpc, address)
+      );
+    });
+  }
+
+  replace(servers: readonly KnownServer[]): void {
+    const next = servers.slice(0, savedMax);
+    if (!isDeepStrictEqual(next, this.current())) this.#saved.write(next);
   }
 
   /** Saves the servers now, and again whenever gossip reports a change to a server. */
@@ -43,8 +62,7 @@ export class SavedServers {
     const others = before.filter(
       ({ nodeId, name }) => !ids.has(nodeId) && membership.member(name)?.state !== 'left',
     );
-    const next = [...now, ...others].slice(0, savedMax);
-    if (!isDeepStrictEqual(next, before)) this.#saved.write(next);
+    this.replace([...now, ...others]);
   }
 }
 
@@ -59,11 +77,15 @@ export function knownServers(membership: Pick<Membership, 'members'>, datacenter
   const members = membership.members();
   const servers = serversIn.get(members) ?? members.filter(({ tags }) => tags.rc_port !== undefined);
   serversIn.set(members, servers);
-  return servers.flatMap((member) => {
-    const server =
-      isReachable(member) && member.tags.dc === datacenter ? serverAddressFromTags(member) : null;
-    return server === null ? [] : [{ nodeId: member.tags.id ?? '', name: member.name, address: server.rpc }];
-  });
+  return servers
+    .flatMap((member) => {
+      const server =
+        isReachable(member) && member.tags.dc === datacenter ? serverAddressFromTags(member) : null;
+      return server === null
+        ? []
+        : [{ nodeId: member.tags.id ?? '', name: member.name, address: server.rpc }];
+    })
+    .slice(0, announcedMax);
 }
 
 /**

@@ -125,7 +125,10 @@ export class OwnNodeId {
     const { config, servers } = this.#ports;
     const now = this.#membership === null ? [] : knownServers(this.#membership, config.datacenter);
     const byText = new Map(
-      [...servers.found, ...now].map(({ address }) => [JSON.stringify(address), address]),
+      [...(config.enrollment === null ? servers.found : servers.current()), ...now].map(({ address }) => [
+        JSON.stringify(address),
+        address,
+      ]),
     );
     return [...byText.values()];
   }

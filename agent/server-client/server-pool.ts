@@ -56,6 +56,11 @@ export interface ServerPoolPorts {
   readonly clock: Clock;
   readonly random: Random;
   connect(address: Endpoint, signal: AbortSignal): Promise<ServerConnection>;
+  /**
+   * Whether this host is enrolled. `savedServers` then come from a server, and gossip can neither close a connection nor keep the agent
+   * from trying those servers. Default: false.
+   */
+  readonly isEnrolled?: boolean;
   /** Reachable servers according to gossip. */
   servers(): readonly KnownServer[];
   /** Name of the server that this agent should use. Default: any. */
@@ -126,7 +131,7 @@ export class ServerPool implements Rpc {
       signal: this.#abort.signal,
       memberCount: () => ports.memberCount?.() ?? 0,
       current: () => this.#current?.connection,
-      others: () => this.#inOrder(this.#candidates()).filter(isOther),
+      others: () => this.#alternatives().filter(isOther),
       assigned: () => {
         const assigned = ports.assignedServer?.();
         return ports.servers().find((server) => server.name === assigned && isOther(server));
@@ -183,7 +188,10 @@ export class ServerPool implements Rpc {
       const isReachable = servers.some(({ nodeId }) => nodeId === current.connection.peer.nodeId);
       // Only drop the connection to a failed server if another server is reachable. If just this agent's gossip port is
       // blocked, all servers seem failed, and this connection is the servers' only proof that the agent is running.
-      if (current.isReachable && !isReachable && servers.length > 0) this.#disconnect(current);
+      if (current.isReachable && !isReachable && servers.length > 0) {
+        if (this.#ports.isEnrolled) this.#change.search(current.connection, 'suspected');
+        else this.#disconnect(current);
+      }
       current.isReachable ||= isReachable;
       this.#rebalanceLater();
     }
@@ -313,6 +321,8 @@ export class ServerPool implements Rpc {
     const servers = this.#isFirstRound ? this.#candidates() : this.#ports.servers();
     this.#isFirstRound = false;
     for (const server of this.#inOrder(servers)) {
+      // An invented server may never answer, so the real servers do not wait for it.
+      if (this.#ports.isEnrolled && !hasAddress(this.#ports.savedServers(), server)) void this.#trySaved([]);
       await this.#tryServer(server);
       if (this.#current?.connection.usable) return this.#current.connection;
       if (this.#abort.signal.aborted) break;
@@ -404,6 +414,18 @@ export class ServerPool implements Rpc {
     this.#retry = this.#ports.clock.after(this.#backoff.nextMs(), () => this.#connect());
   }
 
+  /** The servers to which a connected agent may change, in the order in which to try them. */
+  #alternatives(): readonly KnownServer[] {
+    const candidates = this.#inOrder(this.#candidates());
+    const saved = this.#ports.savedServers();
+    if (!this.#ports.isEnrolled || saved.length === 0) return candidates;
+    return [
+      ...candidates.filter((server) => hasAddress(saved, server)),
+      ...saved.filter((server) => !hasAddress(candidates, server)),
+      ...candidates.filter((server) => !hasAddress(saved, server)).slice(0, 1),
+    ];
+  }
+
   #candidates(): readonly KnownServer[] {
     const servers = this.#ports.servers();
     return servers.length > 0 ? servers : this.#ports.savedServers();
@@ -421,6 +443,10 @@ export class ServerPool implements Rpc {
       .sort((one, other) => one.key - other.key)
       .map(({ server }) => server);
   }
+}
+
+function hasAddress(servers: readonly KnownServer[], { address: { host, port } }: KnownServer): boolean {
+  return servers.some(({ address }) => address.host === host && address.port === port);
 }
 
 function isReadAnswer(answer: unknown): answer is ReadAnswer<unknown> {

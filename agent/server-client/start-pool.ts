@@ -9,16 +9,17 @@ import { connectRpc, type Handlers, makeRpcHost, type StreamNetwork } from '../.
 import type { DataFolder } from '../../proto/store/data-dir.ts';
 import type { Membership } from '../gossip/membership.ts';
 import { assignedServer } from './assigned-server.ts';
-import { knownServers, otherDatacenterReason } from './known-servers.ts';
+import { knownServers, otherDatacenterReason, type SavedServers } from './known-servers.ts';
 import type { NodeIdCheck } from './node-id-check.ts';
-import { type KnownServer, ServerPool } from './server-pool.ts';
+import { ServerPool } from './server-pool.ts';
 
 export interface StartPoolPorts {
   readonly node: string;
   readonly datacenter: string;
   readonly folder: DataFolder;
   /** Last known servers. */
-  savedServers(): readonly KnownServer[];
+  readonly savedServers: SavedServers;
+  readonly isEnrolled: boolean;
   readonly nodeId: Pick<NodeIdCheck, 'ask' | 'askSoon'>;
   readonly membership: Membership;
   readonly network: StreamNetwork;
@@ -63,11 +64,15 @@ export function startPool(ports: StartPoolPorts): ServerPool {
   const pool: ServerPool = new ServerPool({
     clock,
     random,
-    servers: () => knownServers(membership, ports.datacenter),
+    isEnrolled: ports.isEnrolled,
+    servers: () => {
+      const confirmed = ports.isEnrolled ? ports.savedServers.reachable(membership) : [];
+      return confirmed.length > 0 ? confirmed : knownServers(membership, ports.datacenter);
+    },
     assignedServer: () => assignedServer(membership, ports.datacenter, ports.node),
     memberCount: () => membership.members().length,
     noServersReason: () => otherDatacenterReason(membership, ports.datacenter),
-    savedServers: () => ports.savedServers(),
+    savedServers: () => ports.savedServers.current(),
     connect: async (address, signal) => {
       const connection = await connectRpc(address, host, { signal });
       // Make sure that no other agent has this node id before sending any change to the servers. An agent with a copied

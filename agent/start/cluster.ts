@@ -5,6 +5,7 @@ import type { Handlers } from '../../proto/rpc/client.ts';
 import { unverifiedServers } from '../acl/unverified-servers.ts';
 import type { AgentConfig } from '../config/agent-config.ts';
 import { nameConflictAdvice } from '../enrollment/advice.ts';
+import { serversAtEnrollment } from '../enrollment/server-list.ts';
 import { GossipEvents } from '../gossip-events/gossip-events.ts';
 import { GossipThreadMessages } from '../gossip-events/gossip-messages.ts';
 import type { GossipMembership } from '../gossip-runtime/gossip-client.ts';
@@ -55,6 +56,7 @@ export async function startCluster(
   const { nodeName, datacenter } = config;
   const { clock, random, disk, network, defer } = host;
   const hasAccessControl = config.acl !== null;
+  const isEnrolled = config.enrollment !== null;
   const unverified = unverifiedServers(config);
   if (unverified !== null) logger.warn(`${unverified.message} ${unverified.advice}`);
   const messages = new GossipThreadMessages({
@@ -63,6 +65,7 @@ export async function startCluster(
     record: local.record.bind(local),
     checks: local.services.agentChecks,
     hasAccessControl,
+    isEnrolled,
     nameAdvice: nameConflictAdvice(config),
     onNameTaken: (text) => onEnd(new NameTakenError(text)),
   });
@@ -71,6 +74,8 @@ export async function startCluster(
   const keys = () => rpcKeys.current().keys;
   context.secrets.add(() => keys().map(keyToBase64));
   const savedServers = new SavedServers(local.store.value<readonly KnownServer[]>('servers'), datacenter);
+  if (isEnrolled && savedServers.found.length === 0)
+    savedServers.replace(await serversAtEnrollment(disk, config));
   const token = () => agentTokens?.current().agent;
   const nodeId = new OwnNodeId({
     config,
@@ -86,7 +91,7 @@ export async function startCluster(
       local.dropResults();
       onEnd(error);
     },
-    onNameConflict: (node) => messages.receive({ kind: 'name-conflict', other: node }),
+    onNameConflict: (node) => messages.reportSecondAgent(node),
   });
   const runFile = await openRunFile<SavedRun>(host.directDisk ?? disk, folder.part('local'));
   let runHistory: RunHistory | null = null;
@@ -134,7 +139,9 @@ export async function startCluster(
   rpcKeys.follow(gossip);
   gossip.onMessage((message) => messages.receive(message));
   gossip.onChange(({ kind, member }) => logger.info(`member ${member.name} ${kind}`));
-  savedServers.follow(gossip);
+  // An enrolled agent learns from the servers who the servers are (`cluster-directory.ts`), and who owns its name.
+  if (isEnrolled) gossip.onMessage(({ kind }) => kind === 'name-conflict' && nodeId.check.askSoon());
+  else savedServers.follow(gossip);
   const server = (await listening?.join(gossip)) ?? null;
   if (server !== null) running.onFailure(() => server.reportExit());
   const gossipEvents = new GossipEvents({

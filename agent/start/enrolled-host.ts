@@ -51,6 +51,7 @@ export function startEnrolledTasks(context: AgentContext, parts: Parts): void {
     isCutOff,
     isOnlyServer: () => server?.raftStatus().num_peers === 0,
     serversInGossip: () => serversInGossip(context, parts),
+    confirmedServers: () => confirmedServers(context, parts),
     readServers: () => readServerList(disk, config),
     writeServers: (addresses) => writeServerList(disk, enrollment.directory, addresses),
     ask: (signal) => askServers(context, parts, signal, inviting),
@@ -103,13 +104,13 @@ export async function askServers(
   const alive = serversInGossip(context, parts);
   // Start at a random server, so that not all hosts ask the same server.
   const first = Math.floor(host.random.unit() * alive.length);
-  const known = [
-    ...alive.slice(first),
-    ...alive,
+  const trusted = [
+    ...confirmedServers(context, parts),
     ...inviting,
     ...parts.askingServers(),
     ...(await readServerList(host.disk, config)),
   ];
+  const known = [...alive.slice(first), ...alive, ...trusted];
   const enrolled = {
     ...setupOf(config),
     ...certificate!.credentials(),
@@ -118,6 +119,7 @@ export async function askServers(
     rpcAddress: parts.server
       ? formatAddress({ ...parts.server.address, host: config.advertise.host })
       : undefined,
+    onlyInGossip: alive.filter((address) => !trusted.includes(address)),
     keyringVersion: parts.gossip.ring().version,
     clusterId: folder.meta.clusterId ?? '',
     secretHashes: config.server ? undefined : await readTokenHashes(context),
@@ -133,6 +135,13 @@ async function readTokenHashes({ config, host }: AgentContext): Promise<RejoinRe
 
 function serversInGossip({ config }: AgentContext, { gossip }: ClusterParts): string[] {
   return knownServers(gossip, config.datacenter)
+    .filter(({ name }) => name !== config.nodeName)
+    .map(({ address }) => formatAddress(address));
+}
+
+function confirmedServers({ config }: AgentContext, { gossip, savedServers }: ClusterParts): string[] {
+  return savedServers
+    .reachable(gossip)
     .filter(({ name }) => name !== config.nodeName)
     .map(({ address }) => formatAddress(address));
 }

@@ -2,8 +2,10 @@
 
 import { isExpected } from '../../proto/errors.ts';
 import type { Rpc } from '../../proto/rpc.ts';
+import { startTask } from '../../proto/tasks.ts';
 import { AccessControl } from '../acl/access-control.ts';
 import type { GossipMembership } from '../gossip-runtime/gossip-client.ts';
+import { ClusterDirectory } from '../server-client/cluster-directory.ts';
 import type { EmbeddedServer } from '../server-client/embedded-server.ts';
 import { ObservationReporter } from '../server-client/observation-reporter.ts';
 import { SeenLeaves } from '../server-client/seen-leaves.ts';
@@ -43,7 +45,8 @@ export function connectToServers(context: AgentContext, parts: LocalParts & Clus
           logger,
           keys,
           onBug,
-          savedServers: () => savedServers.current(),
+          savedServers,
+          isEnrolled: config.enrollment !== null,
           nodeId: nodeId.check,
           membership: gossip,
           handlers,
@@ -55,6 +58,7 @@ export function connectToServers(context: AgentContext, parts: LocalParts & Clus
   });
   pool?.onConnected(() => parts.fleet.onConnected());
   const rpc = server?.rpc ?? pool!;
+  const clusterSize = followCluster(context, parts, rpc);
   const reporter = reportOtherNodes(context, gossip, rpc, server);
   parts.runHistory.startReports(rpc);
   const reportLeave = () => {
@@ -71,7 +75,7 @@ export function connectToServers(context: AgentContext, parts: LocalParts & Clus
     state: local.state,
     setAside: (refused) => local.setAside(refused),
     onCatalogStatus: (check) => local.services.takeCatalogStatus(check),
-    clusterSize: () => gossip.members().length,
+    clusterSize,
     onConnected: (listener) => pool?.onConnected(listener) ?? (() => {}),
   });
   sync.start();
@@ -95,6 +99,19 @@ export function connectToServers(context: AgentContext, parts: LocalParts & Clus
           tokens: () => agentTokens.current(),
         });
   return { rpc, acl, pool, sync, reportLeave };
+}
+
+/** Returns a function that gives the size of the cluster. An enrolled agent starts to ask its server for the size and the servers. */
+function followCluster(
+  { config: { enrollment, datacenter }, host: { clock }, running }: AgentContext,
+  { gossip, savedServers }: ClusterParts,
+  rpc: Rpc,
+): () => number {
+  if (enrollment === null) return () => gossip.members().length;
+  const directory = new ClusterDirectory({ clock, rpc, gossip, savedServers, datacenter });
+  const stop = startTask((signal) => directory.run(signal));
+  running.onStop(() => void stop());
+  return () => directory.clusterSize();
 }
 
 /**

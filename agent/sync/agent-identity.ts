@@ -8,7 +8,8 @@ import type { AgentConfig } from '../config/agent-config.ts';
 export function agentIdentity(
   {
     nodeName,
-    advertise: { host },
+    advertise: { host, port },
+    enrollment,
     datacenter,
     nodeMeta,
     missingAfterMs,
@@ -21,6 +22,7 @@ export function agentIdentity(
   const settings = {
     ...(commandLevels.supported > 1 && { level: commandLevels.supported }),
     ...(missingAfterMs !== missingAfterDefaultMs && { missingAfterMs }),
+    ...(enrollment !== null && port > 0 && { gossipPort: port }),
     ...(pendingStatus !== 'critical' && { pendingStatus }),
     ...((!appliedChecks.enabled || appliedChecks.allow.length > 0) && { appliedChecks }),
   };

@@ -21,6 +21,8 @@ export const agentSettings = z.object({
   pendingStatus: z.enum(['passing', 'warning']).optional(),
   /** The highest command level that the agent supports, which says which fleet checks it can run. Default: 1. */
   level: z.int().positive().optional(),
+  /** Only an enrolled agent reports its gossip port; see `server/enrollment/verified-address.ts`. */
+  gossipPort: z.int().min(1).max(65_535).optional(),
   appliedChecks: z
     .object({ enabled: z.boolean(), allow: z.array(z.string().max(64)).max(64).readonly() })
     .optional(),

@@ -9,6 +9,7 @@
  * A requesting server does receive newer keys, even before Raft runs on this server. It has the private key of the CA
  * anyway, and may be needed for a quorum.
  */
+
 import type {
   RejoinAnswer,
   RejoinRequest,
@@ -24,16 +25,12 @@ import { formatAddress } from '../../proto/text/address.ts';
 import { rejoinRefusalOf } from '../fsm/enrollment/rules.ts';
 import type { State } from '../fsm/state.ts';
 import type { GossipView } from '../gossip-view.ts';
+import { isEnrolledAgent, verifiedAddress } from './verified-address.ts';
 
 export interface RejoinPorts {
   /** Node name of this server. */
   readonly name: string;
   readonly gossip: Pick<GossipView, 'members'>;
-  /**
-   * Whether this node ID is in the Raft configuration. Gossip cannot be trusted for this, because any member can
-   * announce that it is a server.
-   */
-  isServer(nodeId: string): boolean;
   /** Returns this server's replicated state, or null until Raft is running. */
   state(): Readonly<State> | null;
   /** Returns the identity of the cluster, or null while this server is in no cluster. */
@@ -99,24 +96,31 @@ export async function answerRejoin(
   };
 }
 
-export function runningMember({ gossip }: RejoinPorts, node: string): RunningMember | null {
-  const member = gossip.members().find((each) => each.name === node && isReachable(each));
-  return member === undefined ? null : { nodeId: member.id, address: formatAddress(member) };
+/** Returns the agent that runs with this name. Its id and address come from the catalog, because they lead to advice to delete data. */
+export function runningMember({ gossip, state }: RejoinPorts, node: string): RunningMember | null {
+  const row = state()?.catalog.node(node);
+  if (!isEnrolledAgent(row) || row.state !== 'alive') return null;
+  const isRunning = gossip.members().some((each) => each.name === node && isReachable(each));
+  return isRunning ? { nodeId: row.id, address: formatAddress(verifiedAddress(row)) } : null;
 }
 
 /**
  * Returns the addresses of all servers of the cluster except `node`, in a stable order. Servers that are down are
  * included, because they may return.
  */
-export function otherServers({ gossip, isServer }: RejoinPorts, node: string): ServerAddresses[] {
-  return gossip
-    .members()
-    .flatMap((member) =>
-      member.server !== null && member.name !== node && isServer(member.id)
-        ? [{ gossip: formatAddress(member), rpc: formatAddress(member.server.rpc) }]
-        : [],
-    )
-    .sort((one, other) => (one.gossip < other.gossip ? -1 : 1));
+export function otherServers({ gossip, name, state }: RejoinPorts, node: string): ServerAddresses[] {
+  // Any member can announce the id of a server, so only this server's own entry is taken from gossip.
+  const self = gossip.members().find((member) => member.name === name && name !== node);
+  const own = self?.server ? [{ gossip: formatAddress(self), rpc: formatAddress(self.server.rpc) }] : [];
+  const others = [...(state()?.servers ?? [])].flatMap(([id, { address }]) => {
+    const row = state()?.catalog.nodeById(id);
+    if (row === undefined || row.name === name || row.name === node) return [];
+    // A server that was added a moment ago has not reported its gossip port yet.
+    const port =
+      row.settings?.gossipPort ?? gossip.members().find((member) => member.name === row.name)?.port;
+    return port === undefined ? [] : [{ gossip: formatAddress({ host: row.address, port }), rpc: address }];
+  });
+  return [...own, ...others].sort((one, other) => (one.gossip < other.gossip ? -1 : 1));
 }
 
 /**

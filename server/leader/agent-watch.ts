@@ -19,6 +19,7 @@ import { forEachSliced } from '../../proto/slices/lists.ts';
 import { runSliced, type Work } from '../../proto/slices/scheduler.ts';
 import { compareIntervalMs, scaleFactor } from '../../proto/sync-interval.ts';
 import { every, onAbort } from '../../proto/tasks.ts';
+import { isEnrolledAgent } from '../enrollment/verified-address.ts';
 import type { CheckHint, GossipMember } from '../gossip-view.ts';
 import type { LeaderContext } from './context.ts';
 
@@ -92,20 +93,25 @@ export class AgentWatch {
   }
 
   *#findUnsynced(signal: AbortSignal): Work<void> {
-    const members = this.#leader.gossip.members();
+    const { gossip, state, enrollment } = this.#leader;
+    const members = new Map<string, GossipMember>();
+    yield* forEachSliced(gossip.members(), (member) => members.set(member.name, member));
+    const names = enrollment ? state().catalog.names() : [...members.keys()];
     // Agents sync less often in larger clusters. Compute the timeout for twice the cluster size, because an agent may
     // know more gossip members than this server does.
-    const timeoutMs = 2 * compareIntervalMs * scaleFactor(2 * members.length) + graceMs;
+    const timeoutMs = 2 * compareIntervalMs * scaleFactor(2 * names.length) + graceMs;
     const passedMs = this.#running.lapMs();
     const watched = new Set<string>();
-    yield* forEachSliced(members, (member) => {
-      const row = this.#aliveRow(member);
+    yield* forEachSliced(names, (name) => {
+      const member = members.get(name);
+      const row = this.#aliveRow(name, member);
       if (row === undefined || signal.aborted) return;
       const remainingMs = (this.#remainingMs.get(row.name) ?? timeoutMs) - passedMs;
       this.#remainingMs.set(row.name, remainingMs);
       watched.add(row.name);
       if (remainingMs < 0) void this.#writeUnsynced(row);
-      else if (this.#countMissingChange(member, passedMs) >= hintMs) void this.#verifyUnsynced(row.name);
+      else if (member && this.#countMissingChange(member, passedMs) >= hintMs)
+        void this.#verifyUnsynced(row.name);
     });
     for (const byNode of [this.#remainingMs, this.#hints, this.#compared])
       yield* forEachSliced(byNode.keys(), (node) => watched.has(node) || byNode.delete(node));
@@ -128,12 +134,12 @@ export class AgentWatch {
   }
 
   async #verifyUnsynced(node: string): Promise<void> {
-    const { gossip, pingAgent } = this.#leader;
+    const { pingAgent } = this.#leader;
     try {
       await pingAgent(node);
     } catch (error) {
       if (!isExpected(error)) throw error;
-      const row = this.#aliveRow(gossip.member(node));
+      const row = this.#aliveRow(node);
       if (row !== undefined && (this.#hints.get(node)?.waitedMs ?? 0) >= hintMs)
         await this.#writeUnsynced(row);
     }
@@ -151,13 +157,12 @@ export class AgentWatch {
   }
 
   async #verifyStall(node: string, signal: AbortSignal): Promise<void> {
-    const { gossip } = this.#leader;
-    const suspected = this.#aliveRow(gossip.member(node));
+    const suspected = this.#aliveRow(node);
     if (suspected === undefined || this.#verifying.has(node)) return;
     this.#verifying.add(node);
     const isStalled = await this.#isStalled(suspected);
     this.#verifying.delete(node);
-    const row = this.#aliveRow(gossip.member(node));
+    const row = this.#aliveRow(node);
     if (!isStalled || row === undefined || signal.aborted) return;
     const output = `The agent of ${node} is alive in gossip but does not answer the servers. Its main thread seems to be blocked, so it runs no checks.`;
     await this.#write(row, builtInRow(builtInChecks.stalled, 'critical', output), 'does not answer');
@@ -179,10 +184,10 @@ export class AgentWatch {
     return true;
   }
 
-  /** Returns the member's catalog row if it is a rollcall agent that is alive both in gossip and in the catalog. */
-  #aliveRow(member: GossipMember | undefined): NodeRow | undefined {
-    if (!member?.isRollcall || !isReachable(member)) return undefined;
-    const row = this.#leader.state().catalog.node(member.name);
+  /** Returns the node's row if it is a rollcall agent that is alive in the catalog and, unless it is enrolled, in gossip. */
+  #aliveRow(node: string, member = this.#leader.gossip.member(node)): NodeRow | undefined {
+    const row = this.#leader.state().catalog.node(node);
+    if (!isEnrolledAgent(row) && !(member?.isRollcall && isReachable(member))) return undefined;
     return row?.state === 'alive' && !row.external ? row : undefined;
   }
 

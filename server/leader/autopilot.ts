@@ -17,10 +17,10 @@ import type { KnownServer } from '../fsm/core-state.ts';
 import { type GossipMember, type GossipView, memberWithId } from '../gossip-view.ts';
 import type { MembershipTarget } from '../raft/raft.ts';
 import type { RaftStatus } from '../raft/ready.ts';
-import { JoinCandidates } from './join-candidates.ts';
+import { JoinCandidates, type JoinCandidatesPorts } from './join-candidates.ts';
 import { type HealthLimits, isHealthy, quorumError } from './server-health.ts';
 
-export interface AutopilotPorts {
+export interface AutopilotPorts extends Pick<JoinCandidatesPorts, 'enrollment' | 'isConnected'> {
   readonly id: ServerId;
   readonly identity: ClusterIdentity;
   readonly gossip: GossipView;
@@ -31,6 +31,8 @@ export interface AutopilotPorts {
   servers(): ReadonlyMap<ServerId, KnownServer>;
   /** Name of the node with this id in the catalog. */
   catalogName(id: ServerId): string | undefined;
+  /** See `Liveness.ensureNode`. */
+  ensureNode(identity: { node: string; nodeId: string; address: string }): Promise<void>;
   /** Servers that an operator removed; they are not added again. */
   bannedServers(): ReadonlySet<ServerId>;
   /** Returns the autopilot settings that an operator has stored; null if there are none. */
@@ -216,12 +218,13 @@ export class Autopilot {
    */
   async #run(): Promise<void> {
     const { raftNode } = this.#ports;
+    const confirmed = this.#ports.enrollment ? await this.#askForAddresses() : null;
     const learner = await this.#findPromotable();
     const status = raftNode.status();
     if (!raftNode.isLeader || status.membership.outgoing !== null) return;
     this.#observe(status);
     const target =
-      this.#movedTarget(status.membership) ??
+      this.#movedTarget(status.membership, confirmed) ??
       this.#promotedTarget(status, learner) ??
       this.#prunedTarget(status.membership);
     if (target !== null) return this.#change(target);
@@ -242,7 +245,9 @@ export class Autopilot {
     keepSince(this.#healthySince, [...healthy], nowMs);
     keepSince(this.#unhealthySince, unhealthy, nowMs);
     const stateOf = (id: ServerId) =>
-      id === this.#ports.id ? 'alive' : (this.#memberOf(id)?.state ?? 'left');
+      id === this.#ports.id || (this.#ports.enrollment && healthy.has(id))
+        ? 'alive'
+        : (this.#memberOf(id)?.state ?? 'left');
     // Collect the servers that count as dead. A voter counts only if it has failed, because a voter that left
     // gracefully is expected back and keeps its vote. A learner has no vote to keep, so it also counts when it has
     // left.
@@ -253,17 +258,37 @@ export class Autopilot {
 
   /**
    * Returns the configuration with the new addresses of servers that have moved, or null if none has. Servers are
-   * identified by their id.
+   * identified by their id. In an enrolled cluster, only the addresses in `confirmed` count.
    */
-  #movedTarget(membership: Membership): MembershipTarget | null {
+  #movedTarget(
+    membership: Membership,
+    confirmed: ReadonlyMap<ServerId, string | undefined> | null,
+  ): MembershipTarget | null {
     const addresses: Record<ServerId, string> = {};
     for (const id of [...membership.voters, ...membership.learners]) {
-      const member = this.#memberOf(id);
-      if (member?.server == null || !isReachable(member)) continue;
-      const address = formatAddress(member.server.rpc);
-      if (membership.addresses[id] !== address) addresses[id] = address;
+      const address = confirmed === null ? this.#announcedAddress(id) : confirmed.get(id);
+      if (address !== undefined && membership.addresses[id] !== address) addresses[id] = address;
     }
     return Object.keys(addresses).length === 0 ? null : { ...membership, addresses };
+  }
+
+  #announcedAddress(id: ServerId): string | undefined {
+    const member = this.#memberOf(id);
+    return member?.server == null || !isReachable(member) ? undefined : formatAddress(member.server.rpc);
+  }
+
+  /** Asks the servers that gossip lists at a new address where they are. */
+  async #askForAddresses(): Promise<Map<ServerId, string | undefined>> {
+    const { id: ownId, raftNode, catalogName } = this.#ports;
+    const confirmed = new Map<ServerId, string | undefined>();
+    for (const [id, address] of Object.entries(raftNode.status().membership.addresses)) {
+      const announced = this.#announcedAddress(id);
+      if (announced === undefined || announced === address) continue;
+      if (id !== ownId) confirmed.set(id, (await this.#joinCandidates.identityOf(id))?.address);
+      // No other member can change this server's own entry.
+      else if (this.#memberOf(id)?.name === catalogName(id)) confirmed.set(id, announced);
+    }
+    return confirmed;
   }
 
   /**
@@ -350,11 +375,20 @@ export class Autopilot {
     await this.#change({ voters: left, learners: learners.filter((learner) => learner !== id) });
   }
 
-  async #addLearner({ id, name, server }: GossipMember): Promise<void> {
+  async #addLearner({ id, name, host, server }: GossipMember): Promise<void> {
+    if (server === null) return;
+    let address = formatAddress(server.rpc);
+    if (this.#ports.enrollment) {
+      const own = await this.#joinCandidates.identityOf(id);
+      if (own?.name !== name) return;
+      address = own.address;
+      // The agent of that server cannot call the leader yet, and `server.added` needs the name of its node.
+      await this.#ports.ensureNode({ node: name, nodeId: id, address: host });
+    }
     const { voters, learners } = this.#ports.raftNode.status().membership;
-    if (server === null || voters.includes(id) || learners.includes(id)) return;
+    if (voters.includes(id) || learners.includes(id)) return;
     this.#ports.logger.info(`added server ${name} as a learner`);
-    const addresses = { [id]: formatAddress(server.rpc) };
+    const addresses = { [id]: address };
     await this.#change({ voters, learners: [...learners, id], addresses });
   }
 

@@ -18,7 +18,14 @@ export interface RetentionLimits {
   readonly ageMs: number;
 }
 
+export interface EnrollmentConfig {
+  /** Whether a member with only the gossip key may become a node. Default: false. */
+  readonly allowGossipMembers?: boolean;
+}
+
 export interface LeaderContext {
+  /** Set if the cluster was made with `rollcall init`. Gossip then only gives reasons to verify something. */
+  readonly enrollment?: EnrollmentConfig | null;
   readonly id: ServerId;
   readonly datacenter: string;
   readonly clock: Clock;

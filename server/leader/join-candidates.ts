@@ -1,4 +1,5 @@
 /** Finds servers that gossip reports and the Raft configuration does not contain, and asks them whether they can join. */
+
 import { type ErrorCode, ExpectedError, isExpected } from '../../proto/errors.ts';
 import type { Logger } from '../../proto/logger.ts';
 import type { Membership, ServerId } from '../../proto/raft.ts';
@@ -6,8 +7,10 @@ import type { BootstrapStatus, ClusterIdentity, Rpc } from '../../proto/rpc.ts';
 import { isReachable } from '../../proto/schema/member-report.ts';
 import { programVersion } from '../../proto/version.ts';
 import type { GossipMember, GossipView } from '../gossip-view.ts';
+import type { LeaderContext } from './context.ts';
 
-export interface JoinCandidatesPorts {
+export interface JoinCandidatesPorts extends Pick<LeaderContext, 'enrollment'> {
+  isConnected(server: ServerId): boolean;
   readonly identity: ClusterIdentity;
   readonly gossip: GossipView;
   readonly logger: Logger;
@@ -47,6 +50,8 @@ export class JoinCandidates {
     for (const member of this.#ports.gossip.members()) {
       if (member.server === null || member.id === '' || !isReachable(member) || known.has(member.id))
         continue;
+      // Waiting for invented servers would hold up autopilot.
+      if (this.#ports.enrollment && !this.#ports.isConnected(member.id)) continue;
       try {
         if (await this.#canJoin(member.id)) return member;
       } catch (error) {
@@ -65,6 +70,11 @@ export class JoinCandidates {
   /** Whether the server answers right now, belongs to this cluster, and has an intact Raft log. */
   async isResponding(id: ServerId): Promise<boolean> {
     return (await this.#memberStatus(id))?.damaged === false;
+  }
+
+  /** Asks a server for its name and RPC address; null when it does not answer. */
+  async identityOf(id: ServerId): Promise<Pick<BootstrapStatus, 'name' | 'address'> | null> {
+    return this.#ports.isConnected(id) ? await this.#memberStatus(id) : null;
   }
 
   /** Asks a server for its status. Returns null if it does not answer or belongs to another cluster. */

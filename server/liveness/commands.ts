@@ -2,12 +2,14 @@
  * Builds the Raft commands with which the leader logs that a node has joined, returned, failed or left. `rules.ts` chooses the
  * command.
  */
+
 import { keepaliveMs } from '../../proto/rpc/keepalive.ts';
 import type { Observation } from '../../proto/rpc.ts';
 import type { NodeRow } from '../../proto/schema/catalog.ts';
 import type { HealthEvent } from '../../proto/schema/event.ts';
 import type { FailureEvidence } from '../../proto/schema/failure.ts';
 import { noEvidence } from '../../proto/text/failure-sentence.ts';
+import { isEnrolledAgent } from '../enrollment/verified-address.ts';
 import type { CommandBody } from '../fsm/command.ts';
 import type { GossipMember } from '../gossip-view.ts';
 import { bestEvidence, currentExits, type Facts, needsOwnAgent, type RowFacts } from './facts.ts';
@@ -91,6 +93,8 @@ export function lastContact({
  */
 export function hasLeft(facts: RowFacts, exits: readonly Observation[]): boolean {
   const { row, observations, verification, rowAgoMs } = facts;
+  if (verification?.answers.some(({ result }) => result === 'exiting')) return false;
+  if (hasConfirmedLeave(facts) || (isEnrolledAgent(row) && exits.some(isOwnLeave))) return true;
   if (exits.some(({ observer, state }) => observer === row.name && state === 'failed')) return false;
   if (verification?.outcome === 'left') return true;
   // A leave from before the node's last return, which a restarted server may report, says nothing about this exit.
@@ -100,6 +104,11 @@ export function hasLeft(facts: RowFacts, exits: readonly Observation[]): boolean
     usable.some((exit) => exit.state === 'left' && isLeaveBelieved(facts, exit)) ||
     wasLeavingBeforeElection(facts)
   );
+}
+
+/** Whether an enrolled agent has answered a server that it leaves. No other member can forge that answer. */
+export function hasConfirmedLeave({ row, verification }: RowFacts): boolean {
+  return isEnrolledAgent(row) && verification?.answers.some(({ result }) => result === 'left') === true;
 }
 
 /**
@@ -130,7 +139,11 @@ function isLeaveBelieved(facts: RowFacts, leave: Observation): boolean {
 }
 
 /** Whether the agent left when it could not yet tell this leader, which was elected less than 2 minutes ago. */
-function isBeforeElection({ leadingMs }: RowFacts, leave: Observation): boolean {
+function isBeforeElection({ row, leadingMs, reachedAgoMs }: RowFacts, leave: Observation): boolean {
+  // The age of the leave may be forged. An enrolled host that has answered this leader did not leave before the election. And a forged
+  // leave may only delay the notification until `missing_after`, so it does not count for a host that would never be missed.
+  if (isEnrolledAgent(row) && (Number.isFinite(reachedAgoMs) || row.settings.missingAfterMs === null))
+    return false;
   return leadingMs < catchUpMs && leave.fromAgoMs > leadingMs - newLeaderMs;
 }
 

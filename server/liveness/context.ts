@@ -13,7 +13,7 @@ export interface LivenessLimits {
 export interface LivenessContext
   extends Pick<
     LeaderContext,
-    'datacenter' | 'clock' | 'logger' | 'gossip' | 'state' | 'clusterMs' | 'propose'
+    'enrollment' | 'datacenter' | 'clock' | 'logger' | 'gossip' | 'state' | 'clusterMs' | 'propose'
   > {
   /** The node name of this server. */
   readonly name: string;

@@ -2,10 +2,12 @@
  * What the leader knows about one node, as the input of `rules.ts`. A field that ends in `AgoMs` is Infinity if its event has not
  * happened.
  */
+
 import type { Observation } from '../../proto/rpc.ts';
 import type { NodeRow } from '../../proto/schema/catalog.ts';
+import { isEnrolledAgent } from '../enrollment/verified-address.ts';
 import type { GossipMember } from '../gossip-view.ts';
-import { saysGone, saysUp } from './observation.ts';
+import { isOwnLeave, saysGone, saysUp } from './observation.ts';
 import type { Verification } from './verify.ts';
 
 /** The facts that the leader collects only while it doubts that the catalog is right about a node. */
@@ -18,6 +20,7 @@ export interface WatchFacts {
   /** The result of the last verification, in which all servers pinged the node; null before the first. */
   readonly verification: Verification | null;
   readonly verifiedAgoMs: number;
+  /** Whether a verification is in progress or due. */
   readonly isVerifying: boolean;
   /** Whether a member has reported the node, its agent has called or its gossip state has changed since the servers last began to ping it. */
   readonly hasNews: boolean;
@@ -53,6 +56,10 @@ export interface Facts extends WatchFacts {
   /** Whether this leader has already logged an agent's evidence for the current failure of the node. */
   readonly hasEvidence: boolean;
   readonly hasAccessControl: boolean;
+  /** Whether a member with this name becomes a node only when its agent has called with a token for the name. */
+  readonly needsCallToJoin: boolean;
+  /** Whether the node is the leader itself. */
+  readonly isSelf: boolean;
   readonly datacenter: string;
   readonly wallMs: number;
 }
@@ -84,9 +91,12 @@ export function currentExits({ row, observations, reachedAgoMs, rowAgoMs }: RowF
     row.incarnation,
     ...observations.filter(saysUp).map(({ incarnation }) => incarnation),
   );
-  return observations.filter(saysGone).filter(({ state, observer, incarnation, fromAgoMs }) => {
+  return observations.filter(saysGone).filter((exit) => {
+    const { state, observer, incarnation, fromAgoMs } = exit;
+    // Any member can announce a higher incarnation, which must not turn a shutdown into a failure.
+    const isRefuted = incarnation < newest && !(isEnrolledAgent(row) && isOwnLeave(exit));
     const answersForMs = state === 'left' || observer === row.name ? exitMs : 0;
-    return incarnation >= newest && fromAgoMs <= Math.min(rowAgoMs, reachedAgoMs + answersForMs);
+    return !isRefuted && fromAgoMs <= Math.min(rowAgoMs, reachedAgoMs + answersForMs);
   });
 }
 

@@ -6,7 +6,7 @@
 
 import { ExpectedError, isExpected, messageOf } from '../../proto/errors.ts';
 import { sleep } from '../../proto/notifier.ts';
-import type { Observation, ParamsOf } from '../../proto/rpc.ts';
+import type { NodeProbe, Observation, ParamsOf } from '../../proto/rpc.ts';
 import type { NodeRow } from '../../proto/schema/catalog.ts';
 import { serfHealth } from '../../proto/schema/constants.ts';
 import type { AgentIdentity } from '../../proto/schema/journal.ts';
@@ -15,6 +15,7 @@ import { forEachSliced } from '../../proto/slices/lists.ts';
 import { runSliced, type Work } from '../../proto/slices/scheduler.ts';
 import { every, onAbort } from '../../proto/tasks.ts';
 import { withKeys } from '../../proto/with-keys.ts';
+import { isEnrolledAgent } from '../enrollment/verified-address.ts';
 import type { Body, CommandBody } from '../fsm/command.ts';
 import { lastChangeWallMs } from '../fsm/tables/clock.ts';
 import { mayStateDurations } from '../fsm/unconfirmed-stop.ts';
@@ -24,8 +25,9 @@ import { type Facts, needsOwnAgent } from './facts.ts';
 import { absenceCommand, explainReturn } from './gaps.ts';
 import { NodeWatch } from './node-watch.ts';
 import { isOwnLeave, observationOf } from './observation.ts';
+import { PingRounds } from './ping-rounds.ts';
 import { Reachability } from './reachability.ts';
-import { decide } from './rules.ts';
+import { decide, isReplaced } from './rules.ts';
 import { verify } from './verify.ts';
 
 const defaults = { reconnectTimeoutMs: 72 * 60 * 60 * 1000, compareIntervalMs: 60_000 };
@@ -52,6 +54,7 @@ export class Liveness {
   readonly #signal: AbortSignal;
   readonly #sinceMs: number;
   readonly #reachability: Reachability;
+  readonly #pingRounds: PingRounds;
   /** The nodes whose state in the catalog may be wrong, by name. */
   readonly #watches = new Map<string, NodeWatch>();
   /** The names of the failed nodes for which this leader has logged the probe results of an agent. */
@@ -67,6 +70,11 @@ export class Liveness {
     this.#signal = signal;
     this.#sinceMs = clock.nowMs();
     this.#reachability = new Reachability(context, signal);
+    this.#pingRounds = new PingRounds(context, (node) => {
+      this.#watch(node).hasMissedPing = true;
+      this.#consider(node);
+    });
+    if (context.enrollment) void this.#pingRounds.run(signal);
     const unsubscribe = gossip.onChange((change) => this.#onChange(change));
     onAbort(signal, () => {
       unsubscribe();
@@ -103,8 +111,13 @@ export class Liveness {
    * return or has to wait, so that the events of the checks come after the return in the log. Rejects with BUSY if the agent
    * is not in the catalog yet, and has just left.
    */
-  async ensureNode({ node, nodeId }: AgentIdentity): Promise<void> {
-    const { state, propose } = this.#context;
+  async ensureNode({
+    node,
+    nodeId,
+    address,
+    settings,
+  }: Pick<AgentIdentity, 'node' | 'nodeId' | 'address' | 'settings'>): Promise<void> {
+    const { gossip, state, propose } = this.#context;
     if (state().revokedNames.has(node)) await propose({ kind: 'enrollment.admit', v: 1, node });
     const row = state().catalog.node(node);
     if (row?.id === nodeId && row.state === 'alive') return;
@@ -115,7 +128,10 @@ export class Liveness {
       this.#consider(node);
     });
     // A delayed call of an agent that has already stopped would add the node as alive, and the node would then be logged as failed.
-    if (state().catalog.node(node)?.id !== nodeId && this.#hasJustLeft(node, nodeId))
+    if (state().catalog.node(node)?.id === nodeId || !this.#hasJustLeft(node, nodeId)) return;
+    // A forged leave must not keep an enrolled host out of the catalog.
+    const port = settings?.gossipPort;
+    if (port === undefined || (await gossip.ping(node, { host: address, port })) !== 'answered')
       throw new ExpectedError('BUSY', `${node} has left, and gossip does not report it as alive yet`);
   }
 
@@ -161,7 +177,8 @@ export class Liveness {
     const { clock, name } = this.#context;
     const watch = this.#watch(member.name);
     watch.noteMemberChange();
-    if (evidence !== null)
+    // The tag with an exit reason speaks for the node itself, and would replace the report of an enrolled agent that it leaves.
+    if (evidence !== null && !(this.#context.enrollment && member.exitReason !== undefined))
       watch.noteObservation({ ...observationOf(member, name, clock.wallMs()), evidence });
     this.#consider(member.name);
   }
@@ -219,8 +236,8 @@ export class Liveness {
   }
 
   #facts(node: string, watch: NodeWatch): Facts {
-    const { clock, gossip, state, name, hasAccessControl, datacenter } = this.#context;
-    const { catalog, revokedNames, absentNodes } = state();
+    const { clock, gossip, state, name, hasAccessControl, enrollment, datacenter } = this.#context;
+    const { catalog, revokedNames, absentNodes, enrolledNodes } = state();
     const wallMs = clock.wallMs();
     const row = catalog.node(node);
     const member = gossip.member(node);
@@ -240,6 +257,10 @@ export class Liveness {
       isRevoked: revokedNames.has(node),
       isExpectedBack: absentNodes.get(node)?.hadJournal === true,
       hasEvidence: this.#withEvidence.has(node),
+      reachedAgoMs: Math.min(watched.reachedAgoMs, this.#pingRounds.answeredAgoMs(node)),
+      needsCallToJoin:
+        Boolean(enrollment) && node !== name && (!enrollment?.allowGossipMembers || enrolledNodes.has(node)),
+      isSelf: node === name,
       hasAccessControl,
       datacenter,
       wallMs,
@@ -271,10 +292,11 @@ export class Liveness {
     this.#verifications += 1;
     watch.isVerifying = true;
     const end = watch.beginVerification();
-    const verification = await verify(this.#context, row, ({ server, result }) => {
+    const onAnswer = ({ server, result }: NodeProbe) => {
       if (result === 'answered') this.#reachability.noteSuccess(server, node);
       else this.#reachability.noteFailure(server, node, this.#isRunning(node));
-    });
+    };
+    const verification = await verify(this.#context, row, onAnswer, this.#isAddressTaken(row, watch));
     if (verification.outcome === 'reached' && state !== 'alive') await this.#callAgent(row, watch);
     this.#verifications -= 1;
     watch.isVerifying = false;
@@ -283,6 +305,13 @@ export class Liveness {
     this.#startQueued();
     this.#consider(node);
     if (!watch.isWriting && !watch.isVerifying) settle(watch);
+  }
+
+  #isAddressTaken(row: NodeRow, watch: NodeWatch): boolean {
+    const { gossip, name } = this.#context;
+    if (!isEnrolledAgent(row)) return false;
+    const member = gossip.member(row.name);
+    return member?.host === row.address && isReplaced({ row, member, callerId: watch.facts(name).callerId });
   }
 
   /**
@@ -313,7 +342,8 @@ export class Liveness {
     const { clock, gossip, state, isElectionLogged } = this.#context;
     const { node, nodeId } = command.identity;
     // Agents of Consul and Serf cannot be asked.
-    if (gossip.member(node)?.isRollcall === false) return command;
+    if (gossip.member(node)?.isRollcall === false && !isEnrolledAgent(state().catalog.node(node)))
+      return command;
     watch.askedWhyMs ??= clock.nowMs();
     const report = await this.#runHistory(node, nodeId);
     if (report === null || !isElectionLogged())

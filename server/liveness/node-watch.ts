@@ -22,6 +22,8 @@ export class NodeWatch {
   timer: Timer | null = null;
   isVerifying = false;
   isWriting = false;
+  /** Whether the node has missed a ping of `ping-rounds.ts`, and has not been verified since. */
+  hasMissedPing = false;
   /** Callbacks that run once, as soon as the leader waits neither for pings to this node nor for a Raft command about this node. */
   readonly onSettled: Array<() => void> = [];
   /** The number of gossip queries that have asked for this node. Nodes with fewer queries are asked for first. */
@@ -58,7 +60,8 @@ export class NodeWatch {
   noteObservation(observation: Observation): void {
     this.#observations.delete(observation.observer);
     this.#observations.set(observation.observer, { observation, receivedMs: this.#clock.nowMs() });
-    const [oldest] = this.#observations.keys();
+    // Answers to a gossip query can name any observer, and must not displace the report of the node itself.
+    const oldest = [...this.#observations.keys()].find((observer) => observer !== observation.node);
     if (this.#observations.size > observersMax) this.#observations.delete(oldest!);
     this.#hasNews = true;
   }
@@ -69,6 +72,7 @@ export class NodeWatch {
     this.#hasNews = false;
     return (verification) => {
       this.#verification = verification;
+      this.hasMissedPing = false;
       this.#verifiedMs = this.#clock.nowMs();
       if (verification.outcome === 'reached') this.#reachedMs = startedMs;
       else this.askedWhyMs = null;
@@ -89,6 +93,7 @@ export class NodeWatch {
       }
       this.askedWhyMs = null;
       this.#verification = null;
+      this.hasMissedPing = false;
       this.#verifiedMs = never;
       this.#silentCount = 0;
     };
@@ -111,7 +116,7 @@ export class NodeWatch {
       observations: [...ofServers, ...reported],
       verification: this.#verification,
       verifiedAgoMs,
-      isVerifying: this.isVerifying,
+      isVerifying: this.isVerifying || this.hasMissedPing,
       hasNews: this.#hasNews,
       reachedAgoMs: nowMs - this.#reachedMs,
       silentMs: this.#silentCount === 0 ? 0 : this.#verifiedMs - this.#silentSinceMs,

@@ -1,7 +1,7 @@
 /** Finds out whether this server can reach the agent of a node, by a gossip ping or on an RPC connection. */
 import { isExpected } from '../../proto/errors.ts';
 import type { Clock, Endpoint } from '../../proto/host.ts';
-import type { PingResult } from '../../proto/schema/member-report.ts';
+import { hasAnswered, type PingResult } from '../../proto/schema/member-report.ts';
 import type { GossipView } from '../gossip-view.ts';
 
 export interface PingContext {
@@ -18,6 +18,8 @@ interface Target {
   readonly address: Endpoint;
   /** Whether an answer from another address, which gossip has announced, counts too. */
   readonly mayHaveMoved: boolean;
+  /** See `liveness.probe`. */
+  readonly only?: 'address' | 'connection' | undefined;
 }
 
 /** How long a server waits for the answer to a gossip ping before it also calls the agent over RPC. Most pings are answered sooner. */
@@ -34,16 +36,17 @@ export async function pingNode(context: PingContext, target: Target): Promise<Pi
     isConnected = answersCall(context);
   });
   const result = await pingAddresses(context.gossip, target).finally(() => timer.cancel());
-  if (result === 'answered' || result === 'left') return result;
+  if (hasAnswered(result)) return result;
   return (await (isConnected ?? answersCall(context))) ? 'connected' : result;
 }
 
 async function pingAddresses(
   gossip: GossipView,
-  { node, nodeId, address, mayHaveMoved }: Target,
+  { node, nodeId, address, mayHaveMoved, only }: Target,
 ): Promise<PingResult> {
+  if (only === 'connection') return 'timeout';
   const member = gossip.member(node);
-  if (member === undefined) return gossip.ping(node, address);
+  if (member === undefined || only === 'address') return gossip.ping(node, address);
   const announced = { host: member.host, port: member.port };
   if (member.host === address.host) {
     // A ping names the node but not its id, so another agent that has taken over the name would answer.

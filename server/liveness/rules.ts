@@ -6,11 +6,13 @@
 
 import { isReachable } from '../../proto/schema/member-report.ts';
 import { noEvidence } from '../../proto/text/failure-sentence.ts';
+import { isEnrolledAgent } from '../enrollment/verified-address.ts';
 import type { CommandBody } from '../fsm/command.ts';
 import { type GossipMember, isUp } from '../gossip-view.ts';
 import {
   exitCommand,
   failCommand,
+  hasConfirmedLeave,
   hasLeft,
   type Json,
   joinCommand,
@@ -78,7 +80,7 @@ const aliveRules: ReadonlyArray<Rule<RowFacts>> = [
   ['nobody doubts it', (facts) => !isInDoubt(facts), none],
   [
     'the agent confirms its exit',
-    (facts) => outcomeOf(facts) === 'left' && currentExits(facts).length > 0,
+    (facts) => outcomeOf(facts) === 'left' && (currentExits(facts).length > 0 || hasConfirmedLeave(facts)),
     writeExit,
   ],
   [
@@ -88,8 +90,7 @@ const aliveRules: ReadonlyArray<Rule<RowFacts>> = [
   ],
   [
     'another agent has its name',
-    ({ row, member }) =>
-      member !== undefined && isUp(member) && member.id !== row.id && member.copyOf !== row.id,
+    isReplaced,
     ({ row, member }) =>
       write(failCommand(row, { ...noEvidence, Reason: 'replaced', Detail: member?.id ?? '' })),
   ],
@@ -188,12 +189,23 @@ function mayJoin(facts: Facts, member: GossipMember): boolean {
   if (row?.appliedAs !== undefined) return false;
   // Another agent is alive under this name in the catalog. That agent must fail or leave before this member gets the name.
   if (isAliveAgent(row) && member.copyOf !== row?.id) return false;
+  if (facts.needsCallToJoin) return callerId === member.id;
   // After a rename, gossip can still list the old name as alive for some seconds. If the host stops or fails in that time, the old name
   // must not take the node id back. So an absent node gets another name only when its agent calls the leader under that name.
   if (idOwner !== undefined && idOwner.state !== 'alive' && idOwner.journalId !== '')
     return callerId === member.id;
   const takesOver = row !== undefined || idOwner !== undefined || isExpectedBack;
   return !takesOver || !hasAccessControl || callerId === member.id;
+}
+
+/** Whether another agent runs under the node's name. For an enrolled node, that agent must have called with a token for the name. */
+export function isReplaced({
+  row,
+  member,
+  callerId,
+}: Pick<RowFacts, 'row' | 'member' | 'callerId'>): boolean {
+  if (member === undefined || !isUp(member) || member.id === row.id || member.copyOf === row.id) return false;
+  return !isEnrolledAgent(row) || (callerId !== '' && callerId === member.id);
 }
 
 function isAliveAgent(row: Facts['row']): boolean {
@@ -245,12 +257,14 @@ function awaitsEvidence(facts: RowFacts): boolean {
   const exits = currentExits(facts);
   const lacksEvidence =
     exits.length > 0 && !hasLeft(facts, exits) && bestEvidence(facts, exits) === undefined;
-  return lacksEvidence && facts.changedAgoMs < evidenceWaitMs;
+  // A member that keeps changing the node's entry must not postpone the event for ever.
+  return lacksEvidence && facts.changedAgoMs < evidenceWaitMs && facts.silentMs < unknownMs;
 }
 
-function mayHaveReturned({ row, member, observations, callerId }: RowFacts): boolean {
+function mayHaveReturned({ row, member, observations, callerId, isSelf }: RowFacts): boolean {
   // A stopping server can become the leader once more after it was logged as left. That server must not log its own return.
-  if (member?.state === 'leaving') return false;
+  // Other enrolled agents say in their answer to a ping whether they leave.
+  if (member?.state === 'leaving' && (isSelf || !isEnrolledAgent(row))) return false;
   return callerId === row.id || observations.some(saysUp);
 }
 

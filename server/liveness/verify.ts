@@ -2,11 +2,13 @@
  * Verifies a suspected failure or return by having all servers ping the node. One server alone cannot tell a dead host from a broken
  * link.
  */
+
 import { isExpected } from '../../proto/errors.ts';
 import type { Timer } from '../../proto/host.ts';
 import type { NodeProbe } from '../../proto/rpc.ts';
 import { afterRunning } from '../../proto/running-time.ts';
 import type { NodeRow } from '../../proto/schema/catalog.ts';
+import { isEnrolledAgent, verifiedAddress } from '../enrollment/verified-address.ts';
 import type { LivenessContext } from './context.ts';
 
 export interface Verification {
@@ -32,17 +34,22 @@ export function isAnswer({ result }: NodeProbe): boolean {
   return result === 'answered' || result === 'connected';
 }
 
-/** Has all servers ping the node, and resolves as soon as the outcome is known. `onAnswer` gets every answer, including later ones. */
+/**
+ * Has all servers ping the node, and resolves as soon as the outcome is known. `onAnswer` gets every answer, including later ones.
+ * `isAddressTaken` says that another agent with the node's name runs at the node's address.
+ */
 export async function verify(
   context: LivenessContext,
   row: NodeRow,
   onAnswer: (answer: NodeProbe) => void,
+  isAddressTaken = false,
 ): Promise<Verification> {
-  const hasLeft = ({ result }: NodeProbe) => result === 'left';
-  const { answers, isEnough } = await askServers(context, row, (answer) => {
+  const hasLeft = ({ result }: NodeProbe) => result === 'left' || result === 'exiting';
+  const isFinal = (answer: NodeProbe) => {
     onAnswer(answer);
     return isAnswer(answer) || hasLeft(answer);
-  });
+  };
+  const { answers, isEnough } = await askServers(context, row, isFinal, isAddressTaken);
   if (answers.some(hasLeft)) return { outcome: 'left', answers };
   if (answers.some(isAnswer)) return { outcome: 'reached', answers };
   const isComplete = answers.length >= context.voters().filter((id) => id !== row.id).length;
@@ -57,13 +64,17 @@ export function askServers(
   { clock, gossip, probe, state, voters: currentVoters }: LivenessContext,
   row: NodeRow,
   isFinal?: (answer: NodeProbe) => boolean,
+  isAddressTaken = false,
 ): Promise<{ answers: readonly NodeProbe[]; isEnough: boolean }> {
   const voters = currentVoters();
   const waiting = new Set(voters);
   // If the node is a server without a vote, that server is asked too, because its reply shows that it runs.
   if (state().servers.has(row.id)) waiting.add(row.id);
   const address = { host: row.address, port: gossip.member(row.name)?.port ?? 0 };
-  const params = { node: row.name, nodeId: row.id, ping: address };
+  const target = isEnrolledAgent(row)
+    ? ({ ping: verifiedAddress(row), only: isAddressTaken ? 'connection' : 'address' } as const)
+    : { ping: address };
+  const params = { node: row.name, nodeId: row.id, ...target };
   const answers: NodeProbe[] = [];
   let missing = Math.ceil(voters.length / 2);
   return new Promise((resolve) => {

@@ -44,6 +44,7 @@ export class PeerConnection {
   readonly #host: RpcHost;
   readonly #onDialed: OnDialed;
   #address: Endpoint | undefined;
+  #fallback: Endpoint | undefined;
   #connection: RpcConnection | undefined;
   #dialing: Promise<RpcConnection> | undefined;
   #redial: Timer | undefined;
@@ -71,9 +72,10 @@ export class PeerConnection {
     return this.#dropped;
   }
 
-  setAddress(address: Endpoint): void {
-    const same = this.#address?.host === address.host && this.#address.port === address.port;
-    if (same) return;
+  /** With `fallback`, each attempt dials both addresses at once, so that a false address delays nothing. */
+  setAddress(address: Endpoint, fallback?: Endpoint): void {
+    this.#fallback = isSame(fallback, address) ? undefined : fallback;
+    if (isSame(this.#address, address)) return;
     this.#address = address;
     this.#backoff.reset();
     this.#redial?.cancel();
@@ -178,7 +180,10 @@ export class PeerConnection {
   #dial(): void {
     const address = this.#address;
     if (address === undefined || this.#stopped || this.connected || this.#dialing !== undefined) return;
-    this.#dialing = this.#connectTo(address);
+    this.#dialing =
+      this.#fallback === undefined
+        ? this.#connectTo(address)
+        : this.#connectToEither(address, this.#fallback);
     this.#dialing.then(
       (connection) => {
         this.#dialing = undefined;
@@ -196,6 +201,16 @@ export class PeerConnection {
         if (!this.connected) this.#dialLater();
       },
     );
+  }
+
+  async #connectToEither(address: Endpoint, fallback: Endpoint): Promise<RpcConnection> {
+    const attempts = [this.#connectTo(fallback), this.#connectTo(address)];
+    const first = await Promise.any(attempts).catch(({ errors }: AggregateError) =>
+      Promise.reject(errors[0]),
+    );
+    for (const attempt of attempts)
+      attempt.then((other) => (other === first ? undefined : other.close())).catch(() => {});
+    return first;
   }
 
   async #connectTo(address: Endpoint): Promise<RpcConnection> {
@@ -220,8 +235,12 @@ export class PeerConnection {
   }
 }
 
+function isSame(one: Endpoint | undefined, other: Endpoint): boolean {
+  return one?.host === other.host && one.port === other.port;
+}
+
 /** RPC over the current connection of a peer. */
-export function rpcVia(peer: PeerConnection): Rpc {
+export function rpcVia(peer: Pick<PeerConnection, 'connection'>): Rpc {
   return {
     async call(method, params, options) {
       const connection = await peer.connection();

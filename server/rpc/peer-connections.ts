@@ -23,8 +23,8 @@ export class PeerConnections {
   }
 
   /** Sets the address of a server and connects to it if necessary. Ignores our own id. */
-  setAddress(id: ServerId, address: Endpoint): void {
-    if (id !== this.#host.identity().nodeId) this.#peer(id)?.setAddress(address);
+  setAddress(id: ServerId, address: Endpoint, fallback?: Endpoint): void {
+    if (id !== this.#host.identity().nodeId) this.#peer(id)?.setAddress(address, fallback);
   }
 
   /** Closes the connection to a removed server. */
@@ -58,9 +58,11 @@ export class PeerConnections {
    * none is being opened.
    */
   rpc(to: ServerId): Rpc {
-    const peer = this.#peer(to);
-    if (peer === undefined) throw new ExpectedError('STOPPING', 'this server is stopping');
-    return rpcVia(peer);
+    if (this.#stopped) throw new ExpectedError('STOPPING', 'this server is stopping');
+    // The id may come from gossip. An unknown id gets no entry, so that invented ids cannot take the room of real servers.
+    return rpcVia({
+      connection: () => (this.#peers.get(to) ?? new PeerConnection(to, this.#host)).connection(),
+    });
   }
 
   isConnected(to: ServerId): boolean {

@@ -21,6 +21,7 @@ import { sendHeartbeats } from './heartbeat.ts';
 import { findLimitWarnings } from './limit-warnings.ts';
 import { ProgressProbes } from './progress-probes.ts';
 import { findSubscriberWarnings, recordCursorWaits } from './subscriber-warnings.ts';
+import { findMemberWarning } from './unknown-members.ts';
 import { plannedForWarning, warningAnnouncements } from './warning-events.ts';
 import { WarningSender } from './warning-sender.ts';
 
@@ -62,7 +63,8 @@ export function startLeaderMonitor(
     if (signal.aborted) return;
     await recordCursorWaits(leader, cursors);
     const ofSubscribers = findSubscriberWarnings(leader, cursors, leader.clock.nowMs() - startMs);
-    await recordWarnings(leader, [...findWarnings(context), ...ofLimits, ...ofSubscribers]);
+    const ofMembers = findMemberWarning(leader, leader.clock.nowMs() - startMs);
+    await recordWarnings(leader, [...findWarnings(context), ...ofLimits, ...ofSubscribers, ...ofMembers]);
     sender.run();
     const announcements = warningAnnouncements(leader.state(), leader.clock.wallMs());
     if (announcements.length > 0)

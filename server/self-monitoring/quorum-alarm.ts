@@ -17,7 +17,7 @@ import type { ProgressAnswer } from '../../proto/schema/rpc/self-monitoring.ts';
 import { every } from '../../proto/tasks.ts';
 import type { Consensus } from '../consensus/consensus.ts';
 import type { SkippedEntries } from '../consensus/skipped-entries.ts';
-import type { GossipView } from '../gossip-view.ts';
+import { type GossipView, memberWithId } from '../gossip-view.ts';
 import type { NotifyPorts } from '../notify/notify-task.ts';
 import type { Notice } from '../notify/records.ts';
 import { PartialDeliveries } from '../notify/senders/partial-deliveries.ts';
@@ -258,8 +258,14 @@ export class QuorumAlarm {
   #describe(cause?: string): Loss {
     const { gossip, consensus, clock, isWaiting } = this.#options;
     const createdWallMs = clock.wallMs();
+    const { voters, learners } = consensus.raftNode.status().membership;
+    // Any member can invent failed servers, so only those of the Raft configuration are listed.
+    const servers = [...voters, ...learners].map(
+      (id) => memberWithId(gossip, id, consensus.fsm.state.catalog.nodeById(id)?.name)?.name,
+    );
     const alerts = gossip
       .members()
+      .filter(({ name }) => servers.includes(name))
       .filter((member) => member.server !== null && !isReachable(member))
       .map((member) => ({
         node: member.name,

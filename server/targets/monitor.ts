@@ -42,7 +42,7 @@ const replanMs = 5_000;
 const movesMax = 2_000;
 const updatesMax = 200;
 
-type Leader = Pick<LeaderContext, 'clock' | 'state' | 'propose' | 'gossip'>;
+type Leader = Pick<LeaderContext, 'enrollment' | 'clock' | 'state' | 'propose' | 'gossip'>;
 
 /**
  * Assigns the targets (hosts or URLs without an agent) to agents, and derives each target's status from the agents'

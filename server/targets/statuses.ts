@@ -43,7 +43,7 @@ const uncheckedMsMax = 60_000;
 const reasonMsMin = 10_000;
 const reasonMsEach = 50;
 
-type Leader = Pick<LeaderContext, 'clock' | 'state' | 'gossip'>;
+type Leader = Pick<LeaderContext, 'enrollment' | 'clock' | 'state' | 'gossip'>;
 type Check = Pick<TargetUpdate, 'check' | 'status' | 'output'>;
 
 export class TargetStatuses {
@@ -245,10 +245,12 @@ export class TargetStatuses {
    * agents check). The servers refuse such an agent, and without the warning only that agent's log would show it.
    */
   #compareName({ name, revision }: FleetRow, updates: TargetUpdate[]): void {
-    const { gossip, state } = this.#leader;
+    const { enrollment, gossip, state } = this.#leader;
     const { id } = builtInChecks.nameConflict;
     const member = gossip.member(name);
-    const isConflict = member !== undefined && isReachable(member);
+    const mayBeAgent =
+      !enrollment || enrollment.allowGossipMembers === true || state().enrolledNodes.has(name);
+    const isConflict = mayBeAgent && member !== undefined && isReachable(member);
     if (isConflict === (state().catalog.check(name, id) !== undefined)) return;
     const output = `An agent also has the name ${name}, so its host is not monitored. Give one of them another name.`;
     updates.push({

@@ -38,10 +38,23 @@ export const enrollmentSettings = {
           default: '2160h',
           convert: toMs,
         }),
+        allowGossipMembers: value({
+          key: 'enrollment.allow_gossip_members',
+          description:
+            'Lets members that have only the gossip key, such as agents of Consul or Serf, become nodes of the catalog. Any host with that key can then invent nodes and their failures. Set it on all servers.',
+          schema: z.boolean(),
+          default: false,
+        }),
       },
     ),
-    convert: ({ directory, certificateTtlMs }, { folder }) =>
-      directory === undefined ? null : { directory: resolvePath(folder, directory), certificateTtlMs },
+    convert: ({ directory, certificateTtlMs, allowGossipMembers }, { folder }) =>
+      directory === undefined
+        ? null
+        : {
+            directory: resolvePath(folder, directory),
+            certificateTtlMs,
+            ...(allowGossipMembers && { allowGossipMembers }),
+          },
     reload: 'restart',
   }),
 };

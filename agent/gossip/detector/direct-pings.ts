@@ -3,9 +3,12 @@
  * them to verify failures. Every agent also repeats them for members that it reached only indirectly or not at all, to
  * detect a network that is broken between some hosts.
  */
+
 import type { Endpoint, Timer } from '../../../proto/host.ts';
-import type { PingResult } from '../../../proto/schema/member-report.ts';
+import { hasAnswered, type PingResult } from '../../../proto/schema/member-report.ts';
+import type { AckHandler } from '../ack-handlers.ts';
 import type { GossipCore } from '../gossip-core.ts';
+import { sameBytes } from '../members/addresses.ts';
 
 /**
  * Maximum number of direct pings in progress. It is below the limit for outgoing TCP streams, so that some streams
@@ -17,6 +20,15 @@ const packets = 10;
 const timeoutMsMax = 6_000;
 const watchedMax = 4;
 const watchIntervalMs = 5_000;
+
+/** The payload of an ack that means `exiting`. Other acks carry network coordinates, which begin with the byte 1. */
+export const exitingPayload = Uint8Array.of(0xff);
+
+/** Returns what this node answers to a direct ping. */
+export function ownPingResult({ config, localNode }: Pick<GossipCore, 'config' | 'localNode'>): PingResult {
+  if (!localNode.isStopping) return 'answered';
+  return config.isEnrolled && localNode.record.tags.has('rc_exit') ? 'exiting' : 'left';
+}
 
 export class DirectPings {
   readonly #core: GossipCore;
@@ -37,7 +49,7 @@ export class DirectPings {
    * Pings a member over UDP and TCP for up to two probe timeouts. The member does not have to be in the member list.
    */
   ping(name: string, to: Endpoint, onDone: (result: PingResult) => void): void {
-    const { ackHandlers, config, localNode, sender, streamRequests, timers } = this.#core;
+    const { ackHandlers, config, localNode, random, sender, streamRequests, timers } = this.#core;
     const stepMs = Math.min(timeoutMsMax, 2 * config.probeTimeoutMs) / packets;
     let timer: Timer | null = null;
     let isDone = false;
@@ -50,10 +62,14 @@ export class DirectPings {
       ackHandlers.remove(seqNo);
       onDone(result);
     };
-    const seqNo = ackHandlers.register({
-      onAck: () => finish('answered'),
+    const handler: AckHandler = {
+      onAck: (payload) =>
+        finish(payload !== null && sameBytes(payload, exitingPayload) ? 'exiting' : 'answered'),
       onNack: (from) => from.host === to.host && finish('left'),
-    });
+    };
+    const seqNo = config.isEnrolled
+      ? ackHandlers.registerSecret(handler, random)
+      : ackHandlers.register(handler);
     const ping = localNode.ping(seqNo, name);
     const step = (sent: number) => {
       // Even after TCP was refused, send a few UDP packets, because a firewall may only block TCP.
@@ -84,7 +100,7 @@ export class DirectPings {
       if (!members.has(number) || members.state(number) === 'left') this.#watched.delete(name);
       else if (members.isReachable(number)) {
         this.ping(name, members.record(number).endpoint, (result) => {
-          if (result === 'answered' || result === 'left') this.#watched.delete(name);
+          if (hasAnswered(result)) this.#watched.delete(name);
           else onEvent({ kind: 'unreachable', name });
         });
       }

@@ -40,6 +40,7 @@ const notifiedMax = 256;
 const nameLengthMax = 255;
 
 export class MemberUpdates {
+  membersMax: number;
   readonly #options: MemberUpdatesOptions;
   readonly #suspicions = new Map<number, Suspicion>();
   /** When this agent last told each member that it is listed as dead or left, keyed by member number. */
@@ -47,6 +48,7 @@ export class MemberUpdates {
 
   constructor(options: MemberUpdatesOptions) {
     this.#options = options;
+    this.membersMax = options.config.membersMax;
   }
 
   aliveNode(message: Alive): void {
@@ -177,10 +179,10 @@ export class MemberUpdates {
   }
 
   #hasRoomFor(name: string): boolean {
-    const { callbacks, config, members, records, serfMembers } = this.#options;
+    const { callbacks, members, records, serfMembers } = this.#options;
     if (members.has(records.numberOf(name)) || serfMembers.numberOf(name) !== undefined) return true;
-    if (serfMembers.count >= config.membersMax) callbacks.onFull();
-    return serfMembers.count < config.membersMax && members.count < config.membersMax;
+    if (serfMembers.count >= this.membersMax) callbacks.onFull();
+    return serfMembers.count < this.membersMax && members.count < this.membersMax;
   }
 
   /**

@@ -39,7 +39,8 @@ export class LocalNodeUpdates {
    */
   announce(onSent: (() => void) | null = null): void {
     const { localNode, members, onUpdated, sender, timers } = this.#options;
-    localNode.incarnation += 1;
+    // Another member can drive the incarnation to the highest number that a message can hold.
+    localNode.incarnation = Math.min(localNode.incarnation + 1, incarnationMax);
     members.setAlive(localNode.record, localNode.incarnation, timers.nowMs());
     sender.broadcast(localNode.aliveMessage(), onSent);
     onUpdated();

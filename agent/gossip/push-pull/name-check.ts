@@ -2,12 +2,14 @@
  * Checks that no other agent uses this node's name before the response to a push/pull is merged. If the response lists
  * the name for an agent with a different data directory, that agent is probed. If it answers, this agent must stop. If
  * it does not answer, it has died and the cluster has not noticed yet, so the push/pull is repeated until the cluster
- * has.
+ * has. An enrolled agent only reports the conflict, because any member can send such a response and answer the probe.
  */
+
 import type { PushNodeState } from '../../../proto/gossip/messages.ts';
 import type { Endpoint } from '../../../proto/host.ts';
 import { formatAddress } from '../../../proto/text/address.ts';
 import { Probe, type ProbeOptions } from '../detector/probe.ts';
+import type { ConflictingNode } from '../gossip-event.ts';
 import type { MemberRecord, MemberRecords } from '../members/node-records.ts';
 
 export interface NameConflictCheckOptions extends Omit<ProbeOptions, 'target' | 'mode' | 'onDone'> {
@@ -48,11 +50,12 @@ export class NameConflictCheck {
       target: other,
       mode: 'final',
       onDone: ({ answered }) => {
-        if (answered) {
+        if (answered && !this.#options.config.isEnrolled) {
           onDone([], this.#giveUp(other));
           return;
         }
-        this.#scheduleRetry(from);
+        if (answered) this.#options.onEvent({ kind: 'name-conflict', other: conflictingNode(other) });
+        else this.#scheduleRetry(from);
         const rest = nodes.filter(({ name }) => name !== other.name);
         onDone(rest, null);
       },
@@ -77,7 +80,7 @@ export class NameConflictCheck {
     counters.add('names_taken');
     // Announce this node only to the other agent, so that its log also shows that a second host has the same name.
     sender.sendToMember(other, localNode.aliveMessage());
-    onEvent({ kind: 'name-taken', other: { name: other.name, address, id: other.id } });
+    onEvent({ kind: 'name-taken', other: conflictingNode(other) });
     return `the node name "${other.name}" is used by a live member at ${address}`;
   }
 
@@ -90,4 +93,8 @@ export class NameConflictCheck {
       this.#options.retry(from);
     });
   }
+}
+
+function conflictingNode({ name, endpoint, id }: MemberRecord): ConflictingNode {
+  return { name, address: formatAddress(endpoint), id };
 }

@@ -83,7 +83,7 @@ export class InternalQueries {
   #execute(operation: KeyringOperation, key: Uint8Array, { ltime, sourceNode }: SerfQuery): string {
     const { config, keyring, onEvent } = this.#core;
     if (keyring.primary === null) return 'this agent does not encrypt gossip';
-    if (!config.acceptsKeyQueries) return 'this host is enrolled: run `rollcall keyring` on a server';
+    if (config.isEnrolled) return 'this host is enrolled: run `rollcall keyring` on a server';
     if (operation === 'list') return '';
     try {
       keyring.change(operation, key, ltime);

@@ -1,7 +1,7 @@
 /**
  * Resolves a conflict in which another agent announces this node's name. As in Serf, the cluster votes on it with a
  * query. This agent only stops if it loses the vote and has just started. An agent that has been running longer keeps
- * the name and reports the conflict.
+ * the name and reports the conflict. An enrolled agent always does that, because one member can forge all votes.
  */
 import { encodeText } from '../../../proto/gossip/lossless-text.ts';
 import { decodeSerf } from '../../../proto/gossip/serf/serf-codec.ts';
@@ -34,7 +34,7 @@ export class ConflictVote {
 
   /** Starts a vote on who owns the name. At most one vote is started per minute. */
   start(info: NodeInfo): void {
-    const { localNode, records, serf, timers } = this.#options;
+    const { config, localNode, onEvent, records, serf, timers } = this.#options;
     const nowMs = timers.nowMs();
     if (nowMs - this.#votedMs < voteIntervalMs) return;
     this.#votedMs = nowMs;
@@ -44,6 +44,10 @@ export class ConflictVote {
       address: record === undefined ? 'an invalid address' : formatAddress(record.endpoint),
       id: record?.id ?? '',
     };
+    if (config.isEnrolled) {
+      onEvent({ kind: 'name-conflict', other });
+      return;
+    }
     serf.query(
       { name: conflictQueryName, payload: encodeText(localNode.name) },
       { onDone: (result) => this.#onResult(result, other) },

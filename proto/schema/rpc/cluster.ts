@@ -1,5 +1,7 @@
 /** Status of a server, and what servers ask of each other. */
+
 import { z } from 'zod';
+import type { Endpoint } from '../../host.ts';
 import type { HistorySummary, RaftMessage, SnapshotMeta } from '../../raft.ts';
 import { call, message, type Nothing, noParams } from './wire.ts';
 
@@ -127,6 +129,14 @@ export const clusterRpc = {
    * cluster would lose its quorum.
    */
   'server.leave': call(z.object({ nodeId: z.string().min(1) })).returns<Nothing>(),
+  /**
+   * Tells an enrolled agent what it must not take from gossip: the servers of the Raft configuration, and the number of nodes in the
+   * catalog. Rejects with NO_LEADER, because a server without a leader may be outdated.
+   */
+  'cluster.directory': call(noParams).returns<{
+    servers: ReadonlyArray<{ nodeId: string; name: string; address: Endpoint }>;
+    nodeCount: number;
+  }>(),
   'server.clock': call(noParams).returns<ClockReport>(),
   /** The wall clock on which the servers agree, in Unix milliseconds. */
   'leader.time': call(noParams).returns<{ wallMs: number }>(),

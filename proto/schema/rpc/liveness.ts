@@ -136,6 +136,11 @@ export const livenessRpc = {
       nodeId,
       /** The gossip address according to the catalog. The port is 0 if the leader does not know the port. */
       ping: z.object({ host: z.string().max(512), port: count.max(65_535) }),
+      /**
+       * Set for an enrolled agent, about which the server's member list proves nothing. `address`: ping exactly `ping`. `connection`: only
+       * call the agent, because another agent with its name answers at that address.
+       */
+      only: z.enum(['address', 'connection']).optional(),
     }),
   ).returns<NodeProbe>(),
 };

@@ -26,6 +26,8 @@ export type NodeIdClaim = Readonly<z.infer<typeof nodeIdClaim>>;
 export interface NodeIdHolder {
   readonly node: string;
   readonly address: string;
+  /** True if that agent has only the name of the claiming agent, so that a new node id would not help. */
+  readonly hasOtherId?: boolean;
 }
 
 export const nodeClaimRpc = {

@@ -1,9 +1,12 @@
 /** Status of a server, and changes of leadership and membership. */
+import { ExpectedError } from '../../../proto/errors.ts';
 import type { RpcCalls } from '../../../proto/rpc.ts';
 import { clusterRpc } from '../../../proto/schema/rpc/cluster.ts';
 import type { State } from '../../fsm/state.ts';
 import { msUntilFinalized } from '../../leader/finalize-upgrade.ts';
+import { requireAgent } from '../caller.ts';
 import { defineMethods } from '../method.ts';
+import { configuredAddresses } from '../peer-addresses.ts';
 import { leaderTasksOf, type MethodContext } from './context.ts';
 
 export const clusterMethods = defineMethods(clusterRpc, {
@@ -50,6 +53,21 @@ export const clusterMethods = defineMethods(clusterRpc, {
     runsOn: 'any',
     idempotency: 'read',
     handle: (params, { consensus, caller }) => consensus.snapshotter.serve(params, caller.nodeId),
+  },
+  'cluster.directory': {
+    access: (_, { caller }) => requireAgent(caller),
+    runsOn: 'any',
+    idempotency: 'read',
+    handle: (_, { consensus: { fsm, raftNode } }) => {
+      if (raftNode.softState.leader === null) throw new ExpectedError('NO_LEADER');
+      const { catalog } = fsm.state;
+      const servers = [...configuredAddresses(raftNode.status().membership)].map(([nodeId, address]) => ({
+        nodeId,
+        name: catalog.nodeById(nodeId)?.name ?? nodeId,
+        address,
+      }));
+      return { servers, nodeCount: catalog.nodeCount };
+    },
   },
   'server.clock': {
     access: 'servers',

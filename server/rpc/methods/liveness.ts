@@ -55,7 +55,7 @@ export const livenessMethods = defineMethods(livenessRpc, {
     access: 'servers',
     runsOn: 'any',
     idempotency: 'read',
-    handle: async ({ node, nodeId, ping }, { context }) => {
+    handle: async ({ node, nodeId, ping, only }, { context }) => {
       const { clock, gossip, name } = context;
       const callAgent = () => pingConnections(context, { node, nodeId });
       const row = context.consensus()?.fsm.state.catalog.node(node);
@@ -65,7 +65,7 @@ export const livenessMethods = defineMethods(livenessRpc, {
         row === undefined || !needsOwnAgent({ row, hasAccessControl: context.tokens !== null });
       const result = await pingNode(
         { clock, gossip, callAgent },
-        { node, nodeId, address: ping, mayHaveMoved },
+        { node, nodeId, address: ping, mayHaveMoved, only },
       );
       const member = gossip.member(node);
       const contactAgoMs = context.contactAgoMs(nodeId);

@@ -1,8 +1,10 @@
 /** Checks whether another running agent uses the same node id, because its data directory was copied. */
+
 import { isExpected } from '../../../proto/errors.ts';
 import type { Clock, Timer } from '../../../proto/host.ts';
 import type { NodeIdHolder, Rpc, RpcCalls } from '../../../proto/rpc.ts';
 import { nodeClaimRpc } from '../../../proto/schema/rpc/node-claim.ts';
+import { isEnrolledAgent } from '../../enrollment/verified-address.ts';
 import { ownsNode, verifyAgent } from '../caller.ts';
 import { defineMethods, type MethodRequest } from '../method.ts';
 
@@ -21,9 +23,29 @@ export const nodeClaimMethods = defineMethods(nodeClaimRpc, {
     access: 'anyone',
     runsOn: 'any',
     idempotency: 'read',
-    handle: findHolder,
+    handle: async (params, request) => {
+      const [byId, byName] = await Promise.all([
+        findHolder(params, request),
+        findNameHolder(params, request),
+      ]);
+      return { holder: byId.holder ?? byName };
+    },
   },
 });
+
+/**
+ * Finds a running, enrolled agent that has the claimed name and another node id. The claiming agent is then a copy that has already
+ * taken a new id. Without enrollment, gossip stops such an agent.
+ */
+async function findNameHolder(params: Claim['params'], request: MethodRequest): Promise<NodeIdHolder | null> {
+  const row = request.context.consensus()?.fsm.state.catalog.node(params.claim.node);
+  if (request.caller.kind === 'server' || !isEnrolledAgent(row) || row.id === params.claim.nodeId)
+    return null;
+  // The agent in the catalog keeps the name, even if the copy has run for longer.
+  const claim = { ...params.claim, nodeId: row.id, runningMs: 0 };
+  const { holder } = await findHolder({ ...params, claim }, request);
+  return holder && { ...holder, hasOtherId: true };
+}
 
 async function findHolder(
   params: Claim['params'],

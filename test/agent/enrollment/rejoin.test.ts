@@ -57,6 +57,7 @@ function start(keys: string[], version: number, reply: Admission | Lockout) {
     isCutOff: () => host.isCutOff,
     isOnlyServer: () => false,
     serversInGossip: () => host.serversInGossip,
+    confirmedServers: () => host.serversInGossip,
     readServers: async () => host.list,
     writeServers: async (list) => {
       host.list = list;

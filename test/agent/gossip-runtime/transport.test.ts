@@ -213,3 +213,9 @@ test('`close` ends all streams', async () => {
   expect(await pending).toBe('failed: closed');
   expect(await ask(asker, mute.local, 'anybody?')).toBe('failed: error');
 });
+
+test('a packet to port 0 is counted and dropped', async () => {
+  const transport = await open();
+  transport.send({ host: '127.0.0.1', port: 0 }, Uint8Array.of(1));
+  expect(transport.counters.packetsUnsendable).toBe(1);
+});

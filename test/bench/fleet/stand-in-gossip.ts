@@ -10,7 +10,7 @@ import type { GossipMembership, GossipStart } from '../../../agent/gossip-runtim
 import { ExpectedError } from '../../../proto/errors.ts';
 import type { PingResult } from '../../../proto/schema/member-report.ts';
 
-const pingMs: Record<PingResult, number> = { answered: 1, left: 1, refused: 300, timeout: 1_000 };
+const pingMs: Record<PingResult, number> = { exiting: 1, answered: 1, left: 1, refused: 300, timeout: 1_000 };
 
 export class StandInGossip {
   /** By node name. Default: `answered`. */
@@ -72,6 +72,7 @@ export class StandInGossip {
       onQuery: never,
       onUserEvent: never,
       probe: ignored,
+      limitMembers: async () => {},
       fireEvent: ignored,
       setTags: ignored,
       leave: ignored,

@@ -27,7 +27,6 @@ function start() {
     clock,
     logger: { ...silent, warn: (text) => seen.warnings.push(text) },
     gossip: { members: () => [] },
-    isServer: () => true,
     state: () => harness.fsm.state,
     rpc: () => ({
       call: async (_, params) => {

@@ -62,7 +62,6 @@ test.each<[string, string, Case]>([
       {
         name: 's1',
         gossip: { members: () => [] },
-        isServer: () => true,
         state: () => stateOf(),
         cluster: () => ({ clusterId: 'own', formerly: ['former'] }),
         hasLeader: () => true,

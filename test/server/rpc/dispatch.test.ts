@@ -174,6 +174,7 @@ const table: { [M in RpcMethod]: [allowed: Who[], params: ParamsOf<M>] } = {
   'problems.opened': [[...readers, 'agent', 'otherAgent', 'posingAgent'], { filter }],
   'raft.messages': [servers, { messages: [] }],
   'server.health': [readers, {}],
+  'cluster.directory': [agents, {}],
   'server.clock': [servers, {}],
   'server.leave': [servers, { nodeId: 'x' }],
   'server.list': [readers, { stale: true }],

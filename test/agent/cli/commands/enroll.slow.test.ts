@@ -66,7 +66,6 @@ async function startServer({ pair = own.pairOf('s1', 'server'), ca = own.ca, ahe
     clock: { nowMs: () => 0, after: () => ({ cancel() {} }), wallMs: () => Date.now() + aheadMs },
     logger: silent,
     gossip: { members: () => [] },
-    isServer: () => true,
     state: () => null,
     rpc: () => ({
       call: async (method, params) => {

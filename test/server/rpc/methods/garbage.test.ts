@@ -32,6 +32,7 @@ test('invalid parameters of any method give an expected error', async () => {
     'autopilot.config',
     'leader.time',
     'server.clock',
+    'cluster.directory',
     'server.list',
     'silence.list',
     'outage.list',

@@ -1,0 +1,16 @@
+/**
+ * An enrolled agent tells the servers its gossip address over its verified connection. The servers ping it only there, so that no other
+ * member can answer in its name.
+ */
+import type { Endpoint } from '../../proto/host.ts';
+import type { NodeRow } from '../../proto/schema/catalog.ts';
+
+export type EnrolledRow = NodeRow & { readonly settings: { readonly gossipPort: number } };
+
+export function isEnrolledAgent(row: NodeRow | undefined): row is EnrolledRow {
+  return row?.settings?.gossipPort !== undefined && !row.external;
+}
+
+export function verifiedAddress({ address, settings }: EnrolledRow): Endpoint {
+  return { host: address, port: settings.gossipPort };
+}
