@@ -5,6 +5,7 @@ import { keyToBase64 } from '../../proto/gossip/encryption.ts';
 import type { Endpoint } from '../../proto/host.ts';
 import { lazyImport } from '../../proto/lazy-import.ts';
 import { connectionsMax as socketsMax } from '../../proto/rpc/tcp.ts';
+import type { PortTester } from '../../proto/schema/rpc/liveness.ts';
 import { requireFreeSpace } from '../../proto/store/free-space.ts';
 import { outdatedKey } from '../../server/consensus/history-rules.ts';
 import { checkCertificate } from '../../server/enrollment/authority.ts';
@@ -31,8 +32,17 @@ async function loadHost(context: ServerContext) {
   return (await import('./receiver-host.ts')).realReceiverHost(() => context.secrets());
 }
 
-function realReceivers(context: ServerContext): Pick<NotifyPorts, 'makeReceiver' | 'ping'> {
+/** What a server needs from its host besides the disk and the network of `ServerContext`. */
+export interface ServerHostPorts extends Pick<NotifyPorts, 'makeReceiver' | 'ping'> {
+  readonly loadAuthority: typeof loadAuthority;
+  readonly testPorts: PortTester;
+}
+
+function realPorts(context: ServerContext): ServerHostPorts {
   return {
+    loadAuthority,
+    testPorts: async (target) =>
+      (await loadPortTest()).testPorts(target, context.config, context.keyring().keys),
     async makeReceiver(config) {
       const { makeReceiver } = await import('../../server/notify/receivers/index.ts');
       return makeReceiver(config, await loadHost(context));
@@ -44,14 +54,12 @@ function realReceivers(context: ServerContext): Pick<NotifyPorts, 'makeReceiver'
   };
 }
 
-/**
- * Creates the server and opens its RPC port. The second parameter lets the simulator supply its own notification
- * receivers.
- */
+/** Creates the server and opens its RPC port. The simulator passes `replaced`, so that the server uses no real file or socket. */
 export async function startServer(
   context: ServerContext,
-  { makeReceiver, ping } = realReceivers(context),
+  replaced: Partial<ServerHostPorts> = {},
 ): Promise<ListeningServer> {
+  const { makeReceiver, ping, loadAuthority, testPorts } = { ...realPorts(context), ...replaced };
   const { config, folder, disk, clock, random, logger, identity } = context;
   const outdated = (reason: string) =>
     new ExpectedError('DISK_OUTDATED', `${reason}. ${outdatedServerAdvice(config)}`);
@@ -142,7 +150,7 @@ export async function startServer(
     },
     notify: { config: () => context.currentConfig().notify, makeReceiver, ping },
     request: async (request) => (await loadHost(context)).request(request),
-    testPorts: async (target) => (await loadPortTest()).testPorts(target, config, context.keyring().keys),
+    testPorts,
     defer: (run) => context.defer(run),
     // A server that was restored may have an old gossip key, and may know no server that it could ask for the new key.
     onServerSeen: (address) => context.onServerAsked(address),

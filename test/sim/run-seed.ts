@@ -3,6 +3,7 @@
 import { repeatCommand, runGossipSeed } from './gossip/run-gossip.ts';
 import { randomHistory } from './histories/random-history.ts';
 import { runHistory, timelineOf } from './histories/run-history.ts';
+import { repeatLiarRun, runLiarSeed } from './liar/run-liar.ts';
 import { type LocksRunResult, repeatLocksRun, runLocksSeed } from './locks/run-locks.ts';
 import { repeatNotifyRun, runNotifySeed } from './notify/run-notify.ts';
 import { repeatServerRun, runServerSeed } from './servers/run-servers.ts';
@@ -14,6 +15,7 @@ export interface SeedOptions {
   readonly notify: boolean;
   readonly history: boolean;
   readonly locks?: boolean;
+  readonly liar?: boolean;
   readonly nodes: number;
   readonly minutes: number;
   /** Servers only; see `ServerRunOptions`. */
@@ -43,6 +45,7 @@ export async function runSeed(seed: string, options: SeedOptions): Promise<SeedR
   const run = { seed, minutes: options.minutes };
   if (options.notify) return withCounts(seed, await runNotifySeed(run), repeatNotifyRun(run));
   if (options.locks) return withCounts(seed, await runLocksSeed(run), repeatLocksRun(run));
+  if (options.liar) return withCounts(seed, await runLiarSeed(run), repeatLiarRun(run));
   if (options.targets) return await runTargets(seed, options);
   if (options.system !== undefined) return await runSystem(seed, options);
   return options.gossip ? runGossip(seed, options) : await runServers(seed, options);

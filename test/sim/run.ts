@@ -17,6 +17,7 @@ npm run sim -- [OPTIONS]            servers with simplified agents, clients and 
 npm run sim -- --gossip [OPTIONS]   the gossip of many members
 npm run sim -- --system [OPTIONS]   whole agents and servers
 npm run sim -- --targets [OPTIONS]  the same, checking targets without an agent
+npm run sim -- --liar [OPTIONS]     an enrolled cluster in which one client host lies
 npm run sim -- --locks [OPTIONS]    keys, transactions, sessions and locks
 npm run sim -- --notify [OPTIONS]   notifications of three servers
 npm run sim -- --history [OPTIONS]  who is notified of what, compared with a model
@@ -24,7 +25,7 @@ npm run sim -- --history [OPTIONS]  who is notified of what, compared with a mod
 --seed SEED         default: random
 --seeds COUNT       runs COUNT seeds, starting with the number SEED
 --workers COUNT     seeds at the same time; default: the number of processors
---minutes MINUTES   virtual time with faults; default 1, with --gossip 2, with --history 10
+--minutes MINUTES   virtual time with faults; default 1, with --gossip and --liar 2, with --history 10
 --nodes COUNT       servers, default 5; with --gossip members, default 50
 --agents COUNT      agents that are not servers
 --faults KIND,…     only with --system: ${systemFaultKinds.join(', ')};
@@ -49,17 +50,18 @@ async function main(): Promise<void> {
     console.log(usage);
     return;
   }
-  const { gossip, targets, notify, history, locks, 'early-batch': earlyBatch } = values;
+  const { gossip, targets, notify, history, locks, liar, 'early-batch': earlyBatch } = values;
   const system = values.system || targets;
   const count = integer('seeds', values.seeds, 1);
   const options: SeedOptions = {
     gossip,
     notify,
     history,
+    ...(liar && { liar }),
     ...(locks && { locks }),
     ...(targets && { targets }),
     nodes: integer('nodes', values.nodes ?? (gossip ? '50' : '5'), 1),
-    minutes: positive('minutes', values.minutes ?? (gossip ? '2' : history ? '10' : '1')),
+    minutes: positive('minutes', values.minutes ?? (gossip || liar ? '2' : history ? '10' : '1')),
     ...(values.agents !== undefined && { agents: integer('agents', values.agents, 1) }),
     ...(values.transitions !== undefined && {
       transitionsPerSecond: positive('transitions', values.transitions),
@@ -76,7 +78,7 @@ async function main(): Promise<void> {
     }),
   };
   const servers = notify || history ? 'notifications' : locks ? 'keys and locks' : 'servers';
-  const simulated = system ? 'whole agents and servers' : gossip ? 'gossip' : servers;
+  const simulated = system || liar ? 'whole agents and servers' : gossip ? 'gossip' : servers;
   console.log(`Simulating ${simulated} for ${options.minutes} virtual minutes, with random faults.`);
   if (count === 1) {
     const result = await runSeed(values.seed, options);
@@ -112,6 +114,7 @@ function parseOptions() {
         notify: flag,
         history: flag,
         locks: flag,
+        liar: flag,
         seed: { type: 'string', default: String(Date.now() % 1_000_000) },
         seeds: { type: 'string', default: '1' },
         workers: { type: 'string', default: String(availableParallelism()) },

@@ -3,6 +3,7 @@ import { expect } from 'vitest';
 import { repeatCommand, runGossipSeed } from './gossip/run-gossip.ts';
 import { randomHistory } from './histories/random-history.ts';
 import { runHistory } from './histories/run-history.ts';
+import { repeatLiarRun, runLiarSeed } from './liar/run-liar.ts';
 import { repeatLocksRun, runLocksSeed } from './locks/run-locks.ts';
 import { repeatNotifyRun, runNotifySeed } from './notify/run-notify.ts';
 import { repeatServerRun, runServerSeed, type ServerRunOptions } from './servers/run-servers.ts';
@@ -65,6 +66,15 @@ export const simulations: readonly Simulation[] = [
       const { violations, counts } = await runTargetsSeed({ seed, minutes: 3 });
       expectNone(violations, `npm run sim -- --targets --seed ${seed} --minutes 3`);
       expect(counts.compared).toBeGreaterThan(0);
+      return [];
+    },
+  },
+  {
+    name: 'a lying host',
+    lastSeed: 2,
+    async run(seed) {
+      const options = { seed, minutes: 1 };
+      expectNone((await runLiarSeed(options)).violations, repeatLiarRun(options));
       return [];
     },
   },

@@ -7,6 +7,7 @@ import type { Endpoint } from '../../../proto/host.ts';
 import type {
   ByteStream,
   ByteStreamEvents,
+  PeerCertificate,
   StreamNetwork,
   StreamServer,
 } from '../../../proto/rpc/byte-stream.ts';
@@ -30,6 +31,8 @@ interface ListeningSocket extends Socket {
 export class VirtualTcp {
   /** Sites whose new connections a firewall drops. */
   readonly blocked = new Set<string>();
+  /** By site: the certificate that TLS would have verified. A site without an entry uses plain TCP. */
+  readonly certificates = new Map<string, PeerCertificate>();
   /** Called for each write to a socket, which is a system call on a real host. */
   onWrite: ((flow: Flow) => void) | null = null;
   readonly #environment: ChannelEnvironment;
@@ -108,7 +111,10 @@ export class VirtualTcp {
     });
     near.other = far;
     far.other = near;
-    for (const stream of [near, far]) stream.onWrite = (flow) => this.onWrite?.(flow);
+    for (const stream of [near, far]) {
+      stream.onWrite = (flow) => this.onWrite?.(flow);
+      stream.certificate = () => this.certificates.get(stream.remote.host) ?? null;
+    }
     listening.process.deliver(() => listening.onStream(far));
     return near;
   }
@@ -118,6 +124,7 @@ class VirtualStream implements ByteStream {
   readonly remote: Endpoint;
   other!: VirtualStream;
   onWrite!: (flow: Flow) => void;
+  certificate!: () => PeerCertificate | null;
   readonly #process: VirtualProcess;
   readonly #channel: ReliableChannel;
   readonly #firewall: Firewall;
@@ -147,6 +154,10 @@ class VirtualStream implements ByteStream {
   }
 
   readonly #onClosed: () => void;
+
+  mayBeServer(): boolean {
+    return this.certificate()?.isServer ?? true;
+  }
 
   receive(events: ByteStreamEvents): void {
     this.#events = events;

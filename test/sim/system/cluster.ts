@@ -2,6 +2,7 @@
 
 import type { AgentConfig } from '../../../agent/config/agent-config.ts';
 import { loadConfig } from '../../../agent/config/load.ts';
+import { fromPlain, type SourceObject } from '../../../agent/config/sources/source-tree.ts';
 import type { AgentLogger } from '../../../agent/logger.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import { notifyConfigOf } from '../../../proto/schema/notify/settings.ts';
@@ -218,10 +219,12 @@ export class WholeSystem {
   }
 }
 
-async function configOf(flags: Parameters<typeof loadConfig>[0]['flags']): Promise<AgentConfig> {
+/** `file` is the content of a configuration file. */
+export async function configOf(flags: Parameters<typeof loadConfig>[0]['flags'], file: object = {}): Promise<AgentConfig> {
+  const extra = fromPlain(file, { file: 'simulation', line: 0, column: 0 }) as SourceObject;
   const host = { hostname: 'host', folder: '/', addresses: [], defaultInterface: '', env: {} };
   const { config, problems } = await loadConfig(
-    { paths: [], flags: { node: 'host', bind: '10.1.0.0', dataDir: '/data', ...flags } },
+    { paths: [], flags: { node: 'host', bind: '10.1.0.0', dataDir: '/data', ...flags }, extra },
     host,
   );
   if (config === null) throw new Error(JSON.stringify(problems));

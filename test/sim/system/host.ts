@@ -6,7 +6,7 @@
 import { setMaxListeners } from 'node:events';
 import { type Agent, startAgent } from '../../../agent/agent.ts';
 import type { AgentConfig } from '../../../agent/config/agent-config.ts';
-import { startServer } from '../../../agent/daemon/start-server.ts';
+import { type ServerHostPorts, startServer } from '../../../agent/daemon/start-server.ts';
 import type { HttpContext } from '../../../agent/http/context.ts';
 import type { AgentLogger } from '../../../agent/logger.ts';
 import { isExpected } from '../../../proto/errors.ts';
@@ -63,6 +63,12 @@ export class SystemHost {
   ];
   /** Changes the configuration at the next start or reload. */
   configure = (config: AgentConfig): AgentConfig => config;
+  /** The gossip keys at the next start, in base64. */
+  keys: readonly string[] = [];
+  /** Replaces ports of the server at the next start. */
+  serverPorts: (process: VirtualProcess) => Partial<ServerHostPorts> = () => ({});
+  /** The logger at the next start. */
+  logger: AgentLogger;
   /** The agent has ended because of an error, and the service manager will start it again. */
   isRestarting = false;
   readonly #ports: SystemHostPorts;
@@ -76,6 +82,7 @@ export class SystemHost {
   constructor(ports: SystemHostPorts) {
     this.#ports = ports;
     this.host = ports.host;
+    this.logger = ports.logger;
     this.histories = [new NodeHistory(ports.host.name)];
   }
 
@@ -261,11 +268,11 @@ export class SystemHost {
         config: this.#config(),
         host: agentPorts({ ...this.#ports, process, disk, random, isListening, canTry, onApi, onGossip }),
         folder,
-        logger: this.#ports.logger,
+        logger: this.logger,
         startServer: this.isServer
-          ? (context) => startServer(context, this.#ports.receivers.of(this, process))
+          ? (context) => startServer(context, { ...this.#ports.receivers.of(this, process), ...this.serverPorts(process) })
           : null,
-        keys: [],
+        keys: this.keys,
         readConfig: async () => this.#config(),
         configSignature: async () => '',
         onEnd: end,
@@ -298,7 +305,9 @@ export class SystemHost {
       if (!parsed.ok) throw new Error(JSON.stringify(parsed.errors));
       return parsed.definition;
     });
-    return { ...this.configure(config), nodeName: this.name, bind: address, advertise: address, checks };
+    const configured = this.configure(config);
+    checks.push(...configured.checks);
+    return { ...configured, nodeName: this.name, bind: address, advertise: address, checks };
   }
 
   /** The check calls this once per run, so the result is recorded here. */

@@ -1,0 +1,94 @@
+/** The hosts, services and routes of the simulation with a lying host, and who must be told about what. */
+import type { Notification } from '../../../server/notify/notification.ts';
+import { WholeSystem } from '../system/cluster.ts';
+import { startEnrolled } from '../system/enrollment.ts';
+import type { SystemHost } from '../system/host.ts';
+
+export interface Service {
+  readonly name: string;
+  /** The honest hosts with an instance. */
+  readonly nodes: readonly string[];
+  /** The value of its label, tag and meta key, and the start of the names of its receivers. */
+  readonly team: string;
+  /** The service or the node in `depends_on`. */
+  readonly parent?: { readonly service: string } | { readonly node: string };
+}
+
+/** Sorts before all other names, so that the liar wins wherever the first row decides. */
+export const liarName = 'a0';
+/** The services that the liar may register, if its join token has a list. */
+export const liarServices = ['cache', 'own'];
+export const services: readonly Service[] = [
+  { name: 'shop', nodes: ['a1'], team: 'red' },
+  { name: 'queue', nodes: ['a2', 'a3'], team: 'blue' },
+  { name: 'cache', nodes: ['a3'], team: 'green' },
+  { name: 'report', nodes: ['a2'], team: 'red', parent: { node: liarName } },
+  { name: 'mail', nodes: ['a1'], team: 'blue', parent: { service: 'queue' } },
+];
+
+const teams = {
+  red: { labels: { team: 'red' } },
+  blue: { tag: 'blue' },
+  green: { meta: { team: 'green' } },
+};
+const routes = [
+  { receiver: 'hosts', match: { kind: 'node' } },
+  { receiver: 'services', match: { kind: 'service' } },
+  // Also gets the warnings, and the problems of checks that do not exist.
+  { receiver: 'everything' },
+  ...Object.entries(teams).flatMap(([team, match]) =>
+    ['check', 'service'].map((kind) => ({ receiver: `${team}-${kind}s`, match: { kind, ...match } })),
+  ),
+];
+const notify = {
+  routes: routes.map((route) => ({ ...route, flapping: false })),
+  receivers: routes.map(({ receiver }) => ({ type: 'webhook', name: receiver, url: 'https://example.com' })),
+  // Three client hosts, one server and the liar can fail together, so a sixth failure is false.
+  outage: { min: 6 },
+};
+
+/** The name under which `Devices` has the program of an instance. */
+export function programOf(service: string, node: string): string {
+  return `${service}.${node}`;
+}
+
+/** Creates three servers, three honest client hosts and the host of the liar. */
+export async function createFleet(seed: number | string): Promise<WholeSystem> {
+  const system = await WholeSystem.create({ seed, servers: 3, agents: 3 });
+  system.addHost(liarName, false);
+  for (const { name, nodes } of services) for (const node of nodes) system.devices.add(programOf(name, node));
+  return system;
+}
+
+/** With `isLimited`, the liar may register only `liarServices`. */
+export function startFleet(system: WholeSystem, isLimited: boolean, receive: (notification: Notification) => void): Promise<void> {
+  for (const host of system.hosts) {
+    host.programs = [];
+    host.serverPorts = (process) => ({
+      makeReceiver: async ({ name }) => ({
+        name,
+        send: async (notification) => {
+          await new Promise<void>((resolve) => void process.after(10, resolve));
+          receive(notification);
+          return { kind: 'delivered', detail: 'HTTP 200' };
+        },
+      }),
+    });
+  }
+  return startEnrolled(system, { fileOf, services: isLimited ? { [liarName]: liarServices } : {} });
+}
+
+function fileOf(host: SystemHost): object {
+  if (host.isServer) return { notify };
+  return {
+    services: services
+      .filter(({ nodes }) => nodes.includes(host.name))
+      .map(({ name, team, parent }) => ({
+        name,
+        tags: [team],
+        meta: { team },
+        ...(parent && { depends_on: [parent] }),
+        checks: [{ id: `${name}-port`, tcp: `${programOf(name, host.name)}:80`, interval: '5s', start_period: '0s', labels: { team } }],
+      })),
+  };
+}

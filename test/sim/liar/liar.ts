@@ -1,0 +1,125 @@
+/** A program on a stolen client host, with the certificate, the tokens and the gossip key of that host. This file decides when it lies. */
+import { decodeSerf } from '../../../proto/gossip/serf/serf-codec.ts';
+import { decodeTags } from '../../../proto/gossip/serf/tags.ts';
+import { makeUuid } from '../../../proto/text/uuid.ts';
+import { VirtualProcess } from '../machine/process.ts';
+import { SeededRandom } from '../machine/random.ts';
+import type { WholeSystem } from '../system/cluster.ts';
+import type { SystemHost } from '../system/host.ts';
+import { liarName } from './fleet.ts';
+import { LyingGossip } from './lying-gossip.ts';
+import { LyingRpc } from './lying-rpc.ts';
+import { type Knowledge, Values } from './values.ts';
+
+/** More than the failures that make an outage. */
+const inventedCount = 8;
+
+export class Liar {
+  readonly #system: WholeSystem;
+  readonly #random: SeededRandom;
+  readonly #known: Knowledge;
+  readonly #gossip: LyingGossip;
+  readonly #rpc: LyingRpc;
+  readonly #count: (what: string) => void;
+  /** The seeds of the lies that the timeline shows already. */
+  readonly #noted = new Set<number>();
+
+  /** Call it while all hosts run. */
+  constructor(system: WholeSystem, victim: SystemHost | null, count: (what: string) => void) {
+    const random = system.random.fork('liar');
+    const stolen = system.hosts.find(({ name }) => name === liarName)!;
+    const newValues = () => new Values(random, this.#known);
+    const clock = new VirtualProcess(system.clock);
+    this.#system = system;
+    this.#random = random;
+    this.#count = count;
+    this.#known = knowledgeOf(system, random, victim);
+    this.#gossip = new LyingGossip(system.network, newValues);
+    const network = system.tcp.ofProcess(stolen.host, clock);
+    const onBug = (error: unknown, method: string) => system.noteBug(`the liar's ${method}`, error);
+    this.#rpc = new LyingRpc({ clock, random, network, newValues, count, onBug });
+    // The real agent corrects the lies about its own node, and answers some calls of the servers.
+    if (random.chance(0.3)) return;
+    system.note('the liar replaces the agent of its host');
+    stolen.end('kill');
+    this.#gossip.listen(this.#known.self.address);
+  }
+
+  start(): void {
+    const random = this.#random;
+    this.#answerAsInvented();
+    for (const tell of [(seed: number) => this.#tellGossip(seed), (seed: number) => this.#tellRpc(seed)]) {
+      // The first lies come quickly, so that every run has accepted lies before the liar is revoked.
+      for (let n = 0; n < 50; n++) this.#system.clock.after(n * 100, () => tell(random.unit()));
+      // With few new lies, the effect of a lie lasts, because no other lie undoes it.
+      this.#every(random.pick([400, 1_500, 10_000]), () => tell(random.unit()));
+      if (this.#known.victim === null) continue;
+      for (const seed of [random.unit(), random.unit()]) this.#every(random.pick([700, 3_000]), () => tell(seed));
+    }
+  }
+
+  #tellGossip(seed: number): void {
+    this.#count('gossip lies');
+    this.#note(seed, this.#gossip.lie(new Values(new SeededRandom(seed), this.#known)));
+  }
+
+  async #tellRpc(seed: number): Promise<void> {
+    this.#count('requests');
+    const accepted = await this.#rpc.lie(new Values(new SeededRandom(seed), this.#known));
+    if (accepted !== null) this.#note(seed, accepted);
+  }
+
+  /** The invented members answer for a while, and then fail together. */
+  #answerAsInvented(): void {
+    let closers: Array<() => void> = [];
+    const toggle = () => {
+      for (const close of closers) close();
+      closers = closers.length > 0 ? [] : this.#known.invented.map(({ address }) => this.#gossip.listen(address));
+    };
+    toggle();
+    this.#every(this.#random.pick([30_000, 600_000]), toggle);
+  }
+
+  #every(meanMs: number, run: () => void): void {
+    this.#system.clock.after(meanMs * this.#random.between(0.5, 1.5), () => {
+      run();
+      this.#every(meanMs, run);
+    });
+  }
+
+  #note(seed: number, lie: object): void {
+    const id = seed.toFixed(6).slice(2);
+    this.#system.note(`    lie ${id} ${this.#noted.has(seed) ? 'again' : JSON.stringify(lie, readable)}`);
+    this.#noted.add(seed);
+  }
+}
+
+function readable(key: string, value: unknown): unknown {
+  if (value instanceof Map) return Object.fromEntries(value);
+  if (key === 'data' && Array.isArray(value)) return Buffer.from(value).toString();
+  if (!(value instanceof Uint8Array)) return value;
+  if (key === 'meta') return [...decodeTags(value)].map((tag) => tag.join('=')).join(' ');
+  return value.length <= 6 ? value.join('.') : (decodeSerf(value).message ?? Buffer.from(value).toString());
+}
+
+function knowledgeOf(system: WholeSystem, random: SeededRandom, victim: SystemHost | null): Knowledge {
+  const members = system.hosts.map(({ api }) => api!.membership.self());
+  const self = members.find(({ name }) => name === liarName)!;
+  const server = () => system.servers.find(({ api }) => api !== null)?.api;
+  const firstStatus = server()!.raftStatus()!;
+  let counter = 10;
+  return {
+    self,
+    members,
+    invented: Array.from({ length: inventedCount }, (_, n) => ({
+      name: `invented-${n}`,
+      address: { host: self.address.host, port: 9_000 + n },
+      tags: { ...random.pick(members).tags, id: makeUuid(random) },
+    })),
+    victim: members.find(({ name }) => name === victim?.name) ?? null,
+    raft: () => ({ ...firstStatus, ...server()?.raftStatus() }),
+    incarnation: (name) => server()?.membership.member(name)?.incarnation ?? 0,
+    wallMs: () => system.clock.wallMs(),
+    next: () => ++counter,
+  };
+}

@@ -1,0 +1,202 @@
+/** One simulated run of an enrolled cluster in which one client host lies, while other hosts and their programs fail. See README.md. */
+import { isExpected } from '../../../proto/errors.ts';
+import type { Violation } from '../checkers/violations.ts';
+import type { SeededRandom } from '../machine/random.ts';
+import type { WholeSystem } from '../system/cluster.ts';
+import type { SystemHost } from '../system/host.ts';
+import { AlertsChecker } from './alerts-checker.ts';
+import { createFleet, liarName, programOf, services, startFleet } from './fleet.ts';
+import { Liar } from './liar.ts';
+import { Truth } from './truth.ts';
+
+export interface LiarRunOptions {
+  readonly seed: number | string;
+  /** Virtual minutes with new failures. The run continues until the receivers know all of them, or a deadline has passed. */
+  readonly minutes: number;
+}
+
+export interface LiarRunResult {
+  readonly violations: readonly Violation[];
+  readonly timeline: readonly string[];
+  readonly counts: Readonly<Record<string, number>>;
+}
+
+/** A run in which one of these counts is 0 proves nothing. */
+const requiredCounts = ['accepted reports', 'accepted gossip', 'told failures'];
+
+export async function runLiarSeed({ seed, minutes }: LiarRunOptions): Promise<LiarRunResult> {
+  const system = await createFleet(seed);
+  const onRejection = (error: unknown) => system.noteBug('unhandled rejection', error);
+  process.on('unhandledRejection', onRejection);
+  try {
+    return await new LiarRun(system).run(minutes * 60_000);
+  } finally {
+    process.off('unhandledRejection', onRejection);
+  }
+}
+
+export function repeatLiarRun({ seed, minutes }: LiarRunOptions): string {
+  return `npm run sim -- --liar --seed ${seed} --minutes ${minutes}`;
+}
+
+class LiarRun {
+  readonly #system: WholeSystem;
+  readonly #random: SeededRandom;
+  readonly #isLimited: boolean;
+  readonly #truth: Truth;
+  readonly #checker: AlertsChecker;
+  readonly #counts: Record<string, number> = {};
+  readonly #count = (what: string) => {
+    this.#counts[what] = (this.#counts[what] ?? 0) + 1;
+  };
+  #endMs = 0;
+
+  constructor(system: WholeSystem) {
+    this.#system = system;
+    this.#random = system.random.fork('faults');
+    this.#isLimited = this.#random.chance(0.75);
+    this.#truth = new Truth(system, this.#isLimited);
+    this.#checker = new AlertsChecker(system, this.#truth, this.#count);
+  }
+
+  async run(durationMs: number): Promise<LiarRunResult> {
+    const system = this.#system;
+    const random = this.#random;
+    const { clock, violations, timeline } = system;
+    const honest = system.hosts.filter(({ name }) => name !== liarName);
+    this.#watchProcesses(honest);
+    await startFleet(system, this.#isLimited, (notification) => this.#checker.receive(notification));
+    this.#endMs = clock.nowMs() + durationMs;
+    const victim = random.chance(0.6) ? random.pick(honest) : null;
+    system.note(`the liar may register ${this.#isLimited ? 'some' : 'all'} services; its victim is ${victim?.name ?? 'any host'}`);
+    this.#checker.sample();
+    this.#countAcceptedGossip(honest);
+    if (!process.env.HONEST) new Liar(system, victim, this.#count).start();
+    void this.#askLiar();
+    for (const host of honest) if (!host.isServer) void this.#failRepeatedly(host);
+    if (random.chance(0.5)) void this.#failServer(victim?.isServer ? victim : random.pick([system.leader!, ...system.servers]));
+    if (random.chance(0.5)) void this.#revoke(random.between(10_000, durationMs / 2));
+    while (violations.none && (this.#hasTime() || !honest.every(({ name }) => this.#checker.isTold(name)))) {
+      await clock.settleFor(1_000);
+      this.#checker.sample();
+    }
+    for (const what of violations.none && !process.env.HONEST ? requiredCounts : [])
+      violations.check(what in this.#counts, 'the run tests something', () => `no ${what}`);
+    return { violations: violations.list, timeline, counts: this.#counts };
+  }
+
+  #hasTime(): boolean {
+    return this.#system.clock.nowMs() < this.#endMs;
+  }
+
+  #watchProcesses(honest: readonly SystemHost[]): void {
+    const system = this.#system;
+    system.onEnd = (host, error) =>
+      system.violations.check(!honest.includes(host), 'no other process ends', () => `${host.name}: ${error}`);
+    for (const host of honest) {
+      const note = (text: string) => system.note(`    ${host.name} logs: ${text}`);
+      const error = (text: string, fields?: object) => {
+        note(text);
+        if (text.startsWith('internal error')) system.noteBug(host.name, `${text} ${JSON.stringify(fields)}`);
+      };
+      host.logger = { ...host.logger, info: note, warn: note, error };
+    }
+  }
+
+  /** Counts the events and the changes of members that only a lie explains, as the first process of each host sees them. */
+  #countAcceptedGossip(honest: readonly SystemHost[]): void {
+    for (const { api } of honest) {
+      api!.membership.onChange(({ member }) => {
+        const real = honest.find(({ name }) => name === member.name);
+        if (real === undefined || (real.up && real.host.starts === 1)) this.#count('accepted gossip');
+      });
+      api!.membership.onUserEvent(({ name }) => {
+        if (name !== 'rollcall:check') this.#count('accepted gossip');
+      });
+    }
+  }
+
+  /** An operator makes the servers call the agent of the stolen host. */
+  async #askLiar(): Promise<void> {
+    while (!this.#truth.isRevoked) {
+      await this.#sleep(4_000);
+      const method = this.#random.pick(['agent.output', 'agent.values', 'agent.run'] as const);
+      const params = { node: liarName, check: 'own-port', checks: ['own-port'] };
+      void this.#random.pick(this.#system.servers).api?.rpc.call(method, params).catch(ignoreExpected);
+    }
+  }
+
+  async #failRepeatedly(host: SystemHost): Promise<void> {
+    const { devices } = this.#system;
+    const random = this.#random;
+    const own = services.filter(({ nodes }) => nodes.includes(host.name));
+    await this.#sleep(random.between(0, 30_000));
+    while (this.#hasTime()) {
+      if (random.chance(0.45)) await this.#failHost(host);
+      else {
+        const programs = random.pick([own, [own[0]!]]).map(({ name }) => programOf(name, host.name));
+        for (const isUp of [false, true]) {
+          for (const program of programs) devices.set(program, isUp);
+          await this.#hold(host, `${programs.join(' and ')}: ${isUp ? 'up' : 'down'}`);
+          if (!this.#hasTime()) return;
+        }
+      }
+    }
+  }
+
+  async #failServer(server: SystemHost): Promise<void> {
+    await this.#sleep(this.#random.between(0, 50_000));
+    this.#checker.serverFailed();
+    await this.#failHost(server);
+  }
+
+  async #failHost(host: SystemHost): Promise<void> {
+    const mayStop = !host.isServer && 'told failures' in this.#counts;
+    const how = mayStop && this.#random.chance(0.2) ? 'stop' : this.#random.pick(['kill', 'power'] as const);
+    if (how === 'stop') {
+      this.#truth.stopped.add(host.name);
+      host.stop();
+    } else host.end(how);
+    await this.#hold(host, `${host.name} goes down: ${how}`);
+    while (host.host.up) await this.#sleep(1_000);
+    if (!this.#hasTime()) return;
+    this.#truth.stopped.delete(host.name);
+    host.start();
+    await this.#hold(host, `${host.name} starts`);
+  }
+
+  /** Keeps a new state until the receivers know it, so that no change escapes its deadline, and then for a random time. */
+  async #hold(host: SystemHost, change: string): Promise<void> {
+    this.#system.note(change);
+    this.#checker.sample();
+    while (!this.#checker.isTold(host.name)) await this.#sleep(1_000);
+    await this.#sleep(this.#random.between(10_000, 40_000));
+  }
+
+  /** As `rollcall force-leave --revoke`, which the operator repeats while the servers have no leader. */
+  async #revoke(afterMs: number): Promise<void> {
+    const { violations } = this.#system;
+    await this.#sleep(afterMs);
+    for (let attempt = 1; !this.#truth.isRevoked; attempt++) {
+      violations.check(attempt <= 6, 'the liar can be revoked', () => 'force-leave has failed for 30 s');
+      const api = this.#system.leader?.api;
+      void api?.membership
+        .forceLeave(liarName, { prune: false })
+        .then(() => api.rpc.call('node.retire', { node: liarName, evenIfAlive: true }))
+        .then(() => {
+          this.#system.note('the liar is revoked');
+          this.#count('revocations');
+          this.#truth.isRevoked = true;
+        }, ignoreExpected);
+      await this.#sleep(5_000);
+    }
+  }
+
+  #sleep(durationMs: number): Promise<void> {
+    return new Promise((resolve) => void this.#system.clock.after(durationMs, resolve));
+  }
+}
+
+function ignoreExpected(error: unknown): void {
+  if (!isExpected(error)) throw error;
+}
