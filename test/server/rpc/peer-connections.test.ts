@@ -217,3 +217,11 @@ test('a restarted or disconnected server is accepted at once', async () => {
   expect((await a.peerConnections.rpc('b').call('status', {})).term).toBe(2);
   expect(a.refused).toEqual([]);
 });
+
+test('calls to invented server ids leave room for a real server', async () => {
+  const { clock, a } = await pair();
+  for (let n = 0; n < 257; n++) a.peerConnections.rpc(`invented-${n}`);
+  a.peerConnections.setAddress('b', at('b'));
+  await clock.settleFor(1_000);
+  expect(a.peerConnections.isConnected('b')).toBe(true);
+});

@@ -1,0 +1,248 @@
+/** An enrolled cluster, and a host that has only the gossip key. */
+
+import { expect, test } from 'vitest';
+import { textToIp } from '../../../agent/gossip/members/addresses.ts';
+import { encodeMeta, localProtocolVersions } from '../../../agent/gossip/members/local-node.ts';
+import { everyEvent } from '../../../proto/filter/event-filter.ts';
+import { noLabel } from '../../../proto/gossip/label.ts';
+import { encodeMessage } from '../../../proto/gossip/memberlist-codec.ts';
+import { type Alive, incarnationMax, type PacketMessage } from '../../../proto/gossip/messages.ts';
+import { decodePacket, encodePacket } from '../../../proto/gossip/packet.ts';
+import { encodeSerf } from '../../../proto/gossip/serf/serf-codec.ts';
+import { encodeStream } from '../../../proto/gossip/stream.ts';
+import { until } from '../../server/cluster.ts';
+import { WholeSystem } from './cluster.ts';
+import { gossipKey, startEnrolled } from './enrollment.ts';
+import type { SystemHost } from './host.ts';
+
+const forger = { host: '10.9.9.9', port: 8301 };
+const options = {
+  label: noLabel,
+  crc: false,
+  sender: 'server',
+  compress: false,
+  seal: { key: gossipKey, version: 1, nonce: new Uint8Array(12) },
+} as const;
+
+function alive(node: string, tags: Record<string, string>, incarnation = 1, at = forger): Alive {
+  return {
+    type: 'alive',
+    node,
+    incarnation,
+    addr: textToIp(at.host),
+    port: at.port,
+    meta: encodeMeta(tags),
+    vsn: localProtocolVersions,
+  };
+}
+
+const left = (node: string): PacketMessage => ({
+  type: 'dead',
+  node,
+  from: node,
+  incarnation: incarnationMax,
+});
+const selfOf = ({ api }: SystemHost) => api!.membership.self();
+const times = <T>(length: number, make: (n: number) => T) => Array.from({ length }, (_, n) => make(n));
+
+/** The forger answers every ping that it receives, and every push/pull with `listed`. */
+async function startCluster({ servers = 1, file = {} } = {}) {
+  const system = await WholeSystem.create({ seed: 'forged gossip', servers, agents: 1 });
+  const settle = (ms: number) => system.clock.settleFor(ms);
+  const wait = <T>(promise: Promise<T>) => until({ settle }, promise);
+  const ended: unknown[] = [];
+  system.onEnd = (_, error) => void ended.push(error);
+  await startEnrolled(system, { fileOf: () => file });
+  await settle(10_000);
+  const send = (host: string, messages: PacketMessage[]) =>
+    system.network.send(forger, { host, port: 8301 }, encodePacket(messages.map(encodeMessage), options));
+  const listed: Alive[] = [];
+  const stopAnswering = system.network.listen(forger, {
+    receivePacket(from, packet) {
+      for (const message of decodePacket(packet, { label: noLabel, keys: [gossipKey] }).messages)
+        if (message.type === 'ping')
+          send(from.host, [{ type: 'ackResp', seqNo: message.seqNo, payload: null }]);
+    },
+    acceptStream: () => ({
+      fail() {},
+      receive() {
+        const nodes = listed.map((each) => ({ ...each, name: each.node, state: 'alive' as const }));
+        return {
+          done: true,
+          reply: encodeStream({ type: 'pushPull', join: false, nodes, userState: new Uint8Array() }, options),
+        };
+      },
+    }),
+  });
+  const tell = (...messages: PacketMessage[]) => {
+    for (const { host } of system.hosts) send(host.site, messages);
+  };
+  const rpc = () => system.leader!.api!.rpc;
+  const read = async (of: 'node' | 'nodeChecks', node: string) =>
+    (await wait(rpc().call('catalog.query', { query: { of, node }, mode: 'default', maxStaleMs: null })))
+      .rows;
+  const stateOf = async (node: string) => (await read('node', node)).nodes[0]?.state;
+  const checkOf = async (node: string, id: string) =>
+    (await read('nodeChecks', node)).checks.find((each) => each.id === id);
+  const events = async (kind: string) =>
+    (
+      await wait(
+        rpc().call('events.search', { filter: everyEvent, text: '', after: 0, before: null, limit: 1_000 }),
+      )
+    ).events
+      .map(({ event }) => event)
+      .reverse()
+      .filter(({ Kind }) => Kind === kind);
+  return {
+    system,
+    agent: system.clients[0]!,
+    ended,
+    listed,
+    stopAnswering,
+    settle,
+    wait,
+    tell,
+    rpc,
+    stateOf,
+    checkOf,
+    events,
+  };
+}
+
+test('a claimed name ends no agent, and causes a warning without advice to delete data', async () => {
+  const { system, ended, listed, settle, wait, tell, checkOf } = await startCluster();
+  listed.push(...system.hosts.map(({ name }) => alive(name, { id: 'other' }, 9)));
+  for (const { api } of system.hosts) await wait(api!.membership.join([forger.host]));
+  tell(...system.hosts.map(({ name }) => left(name)), ...listed);
+  await settle(10_000);
+  expect(ended).toEqual([]);
+  for (const { name } of system.hosts) {
+    const check = await checkOf(name, '_agent_name_conflict');
+    expect(check).toMatchObject({ status: 'warning', output: expect.stringContaining(forger.host) });
+    expect(check?.output).not.toMatch(/rm -rf|delete/);
+  }
+});
+
+test('invented members become no nodes, and share one warning that names their address', async () => {
+  const { stopAnswering, settle, tell, stateOf, events } = await startCluster();
+  stopAnswering();
+  tell(...times(8, (n) => alive(`x${n}`, { id: `id-${n}`, dc: 'dc1' })));
+  await settle(120_000);
+  expect(await stateOf('x0')).toBeUndefined();
+  expect(await events('node.failed')).toEqual([]);
+  expect(await events('server.warning')).toMatchObject([{ Output: expect.stringContaining(forger.host) }]);
+});
+
+test('with allow_gossip_members, the gossip key is enough to become a node', async () => {
+  const { settle, tell, stateOf } = await startCluster({
+    file: { enrollment: { directory: '/data/enrollment', allow_gossip_members: true } },
+  });
+  tell(alive('consul-1', { id: 'id-1', dc: 'dc1' }));
+  await settle(1_000);
+  expect(await stateOf('consul-1')).toBe('alive');
+});
+
+test('the member list has room for about a thousand invented members', async () => {
+  const { system, settle, tell } = await startCluster();
+  for (let packet = 0; packet < 110; packet++) tell(...times(10, (n) => alive(`x${packet}-${n}`, {})));
+  await settle(10);
+  expect(system.leader!.api!.membership.members().length).toBeLessThanOrEqual(1_028);
+});
+
+type Lie = (victim: ReturnType<typeof selfOf>, round: number) => PacketMessage[];
+test.each<[string, Lie]>([
+  [
+    'guesses the numbers of pings and answers them',
+    () => times(127, (seqNo) => ({ type: 'ackResp', seqNo, payload: null })),
+  ],
+  ['announces it at its own address', ({ name, tags }) => [alive(name, tags, incarnationMax)]],
+  ['says that it has left', ({ name }) => [left(name)]],
+  [
+    'keeps changing its state',
+    ({ name, tags, address }, round) => [
+      alive(name, tags, 9 + round, address),
+      { type: 'dead', node: name, from: 'x', incarnation: 9 + round },
+    ],
+  ],
+])('a dead host fails within 2 minutes and stays failed although a member %s', async (_, lie) => {
+  const { agent, settle, tell, stateOf, events } = await startCluster();
+  const victim = selfOf(agent);
+  agent.end('power');
+  for (let round = 0; round < 480; round++) {
+    tell(...lie(victim, round));
+    await settle(250);
+  }
+  expect(await stateOf('a1')).toBe('failed');
+  expect(await events('node.failed')).toHaveLength(1);
+});
+
+test('a host without a connection does not fail when gossip gives it another id and port, and gets the warning that it does not sync', async () => {
+  const { system, agent, settle, tell, events, checkOf } = await startCluster();
+  system.split([agent], { traffic: ['rpc'] });
+  tell(left('a1'), alive('a1', { id: 'other' }, incarnationMax, { host: agent.host.site, port: 9 }));
+  await settle(180_000);
+  expect(await events('node.failed')).toEqual([]);
+  expect(await checkOf('a1', '_agent_sync')).toMatchObject({ status: 'warning' });
+});
+
+test('gossip neither turns a shutdown into a failure nor keeps a host from returning', async () => {
+  const { agent, settle, tell, stateOf, events } = await startCluster();
+  const { tags, address } = selfOf(agent);
+  tell(alive('a1', { ...tags, rc_exit: 'forged' }, incarnationMax, address));
+  await settle(1_000);
+  agent.stop();
+  await settle(8_000);
+  expect(await events('node.left')).toMatchObject([{ Node: 'a1' }]);
+  expect(await events('node.failed')).toEqual([]);
+  const intent = encodeSerf({ type: 'serf.leave', node: 'a1', ltime: Number.MAX_SAFE_INTEGER, prune: false });
+  tell(left('a1'), alive('a1', tags, incarnationMax), { type: 'user', payload: intent });
+  agent.start();
+  await settle(8_000);
+  expect(await stateOf('a1')).toBe('alive');
+});
+
+test('an exit with an error is a failure although gossip calls it a shutdown', async () => {
+  const { agent, settle, tell, stateOf } = await startCluster();
+  tell(left('a1'));
+  await settle(15_000);
+  void agent.api!.membership.setTags({ ...selfOf(agent).tags, rc_exit: 'disk' });
+  await settle(3_000);
+  agent.end('kill');
+  await settle(10_000);
+  expect(await stateOf('a1')).toBe('failed');
+});
+
+test.each([
+  ['10m', 'left'],
+  ['never', 'failed'],
+])(
+  'after a forged leave before an election, a dead host with missing_after %s counts as %s',
+  async (missingAfter, state) => {
+    const { system, agent, settle, tell, events } = await startCluster({
+      servers: 3,
+      file: { missing_after: missingAfter },
+    });
+    agent.end('power');
+    system.leader!.end('power');
+    tell(left('a1'));
+    await settle(20_000);
+    expect((await events(`node.${state}`)).map(({ Node }) => Node)).toContain('a1');
+  },
+);
+
+test('false and invented servers change no address in Raft, and keep nobody from reconnecting', async () => {
+  const { system, agent, settle, wait, tell, rpc, checkOf, events } = await startCluster({ servers: 3 });
+  expect((await events('server.added')).map(({ Node }) => Node).sort()).toEqual(['s2', 's3']);
+  const { peers } = await wait(rpc().call('status', {}));
+  const { tags } = selfOf(system.leader!);
+  for (const server of system.servers) tell(alive(server.name, selfOf(server).tags, incarnationMax));
+  for (let n = 0; n < 40; n++) tell(alive(`x${n}`, { ...tags, id: `id-${n}` }));
+  await settle(3_000);
+  const repair = system.cut(system.hosts, system.hosts, { traffic: ['rpc'] });
+  await settle(30_000);
+  repair();
+  agent.programs[0]!.isUp = false;
+  await settle(25_000);
+  expect(await wait(rpc().call('status', {}))).toMatchObject({ peers });
+  expect(await checkOf('a1', 'shop')).toMatchObject({ status: 'critical' });
+});
