@@ -10,6 +10,8 @@ const nodes = { filtered: ['node:read'] } as const;
 const catalog = { filtered: ['node:read', 'service:read'] } as const;
 
 export const forwardedRoutes = {
+  'GET /v1/enrollment/services': 'acl:read',
+  'PUT /v1/enrollment/services/{node}': 'acl:write',
   'GET /v1/join-tokens': 'acl:read',
   'DELETE /v1/join-tokens/{id}': 'acl:write',
   'GET /v1/lists/checks': catalog,

@@ -13,6 +13,10 @@ const commands: Readonly<Record<string, readonly [summary: string, load: () => P
   init: ['Set up the first server of a secure cluster.', () => import('./commands/init.ts')],
   enroll: ['Set up this host with a join token.', () => import('./commands/enroll.ts')],
   'join-token': ['Manage the tokens with which hosts enroll.', () => import('./commands/join-token.ts')],
+  'allowed-services': [
+    'Limit the services that a host may register.',
+    () => import('./commands/allowed-services.ts'),
+  ],
   status: ['Show an overview: servers, hosts, services and problems.', () => import('./commands/status.ts')],
   members: ['List the members of the cluster.', () => import('./commands/members.ts')],
   problems: ['List what is wrong, and who was notified.', () => import('./commands/problems.ts')],

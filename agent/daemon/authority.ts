@@ -55,11 +55,11 @@ export async function loadAuthority(
     datacenter,
     certificateTtlMs,
     initial,
-    async issue({ node, role, publicKey }) {
+    async issue({ node, role, publicKey, services }) {
       const { issueNodeCertificate } = await loadSafely(() => import('../enrollment/x509.ts'));
       return issueNodeCertificate(
         { cert, key },
-        { node, role, publicKey, datacenter, ttlMs: certificateTtlMs },
+        { node, role, publicKey, services, datacenter, ttlMs: certificateTtlMs },
       );
     },
   };

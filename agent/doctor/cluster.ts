@@ -29,6 +29,8 @@ export interface RunningAgent {
    */
   readonly connectionError: string;
   readonly syncError: string;
+  /** The servers' message about the services that this host may not register, or ''. */
+  readonly serviceRefusal: string;
   /** The secret of the agent's token; undefined without access control. */
   readonly token: string | undefined;
   /**
@@ -61,6 +63,7 @@ async function examineConnection({
   gossip,
   connectionError,
   syncError,
+  serviceRefusal,
   askToRejoin,
 }: RunningAgent): Promise<Result[]> {
   const servers = gossip.members().filter((member) => serverAddressFromTags(member) !== null);
@@ -86,6 +89,7 @@ async function examineConnection({
   // This call fails if the token lacks `operator:read`. The warnings about servers are then left out.
   const listed = await rpc.call('server.list', { stale: true }, { timeoutMs }).catch(() => null);
   const warnings = listed?.servers.flatMap((server) => server.warnings ?? []) ?? [];
+  if (serviceRefusal !== '') warnings.push(serviceRefusal);
   const leader = `The leader is ${status.leaderName}`;
   return [
     failed === '' ? passing(`${leader}.`) : warning(`${leader}, but not all servers are alive.`, restart),

@@ -11,7 +11,7 @@ import {
 } from 'node:crypto';
 import * as x509 from '@peculiar/x509';
 import type { Role } from '../../proto/enrollment/join-token.ts';
-import { enrolledUnit, serverNameOf } from '../../proto/rpc/tls.ts';
+import { enrolledUnit, serverNameOf, serviceUriPrefix } from '../../proto/rpc/tls.ts';
 import { backdateMs as nodeBackdateMs } from './renewal.ts';
 
 export interface KeyPair {
@@ -35,6 +35,8 @@ export interface NodeCertificateOptions {
   readonly datacenter: string;
   /** The host's public key, as a SubjectPublicKeyInfo in base64. */
   readonly publicKey: string;
+  /** Patterns for the services that the host may register. Default: any. */
+  readonly services?: readonly string[] | undefined;
   readonly ttlMs: number;
 }
 
@@ -42,6 +44,7 @@ interface Content extends Omit<CertificateOptions, 'commonName' | 'days'> {
   readonly subject: x509.JsonName;
   readonly publicKey: x509.PublicKey | webcrypto.CryptoKey;
   readonly ttlMs: number;
+  readonly uris?: readonly string[];
   readonly earlierMs?: number;
 }
 
@@ -90,7 +93,7 @@ export async function issueCertificate(
  */
 export async function issueNodeCertificate(
   ca: CertificateAuthority,
-  { node, role, datacenter, publicKey, ttlMs }: NodeCertificateOptions,
+  { node, role, datacenter, publicKey, ttlMs, services = [] }: NodeCertificateOptions,
 ): Promise<string> {
   const cert = await sign(ca, {
     subject: [{ OU: [enrolledUnit] }, { CN: [node] }],
@@ -99,6 +102,7 @@ export async function issueNodeCertificate(
     earlierMs: nodeBackdateMs,
     dnsNames: [role === 'server' ? serverNameOf(datacenter) : `client.${datacenter}.rollcall`],
     ipAddresses: [],
+    uris: services.map((pattern) => serviceUriPrefix + pattern),
     usages: role === 'server' ? ['server', 'client'] : ['client'],
   });
   return `${cert.toString('pem')}\n`;
@@ -123,7 +127,7 @@ export async function selfSign(key: string): Promise<string> {
 
 async function sign(
   ca: CertificateAuthority,
-  { subject, publicKey, ttlMs, earlierMs, dnsNames, ipAddresses, usages }: Content,
+  { subject, publicKey, ttlMs, earlierMs, dnsNames, ipAddresses, uris = [], usages }: Content,
 ): Promise<x509.X509Certificate> {
   const issuer = new x509.X509Certificate(ca.cert.raw);
   const purposes = { server: x509.ExtendedKeyUsage.serverAuth, client: x509.ExtendedKeyUsage.clientAuth };
@@ -143,6 +147,7 @@ async function sign(
       new x509.SubjectAlternativeNameExtension([
         ...dnsNames.map((value) => ({ type: 'dns' as const, value })),
         ...ipAddresses.map((value) => ({ type: 'ip' as const, value })),
+        ...uris.map((value) => ({ type: 'url' as const, value })),
       ]),
     ],
   });

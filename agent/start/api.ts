@@ -67,6 +67,7 @@ function httpContext(context: AgentContext, parts: Parts, agent: Commands): Http
     const errors = {
       connectionError: pool?.status().lastFailure ?? '',
       syncError: sync.status().lastFailure,
+      serviceRefusal: sync.serviceRefusal,
     };
     return diagnoseAgent(current.config, {
       clock,

@@ -124,12 +124,18 @@ export class AntiEntropy {
    * the short version would never get through.
    */
   #wasTooLarge = false;
+  #serviceRefusal = '';
   #stopped = false;
 
   constructor(ports: AntiEntropyPorts) {
     this.#ports = ports;
     this.#backoff = new Backoff({ firstMs: retryMsMin, maxMs: retryMsMax, random: ports.random });
-    this.#sender = new BatchSender(ports);
+    this.#sender = new BatchSender(ports, (text) => this.#onServiceRefusal(text));
+  }
+
+  /** The servers' message about the services that this host may not register; '' if the agent has no such service. */
+  get serviceRefusal(): string {
+    return this.#serviceRefusal;
   }
 
   start(): void {
@@ -293,6 +299,7 @@ export class AntiEntropy {
       if (this.#comparedAtWallMs === null && journal.lastRevision === revision)
         for (const check of statuses) this.#ports.onCatalogStatus?.(check);
       if (same) {
+        this.#serviceRefusal = '';
         this.#comparedAtWallMs = clock.wallMs();
         this.#differences = 0;
       }
@@ -349,7 +356,11 @@ export class AntiEntropy {
       }));
       return rpc.call('journal.compare', { ...rows, checks });
     };
-    const { repairs, revision: held } = await (this.#wasTooLarge
+    const {
+      repairs,
+      revision: held,
+      serviceRefusal = '',
+    } = await (this.#wasTooLarge
       ? sendShort()
       : rpc.call('journal.compare', rows).catch((error: unknown) => {
           if (!isExpected(error, 'TOO_LARGE')) throw error;
@@ -358,8 +369,14 @@ export class AntiEntropy {
         }));
     this.#wasTooLarge = false;
     this.#comparedAtWallMs = clock.wallMs();
+    this.#onServiceRefusal(serviceRefusal);
     if (repairs > 0) logger.info(`anti-entropy: corrected ${repairs} catalog entries of this node`);
     return held;
+  }
+
+  #onServiceRefusal(text: string): void {
+    if (text !== '' && text !== this.#serviceRefusal) this.#ports.logger.warn(text);
+    this.#serviceRefusal = text;
   }
 
   #onSuccess(): void {

@@ -41,8 +41,11 @@ export class BatchSender {
   readonly #options: BatchSenderOptions;
   /** Estimate of the leader's wall clock minus this host's wall clock, plus the usual network delay. */
   #offsetMs = 0;
+  readonly #onServiceRefusal: (text: string) => void;
 
-  constructor(options: BatchSenderOptions) {
+  /** `onServiceRefusal` gets the servers' message while the agent has services that its host may not register. */
+  constructor(options: BatchSenderOptions, onServiceRefusal: (text: string) => void) {
+    this.#onServiceRefusal = onServiceRefusal;
     this.#options = options;
   }
 
@@ -95,7 +98,7 @@ export class BatchSender {
   async #deliver(journalId: string, records: readonly JournalRecord[]): Promise<number> {
     const { clock, rpc, identity, journal } = this.#options;
     for (let attempt = 1; ; attempt++) {
-      const { revision, index, lateMs } = await rpc.call('journal.deliver', {
+      const { revision, index, lateMs, serviceRefusal } = await rpc.call('journal.deliver', {
         identity,
         journalId,
         seenIndex: journal.seenIndex,
@@ -103,6 +106,7 @@ export class BatchSender {
         ...(attempt <= timedAttemptsMax && { sentAtWallMs: clock.wallMs() + this.#offsetMs }),
       });
       journal.seenIndex = index ?? journal.seenIndex;
+      if (serviceRefusal !== undefined) this.#onServiceRefusal(serviceRefusal);
       if (lateMs === undefined) return revision;
       this.#offsetMs += lateMs;
     }

@@ -25,6 +25,11 @@ export interface PeerCertificate {
   readonly isServer: boolean;
   /** The node name, if the certificate was issued when a host enrolled. Null for any other certificate. */
   readonly enrolledAs: string | null;
+  /**
+   * Patterns for the services that the host could register when the certificate was issued. Default: any. Only servers
+   * that have lost the host's enrollment use this list.
+   */
+  readonly services?: readonly string[];
 }
 
 export interface ByteStream {

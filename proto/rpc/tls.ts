@@ -53,17 +53,27 @@ export function serverNameOf(datacenter: string, domain = 'rollcall'): string {
 
 /** The organizational unit in certificates from enrollment, whose common name is the node name. */
 export const enrolledUnit = 'enrolled node';
+/** A certificate from enrollment has one URI with this prefix for each pattern of the services that its host may register. */
+export const serviceUriPrefix = 'rollcall:service/';
+
+/** Reads `PeerCertificate.services` from the subject alternative names, in the form in which Node.js lists them. */
+export function servicesIn(altNames = ''): Pick<PeerCertificate, 'services'> {
+  const prefix = `URI:${serviceUriPrefix}`;
+  const uris = altNames.split(', ').filter((name) => name.startsWith(prefix));
+  return uris.length === 0 ? {} : { services: uris.map((uri) => uri.slice(prefix.length)) };
+}
 
 /** Returns a function that returns the other side's certificate. The certificate is parsed only on the first call. */
 function certificateOf(socket: net.Socket, isServer: boolean): () => PeerCertificate | null {
-  const { raw, subject } = (socket instanceof tls.TLSSocket && socket.getPeerCertificate()) || {};
+  const { raw, subject, subjectaltname } =
+    (socket instanceof tls.TLSSocket && socket.getPeerCertificate()) || {};
   const isVerified = socket instanceof tls.TLSSocket && socket.authorized;
   let parsed: PeerCertificate | undefined;
   return () => {
     if (raw === undefined) return null;
     try {
       const enrolledAs = subject?.OU === enrolledUnit ? String(subject.CN) : null;
-      parsed ??= { ...describeKey(raw), isVerified, isServer, enrolledAs };
+      parsed ??= { ...describeKey(raw), isVerified, isServer, enrolledAs, ...servicesIn(subjectaltname) };
     } catch {
       // Node.js throws for public keys of a type that it cannot export. Enrolled hosts never use such keys, so treat
       // the certificate as missing.

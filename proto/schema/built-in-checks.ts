@@ -99,6 +99,14 @@ export const builtInChecks = {
     type: '',
     writers: ['leader'],
   },
+  serviceRefused: {
+    id: '_agent_service_refused',
+    name: 'Service refused',
+    notes:
+      'The agent has a service that its host may not register. See `rollcall allowed-services list` on a server.',
+    type: '',
+    writers: ['leader'],
+  },
   sizeLimit: {
     id: '_agent_size_limit',
     name: 'Size limit',

@@ -1,5 +1,4 @@
 /** The certificate authority of a cluster that was set up with `rollcall init`, as a server uses it. */
-import type { Role } from '../../proto/enrollment/join-token.ts';
 import { ExpectedError } from '../../proto/errors.ts';
 import type { Random } from '../../proto/host.ts';
 import type { PeerCertificate } from '../../proto/rpc/byte-stream.ts';
@@ -20,7 +19,7 @@ export interface Authority {
    * Issues a certificate for a node and returns it in PEM format. `publicKey` is the SubjectPublicKeyInfo of a P-256
    * key, in base64.
    */
-  issue(subject: { node: string; role: Role; publicKey: string }): Promise<string>;
+  issue(subject: Pick<EnrolledNode, 'node' | 'role' | 'publicKey' | 'services'>): Promise<string>;
 }
 
 export function makeAccessorIds(random: Random): EnrolledNode['accessorIds'] {

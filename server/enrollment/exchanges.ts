@@ -7,7 +7,6 @@ import { hashSecret } from '../../proto/acl/secret.ts';
 import {
   type Answer,
   type Greeting,
-  type Refusal,
   type RejoinAnswer,
   type RejoinRequest,
   readMessage,
@@ -19,7 +18,7 @@ import { sourceOf } from '../../proto/listeners/connection-budget.ts';
 import { RefusalLog } from '../../proto/listeners/refusal-log.ts';
 import type { Logger } from '../../proto/logger.ts';
 import type { ByteStream } from '../../proto/rpc/byte-stream.ts';
-import type { ParamsOf } from '../../proto/rpc.ts';
+import type { ParamsOf, ResultOf } from '../../proto/rpc.ts';
 import { parseUntrusted } from '../../proto/schema/parse-untrusted.ts';
 import { enrollmentRequest, rejoinRequest } from '../../proto/schema/rpc/enrollment.ts';
 import { refusalOf } from '../fsm/enrollment/rules.ts';
@@ -100,12 +99,15 @@ export class EnrollmentExchanges {
    * checks each request against its own state, and forwards only the requests that pass. It does not block the address,
    * because valid hosts may share it.
    */
-  async #decide(params: ParamsOf<'enrollment.enroll'>, address: string): Promise<Refusal | null> {
+  async #decide(
+    params: ParamsOf<'enrollment.enroll'>,
+    address: string,
+  ): Promise<ResultOf<'enrollment.enroll'>> {
     const { state, clock, rpc } = this.#ports;
     const known = this.#refusals.isOverLimit(sourceOf(address)) ? state() : null;
     const refusal = known && refusalOf(known, params, clock.wallMs());
-    if (refusal?.outcome === 'refused') return refusal;
-    return (await rpc().call('enrollment.enroll', params)).refusal;
+    if (refusal?.outcome === 'refused') return { refusal };
+    return rpc().call('enrollment.enroll', params);
   }
 
   async #rejoin(request: RejoinRequest, stream: ByteStream): Promise<RejoinAnswer> {
@@ -141,9 +143,12 @@ export class EnrollmentExchanges {
     )
       return { outcome: 'runsElsewhere', address: member.address };
     const who = `${host.node} (${stream.remote.host})`;
+    let services: readonly string[] | undefined;
     try {
       const params = { host, joinSecretHash: hashSecret(request.secret), clusterId: request.clusterId };
-      const refusal = await this.#decide(params, stream.remote.host);
+      const decision = await this.#decide(params, stream.remote.host);
+      const { refusal } = decision;
+      services = decision.services;
       if (refusal?.outcome === 'refused' && !this.#isStopped)
         this.#refusals.add(sourceOf(stream.remote.host), `did not enroll ${who}: ${refusal.message}`);
       if (refusal !== null) return refusal;
@@ -156,7 +161,7 @@ export class EnrollmentExchanges {
     logger.info(`enrolled ${who} as a ${host.role}`);
     return {
       outcome: 'granted',
-      certificate: await authority.issue(host),
+      certificate: await authority.issue({ ...host, services }),
       caKey: host.role === 'server' ? authority.caKey : null,
       certificateTtlMs: authority.certificateTtlMs,
       gossipKey: Buffer.from(keyring().keys[0]!).toString('base64'),

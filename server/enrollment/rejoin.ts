@@ -81,7 +81,10 @@ export async function answerRejoin(
     const { secretHashes } = request;
     if (refusal === 'notEnrolled' && secretHashes !== undefined && !certificate.isServer) {
       const client = { ...host, role: 'client', secretHashes } as const;
-      ({ refusal } = await ports.rpc().call('enrollment.readmit', { host: client }));
+      const { services } = certificate;
+      ({ refusal } = await ports
+        .rpc()
+        .call('enrollment.readmit', { host: client, ...(services && { services }) }));
     }
     if (refusal !== null) return { outcome: refusal };
   } catch (error) {

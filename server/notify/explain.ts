@@ -14,10 +14,11 @@ import { durationText } from '../../proto/text/duration.ts';
 import { joinNames } from '../../proto/text/join-names.ts';
 import { hasParent } from '../fsm/problems/dependencies.ts';
 import { missingInstances } from '../fsm/problems/missing-instances.ts';
-import { nodesOf, serviceSubject } from '../fsm/problems/services.ts';
-import { subjectOf } from '../fsm/problems/subject.ts';
+import { nodesOf } from '../fsm/problems/services.ts';
+import { serviceSubject, subjectOf } from '../fsm/problems/subject.ts';
 import type { State } from '../fsm/state.ts';
 import { recordsOf } from '../fsm/tables/notify.ts';
+import { instanceSubjects } from './instance-subjects.ts';
 import { type Now, never } from './now.ts';
 import { beforeParentMs, notifiedCause, progressOf, readyClusterMsOf } from './reconcile/due.ts';
 import { IncidentIndex } from './reconcile/incident-index.ts';
@@ -26,7 +27,7 @@ import { Pass } from './reconcile/pass.ts';
 import { notifiedOf } from './reconcile/types.ts';
 import type { FailedNotice, Notice } from './records.ts';
 import type { Subject } from './route-match.ts';
-import { activeRecipient, recipientsOf } from './routing.ts';
+import { activeRecipient, recipientsOf, serviceRecipientsOf } from './routing.ts';
 import { eventLogReceiver } from './subscribers/alert-events.ts';
 import { counts } from './subscribers/problem-events.ts';
 import { outageDefaults } from './suppression/outage-guard.ts';
@@ -244,16 +245,19 @@ function serviceReceivers(
   const { catalog } = state;
   const row = catalog.check(node, check);
   if (row !== undefined && !affectsDiscovery(row)) return [];
-  const names = catalog
+  const services = catalog
     .servicesOf(node)
-    .filter(({ id }) => !isReservedServiceId(id) && (!row?.serviceId || row.serviceId === id))
-    .flatMap((service) => {
+    .filter(({ id }) => !isReservedServiceId(id) && (!row?.serviceId || row.serviceId === id));
+  const names = [...new Map(services.map((service) => [service.name, service])).values()].flatMap(
+    (service) => {
       const instances = catalog.discovery.of(service.name);
       const nodes = instances && nodesOf(instances, missingInstances(state, service.name));
-      const recipients = recipientsOf(routes, { ...serviceSubject({ catalog }, service), nodes }, 'critical');
+      const subject = { ...serviceSubject({ catalog }, service), nodes };
+      const recipients = serviceRecipientsOf(routes, subject, instanceSubjects(state, subject));
       return recipients
         .map(({ receiver }) => receiver)
         .filter((name) => activeRecipient(recipients, name, wallMs));
-    });
+    },
+  );
   return [...new Set(names)];
 }

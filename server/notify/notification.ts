@@ -27,6 +27,8 @@ export interface Alert {
   readonly healthyMs?: number | undefined;
   /** True if the text must state no duration, because the servers' clock may be wrong after a boot, or history was lost. */
   readonly isDurationUncertain?: boolean | undefined;
+  /** For a whole service, the host to whose share of notifications it counts. See `host-shares.ts`. */
+  readonly host?: string | undefined;
   /** Labels of the check, plus the label `datacenter`. */
   readonly labels: Readonly<Record<string, string>>;
   /** Offset of the event that this alert is based on, in the event log. */

@@ -1,13 +1,16 @@
 /**
  * The queue of notices (stored notifications) that wait to be delivered to one receiver. The queue is divided into
  * lanes, such as one lane for each check or for each group of checks. Notices in the same lane are sent in order, and
- * lanes do not wait for each other. Notices about new critical problems are sent first.
+ * lanes do not wait for each other. `lane-order.ts` decides which lane is next.
  *
  * A notice that failed is retried with back-off. If notices of many lanes fail without a success in between, the outbox
  * starts probing: it sends only one notice at a time until one succeeds, and then sends the rest. If the receiver
  * reports a rate limit or wrong credentials, the outbox starts probing at once.
  */
+
 import { Backoff } from '../../proto/tasks.ts';
+import { hostOfAlert } from './host-shares.ts';
+import { LaneOrder } from './lane-order.ts';
 import type { DeliveryResult } from './notification.ts';
 import type { Notice } from './records.ts';
 
@@ -74,11 +77,7 @@ export class Outbox {
    * one check.
    */
   readonly #lanes = new Map<string, Waiting[]>();
-  /**
-   * The lanes (sub-queues) that contain a notification about a new critical problem. The outbox sends from these lanes
-   * first.
-   */
-  readonly #urgent = new Set<Waiting[]>();
+  readonly #order = new LaneOrder<Waiting[]>();
   readonly #backlog: number;
   /**
    * True if no notification was added since the last call of `takeBacklog`, so that there is nothing new to combine
@@ -121,6 +120,16 @@ export class Outbox {
   /** Number of notifications that have not been delivered yet. */
   get count(): number {
     return this.#count;
+  }
+
+  /** Returns how many notifications are waiting about each host. This reads all lanes. */
+  countsByHost(): Map<string, number> {
+    const counts = new Map<string, number>();
+    for (const lane of this.#lanes.values()) {
+      const host = this.#order.hostOf(lane)!;
+      counts.set(host, (counts.get(host) ?? 0) + lane.length);
+    }
+    return counts;
   }
 
   /** Why the last attempt failed; '' after a success. */
@@ -200,7 +209,11 @@ export class Outbox {
     const lane = this.#lanes.get(notice.lane) ?? [];
     this.#lanes.set(notice.lane, lane);
     lane.push({ notice, isRefresh, attempts: 0, notBeforeClusterMs: 0, isSending: false });
-    if (!isRefresh && isUrgent(notice)) this.#urgent.add(lane);
+    const hosts = notice.alerts.map(hostOfAlert);
+    const host = this.#order.hostOf(lane) ?? hosts[0] ?? '';
+    // A lane about several hosts is served like a host of its own.
+    const owner = hosts.every((each) => each === host) ? host : `lane ${notice.lane}`;
+    this.#order.set(lane, owner, this.#order.isUrgent(lane) || (!isRefresh && isUrgent(notice)));
     this.#isCombined = false;
     this.#count += 1;
   }
@@ -213,20 +226,18 @@ export class Outbox {
     const taken: Attempt[] = [];
     const max = this.#sendingMax;
     if (nowClusterMs < this.#pausedUntilClusterMs || this.#sending >= max) return taken;
-    for (const [first] of this.#byPriority()) {
-      if (first === undefined || first.isSending || nowClusterMs < first.notBeforeClusterMs) continue;
-      if (first.notice.sequence > savedSequence) continue;
+    const isReady = ([first]: Waiting[]) =>
+      !first!.isSending &&
+      nowClusterMs >= first!.notBeforeClusterMs &&
+      first!.notice.sequence <= savedSequence;
+    while (this.#sending < max) {
+      const first = this.#order.next(isReady)?.[0];
+      if (first === undefined) break;
       first.isSending = true;
       this.#sending += 1;
       taken.push(first);
-      if (this.#sending >= max) break;
     }
     return taken;
-  }
-
-  *#byPriority(): Generator<Waiting[]> {
-    yield* this.#urgent;
-    yield* this.#lanes.values();
   }
 
   settle({ notice }: Attempt, result: DeliveryResult, nowClusterMs: number): Outcome {
@@ -244,9 +255,10 @@ export class Outbox {
       this.#retry(first, result, nowClusterMs);
       // The receiver may be refusing only this one notification. Move its lane (sub-queue) to the back, so that the
       // other lanes are tried first.
-      this.#lanes.delete(notice.lane);
-      this.#lanes.set(notice.lane, lane);
-      if (this.#urgent.delete(lane) && this.#refusal !== null) this.#urgent.add(lane);
+      const host = this.#order.hostOf(lane)!;
+      const staysUrgent = this.#order.isUrgent(lane) && this.#refusal !== null;
+      this.#order.delete(lane);
+      this.#order.set(lane, host, staysUrgent);
       if (!first.isRefresh) return 'retry';
     } else {
       this.#noteAnswer(result.kind === 'rejected' ? result.reason : (result.warning ?? ''), nowClusterMs);
@@ -315,7 +327,10 @@ export class Outbox {
     lane.shift();
     this.#count -= 1;
     if (this.#count === 0) this.#refusal = null;
-    if (!lane.some(({ notice }) => isUrgent(notice))) this.#urgent.delete(lane);
-    if (lane.length === 0) this.#lanes.delete(name);
+    if (lane.length === 0) {
+      this.#lanes.delete(name);
+      this.#order.delete(lane);
+    } else if (!lane.some(({ notice }) => isUrgent(notice)))
+      this.#order.set(lane, this.#order.hostOf(lane)!, false);
   }
 }

@@ -21,6 +21,8 @@ export interface Recipient {
    * An acknowledgement in this time prevents the escalation. 0 for all other receivers.
    */
   readonly escalatesAfterMs: number;
+  /** For a whole service, the instance that the route matches, unless that is the instance whose labels the problem has. */
+  readonly instance?: Subject;
 }
 
 /**
@@ -45,10 +47,38 @@ export function recipientsOf(
     });
 }
 
+/** Whether the instances of one service can match different routes. */
+export function selectsInstances(routes: readonly RouteConfig[]): boolean {
+  return routes.some(
+    ({ match }) => (match.tag ?? match.labels ?? match.meta ?? match.datacenter) !== undefined,
+  );
+}
+
+/** Like `recipientsOf`, for the problem of a whole service, which matches a route if any of its `instances` does. */
+export function serviceRecipientsOf(
+  routes: readonly RouteConfig[],
+  service: Subject,
+  instances: Iterable<Subject>,
+): Recipient[] {
+  const matchedRoutes = (subject: Subject) =>
+    routes.map(({ match }) => Number(matches(match, subject, 'critical'))).join('');
+  const recipients = recipientsOf(routes, service, 'critical');
+  const seen = new Set([matchedRoutes(service)]);
+  for (const instance of instances) {
+    const matched = matchedRoutes(instance);
+    if (seen.has(matched)) continue;
+    seen.add(matched);
+    for (const recipient of recipientsOf(routes, instance, 'critical'))
+      recipients.push({ ...recipient, instance });
+  }
+  return recipients;
+}
+
 /**
  * Returns the routes in `recipients` by which the receiver is notified at `wallMs` (Unix milliseconds). These
  * are the first route within its `hours` that names the receiver directly, and every route within its `hours`
- * that escalates to the receiver.
+ * that escalates to the receiver. Each instance of a service has its own first route, so that one instance cannot
+ * delay the notification by matching an earlier, slower route.
  */
 export function activeRecipients(
   recipients: readonly Recipient[],
@@ -58,8 +88,9 @@ export function activeRecipients(
   const active = recipients.filter(
     (recipient) => recipient.receiver === receiver && isActive(recipient.route.hours, wallMs),
   );
-  const direct = active.find(({ escalatesAfterMs }) => escalatesAfterMs === 0);
-  return active.filter((recipient) => recipient === direct || recipient.escalatesAfterMs > 0);
+  const directOf = ({ instance }: Recipient) =>
+    active.find((each) => each.escalatesAfterMs === 0 && each.instance === instance);
+  return active.filter((recipient) => recipient === directOf(recipient) || recipient.escalatesAfterMs > 0);
 }
 
 /**

@@ -1,4 +1,8 @@
 /** Combines a backlog of notifications into one summary, for receivers that people read (chat, mail, ntfy). */
+
+import { dataSize } from '../catalog/data-size.ts';
+import { inFairOrder } from '../fsm/fair-order.ts';
+import { alertBytesMax, alertsPerHost, hostOfAlert, sharedLabels } from './host-shares.ts';
 import type { Alert } from './notification.ts';
 import { isUrgent } from './outbox.ts';
 import { shortOutput } from './reconcile/content.ts';
@@ -30,9 +34,10 @@ export interface Summary {
  */
 export function summarize(waiting: readonly Notice[]): Summary | null {
   const newest = new Map(waiting.map((notice) => [notice.lane, notice]));
-  const kept = waiting
-    .filter((notice) => isUrgent(notice) && newest.get(notice.lane) === notice)
-    .slice(-urgentMax);
+  const urgent = waiting.filter((notice) => isUrgent(notice) && newest.get(notice.lane) === notice);
+  const kept = inFairOrder(urgent.reverse(), ({ alerts }) =>
+    [...new Set(alerts.map(hostOfAlert))].join(),
+  ).slice(0, urgentMax);
   const replaced = waiting.filter((notice) => !kept.includes(notice));
   const states = new Map<string, Alert>();
   const critical = new Set<string>();
@@ -40,7 +45,11 @@ export function summarize(waiting: readonly Notice[]): Summary | null {
   for (const notice of replaced) {
     if (newest.get(notice.lane) === notice) unlisted += notice.total - notice.alerts.length;
     for (const alert of notice.alerts) {
-      states.set(keyOf(alert), { ...alert, output: shortOutput(alert.output, 'combined') });
+      states.set(keyOf(alert), {
+        ...alert,
+        output: shortOutput(alert.output, 'combined'),
+        labels: sharedLabels(alert.labels),
+      });
       if (notice.severity === 'critical' && notice.kind !== 'summary') critical.add(keyOf(alert));
     }
   }
@@ -53,7 +62,15 @@ export function summarize(waiting: readonly Notice[]): Summary | null {
     if (alert.resolvedWallMs === null) return alert.status === 'warning' ? 1 : 0;
     return critical.has(keyOf(alert)) ? 2 : 3;
   };
-  const alerts = [...states.values()].sort((a, b) => rankOf(a) - rankOf(b)).slice(0, savedAlertsMax);
+  const ranked = [...states.values()].sort((a, b) => rankOf(a) - rankOf(b));
+  let bytes = 0;
+  const alerts = inFairOrder(ranked, hostOfAlert, alertsPerHost)
+    .sort((a, b) => Number(a.resolvedWallMs !== null) - Number(b.resolvedWallMs !== null))
+    .slice(0, savedAlertsMax)
+    .filter((alert) => {
+      bytes += dataSize(alert);
+      return bytes <= alertBytesMax;
+    });
   const severity = (['critical', 'warning'] as const)[Math.min(...alerts.map(rankOf))] ?? 'info';
   return { replaced, content: { kind: 'summary', severity, alerts, total: states.size + unlisted } };
 }

@@ -72,6 +72,27 @@ test('a snapshot has no private key and no secret', async () => {
     expect(snapshot).not.toContain(secret);
 });
 
+test('a host with a limited join token is told of a refused service, and its certificate has the limit', async () => {
+  const limited = /rollcall1-client-\S+/.exec(
+    await server.run('join-token', 'create', '--service', 'blog*'),
+  )![0];
+  const host = await hosts.add('limited');
+  await host.run('enroll', limited, ...host.flags);
+  expect(new X509Certificate(host.read('data/enrollment/cert.pem')).subjectAltName).toContain(
+    'service/blog*',
+  );
+  writeFileSync(join(host.home, 'etc/services.yaml'), 'services: [{name: blog}, {name: shop}]');
+  const agent = host.start();
+  const refusal = 'limited may not register these services: shop.';
+  await until('the agent logs the refusal', () => logOf(agent)().includes(refusal));
+  expect(await host.run('doctor')).toContain(refusal);
+  expect(await host.run('allowed-services', 'set', 'limited', '*')).toContain("lacks permission 'acl:write'");
+  expect(await server.run('allowed-services', 'set', 'limited', '!*')).toContain(
+    'Removed its instances of: blog',
+  );
+  await host.run('leave');
+});
+
 test('both certificates are renewed on the same connection', async () => {
   for (const agent of [serverAgent, clientAgent])
     await expect.poll(logOf(agent)).toContain('renewed the certificate');

@@ -9,6 +9,7 @@ import type { ApiRevokedHosts } from '../../../proto/schema/api/join-tokens.ts';
 import type { CreatedJoinToken } from '../../http/enrollment/join-tokens-schemas.ts';
 import {
   apiOf,
+  collect,
   durationMs,
   printJson,
   type SharedOptions,
@@ -22,6 +23,7 @@ import { Exit, exitFailed, type Io, stripControlChars } from '../terminal.ts';
 interface CreateOptions extends SharedOptions {
   readonly role: Role;
   readonly ttl: string;
+  readonly service?: readonly string[];
   readonly uses?: number;
   readonly description?: string;
 }
@@ -41,6 +43,11 @@ export function command(io: Io): Command {
       .addOption(new Option('--role <role>', 'what its hosts become').choices(roles).default('client'))
       .option('--ttl <time>', 'time until it expires, such as 30m or 7d', inHours, '24h')
       .option('--uses <number>', 'number of hosts that can use it (default: any number)', wholeNumber)
+      .option(
+        '--service <name>',
+        'a service that its hosts may register, or a pattern such as web-*; can be repeated (default: any)',
+        collect,
+      )
       .option('--description <text>', 'shown in the list')
       .action((options: CreateOptions) => create(options, io)),
   );
@@ -61,8 +68,14 @@ export function command(io: Io): Command {
 
 async function create(options: CreateOptions, io: Io): Promise<void> {
   const api = apiOf(options, io);
-  const { role, ttl, uses, description } = options;
-  const body = JSON.stringify({ Role: role, TTL: ttl, MaxUses: uses, Description: description });
+  const { role, ttl, uses, description, service } = options;
+  const body = JSON.stringify({
+    Role: role,
+    TTL: ttl,
+    MaxUses: uses,
+    Description: description,
+    Services: service,
+  });
   const created = parseJson<CreatedJoinToken>(await api.put('/v1/join-tokens', {}, body), api.base);
   if (options.format === 'json') return printJson(io, created);
   await io.print(`${stripControlChars(created.Token)}\n`);
@@ -76,19 +89,22 @@ async function list(options: SharedOptions, io: Io): Promise<void> {
   const tokens = await apiOf(options, io).json('/v1/join-tokens');
   if (options.format === 'json') return printJson(io, tokens);
   if (tokens.length === 0) return io.print('There are no join tokens.\n');
-  const rows = tokens.map(({ ID, Role, State, Uses, MaxUses, Expires, Description, Hosts, HostCount }) => {
-    const hosts = Hosts.map(({ Node, InCatalog }) => (InCatalog ? Node : `${Node} (not in the catalog)`));
-    return [
-      ID,
-      Role,
-      State,
-      MaxUses === null ? `${Uses}` : `${Uses} of ${MaxUses}`,
-      timeOf(Expires),
-      Description,
-      namesText(hosts.slice(0, shownHostsMax), HostCount),
-    ];
-  });
-  await printTable(io, ['Id', 'Role', 'State', 'Uses', 'Expires', 'Description', 'Hosts'], rows);
+  const rows = tokens.map(
+    ({ ID, Role, State, Uses, MaxUses, Expires, Services, Description, Hosts, HostCount }) => {
+      const hosts = Hosts.map(({ Node, InCatalog }) => (InCatalog ? Node : `${Node} (not in the catalog)`));
+      return [
+        ID,
+        Role,
+        State,
+        MaxUses === null ? `${Uses}` : `${Uses} of ${MaxUses}`,
+        timeOf(Expires),
+        Services.join(' '),
+        Description,
+        namesText(hosts.slice(0, shownHostsMax), HostCount),
+      ];
+    },
+  );
+  await printTable(io, ['Id', 'Role', 'State', 'Uses', 'Expires', 'Services', 'Description', 'Hosts'], rows);
 }
 
 async function revoke(given: string, options: RevokeOptions, io: Io): Promise<void> {

@@ -1,6 +1,8 @@
 /** Schemas and descriptions of the routes in `join-tokens.ts`. */
+
 import { z } from 'zod';
 import { roles } from '../../../proto/enrollment/join-token.ts';
+import { servicePatterns } from '../../../proto/schema/api/allowed-services.ts';
 import { text } from '../../../proto/schema/api/fields.ts';
 import { joinToken } from '../../../proto/schema/api/join-tokens.ts';
 import { duration } from '../../../proto/schema/definitions/duration.ts';
@@ -15,6 +17,10 @@ export const joinTokenBody = z.strictObject({
   ),
   max_uses: z.int().min(1, 'must be at least 1; leave it out for any number of hosts').optional(),
   description: text.max(256).default(''),
+  services: servicePatterns
+    .unwrap()
+    .optional()
+    .describe('Patterns for the services that its hosts may register. Default: any.'),
 });
 
 const createdJoinToken = joinToken.extend({

@@ -21,7 +21,10 @@ async function create(
   request: ApiRequest,
   { rpc, random }: RouteContext,
 ): Promise<ApiResponse<CreatedJoinToken>> {
-  const { role, ttl, max_uses, description } = await parseBody(request, (await schemas()).joinTokenBody);
+  const { role, ttl, max_uses, description, services } = await parseBody(
+    request,
+    (await schemas()).joinTokenBody,
+  );
   const secret = makeJoinSecret(random);
   const { token, ...cluster } = await rpc.call('joinToken.create', {
     secretHash: hashSecret(secret),
@@ -29,6 +32,7 @@ async function create(
     description,
     ttlMs: Math.round(ttl),
     usesMax: max_uses ?? null,
+    ...(services && { services }),
   });
   return json({ ...token, Token: formatJoinToken({ role, secret, ...cluster }) });
 }

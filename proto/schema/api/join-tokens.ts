@@ -1,6 +1,8 @@
 /** The endpoints that list and revoke join tokens. */
+
 import { z } from 'zod';
 import { roles } from '../../enrollment/join-token.ts';
+import { listedPatterns } from './allowed-services.ts';
 import { count, text } from './fields.ts';
 import { flagParameter, type JsonOf, operation } from './operation.ts';
 
@@ -14,6 +16,7 @@ export const joinToken = z.object({
   MaxUses: count.nullable().describe('Null: any number of hosts.'),
   Expires: text,
   Description: text,
+  Services: listedPatterns,
   Hosts: z
     .array(z.object({ Node: text, InCatalog: z.boolean() }))
     .describe(

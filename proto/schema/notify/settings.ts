@@ -287,6 +287,8 @@ export function defaultRoutesTo(all: string[]): RouteConfig[] {
     // `_agent_disagreement` means that half of the agents that check a target (a node without an agent) see a failure,
     // which may be real. Group these warnings, because one agent with a bad network causes them for many targets.
     { receiver: all, match: { check: builtInChecks.disagreement.id }, group: 'check' },
+    // The checks of a refused service are not monitored. One wrong join token affects many hosts.
+    { receiver: all, match: { check: builtInChecks.serviceRefused.id }, group: 'check' },
   ].map(routeOf);
 }
 

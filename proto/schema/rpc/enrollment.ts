@@ -1,7 +1,9 @@
 /** Join tokens, the enrollment of hosts, and the renewal of their certificates. Servers store only hashes of secrets. */
+
 import { z } from 'zod';
 import type { Refusal, RejoinRefusal, RejoinRequest } from '../../enrollment/exchange.ts';
 import { roles } from '../../enrollment/join-token.ts';
+import { allowedServicesOperations, servicePatterns } from '../api/allowed-services.ts';
 import { type ApiJoinToken, joinTokenOperations } from '../api/join-tokens.ts';
 import { call } from './wire.ts';
 
@@ -27,6 +29,8 @@ export const joinTokenDraft = z.object({
   expiresWallMs: z.number(),
   /** Maximum number of hosts that may enroll with the token, or null for no limit. */
   usesMax: z.int().positive().nullable(),
+  /** The services that the hosts of this token may register. Default: any. */
+  services: servicePatterns.optional(),
 });
 export type JoinTokenDraft = z.infer<typeof joinTokenDraft>;
 
@@ -69,6 +73,8 @@ export const enrolledNode = enrollingHost.extend({
    * never` has left. Until its name is taken, the node may still come back.
    */
   isReplaceable: z.boolean(),
+  /** The services that the host may register. Default: any. */
+  services: servicePatterns.optional(),
 });
 export type EnrolledNode = Readonly<z.infer<typeof enrolledNode>>;
 
@@ -110,6 +116,7 @@ export interface InitialEnrollment {
 
 export const enrollmentRpc = {
   ...joinTokenOperations,
+  ...allowedServicesOperations,
   /**
    * Creates a join token. Returns the CA fingerprint and the server addresses, which the caller combines with the
    * secret into the token's text. Rejects with BAD_REQUEST if the cluster does not use enrollment.
@@ -123,7 +130,7 @@ export const enrollmentRpc = {
    */
   'enrollment.enroll': call(
     z.object({ host: enrollingHost, joinSecretHash: secretHash, clusterId: z.string().max(64) }),
-  ).returns<{ refusal: Refusal | null }>(),
+  ).returns<{ refusal: Refusal | null } & Pick<EnrolledNode, 'services'>>(),
   /**
    * Confirms that a node is still enrolled with this public key. A server calls this when a rejoining host asks it for
    * the gossip keys.
@@ -133,9 +140,11 @@ export const enrollmentRpc = {
   }>(),
   /**
    * Enrolls a client agent again that has a valid certificate of the CA, but of which the servers have lost the record. The calling server
-   * has verified the certificate. Repeating the call changes nothing.
+   * has verified the certificate, and has read `services` from it. Repeating the call changes nothing.
    */
-  'enrollment.readmit': call(z.object({ host: enrollingHost })).returns<{ refusal: RejoinRefusal | null }>(),
+  'enrollment.readmit': call(
+    z.object({ host: enrollingHost, services: servicePatterns.optional() }),
+  ).returns<{ refusal: RejoinRefusal | null }>(),
   /**
    * Issues a new certificate, in PEM format, for the enrolled key of a client agent. Rejects with NOT_FOUND if the node
    * is not enrolled.

@@ -46,6 +46,11 @@ export interface CatalogStatus {
   readonly output: string;
 }
 
+export interface ServiceRefusal {
+  /** The output of the node's check `_agent_service_refused`, while the node has that check. */
+  readonly serviceRefusal?: string;
+}
+
 export const journalRpc = {
   /**
    * Delivers an agent's recorded changes (journal records) to the leader. Returns the revision, that is, the sequence
@@ -53,7 +58,9 @@ export const journalRpc = {
    * record of the run that wrote them. If the leader returns `lateMs` (see `sentAtWallMs`), it has applied nothing and
    * `revision` is 0. Otherwise `index` is the leader's newest index.
    */
-  'journal.deliver': call(deliverParams).returns<{ revision: number; index?: number; lateMs?: number }>(),
+  'journal.deliver': call(deliverParams).returns<
+    { revision: number; index?: number; lateMs?: number } & ServiceRefusal
+  >(),
   /**
    * Asks whether the catalog matches the agent's own services and checks. The agent sends only a digest of its rows
    * (`rows-digest.ts`) and the revision of its journal.
@@ -72,10 +79,12 @@ export const journalRpc = {
    * Sends all of the agent's services and checks, after `journal.digest` has found a difference. The leader corrects
    * the catalog with one Raft entry.
    */
-  'journal.compare': call(compareParams).returns<{
-    /** Number of corrected rows. */
-    repairs: number;
-    /** Sequence number of the last record of the agent's journal that the catalog has applied. */
-    revision: number;
-  }>(),
+  'journal.compare': call(compareParams).returns<
+    {
+      /** Number of corrected rows. */
+      repairs: number;
+      /** Sequence number of the last record of the agent's journal that the catalog has applied. */
+      revision: number;
+    } & ServiceRefusal
+  >(),
 };

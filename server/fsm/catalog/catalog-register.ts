@@ -11,9 +11,10 @@ import { withKeys } from '../../../proto/with-keys.ts';
 import type { Change } from '../change.ts';
 import type { ApplyResult, CommandError } from '../outcome.ts';
 import { reject } from '../outcome.ts';
+import { type AllowedServices, mayRegister, refusalText } from './allowed-services.ts';
 import type { CheckInput, EventMeta } from './checks.ts';
 import { putCheck } from './checks.ts';
-import { deleteNode, fleetNodeError, sameTexts } from './nodes.ts';
+import { deleteNode, fleetNodeError, type RevokedNames, sameTexts } from './nodes.ts';
 import { hasService, putService } from './services.ts';
 import {
   checkGrowth,
@@ -36,7 +37,10 @@ const meta: EventMeta = { Cause: 'operator' };
  * Applies a catalog registration. `limit` is omitted in registrations that the leader makes itself, which have no size
  * limit.
  */
-export function applyRegister(change: Change, body: Register & { readonly limit?: SizeLimit }): ApplyResult {
+export function applyRegister(
+  change: Change<AllowedServices & RevokedNames>,
+  body: Register & { readonly limit?: SizeLimit },
+): ApplyResult {
   const refusal = registrationError(change, body);
   if (refusal !== null) return refusal;
   const { node, service, limit = noSizeLimit } = body;
@@ -94,11 +98,16 @@ export function endSizeWarning(change: Change, node: string): void {
   if (change.catalog.node(node)?.external) setWarning(change, node, builtInChecks.sizeLimit, '');
 }
 
-function registrationError(change: Change, body: Register): { error: CommandError } | null {
+function registrationError(
+  change: Change<AllowedServices & RevokedNames>,
+  body: Register,
+): { error: CommandError } | null {
   const { catalog } = change;
   const { name, id } = body.node;
   const row = catalog.node(name);
   if (row?.appliedAs !== undefined) return fleetNodeError(row);
+  const denial = enrolledHostError(change.state, body, row);
+  if (denial !== null) return reject('PERMISSION_DENIED', `Permission denied: ${denial}`);
   if (row !== undefined && id !== '' && row.id !== '' && row.id !== id && row.state === 'alive') {
     return reject(
       'NAME_TAKEN',
@@ -124,6 +133,23 @@ function registrationError(change: Change, body: Register): { error: CommandErro
     }
   }
   return null;
+}
+
+/** Returns why the catalog API may not make this registration for a host that is or was enrolled, or null. */
+function enrolledHostError(
+  state: AllowedServices & RevokedNames,
+  { node: { name, skipUpdate }, service }: Register,
+  row: NodeRow | undefined,
+): string | null {
+  // As an external node, the host would never count as failed, and its revocation would not remove its checks.
+  if (row === undefined && state.enrolledNodes.has(name))
+    return `${name} is an enrolled host, so only its agent can add it to the catalog`;
+  // A write that was authorized just before the revocation can be applied after it. Such a write has `skipUpdate`.
+  if (skipUpdate && !row?.external && state.revokedNames.has(name))
+    return `${name} was removed from the cluster`;
+  return service === null || mayRegister(state, name, service.name)
+    ? null
+    : refusalText(name, [service.name]);
 }
 
 /** Creates or updates the row of an external node. */

@@ -18,12 +18,13 @@ import type { Change } from '../change.ts';
 import type { FleetSelectors } from '../fleet-selection.ts';
 import type { ApplyResult } from '../outcome.ts';
 import { commandList, count } from '../table.ts';
+import type { AllowedServices } from './allowed-services.ts';
 import type { EventMeta } from './checks.ts';
 import { checkInput, removeCheck } from './checks.ts';
 import type { RevokedNames } from './nodes.ts';
 import { upsertAgentNode } from './nodes.ts';
 import { removeService } from './services.ts';
-import { LimitedRows, setWarning, sizeLimit, warnOfSize } from './size-limit.ts';
+import { LimitedRows, setWarning, sizeLimit, warnOfServices, warnOfSize } from './size-limit.ts';
 
 export const syncBody = z.object({
   identity: agentIdentity,
@@ -45,7 +46,7 @@ export type SyncBody = z.infer<typeof syncBody>;
  * number (`revision`) of the agent's last change that the catalog has applied.
  */
 export function applySync(
-  change: Change<RevokedNames & FleetSelectors>,
+  change: Change<RevokedNames & FleetSelectors & AllowedServices>,
   body: SyncBody,
 ): ApplyResult<{ repairs: number; revision: number }> {
   const row = upsertAgentNode(change, body.identity);
@@ -65,11 +66,13 @@ const meta: EventMeta = { Cause: 'sync' };
  * Makes the node's services and checks match the agent's, and returns the number of corrections. Obsolete rows are
  * removed first, to make room for new rows under the size limit.
  */
-function repairRows(change: Change<FleetSelectors>, node: string, body: SyncBody): number {
+function repairRows(change: Change<FleetSelectors & AllowedServices>, node: string, body: SyncBody): number {
   const services = body.services.filter((service) => !isReservedServiceId(service.id));
   const checks = body.checks.filter((check) => checkRowError('agent', check) === null);
   const serviceIds = new Set(services.map(({ id }) => id));
-  const checkIds = new Set(checks.map(({ id }) => id)).add(builtInChecks.sizeLimit.id);
+  const checkIds = new Set(checks.map(({ id }) => id))
+    .add(builtInChecks.sizeLimit.id)
+    .add(builtInChecks.serviceRefused.id);
   const rows = new LimitedRows(change, node, body.limit);
   let repairs = 0;
   for (const { id } of change.catalog.servicesOf(node)) {
@@ -83,5 +86,6 @@ function repairRows(change: Change<FleetSelectors>, node: string, body: SyncBody
   for (const check of checks) if (rows.putCheck(checkInput(change, node, check), meta)) repairs += 1;
   if (rows.refused > 0 && body.limit !== undefined) warnOfSize(change, node, body.limit);
   else setWarning(change, node, builtInChecks.sizeLimit, '');
+  warnOfServices(change, node, rows.forbidden);
   return repairs;
 }

@@ -27,12 +27,13 @@ import type { ApplyResult } from '../outcome.ts';
 import { startsAnew } from '../problems/checks.ts';
 import type { ProblemsState } from '../problems/state.ts';
 import { commandList } from '../table.ts';
+import { type AllowedServices, mayRegisterCheck } from './allowed-services.ts';
 import type { EventMeta } from './checks.ts';
 import { checkInput, emitCheckEvent, removeCheck } from './checks.ts';
 import type { RevokedNames } from './nodes.ts';
 import { upsertAgentNode } from './nodes.ts';
 import { removeService } from './services.ts';
-import { LimitedRows, sizeLimit, warnOfSize } from './size-limit.ts';
+import { LimitedRows, sizeLimit, warnOfServices, warnOfSize } from './size-limit.ts';
 
 export const journalBody = z.object({
   identity: agentIdentity,
@@ -57,7 +58,7 @@ const runsMax = 8;
  * batch ends.
  */
 export function applyJournal(
-  change: Change<ProblemsState & RevokedNames & FleetSelectors> & RecordChange,
+  change: Change<ProblemsState & RevokedNames & FleetSelectors & AllowedServices> & RecordChange,
   body: JournalBody,
 ): ApplyResult<{ revision: number }> {
   const row = upsertAgentNode(change, body.identity);
@@ -104,6 +105,7 @@ export function applyJournal(
     });
     warnOfSize(change, row.name, body.limit);
   }
+  if (rows.forbidden.size > 0) warnOfServices(change, row.name, rows.forbidden);
   if (hasApplied)
     change.catalog.advanceJournal(row.name, body.journalId, revision, [...runs].slice(-runsMax));
   return { revision };
@@ -189,7 +191,7 @@ function observedWallMsOf({ wallMs }: Change, { observedAtWallMs, ageMs }: Journ
 }
 
 function applyRecord(
-  change: Change<ProblemsState>,
+  change: Change<ProblemsState & AllowedServices>,
   node: string,
   record: JournalRecord,
   rows: LimitedRows,
@@ -259,7 +261,7 @@ function applyRecord(
  * again unless the node has left.
  */
 function applyStatus(
-  change: Change,
+  change: Change<AllowedServices>,
   node: string,
   record: Extract<JournalRecord, { kind: 'check.status' }>,
   marks: EventMeta,
@@ -285,7 +287,7 @@ function applyStatus(
   });
   const input = { ...found, serviceName: record.service?.name ?? '' };
   if (keepsRows(change, node)) rows.putCheck(input, marks);
-  else emitCheckEvent(change, input, 'changed', '', status, marks);
+  else if (mayRegisterCheck(change.state, input)) emitCheckEvent(change, input, 'changed', '', status, marks);
 }
 
 /**

@@ -21,6 +21,7 @@ import type { Change } from '../change.ts';
 import { type FleetSelectors, fleetCheckOf, isRemovedFleetCheck } from '../fleet-selection.ts';
 import { type ApplyResult, unchanged } from '../outcome.ts';
 import { count } from '../table.ts';
+import { type AllowedServices, mayRegister, mayRegisterCheck, refusalText } from './allowed-services.ts';
 import { type CheckInput, checkInput, type EventMeta, putCheck, removeCheck } from './checks.ts';
 import { putService, removeService } from './services.ts';
 
@@ -96,17 +97,23 @@ export function statusOnly({ catalog }: Change, input: CheckInput): CheckInput |
 }
 
 /**
- * Writes the services and checks that an agent has sent in one command, as far as they fit within the node's limits,
- * and counts those that were refused.
+ * Writes the services and checks that an agent has sent in one command, as far as they fit within the node's limits
+ * and the host may register them, and counts those that were refused.
  */
 export class LimitedRows {
   /** Number of services and checks that were not written, or of which only the status was written. */
   refused = 0;
-  readonly #change: Change<FleetSelectors>;
+  /** Names of the services that were not written because the host may not register them. */
+  readonly forbidden = new Set<string>();
+  readonly #change: Change<FleetSelectors & AllowedServices>;
   readonly #node: string;
   readonly #limit: SizeLimit;
 
-  constructor(change: Change<FleetSelectors>, node: string, limit: SizeLimit = noSizeLimit) {
+  constructor(
+    change: Change<FleetSelectors & AllowedServices>,
+    node: string,
+    limit: SizeLimit = noSizeLimit,
+  ) {
     this.#change = change;
     this.#node = node;
     this.#limit = limit;
@@ -114,6 +121,11 @@ export class LimitedRows {
 
   /** Writes the service if it fits. Returns true if the catalog changed. */
   putService(service: OwnService, meta: EventMeta): boolean {
+    if (!mayRegister(this.#change.state, this.#node, service.name)) {
+      this.forbidden.add(service.name);
+      // The agent no longer has the instance that had this id before.
+      return removeService(this.#change, this.#node, service.id, meta);
+    }
     if (this.#fits(serviceGrowth(this.#change, this.#node, service)))
       return putService(this.#change, this.#node, service, meta);
     this.refused += 1;
@@ -133,6 +145,9 @@ export class LimitedRows {
       this.refused += 1;
       return false;
     }
+    const hasSameService = before?.serviceId === input.serviceId && before.serviceName === input.serviceName;
+    if (!hasSameService && !mayRegisterCheck(change.state, input))
+      return removeCheck(change, input.node, input.id, meta);
     // Measure the check as it will be stored: the catalog keeps the old output while the status stays the same.
     const stored = before?.status === input.status ? { ...input, output: before.output } : input;
     const isBuiltIn = input.id.startsWith(agentPrefix) || input.id === nodeMaintenance;
@@ -205,6 +220,11 @@ export function warnOfSize(
   if (change.catalog.check(node, builtInChecks.sizeLimit.id) === undefined)
     setWarning(change, node, builtInChecks.sizeLimit, output);
   return output;
+}
+
+/** Sets the node's warning check `_agent_service_refused`, or removes it if there are no `names` of refused services. */
+export function warnOfServices(change: Change, node: string, names: Iterable<string>): void {
+  setWarning(change, node, builtInChecks.serviceRefused, refusalText(node, names));
 }
 
 export const rateWarningBody = z.object({ node: boundedName, output: shortenedText });

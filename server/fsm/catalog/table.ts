@@ -11,6 +11,7 @@ import type { Change } from '../change.ts';
 import type { CatalogState } from '../core-state.ts';
 import { count, defineTable, sortedEntries } from '../table.ts';
 import { applyNodeAbsence, nodeAbsenceBody } from './absences.ts';
+import { type AllowedServices, mayRegister } from './allowed-services.ts';
 import { applyDeregister } from './catalog-deregister.ts';
 import { applyRegister } from './catalog-register.ts';
 import { applySync, syncBody } from './full-sync.ts';
@@ -69,7 +70,7 @@ export const catalogTable = defineTable({
       isRestored: false,
     },
   },
-  restore(change, saved) {
+  restore(change: Change<AllowedServices>, saved) {
     change.state.catalog = mergeCatalogs(change, saved.catalog);
     for (const id of change.state.servers.keys()) putConsulService(change, id);
   },
@@ -95,7 +96,7 @@ export const catalogTable = defineTable({
  * - A node that `rollcall apply` created (a target or cron job) and that exists in both keeps its current status. The
  *   table `applied` then restores its definition.
  */
-function mergeCatalogs(change: Change, saved: Catalog): Catalog {
+function mergeCatalogs(change: Change<AllowedServices>, saved: Catalog): Catalog {
   const { catalog: present } = change;
   const catalog = new Catalog();
   const staying = present.nodes().filter((row) => !row.external || isFleetNodeIn(saved, row));
@@ -113,13 +114,18 @@ function mergeCatalogs(change: Change, saved: Catalog): Catalog {
  * Copies a node with its services and checks to another catalog. Every row gets the current index, so that all blocking
  * queries return.
  */
-function copyNode({ index, state }: Change, to: Catalog, from: Catalog, node: NodeRow): void {
+function copyNode(
+  { index, state }: Change<AllowedServices>,
+  to: Catalog,
+  from: Catalog,
+  node: NodeRow,
+): void {
   const marks = { createIndex: index, modifyIndex: index };
   to.putNode({ ...node, ...marks });
   for (const service of from.servicesOf(node.name)) {
     // Do not copy the `consul` service of a node that is not a server in this cluster's Raft configuration.
     if (isReservedServiceId(service.id) && !state.servers.has(node.id)) continue;
-    to.putService({ ...service, ...marks });
+    if (mayRegister(state, node.name, service.name)) to.putService({ ...service, ...marks });
   }
   for (const check of from.checksOf(node.name)) to.putCheck({ ...check, ...marks });
 }

@@ -1,10 +1,12 @@
 /** Retires a node: the node leaves the catalog, is no longer expected back, and loses its credentials. */
+
 import { z } from 'zod';
 import { boundedName } from '../../../proto/schema/bounded.ts';
 import { applyNodeLeft } from '../catalog/gossip-status.ts';
 import type { NodeExitsState } from '../catalog/node-exits.ts';
 import type { Change } from '../change.ts';
 import { type ApplyResult, reject } from '../outcome.ts';
+import { forgetInstances } from '../problems/forget-instances.ts';
 import { retireAbsent } from '../problems/nodes.ts';
 import type { ProblemsState } from '../problems/state.ts';
 import { type EnrollmentChange, revokeNode } from './state.ts';
@@ -42,6 +44,12 @@ export function applyRetire(
   }
   change.markChanged('problems');
   const isRevoked = (row?.state !== 'alive' || evenIfAlive === true) && revokeNode(change, node);
+  // The host may have left by itself in order to keep what it has registered, so its state does not matter here.
+  if (evenIfAlive && state.revokedNames.has(node)) {
+    forgetInstances(change, node, () => true);
+    if (row?.state === 'left' && !state.servers.has(row.id)) catalog.clearNode(node, change.index);
+    change.markChanged('catalog');
+  }
   // The agent of a revoked node can no longer report its checks, so its services must not stay in service discovery.
   if (row?.state === 'failed' || (isRevoked && row?.state === 'alive')) {
     applyNodeLeft(change, { kind: 'node.left', v: 1, node, life: row.life, cause: 'operator' });

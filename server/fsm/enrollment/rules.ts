@@ -38,6 +38,20 @@ export function isRepetition(state: State, { host, joinSecretHash }: Applicant):
 }
 
 /**
+ * Returns the patterns for the services that the host may register after it has enrolled with `token`; undefined for any service. A host
+ * that enrolls again keeps its list, unless it brings another join token that has a list.
+ */
+export function servicesOfApplicant(
+  state: State,
+  applicant: Applicant,
+  token: JoinTokenRow,
+): JoinTokenRow['services'] {
+  const row = state.enrolledNodes.get(applicant.host.node);
+  if (row?.publicKey !== applicant.host.publicKey) return token.services;
+  return isRepetition(state, applicant) ? row.services : (token.services ?? row.services);
+}
+
+/**
  * Returns why the host may not enroll, or null if it may. If the host has no valid join token, the function takes
  * constant time and its answer reveals nothing about other nodes.
  */

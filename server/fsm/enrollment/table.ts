@@ -24,8 +24,9 @@ import { type ApplyResult, reject, unchanged } from '../outcome.ts';
 import type { ProblemsState } from '../problems/state.ts';
 import { sharedLimits, tooMany } from '../shared-limits.ts';
 import { commandList, defineTable, type RestoreContext } from '../table.ts';
+import { applyServices, removeForbiddenServices, servicesBody } from './limit-services.ts';
 import { applyRetire, retireBody } from './retire-node.ts';
-import { isRepetition, joinTokenState, mayReadmit, refusalOf } from './rules.ts';
+import { isRepetition, joinTokenState, mayReadmit, refusalOf, servicesOfApplicant } from './rules.ts';
 import { type EnrollmentState, ensureReadPolicy, putEnrolledNode, revokeNode } from './state.ts';
 
 type TableChange = Change<EnrollmentState & ProblemsState & NodeExitsState & { acl: AclState }>;
@@ -39,7 +40,7 @@ const initBody = tokenFields.extend({
   joinTokens: commandList(joinTokenDraft),
 });
 const enrollBody = tokenFields.extend({ host: enrollingHost, joinSecretHash: boundedName });
-const readmitBody = tokenFields.extend({ host: enrollingHost });
+const readmitBody = tokenFields.extend({ host: enrollingHost, services: enrolledNode.shape.services });
 const admitBody = z.object({ node: boundedName });
 const tokenCreateBody = z.object({ token: joinTokenDraft });
 const tokenRevokeBody = z.object({ id: boundedName, withHosts: z.boolean().optional() });
@@ -96,6 +97,7 @@ export const enrollmentTable = defineTable({
     'enrollment.enroll': { level: 1, version: 1, schema: enrollBody, apply: applyEnroll },
     'enrollment.readmit': { level: 1, version: 1, schema: readmitBody, apply: applyReadmit },
     'enrollment.admit': { level: 1, version: 1, schema: admitBody, apply: applyAdmit },
+    'enrollment.services': { level: 1, version: 1, schema: servicesBody, apply: applyServices },
     'joinToken.create': { level: 1, version: 1, schema: tokenCreateBody, apply: applyTokenCreate },
     'joinToken.revoke': { level: 1, version: 1, schema: tokenRevokeBody, apply: applyTokenRevoke },
   },
@@ -164,7 +166,13 @@ function applyEnroll(
   const id = joinTokenId(body.joinSecretHash);
   const token = state.joinTokens.get(id)!;
   if (!isRepetition(state, body)) state.joinTokens.set(id, { ...token, uses: token.uses + 1 });
-  putEnrolledNode(change, { ...host, accessorIds, joinTokenId: id, isReplaceable: false }, datacenter);
+  const services = servicesOfApplicant(state, body, token);
+  putEnrolledNode(
+    change,
+    { ...host, accessorIds, joinTokenId: id, isReplaceable: false, ...(services && { services }) },
+    datacenter,
+  );
+  if (services !== undefined) removeForbiddenServices(change, host.node);
   change.emit({
     Kind: 'node.enrolled',
     Node: host.node,
@@ -181,9 +189,13 @@ function applyEnroll(
 
 /** Enrolls a client agent again whose enrollment the servers have lost; see `mayReadmit`. */
 function applyReadmit(change: TableChange, body: z.infer<typeof readmitBody>): ApplyResult {
-  const { host, accessorIds, datacenter } = body;
+  const { host, accessorIds, datacenter, services } = body;
   if (!mayReadmit(change.state, host)) return unchanged;
-  putEnrolledNode(change, { ...host, accessorIds, joinTokenId: '', isReplaceable: false }, datacenter);
+  putEnrolledNode(
+    change,
+    { ...host, accessorIds, joinTokenId: '', isReplaceable: false, ...(services && { services }) },
+    datacenter,
+  );
   change.emit({
     Kind: 'node.enrolled',
     Node: host.node,

@@ -17,6 +17,11 @@ export const nodeDependenciesKey = 'depends_on';
  * the failure is notified.
  */
 const visitsMax = 500;
+/**
+ * Maximum number of entries of `depends_on` on the failure's own node that are examined, with the same result. Without this limit, one
+ * host whose checks all depend on each other could keep the leader from notifying anything for minutes.
+ */
+const ownEntriesMax = 300;
 
 /** Identifies a failed check, or a node if `check` is ''. */
 export interface Failure {
@@ -52,9 +57,12 @@ export function causeOf(state: Readonly<State>, failure: Failure, inputs?: Input
   if (caches.get(state)?.index !== state.index)
     caches.set(state, { index: state.index, serviceFailures: new Map() });
   const seen = new Set([keyOf(failure)]);
+  let ownEntries = 0;
   const causesOf = (each: Failure) => {
     inputs?.nodes.add(each.node);
-    return dependenciesOfFailure(catalog, each)
+    const dependencies = dependenciesOfFailure(catalog, each);
+    if (each.node === failure.node) ownEntries += dependencies.length;
+    return dependencies
       .map((dependency) => ({ dependency, causes: failuresOf(state, dependency, each.node, inputs) }))
       .filter(({ causes }) => causes.length > 0);
   };
@@ -63,7 +71,7 @@ export function causeOf(state: Readonly<State>, failure: Failure, inputs?: Input
   for (const { dependency, causes } of open) {
     for (const cause of causes) {
       if (seen.has(keyOf(cause))) continue;
-      if (seen.size >= visitsMax) return null;
+      if (seen.size >= visitsMax || ownEntries > ownEntriesMax) return null;
       seen.add(keyOf(cause));
       const next = causesOf(cause);
       if (next.length === 0) return { ...cause, dependency };
@@ -115,7 +123,7 @@ function keyOf({ node, check }: Failure): string {
  */
 function dependenciesOfFailure(catalog: Catalog, { node, check }: Failure): readonly Dependency[] {
   const row = catalog.node(node);
-  const names = (row?.meta?.[nodeDependenciesKey] ?? '').split(',').map((name) => name.trim());
+  const names = (row?.meta?.[nodeDependenciesKey] ?? '').split(',', ownEntriesMax).map((name) => name.trim());
   if (check !== '' && row?.external === false) names.push(node);
   const nodes = names.filter((name) => name !== '').map((name) => ({ node: name, service: '', check: '' }));
   return check === '' ? nodes : [...dependenciesOf(catalog.check(node, check)), ...nodes];

@@ -5,13 +5,15 @@
  *
  * The decision is made when a run is removed, so an instance that works always has its whole start period.
  */
+
 import type { ProblemSubject } from '../../../proto/schema/rpc/problems.ts';
+import { excessKeys } from '../fair-order.ts';
 import { asCrashLoop, isStarting, restartsMax } from './start-period.ts';
 import { counted, isFailing, type ProblemChange, type ProblemRow } from './state.ts';
 
 /** After a crash loop was notified, its runs are not counted for this long, so that a fast loop does not page every minute. */
 const quietMs = 10 * 60_000;
-/** Maximum size of `ProblemsState.failedStarts`. Beyond this size, the check whose last failed start is oldest is forgotten. */
+/** Maximum size of `ProblemsState.failedStarts`. Beyond this size, a tenth is forgotten at once, because choosing reads all entries. */
 const checksMax = 10_000;
 
 /**
@@ -35,9 +37,10 @@ export function countFailedStart(
   state.failedStarts.set(key, {
     count: isFourth ? 0 : count + 1,
     nextClusterMs: removalClusterMs + (isFourth ? quietMs : 0),
+    node: row.subject.node,
   });
-  const [oldest] = state.failedStarts.keys();
-  if (state.failedStarts.size > checksMax) state.failedStarts.delete(oldest!);
+  if (state.failedStarts.size > checksMax)
+    for (const old of excessKeys(state.failedStarts, 0.9 * checksMax)) state.failedStarts.delete(old);
   // If the problem of the whole service is past its start period, that problem reports the crash loop, and the check need not.
   const service = state.problems.get('')?.get(row.subject.serviceName);
   const isReported = service?.ended === null && !isStarting(counted(service, removalClusterMs));

@@ -11,9 +11,8 @@ import type { FailureEvidence } from '../../../proto/schema/failure.ts';
 import { formatDuration } from '../../../proto/text/duration.ts';
 import { resumeChecks } from './checks.ts';
 import { end, fail, momentOf, pause, put, storedOutput } from './lifecycle.ts';
-import { serviceSubject } from './services.ts';
 import { type AbsentNode, type ProblemChange, type ProblemRow, rowsOf } from './state.ts';
-import { subjectOf } from './subject.ts';
+import { serviceSubject, subjectOf } from './subject.ts';
 
 /** Maximum number of nodes that are expected back. Beyond this number, the node that stopped first is retired. */
 const absentMax = 10_000;
@@ -130,7 +129,7 @@ export function onNodeEvent(change: ProblemChange, event: HealthEvent): void {
  */
 function withRealStart(problem: ProblemRow, { Evidence }: HealthEvent, returnedWallMs: number): ProblemRow {
   const { AbsentMs = 0 } = (Evidence ?? {}) as AbsenceEvidence;
-  const goneWallMs = returnedWallMs - AbsentMs;
+  const goneWallMs = Math.max(0, returnedWallMs - AbsentMs);
   const sinceWallMs = Math.min(problem.sinceWallMs, goneWallMs);
   const { healthyMs, reopenedWallMs } = problem;
   if (healthyMs === undefined || reopenedWallMs === undefined) return { ...problem, sinceWallMs };

@@ -3,11 +3,13 @@
  * a failed instance repairs nothing. So the instance counts as failed, in the problem of its service and in the uptime history, until
  * the service has enough instances again or an operator runs `rollcall retire`.
  */
+
 import { startPeriodDefaultMs, stoppingMs } from '../../../proto/schema/constants.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import { momentOf } from './lifecycle.ts';
 import { isCrashLoop, isStarting } from './start-period.ts';
 import { counted, type ProblemChange, type ProblemRow, rowsOf } from './state.ts';
+import { serviceSubject } from './subject.ts';
 
 /**
  * If an instance is deregistered after failing for this long (57 s), the instance counts as broken, and its
@@ -16,6 +18,8 @@ import { counted, type ProblemChange, type ProblemRow, rowsOf } from './state.ts
  * instance removed by that setting always counts as broken.
  */
 const brokenMs = startPeriodDefaultMs - stoppingMs;
+/** Maximum length of `RemovedInstances.hosts`. */
+const hostsMax = 100;
 
 /**
  * Handles the event `service.deregistered`. If the instance was failing and its service is down, remembers
@@ -57,7 +61,17 @@ export function onInstanceRemoved(change: ProblemChange, event: HealthEvent): vo
     registeredCount(state, name) + removedCount(state, name),
   );
   const oneInUse = Math.min(instances, 1 + maintenance.size);
+  const hosts = state.removedInstances.get(name)?.hosts ?? [];
+  // The catalog no longer has the checks of the instance, but their problems have the labels.
+  const { labels } = (causes.find(({ subject }) => subject.service === id) ?? problem).subject;
+  const host = {
+    node,
+    subject: { ...serviceSubject(change, instance.row), labels },
+    minPassing: instance.row.minPassing ?? null,
+    count: (hosts.find((each) => each.node === node)?.count ?? 0) + 1,
+  };
   state.removedInstances.set(name, {
+    hosts: [...hosts.filter((each) => each.node !== node), host].slice(-hostsMax),
     subject: problem.subject,
     node,
     minPassing: instance.row.minPassing ?? null,
@@ -97,7 +111,7 @@ export function isDownAfterRemoval({ catalog, removedInstances }: RemovalState, 
   return (removedInstances.get(name)?.expected ?? 0) > (catalog.discovery.of(name)?.maintenance.size ?? 0);
 }
 
-function registeredCount({ catalog }: RemovalState, name: string): number {
+export function registeredCount({ catalog }: RemovalState, name: string): number {
   const instances = catalog.discovery.of(name);
   return instances === undefined ? 0 : instances.up.size + instances.down.size + instances.maintenance.size;
 }

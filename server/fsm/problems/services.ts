@@ -3,16 +3,15 @@
  * than `min_passing`. This lets a team be notified of an outage of its service instead of each failing instance.
  */
 
-import type { CheckRow, ServiceRow } from '../../../proto/schema/catalog.ts';
+import type { CheckRow } from '../../../proto/schema/catalog.ts';
 import { serfHealth } from '../../../proto/schema/constants.ts';
-import type { ProblemSubject } from '../../../proto/schema/rpc/problems.ts';
 import type { Instance, ServiceInstances } from '../../catalog/discovery.ts';
 import { end, momentOf, pause, put } from './lifecycle.ts';
 import type { MissingInstance } from './missing-instances.ts';
 import { hasEnoughInstances, type Instances, instancesOf, neededOf, problemOf } from './service-instances.ts';
 import { failWithStartPeriod } from './service-start-period.ts';
 import { counted, type ProblemChange, type ProblemRow } from './state.ts';
-import { subjectOf } from './subject.ts';
+import { serviceSubject } from './subject.ts';
 
 /** How long to wait for the checks of a new instance. Nomad registers an instance first, and its checks with further requests. */
 const checksFollowMs = 3_000;
@@ -164,29 +163,6 @@ export function nodesOf(
   if (up.size + down.size + maintenance.size + missing.length > nodesMax) return [];
   const rows = [...up, ...down, ...maintenance].map(({ row }) => row);
   return [...new Set([...rows, ...missing].map(({ node }) => node))].sort();
-}
-
-/**
- * Describes a whole service for routes and silences. A service has no tags, metadata or labels of its own, so this function takes them
- * from the given instance. A route that selects the instances of a team then also selects the service.
- */
-export function serviceSubject(
-  { catalog }: Pick<ProblemChange, 'catalog'>,
-  { node, id, name, tags, meta }: ServiceRow,
-): ProblemSubject {
-  const check = catalog.checksOf(node).find(({ serviceId }) => serviceId === id);
-  const { datacenter, labels } = subjectOf(catalog, node, check?.id);
-  return {
-    node: '',
-    service: name,
-    serviceName: name,
-    check: '',
-    checkName: '',
-    tags,
-    datacenter,
-    labels,
-    meta,
-  };
 }
 
 /**

@@ -85,6 +85,13 @@ export const problemRow = z.object({
 });
 export type ProblemRow = Readonly<z.infer<typeof problemRow>>;
 
+/** A service instance that is no longer in the catalog. */
+const formerInstance = z.object({
+  node: z.string(),
+  subject,
+  minPassing: z.union([z.number(), z.string()]).nullable(),
+});
+
 /**
  * A node that is expected back: its agent was shut down, or the node failed and was reaped after `reconnect_timeout`. The catalog no
  * longer has the services and checks of such a node, so this record keeps what is needed to report the node and its services.
@@ -103,9 +110,7 @@ export const absentNode = z.object({
    * The service instances of the node that were not in maintenance when it stopped. They count as failed once
    * the node is reported as missing. `subject` has the names and labels for the problem of their service.
    */
-  instances: z.array(
-    z.object({ node: z.string(), subject, minPassing: z.union([z.number(), z.string()]).nullable() }),
-  ),
+  instances: z.array(formerInstance),
   /**
    * The maintenance modes that were enabled on the node or its services when the node stopped. Maps the id of
    * each maintenance check to the reason that the operator gave.
@@ -131,6 +136,8 @@ export const removedInstances = z.object({
   expected: count,
   /** The keys of the problems that kept the last removed instance out of service discovery. */
   causes: names,
+  /** For each host, the instance that it removed last, and how many it has removed. The newest removal comes last. */
+  hosts: z.array(formerInstance.extend({ count })),
 });
 export type RemovedInstances = Readonly<z.infer<typeof removedInstances>>;
 
@@ -139,6 +146,8 @@ export const failedStarts = z.object({
   count,
   /** Only a run that begins at or after this time is counted. */
   nextClusterMs: z.number(),
+  /** The node of the last run that was counted. */
+  node: z.string(),
 });
 export type FailedStarts = Readonly<z.infer<typeof failedStarts>>;
 

@@ -8,6 +8,7 @@ import { z } from 'zod';
 import { boundedName } from '../../../proto/schema/bounded.ts';
 import { setIn } from '../../catalog/by-node.ts';
 import type { Change } from '../change.ts';
+import { excessKeys } from '../fair-order.ts';
 import { withMovedTimes } from '../move-times.ts';
 import type { ApplyResult } from '../outcome.ts';
 import { defineTable } from '../table.ts';
@@ -128,14 +129,12 @@ export const problemsTable = defineTable({
     const ofMissingNodes = servicesOfMissingNodes(change);
     const names = ofMissingNodes.length === 0 ? services : new Set([...services, ...ofMissingNodes]);
     for (const name of names) updateService(change, name);
-    for (const oldest of change.state.removedInstances.keys()) {
-      if (change.state.removedInstances.size <= removedServicesMax) break;
-      retireService(change, oldest, 'overflow');
-    }
+    for (const name of excessKeys(change.state.removedInstances, removedServicesMax))
+      retireService(change, name, 'overflow');
   },
 });
 
-/** Maximum number of services whose removed instances are remembered. Beyond this number, the oldest service is retired. */
+/** Maximum number of services whose removed instances are remembered. Beyond it, the oldest service of the host with the most is retired. */
 const removedServicesMax = 10_000;
 
 /** Applies the command `service.retire`, which `rollcall retire` sends. */

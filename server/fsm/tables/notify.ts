@@ -35,6 +35,7 @@ export const alertFields = {
   resolvedWallMs: number.nullable(),
   healthyMs: number.optional(),
   isDurationUncertain: z.boolean().optional(),
+  host: text.optional(),
   labels: texts,
   offset: number,
 };

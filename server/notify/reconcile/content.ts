@@ -5,8 +5,10 @@
 
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import { withoutMiddle } from '../../../proto/text/shorten.ts';
+import { inFairOrder } from '../../fsm/fair-order.ts';
 import type { Incident, Member } from '../../fsm/tables/notify.ts';
 import { mayStateDurations } from '../../fsm/unconfirmed-stop.ts';
+import { alertsPerHost, hostOfAlert, hostOfProblem, sharedLabels } from '../host-shares.ts';
 import { type Alert, alertsMax, type NotificationKind } from '../notification.ts';
 import type { Notice } from '../records.ts';
 import { spansLoss } from '../suppression/lost-history.ts';
@@ -41,7 +43,7 @@ export function alertOf(problem: Problem, kind: Incident['kind']): Alert {
     offset,
     datacenter,
   } = problem;
-  const labels = { ...problem.labels, datacenter };
+  const labels = { ...(kind === 'single' ? problem.labels : sharedLabels(problem.labels)), datacenter };
   const output = shortOutput(problem.output, kind);
   return {
     node,
@@ -56,6 +58,7 @@ export function alertOf(problem: Problem, kind: Incident['kind']): Alert {
     healthyMs: problem.healthyMs ?? 0,
     labels,
     offset,
+    ...(node === '' && { host: hostOfProblem(problem) }),
   };
 }
 
@@ -72,17 +75,26 @@ export function asListed(member: Member): Member {
 
 /**
  * Chooses the alerts that a notification lists. The title is built from these alerts only, and must also be true of the
- * others. So the list has an example of each check name and status, and the ended alert that was failing longest.
+ * others. So the list has an example of each check name and status, and the ended alert that was failing longest. A host
+ * with many check names gets only a few examples, so that there is room for the other hosts.
  */
 function listedAlerts(all: readonly Alert[]): Alert[] {
   const isHealthy = ({ status }: Alert) => Number(status === 'passing' || status === 'alive');
-  const sorted = all.toSorted((a, b) => isHealthy(a) - isHealthy(b));
+  const sorted = inFairOrder(all, hostOfAlert, alertsPerHost).sort((a, b) => isHealthy(a) - isHealthy(b));
   if (sorted.length <= alertsMax) return sorted;
   const longest = sorted.reduce((a, b) => (downMsOf(b, 0) > downMsOf(a, 0) ? b : a));
   const examples = [...groupBy(sorted, ({ name, status }) => `${status} ${name}`).values()].map(
     (same) => same[0]!,
   );
-  const preferred = new Set([longest, ...examples.filter(isAboutNode), ...examples, ...sorted]);
+  const firstOfEach = (keyOf: (alert: Alert) => string, count: number) =>
+    [...groupBy(examples, keyOf).values()].flatMap((same) => same.slice(0, count));
+  const preferred = new Set([
+    longest,
+    ...examples.filter(isAboutNode),
+    ...firstOfEach(({ status, node }) => `${status} ${node === ''}`, 1),
+    ...firstOfEach(hostOfAlert, alertsPerHost),
+    ...sorted,
+  ]);
   const chosen = new Set([...preferred].slice(0, alertsMax));
   return sorted.filter((alert) => chosen.has(alert));
 }

@@ -87,8 +87,17 @@ export function progressOf(pass: Pass, problem: Problem): Progress | null {
     parent: suppressedBy === 'unconfirmed' ? '' : (suppression?.parent?.name ?? before?.parent ?? ''),
     due: [],
     announced: before?.announced ?? null,
-    ended: isOpen ? null : problem,
+    ended: isOpen ? null : withRoutedMeta(pass, problem),
   };
+}
+
+/** Leaves out the metadata that no route reads, because Raft would otherwise get all metadata of a node once for each of its checks. */
+function withRoutedMeta({ input }: Pass, problem: Problem): Problem {
+  const all = Object.entries(problem.meta);
+  const read = all.filter(([name]) =>
+    input.config.routes.some(({ match }) => match.meta?.[name] !== undefined),
+  );
+  return read.length === all.length ? problem : { ...problem, meta: Object.fromEntries(read) };
 }
 
 /** Whether the problem began to fail, or became critical, after the previous pass. */
@@ -143,7 +152,7 @@ export function findNews(
     if (due.isNotified || news !== undefined || isEnding(problem, known)) continue;
     const recipient = pass.recipient(problem, receiver.name, severity)!;
     const group = receiver.ungrouped ? null : recipient.route.group;
-    const lane = group === null ? problem.key : groupOf(group, problem, severity);
+    const lane = group === null ? problem.key : groupOf(group, recipient.instance ?? problem, severity);
     // A warning that becomes critical can belong to another group now, for example with `group: [severity]`.
     const stays = known !== undefined && !(known.incident.kind === 'group' && isWorse({ severity, known }));
     news = { problem, severity, atClusterMs, known, recipient, lane: stays ? known.incident.lane : lane };

@@ -1,7 +1,9 @@
 /** Adds new problems to a new or existing incident, and creates the notification about them. */
 
 import { createHash } from 'node:crypto';
+import { inFairOrder } from '../../fsm/fair-order.ts';
 import type { Incident, Member } from '../../fsm/tables/notify.ts';
+import { alertBytesMax, alertsPerHost, hostOfProblem, memberBytes } from '../host-shares.ts';
 import { eventLogReceiver } from '../subscribers/alert-events.ts';
 import { lastingMs } from '../suppression/flapping.ts';
 import { outageOf } from '../suppression/outage-guard.ts';
@@ -24,14 +26,16 @@ import type { ReceiverInput } from './types.ts';
 export function fire(pass: Pass, receiver: ReceiverInput, batch: Batch): Incident[] {
   const before = batch.incident?.members ?? [];
   const knownCount = batch.news.filter(({ known }) => known !== undefined).length;
-  const news = rareFirst(batch.news).slice(0, membersMax - before.length + knownCount);
-  const added = news.map((each) => memberOf(pass, receiver, batch, each));
+  const news = fairly(rareFirst(batch.news)).slice(0, membersMax - before.length + knownCount);
+  const added = fittingMembers(pass, receiver, batch, news, before);
   const keys = new Set(added.map(({ key }) => key));
   const kept = before.filter(({ key }) => !keys.has(key)).map(asListed);
   for (const { key } of kept) keys.add(key);
-  const others = restOfOutage(pass, receiver.name, batch, keys)
-    .slice(0, Math.max(0, membersMax - keys.size))
-    .map((each) => memberOf(pass, receiver, batch, each));
+  const rest = fairly(restOfOutage(pass, receiver.name, batch, keys)).slice(
+    0,
+    Math.max(0, membersMax - keys.size),
+  );
+  const others = fittingMembers(pass, receiver, batch, rest, [...added, ...kept]);
   const members = [...added, ...kept, ...others];
   const failing = members.filter(({ current }) => current !== null);
   if (news.length === 0 && failing.length < pass.input.config.outage.min) return [];
@@ -67,6 +71,42 @@ export function fire(pass: Pass, receiver: ReceiverInput, batch: Batch): Inciden
   return [notify(pass, incident, { ...content, kind })];
 }
 
+function fairly(news: News[]): News[] {
+  return news.length <= alertsPerHost
+    ? news
+    : inFairOrder(news, ({ problem }) => hostOfProblem(problem), alertsPerHost);
+}
+
+/**
+ * Returns the members for as much of `news` as fits into an incident that has the members `present`. The other failures stay in the
+ * receiver's queue, and open another incident in the next pass.
+ */
+function fittingMembers(
+  pass: Pass,
+  receiver: ReceiverInput,
+  batch: Batch,
+  news: readonly News[],
+  present: readonly Member[],
+): Member[] {
+  if (batch.kind === 'single' || news.length === 0)
+    return news.map((each) => memberOf(pass, receiver, batch, each));
+  const alerts = new Map(present.map(({ key, alert }) => [key, alert]));
+  let bytes = present.reduce((sum, member) => sum + memberBytes(member), 0);
+  return news.flatMap((each) => {
+    const isFull = bytes >= alertBytesMax;
+    const earlier = alerts.get(each.problem.key);
+    if (isFull && earlier === undefined) return [];
+    const member = memberOf(pass, receiver, batch, each);
+    if (!isFull) {
+      bytes += memberBytes(member);
+      return member;
+    }
+    // A member that is notified again stays in its incident, but must not grow by new names or labels.
+    const { service, serviceName = '', check, name, labels } = earlier!;
+    return { ...member, alert: { ...member.alert, service, serviceName, check, name, labels } };
+  });
+}
+
 /**
  * Sorts critical problems first, and then the rarest check names first. A notification lists only its first alerts, and
  * one full disk must not be hidden among 200 failed nodes.
@@ -98,7 +138,10 @@ function memberOf(pass: Pass, receiver: ReceiverInput, { kind }: Batch, news: Ne
   const phase = lastedMs >= lastingMs ? 'lasting' : 'yes';
   const flapping = isFlapping && mayFlap ? phase : 'no';
   const { earlierHealthyMs, ...start } = alertStart(pass, receiver.name, problem, known?.member);
-  const alert = { ...alertOf(problem, kind), ...start };
+  const alert = {
+    ...alertOf(recipient.instance ? { ...problem, ...recipient.instance } : problem, kind),
+    ...start,
+  };
   return {
     key: problem.key,
     problem: problem.id,

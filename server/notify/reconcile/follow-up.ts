@@ -2,8 +2,10 @@
  * Creates the follow-up notifications for problems that a receiver already knows: recoveries, acknowledgements and
  * reminders. Times are cluster time.
  */
+
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import type { Incident, Member } from '../../fsm/tables/notify.ts';
+import { hostOfAlert, memberBytes } from '../host-shares.ts';
 import { never } from '../now.ts';
 import { activeRecipients } from '../routing.ts';
 import { lastingMs } from '../suppression/flapping.ts';
@@ -176,6 +178,7 @@ function problemOf(pass: Pass, member: Member): Problem {
 export function summaryOf(pass: Pass, incident: Head, member: Member): MemberSummary {
   const { severity, current, flapping, changedClusterMs, alert, isAcknowledged } = member;
   const isFailing = current !== null;
+  const hasCritical = severity === 'critical' && current !== 'warning';
   const isRecovered =
     !isFailing &&
     (flapping === 'no' || isDeregistered(pass, alert) || pass.hasReached(changedClusterMs + steadyMs));
@@ -188,10 +191,13 @@ export function summaryOf(pass: Pass, incident: Head, member: Member): MemberSum
     hasAcknowledged: isAcknowledged,
     hasNewAcknowledgement:
       isFailing && !isAcknowledged && pass.acknowledgedBy(problemOf(pass, member)) !== null,
-    hasCritical: severity === 'critical' && current !== 'warning',
+    hasCritical,
     outdatedClusterMs: isFailing ? outdatedClusterMsOf(pass, incident, member) : never,
     repeatMs: isFailing ? repeatMsOf(pass, incident, member) : never,
     addedClusterMs: member.notifiedClusterMs,
+    bytes: incident.kind === 'single' ? 0 : memberBytes(member),
+    host: hostOfAlert(alert),
+    criticalHost: hasCritical && hostOfAlert(alert),
   };
 }
 

@@ -93,7 +93,9 @@ export class SilenceWatch {
     const keys: string[] = [];
     for (const stored of problems.values()) {
       const subject = silenceSubjectOf(state, namedOf(subjectOf(stored)));
-      if (changed.some(({ match }) => matchesSubject(match, subject))) keys.push(stored.key);
+      // A silence can also affect a whole service through any of its instances.
+      if (subject.node === '' || changed.some(({ match }) => matchesSubject(match, subject)))
+        keys.push(stored.key);
     }
     return keys;
   }

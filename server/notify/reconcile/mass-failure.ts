@@ -8,7 +8,9 @@
  *
  * Times are cluster time in milliseconds.
  */
+
 import type { Incident } from '../../fsm/tables/notify.ts';
+import { hostOfProblem } from '../host-shares.ts';
 import { earliest, never } from '../now.ts';
 import { defaultDelayMs } from '../routing.ts';
 import { outageOf } from '../suppression/outage-guard.ts';
@@ -114,7 +116,10 @@ function byKind(
     const simultaneous = times.filter(
       (time) => Math.abs(time.atClusterMs - firstClusterMs) < simultaneousMs && countedAs(time) === kind,
     );
-    return { kind, alike, hosts: new Set(simultaneous.map(({ problem }) => problem.node)).size };
+    const nodes = new Set(simultaneous.map(({ problem }) => problem.node));
+    // All whole services count as one more host, unless their hosts are counted already. One host must not count twice.
+    if (simultaneous.every(({ problem }) => nodes.has(hostOfProblem(problem)))) nodes.delete('');
+    return { kind, alike, hosts: nodes.size };
   });
 }
 

@@ -25,6 +25,12 @@ export interface MemberSummary {
   readonly repeatMs: number;
   /** When the newest member was added. */
   readonly addedClusterMs: number;
+  /** The sum of `memberBytes`; 0 for an incident that no other problem can join. */
+  readonly bytes: number;
+  /** The host of the members if they all have the same; true if they have several hosts, and false if there are no members. */
+  readonly host: string | boolean;
+  /** The same for the members that count for `hasCritical`. */
+  readonly criticalHost: string | boolean;
 }
 
 export const noMembers: MemberSummary = {
@@ -39,6 +45,9 @@ export const noMembers: MemberSummary = {
   outdatedClusterMs: never,
   repeatMs: never,
   addedClusterMs: -never,
+  bytes: 0,
+  host: false,
+  criticalHost: false,
 };
 
 function combined(a: MemberSummary, b: MemberSummary): MemberSummary {
@@ -54,7 +63,15 @@ function combined(a: MemberSummary, b: MemberSummary): MemberSummary {
     outdatedClusterMs: Math.min(a.outdatedClusterMs, b.outdatedClusterMs),
     repeatMs: Math.min(a.repeatMs, b.repeatMs),
     addedClusterMs: Math.max(a.addedClusterMs, b.addedClusterMs),
+    bytes: a.bytes + b.bytes,
+    host: commonHost(a.host, b.host),
+    criticalHost: commonHost(a.criticalHost, b.criticalHost),
   };
+}
+
+function commonHost(a: string | boolean, b: string | boolean): string | boolean {
+  if (a === false) return b;
+  return b === false || a === b ? a : true;
 }
 
 /** A segment tree of summaries. After a change of one member among 2,000, the total takes 11 steps. */

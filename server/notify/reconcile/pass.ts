@@ -8,8 +8,15 @@ import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import { type Inputs, inputKinds } from '../../fsm/problems/change-feed.ts';
 import { endClusterMsOf } from '../../fsm/problems/start-period.ts';
 import type { Member } from '../../fsm/tables/notify.ts';
+import { instanceSubjects } from '../instance-subjects.ts';
 import { earliest, type Now, never } from '../now.ts';
-import { activeRecipient, defaultDelayMs, type Recipient } from '../routing.ts';
+import {
+  activeRecipient,
+  defaultDelayMs,
+  type Recipient,
+  selectsInstances,
+  serviceRecipientsOf,
+} from '../routing.ts';
 import { type Flap, lastingMs, updateFlap } from '../suppression/flapping.ts';
 import { needsConfirmation } from '../suppression/lost-history.ts';
 import { acknowledgedBy, type Suppression, suppressionOf } from '../suppression/suppression.ts';
@@ -46,6 +53,7 @@ export class Pass {
   dueClusterMs = never;
   #lastStartWallMs: number | null = null;
   readonly #problems = new Map<StoredProblem, Problem>();
+  readonly #serviceRecipients = new Map<Problem, readonly Recipient[]>();
   readonly #suppressions = new Map<Problem, Suppression | null>();
   readonly #dependencies: Inputs = { nodes: new Set(), nodeSettings: new Set(), services: new Set() };
 
@@ -131,9 +139,22 @@ export class Pass {
 
   recipients(problem: Problem, severity = problem.severity): readonly Recipient[] {
     const { routes } = this.input.config;
-    const recipients = this.before.problems.recipients(routes, problem, severity);
+    const recipients =
+      problem.kind === 'service' && selectsInstances(routes)
+        ? this.#recipientsOfService(problem)
+        : this.before.problems.recipients(routes, problem, severity);
     for (const { route } of recipients)
       if (route.hours !== null) this.inputs.add(inputOf('hours', routes.indexOf(route)));
+    return recipients;
+  }
+
+  #recipientsOfService(problem: Problem): readonly Recipient[] {
+    const { state, config } = this.input;
+    this.inputs.add(inputOf('services', problem.serviceName));
+    const recipients =
+      this.#serviceRecipients.get(problem) ??
+      serviceRecipientsOf(config.routes, problem, instanceSubjects(state, problem));
+    this.#serviceRecipients.set(problem, recipients);
     return recipients;
   }
 

@@ -344,8 +344,8 @@ export class Reconciler {
     }
     const before = holder.summary;
     holder.summaries.set(position, summaryOf(pass, incident, member));
-    const { hasCritical, hasAcknowledged } = holder.summary;
-    if (hasCritical !== before.hasCritical || hasAcknowledged !== before.hasAcknowledged)
+    const { criticalHost, hasAcknowledged } = holder.summary;
+    if (criticalHost !== before.criticalHost || hasAcknowledged !== before.hasAcknowledged)
       receiver.queue.review(incident.lane);
     return member;
   }

@@ -35,7 +35,11 @@ export interface ReceiverTraits {
 
 export interface ReceiverInput extends ReceiverTraits {
   /** The receiver's queue of undelivered notifications. */
-  readonly outbox: { readonly count: number; isWaiting(lane: string): boolean };
+  readonly outbox: {
+    readonly count: number;
+    isWaiting(lane: string): boolean;
+    countsByHost?(): ReadonlyMap<string, number>;
+  };
 }
 
 export interface ReconcileInput {

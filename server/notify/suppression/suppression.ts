@@ -2,6 +2,7 @@
  * Finds out why a problem must not be notified right now. A suppressed problem still writes its events to the event
  * log, and a receiver that was told about a failure is still told about its end.
  */
+
 import { type Dependency, labelsOf } from '../../../proto/schema/check-labels.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import { ackKey } from '../../fsm/problems/acknowledgements.ts';
@@ -10,6 +11,7 @@ import { causeOf } from '../../fsm/problems/dependencies.ts';
 import { type Named, namedOf, plannedOf } from '../../fsm/silences/planned-suppression.ts';
 import type { State } from '../../fsm/state.ts';
 import type { Incident, Member } from '../../fsm/tables/notify.ts';
+import { instanceSubjects } from '../instance-subjects.ts';
 
 export interface Suppression {
   readonly kind: 'silence' | 'maintenance' | 'start_period' | 'parent' | 'unconfirmed';
@@ -44,7 +46,26 @@ export function suppressionOf(
   nowWallMs: number,
   inputs?: Inputs,
 ): Suppression | null {
-  return suppressedBy(state, namedOf(problem), nowWallMs, inputs) ?? (problem.isStarting ? starting : null);
+  const found =
+    problem.kind === 'service'
+      ? silenceOfService(state, problem, nowWallMs, inputs)
+      : suppressedBy(state, namedOf(problem), nowWallMs, inputs);
+  return found ?? (problem.isStarting ? starting : null);
+}
+
+/** A whole service is silenced only if all its failed instances are. Otherwise one instance could silence it with a tag or label. */
+function silenceOfService(
+  state: Readonly<State>,
+  problem: Problem,
+  nowWallMs: number,
+  inputs?: Inputs,
+): Suppression | null {
+  const silence = plannedOf(state, namedOf(problem), nowWallMs);
+  if (silence === null) return null;
+  inputs?.services.add(problem.serviceName);
+  for (const instance of instanceSubjects(state, problem, ['down']))
+    if (plannedOf(state, namedOf(instance), nowWallMs) === null) return null;
+  return silence;
 }
 
 /**

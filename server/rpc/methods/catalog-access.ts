@@ -67,9 +67,17 @@ export function requireWrite({ body }: ParamsOf<'catalog.write'>, request: Metho
 /**
  * Sets `skipUpdate` on a registration by a caller without `node:write`. Otherwise the registration could undo a change
  * of the node that is committed between the permission check and the registration itself.
+ *
+ * Also sets `skipUpdate` for an enrolled host. The state machine then refuses the registration if the host is revoked
+ * before it is applied.
  */
-export function limitedToRights(body: CatalogCommand, caller: MethodRequest['caller']): CatalogCommand {
-  if (body.kind !== 'catalog.register' || caller.access().allows('node:write', body.node.name)) return body;
+export function limitedToRights(
+  body: CatalogCommand,
+  { caller, consensus }: Pick<MethodRequest, 'caller' | 'consensus'>,
+): CatalogCommand {
+  if (body.kind !== 'catalog.register') return body;
+  const isEnrolled = consensus.fsm.state.enrolledNodes.has(body.node.name);
+  if (!isEnrolled && caller.access().allows('node:write', body.node.name)) return body;
   return { ...body, node: { ...body.node, skipUpdate: true } };
 }
 

@@ -31,7 +31,7 @@ export const catalogMethods = defineMethods(catalogRpc, {
     handle: async ({ body, idempotencyKey }, { context, consensus, caller }) => {
       refuseReservedWrite(body, consensus.fsm.state.catalog);
       const { rateLimits, sizeLimit } = leaderTasksOf(context);
-      const allowed = limitedToRights(body, caller);
+      const allowed = limitedToRights(body, { caller, consensus });
       const command = allowed.kind === 'catalog.register' ? withKeys(allowed, { limit: sizeLimit }) : allowed;
       const [node, events] =
         body.kind === 'catalog.register' ? [body.node.name, body.checks.length + 2] : [body.node, 1];

@@ -1,8 +1,10 @@
 /** Join tokens, enrollment and the renewal of certificates. */
+
 import { isDeepStrictEqual } from 'node:util';
 import { fingerprintOf, joinTokenId } from '../../../proto/enrollment/join-token.ts';
 import { ExpectedError } from '../../../proto/errors.ts';
 import { isFormerCluster, sameCluster } from '../../../proto/rpc/handshake/handshake.ts';
+import { anyService } from '../../../proto/schema/api/allowed-services.ts';
 import { type ApiJoinToken, listedHostsMax } from '../../../proto/schema/api/join-tokens.ts';
 import { enrollmentRpc, type JoinTokenRow } from '../../../proto/schema/rpc/enrollment.ts';
 import { isoTime } from '../../../proto/text/iso-time.ts';
@@ -31,6 +33,11 @@ export const enrollmentMethods = defineMethods(enrollmentRpc, {
     idempotency: 'idempotent',
     handle: async ({ ttlMs, ...draft }, { context, consensus: { raftNode } }) => {
       const { ca } = authorityOf(context);
+      if (draft.role === 'server' && draft.services !== undefined)
+        throw new ExpectedError(
+          'BAD_REQUEST',
+          'the services of a server cannot be limited, because a server has all rights',
+        );
       const nowWallMs = context.clock.wallMs();
       const token = { ...draft, expiresWallMs: nowWallMs + ttlMs };
       await raftNode.propose({ kind: 'joinToken.create', v: 1, token });
@@ -64,6 +71,27 @@ export const enrollmentMethods = defineMethods(enrollmentRpc, {
       return { Revoked: revoked, RevokedCount: revokedCount, Servers: servers };
     },
   },
+  'GET /v1/enrollment/services': {
+    ...leaderRead,
+    handle: (_, { consensus }) =>
+      [...consensus.fsm.state.enrolledNodes.values()]
+        .filter(({ role }) => role === 'client')
+        .map(({ node, services }) => ({ Node: node, Services: services ?? anyService }))
+        .sort((a, b) => (a.Node < b.Node ? -1 : 1)),
+  },
+  'PUT /v1/enrollment/services/{node}': {
+    runsOn: 'leader',
+    idempotency: 'idempotent',
+    handle: async ({ param: node, services }, { consensus }) => {
+      const { removed } = await consensus.raftNode.propose({
+        kind: 'enrollment.services',
+        v: 1,
+        node,
+        services,
+      });
+      return { Node: node, Services: services, Removed: removed };
+    },
+  },
   'enrollment.enroll': {
     access: 'servers',
     runsOn: 'leader',
@@ -86,7 +114,11 @@ export const enrollmentMethods = defineMethods(enrollmentRpc, {
       const isKnown = Object.values(host.secretHashes).every((hash) => state.acl.accessors.has(hash));
       const isSame =
         isKnown && isDeepStrictEqual(state.enrolledNodes.get(host.node)?.secretHashes, host.secretHashes);
-      if (isSame && isRepetition(state, applicant)) return { refusal: null };
+      const granted = () => {
+        const services = fsm.state.enrolledNodes.get(host.node)?.services;
+        return { refusal: null, ...(services && { services }) };
+      };
+      if (isSame && isRepetition(state, applicant)) return granted();
       const accessorIds = makeAccessorIds(context.random);
       const result = await raftNode.propose({
         kind: 'enrollment.enroll',
@@ -95,7 +127,7 @@ export const enrollmentMethods = defineMethods(enrollmentRpc, {
         accessorIds,
         datacenter,
       });
-      return { refusal: result.refusal };
+      return result.refusal === null ? granted() : { refusal: result.refusal };
     },
   },
   'enrollment.confirm': {
@@ -111,12 +143,13 @@ export const enrollmentMethods = defineMethods(enrollmentRpc, {
     runsOn: 'leader',
     idempotency: 'idempotent',
     readBarrier: 'default',
-    handle: async ({ host }, { context, consensus: { raftNode, fsm } }) => {
+    handle: async (params, { context, consensus: { raftNode, fsm } }) => {
+      const { host } = params;
       const { datacenter } = authorityOf(context);
       requireInitialized(fsm.state);
       if (mayReadmit(fsm.state, host)) {
         const accessorIds = makeAccessorIds(context.random);
-        await raftNode.propose({ kind: 'enrollment.readmit', v: 1, host, accessorIds, datacenter });
+        await raftNode.propose({ kind: 'enrollment.readmit', v: 1, ...params, accessorIds, datacenter });
       }
       return { refusal: rejoinRefusalOf(fsm.state, host) };
     },
@@ -152,6 +185,7 @@ function listed(row: JoinTokenRow, nowWallMs: number, all: Hosts = []): ApiJoinT
     MaxUses: row.usesMax,
     Expires: isoTime(row.expiresWallMs),
     Description: row.description,
+    Services: row.services ?? anyService,
     Hosts: all.sort((a, b) => Number(a.InCatalog) - Number(b.InCatalog)).slice(0, listedHostsMax),
     HostCount: all.length,
   };

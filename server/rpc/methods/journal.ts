@@ -5,11 +5,15 @@
 
 import { ExpectedError, isExpected } from '../../../proto/errors.ts';
 import type { ParamsOf } from '../../../proto/rpc.ts';
-import { isLivenessCheckId, isReservedServiceId } from '../../../proto/schema/built-in-checks.ts';
+import {
+  builtInChecks,
+  isLivenessCheckId,
+  isReservedServiceId,
+} from '../../../proto/schema/built-in-checks.ts';
 import type { NodeRow } from '../../../proto/schema/catalog.ts';
 import type { AgentIdentity } from '../../../proto/schema/journal.ts';
 import { hashRows } from '../../../proto/schema/rows-digest.ts';
-import { journalRpc } from '../../../proto/schema/rpc/journal.ts';
+import { journalRpc, type ServiceRefusal } from '../../../proto/schema/rpc/journal.ts';
 import type { Catalog } from '../../catalog/catalog.ts';
 import { dataSize } from '../../catalog/data-size.ts';
 import type { CommandBody } from '../../fsm/command.ts';
@@ -58,7 +62,7 @@ export const journalMethods = defineMethods(journalRpc, {
       };
       const { revision, index } = await proposeForAgent(request, current, params.records.length);
       if (revision >= (params.records[0]?.revision ?? 0)) synced(context, params.identity);
-      return { revision, index };
+      return { revision, index, ...serviceRefusalOf(request, params.identity) };
     },
   },
   'journal.digest': {
@@ -112,7 +116,7 @@ export const journalMethods = defineMethods(journalRpc, {
       // The state machine ignores a comparison that is older than the last change that it has from this agent.
       if (revision === params.revision) context.leaderTasks()?.agentWatch.compared(identity.node);
       else synced(context, identity);
-      return { repairs, revision };
+      return { repairs, revision, ...serviceRefusalOf(request, identity) };
     },
   },
 });
@@ -153,6 +157,11 @@ function afterWait(params: Delivery, waitedMs: number): Delivery {
 
 function ofOwnNode({ identity }: { identity: AgentIdentity }, { context, caller }: MethodRequest): void {
   requireOwnNode(context, caller, identity);
+}
+
+function serviceRefusalOf({ consensus }: MethodRequest, { node }: AgentIdentity): ServiceRefusal {
+  const check = consensus.fsm.state.catalog.check(node, builtInChecks.serviceRefused.id);
+  return check === undefined ? {} : { serviceRefusal: check.output };
 }
 
 function synced(context: MethodContext, { node }: AgentIdentity): void {

@@ -1,6 +1,7 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { expect, test } from 'vitest';
-import { createCa, issueCertificate } from '../../../agent/enrollment/x509.ts';
+import { createCa, issueCertificate, issueNodeCertificate } from '../../../agent/enrollment/x509.ts';
+import { servicesIn } from '../../../proto/rpc/tls.ts';
 
 const dayMs = 86_400_000;
 
@@ -57,3 +58,20 @@ test('random serial numbers and signatures are always encoded correctly', async 
   );
   expect(new Set(serials).size).toBe(100);
 });
+
+test.each([{}, { services: ['web-*', '!a_b.c:/@+?'] }])(
+  'the certificate of a host has its allowed services: %j',
+  async (limit) => {
+    const ca = await authority();
+    const publicKey = ca.cert.publicKey.export({ type: 'spki', format: 'der' }).toString('base64');
+    const pem = await issueNodeCertificate(ca, {
+      node: 'web-1',
+      role: 'client',
+      datacenter: 'dc1',
+      publicKey,
+      ttlMs: dayMs,
+      ...limit,
+    });
+    expect(servicesIn(new X509Certificate(pem).toLegacyObject().subjectaltname)).toEqual(limit);
+  },
+);

@@ -101,6 +101,9 @@ describeWithPeers('the guides to operating a cluster', ['curl', 'dig'], () => {
     await bringBack(web, 'If all servers have new addresses');
   });
 
+  test('the services of a host are limited', () =>
+    server.follow('docs/how-to/limit-the-services-of-a-host.md'));
+
   test('a running host and a host that is down are removed', async () => {
     const follow = howTo('add-and-remove-hosts');
     await follow(server, 'Create a join token', 'See that the host has joined');

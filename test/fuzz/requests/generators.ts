@@ -371,6 +371,13 @@ export const generators: Readonly<Record<string, readonly Generator[]>> = {
         ttlMs: 60_000,
       }),
   ],
+  'enrollment.services': [
+    (w) =>
+      request(
+        'PUT /v1/enrollment/services/{node}',
+        forwarded('service=web*', keyOf(w, w.state.enrolledNodes)),
+      ),
+  ],
   'joinToken.revoke': [
     (w) => request('DELETE /v1/join-tokens/{id}', forwarded('hosts', keyOf(w, w.state.joinTokens))),
   ],

@@ -108,3 +108,13 @@ test('a dead node of a restored snapshot fails without waiting for the next comp
   await cluster.settle(65_000);
   expect(leader.consensus.fsm.state.catalog.node('dead')?.state).toBe('failed');
 });
+
+test('a host that is enrolled again after a restore keeps the allowed services of its certificate', async () => {
+  const { cluster, follower } = await start();
+  await until(
+    cluster,
+    follower.rpc.call('enrollment.readmit', { host: hostOf('web-1'), services: ['shop'] }),
+  );
+  const hosts = await until(cluster, follower.rpc.call('GET /v1/enrollment/services', forwarded()));
+  expect(hosts).toEqual([{ Node: 'web-1', Services: ['shop'] }]);
+});

@@ -1,0 +1,47 @@
+/** The endpoints that show and change which services each enrolled host may register. */
+import { z } from 'zod';
+import { text } from './fields.ts';
+import { type JsonOf, operation, validated } from './operation.ts';
+
+/** Patterns for service names, as `matchesPatterns` reads them. The list is short, because a host's certificate contains it. */
+export const servicePatterns = z
+  .array(
+    z
+      .string()
+      .max(128)
+      .regex(/^!?[\w.:/@+*?-]+$/, 'must be one service name or pattern, such as shop, web-* or !db'),
+  )
+  .min(1, 'needs at least one pattern; * allows all services, and !* allows none')
+  .max(32)
+  .readonly();
+
+/** How the API shows a host or join token that has no list. */
+export const anyService = ['*'] as const;
+
+export const listedPatterns = z
+  .array(text)
+  .describe('Patterns for the names of the services that a host may register. `*` allows any name.');
+
+const host = z.object({ Node: text, Services: listedPatterns });
+const changedHost = host.extend({
+  Removed: z.array(text).describe('The services whose instances on this host were removed from the catalog.'),
+});
+export type ApiChangedHost = JsonOf<typeof changedHost>;
+
+export const allowedServicesOperations = {
+  'GET /v1/enrollment/services': operation({
+    summary: 'Lists the enrolled client hosts, each with the services that it may register.',
+    answer: z.array(host),
+  }),
+  'PUT /v1/enrollment/services/{node}': operation({
+    summary:
+      'Sets the services that an enrolled client host may register, and removes its other services from the catalog.',
+    query: {
+      services: validated(servicePatterns.unwrap())(
+        'service',
+        'A name or a pattern with `*` and `?`. A pattern that begins with `!` excludes names. Required, and can be repeated.',
+      ),
+    },
+    answer: changedHost,
+  }),
+};

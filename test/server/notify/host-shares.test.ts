@@ -1,0 +1,116 @@
+/** The host `app` reports many or large failures, and the check `disk` on `web` really fails. */
+import { expect, test } from 'vitest';
+import type { OwnCheck } from '../../../proto/schema/catalog.ts';
+import { notifyConfigOf } from '../../../proto/schema/notify/settings.ts';
+import { causeOf } from '../../../server/fsm/problems/dependencies.ts';
+import type { Notice } from '../../../server/notify/records.ts';
+import { notificationOf } from '../../../server/notify/text/render.ts';
+import { checkOf, identityOf, serviceOf } from '../fsm-harness.ts';
+import { Scenario } from './scenario.ts';
+
+const range = (count: number) => Array.from({ length: count }, (_, at) => at);
+const isAboutWeb = ({ alerts }: Notice) => alerts.some(({ node }) => node === 'web');
+const grouped = { receiver: 'ops', group: 'datacenter', group_interval: '1h' };
+
+/** Replaces the checks of `app` with critical ones. A check with a `serviceId` gets a service of that name. */
+function flood(run: Scenario, count: number, fieldsOf: (at: number) => Partial<OwnCheck> = () => ({})): void {
+  const checks = range(count).map((at) => {
+    const fields = fieldsOf(at);
+    return checkOf(`c${at}`, {
+      status: 'critical',
+      ...fields,
+      definition: { StartPeriodMs: 0, ...fields.definition },
+    });
+  });
+  const services = checks.flatMap(({ serviceId }) => (serviceId === '' ? [] : serviceOf(serviceId)));
+  run.write({
+    kind: 'sync',
+    v: 1,
+    identity: identityOf('app'),
+    journalId: 'app',
+    revision: 0,
+    services,
+    checks,
+  });
+}
+
+test.each(['critical', 'warning'] as const)(
+  'a %s check does not wait behind the queued notifications of another host',
+  (status) => {
+    const run = new Scenario({ receiver: 'ops', match: { kind: ['check', 'service'] } });
+    flood(run, 60, (at) => ({ serviceId: `s${at}` }));
+    run.disk(status, 3);
+    expect(run.sent).toHaveLength(121);
+    expect(run.sent.findIndex(isAboutWeb)).toBeLessThan(status === 'critical' ? 2 : 12);
+  },
+);
+
+test('a host that fills the queue of a receiver does not get the failures of others into its incident', () => {
+  const run = new Scenario();
+  run.waitingMax = 20;
+  run.restart();
+  flood(run, 30);
+  run.disk('critical', 4);
+  expect(run.take().sort()).toEqual(['ops firing 1: app app app (30)', 'ops firing 1: web (1)']);
+});
+
+test('a summary of the many failures of one host does not replace the notification about another', () => {
+  const run = new Scenario();
+  run.traits = { isForPeople: true, waitingMax: 50 };
+  run.restart();
+  run.check('disk', { status: 'critical' });
+  flood(run, 60);
+  run.seconds(4);
+  expect(run.titles()).toContain('ops web: disk is critical');
+});
+
+test('the message about a group names a host among the many failures of another', () => {
+  const run = new Scenario(grouped);
+  flood(run, 40);
+  run.disk('critical', 9);
+  expect(run.render(run.sent[0]!).text).toContain('web: disk is critical');
+});
+
+test('a group that one host keeps open does not delay the failure of another', () => {
+  const run = new Scenario(grouped);
+  flood(run, 2);
+  run.seconds(20);
+  run.disk('critical', 9);
+  expect(run.sent.filter(isAboutWeb)).toHaveLength(1);
+});
+
+const Labels = Object.fromEntries(range(128).map((at) => [`l${at}`, 'x'.repeat(4_000)]));
+
+test.each<[string, number, (at: number) => Partial<OwnCheck>]>([
+  ['labels', 10, () => ({ definition: { Labels } })],
+  ['names', 1_000, (at) => ({ id: `${at}`.padEnd(1_000, '€'), name: '€'.repeat(1_000) })],
+])('the long %s of one host do not stop the notifications', (_, count, fieldsOf) => {
+  const run = new Scenario(grouped);
+  flood(run, count, fieldsOf);
+  run.disk('critical', 15);
+  expect(isAboutWeb(run.sent[0]!)).toBe(true);
+  expect(run.sent.reduce((sum, { total }) => sum + total, 0)).toBe(count + 1);
+});
+
+test('a check id that is not valid Unicode still gets a link', () => {
+  const run = new Scenario();
+  flood(run, 1, () => ({ id: '\ud800' }));
+  run.seconds(4);
+  const config = { ...notifyConfigOf({}), pageUrl: 'https://example.com' };
+  expect(notificationOf(run.sent[0]!, config, { logId: 'log', linkKey: '' }).url).toContain(
+    '/nodes/app/checks/%EF%BF%BD',
+  );
+});
+
+test('the search for a cause gives up on a host with hundreds of dependencies among its own checks', () => {
+  const run = new Scenario();
+  flood(run, 30, (at) => ({
+    definition: {
+      DependsOn: range(30)
+        .slice(at + 1)
+        .map((other) => ({ Check: `c${other}` })),
+    },
+  }));
+  expect(causeOf(run.fsm.fsm.state, { node: 'app', check: 'c20' })?.check).toBe('c29');
+  expect(causeOf(run.fsm.fsm.state, { node: 'app', check: 'c0' })).toBeNull();
+});

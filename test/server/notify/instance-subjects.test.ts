@@ -1,0 +1,58 @@
+/** The service `shop` has an instance with the labels of its team on `web`, and one with other labels on `app`, which sorts first. */
+import { expect, test } from 'vitest';
+import { silence } from './commands.ts';
+import { type Route, Scenario } from './scenario.ts';
+
+function failBoth(...routes: Route[]): Scenario {
+  const run = new Scenario(...routes);
+  for (const status of ['passing', 'critical'] as const) {
+    for (const [node, team] of Object.entries({ web: 'shop', app: 'other' })) {
+      if (status === 'passing') run.instance('a', status, node, { tags: [team], meta: { team } });
+      run.check('check-a', { serviceId: 'a', status, definition: { Labels: { team } } }, node);
+    }
+  }
+  return run;
+}
+
+const kind = 'service';
+const down = ['ops shop: service is critical'];
+
+test.each([{ labels: { team: 'shop' } }, { meta: { team: 'shop' } }, { tag: 'shop' }, { tag: '!other' }])(
+  'the problem of a service matches the route %j if any instance does',
+  (match) => {
+    const run = failBoth({ receiver: 'ops', match: { kind, ...match } });
+    run.seconds(4);
+    expect(run.sent[0]?.alerts[0]?.labels.team).toBe('shop');
+    expect(run.titles()).toEqual(down);
+  },
+);
+
+test('one instance must match all keys of a route', () => {
+  const run = failBoth({ receiver: 'ops', match: { kind, tag: 'shop', labels: { team: 'other' } } });
+  run.seconds(10);
+  expect(run.titles()).toEqual([]);
+});
+
+test('a failed instance that was deregistered still selects its route', () => {
+  const run = failBoth({ receiver: 'ops', match: { kind, labels: { team: 'shop' } }, delay: '2m' });
+  run.seconds(70);
+  run.record({ kind: 'service.remove', service: 'a' });
+  run.seconds(60);
+  expect(run.titles()).toEqual(down);
+});
+
+test('one instance cannot move the problem of its service to a slower route', () => {
+  const run = failBoth(
+    { receiver: 'ops', match: { tag: 'other' }, delay: '1h' },
+    { receiver: 'ops', match: { kind } },
+  );
+  run.seconds(4);
+  expect(run.titles()).toEqual(down);
+});
+
+test('the tag of one instance does not put its service under a silence', () => {
+  const run = failBoth({ receiver: 'ops', match: { kind } });
+  run.write(silence('s', { tag: 'other' }));
+  run.seconds(4);
+  expect(run.titles()).toEqual(down);
+});
