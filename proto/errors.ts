@@ -23,6 +23,8 @@ const errors = {
   /** No ACL token has this secret, or the token has expired. */
   TOKEN_UNKNOWN: { status: 403, text: 'ACL not found' },
   NOT_FOUND: { status: 404, text: 'not found' },
+  /** A server has asked the agent of a node, which has answered with an error or with invalid data. */
+  AGENT_ERROR: { status: 502, text: 'the agent of the node answered with an error' },
   NAME_TAKEN: { status: 500, text: 'the node name is in use by another agent' },
   NODE_ID_IN_USE: { status: 500, text: 'another running agent has the same node id' },
   NODE_REMOVED: { status: 500, text: 'the node was removed, and its certificate is revoked' },

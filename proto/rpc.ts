@@ -42,6 +42,11 @@ export interface CallOptions {
   readonly relay?: boolean;
   /** How long to wait for the answer to begin, in milliseconds. Default: 10,000. */
   readonly timeoutMs?: number;
+  /**
+   * For a call to a peer that is not trusted: a larger answer is rejected with TOO_LARGE, and the whole answer must arrive within
+   * `timeoutMs`. By default, only the limits of the connection apply.
+   */
+  readonly answerBytesMax?: number;
   readonly signal?: AbortSignal;
   /** Secret of the ACL token with which the server authorizes the call. Default: the agent's own token. */
   readonly token?: string;

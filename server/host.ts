@@ -3,7 +3,8 @@
 import type { Endpoint } from '../proto/host.ts';
 import type { RaftMessage, ServerId } from '../proto/raft.ts';
 import type { HandshakeHost } from '../proto/rpc/handshake/handshake.ts';
-import type { Rpc, RpcHandlers, RpcPeer } from '../proto/rpc.ts';
+import type { CallOptions, Rpc, RpcCalls, RpcHandlers, RpcPeer } from '../proto/rpc.ts';
+import type { AgentCall } from '../proto/schema/rpc/agent-answers.ts';
 import type { ServerUsages } from '../proto/schema/rpc/self-monitoring.ts';
 import type { Meta } from '../proto/store/data-dir.ts';
 
@@ -17,16 +18,24 @@ export interface ServerLinks {
 }
 
 /** A connection from an agent. Use it only after `verifyAgent`, because a caller can claim any node ID. */
-export interface AgentConnection extends Pick<Rpc, 'call'> {
+export interface AgentConnection {
+  /** The name that the agent has stated. In an enrolled cluster, its certificate has that name. */
+  readonly node: string;
   /** True if this is the agent in the server's own process. */
-  readonly isLocal?: true;
+  readonly isLocal: boolean;
+  /** Calls the agent, and validates its answer. `rpc/agent-connection.ts` lists the errors. */
+  call<M extends AgentCall>(
+    method: M,
+    params: RpcCalls[M]['params'],
+    options?: Pick<CallOptions, 'timeoutMs'>,
+  ): Promise<RpcCalls[M]['answer']>;
 }
 
 /** RPC in both directions: the listener, and connections to the other servers. */
 export interface ServerTransport {
   readonly peerConnections: ServerLinks;
   /** See `rpc/last-contacts.ts`. A transport without connections does not have this field. */
-  readonly lastContacts?: { agoMs(nodeId: string): number | undefined };
+  readonly lastContacts?: { agoMs(node: string, nodeId: string): number | undefined };
   /** Starts to listen. Resolves with the address. */
   start(): Promise<Endpoint>;
   /**

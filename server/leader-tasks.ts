@@ -183,7 +183,10 @@ export class LeaderTasks {
     this.sizeLimit = { rowsMax: nodeLimits.rowsMax, bytesMax: nodeLimits.bytesMax };
     this.rateLimits = new RateLimits(leader, nodeLimits);
     this.cursors = new CursorLeases(leader);
-    this.lostHistory = new LostHistory(leader);
+    this.lostHistory = new LostHistory({
+      ...leader,
+      reportUnsignedIndex: (node) => this.agentWatch.reportUnsignedIndex(node),
+    });
     this.notify = new NotifyTask(
       {
         ...leader,

@@ -200,7 +200,7 @@ export class Server {
       rpc,
       isConnected: (id) => this.#transport.peerConnections.isConnected(id),
       agents: (nodeId) => this.#transport.agents(nodeId),
-      contactAgoMs: (nodeId) => this.#transport.lastContacts?.agoMs(nodeId),
+      contactAgoMs: (node, nodeId) => this.#transport.lastContacts?.agoMs(node, nodeId),
       bootstrapStatus: () => ({
         ...this.#bootstrap.status(),
         joins: this.#ports.clock.nowMs() - this.#leftMs >= leaveMs,

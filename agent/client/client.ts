@@ -7,7 +7,7 @@ import { ConnectionError, reasonOf } from './errors.ts';
 import { follow } from './follow.ts';
 import { ReadPosition, type StartPosition } from './position.ts';
 import { type EventSelection, type Query, selectionQuery } from './query.ts';
-import { type GapRecord, type LogRecord, parseRecord } from './records.ts';
+import { type GapRecord, isRewind, type LogRecord, parseRecord } from './records.ts';
 
 /** Options for following the event log. Without `after` and `cursor`, reading starts with the next new event. */
 export interface ListenOptions extends StartPosition {
@@ -213,6 +213,10 @@ async function* deliver(
     if (commits?.wasPaused) return;
     if (!position.advance(record)) continue;
     const offset = position.offset ?? 0;
+    if (isRewind(record)) {
+      commits?.reset();
+      commits?.begin(offset);
+    }
     commits?.deliver(offset);
     yield record;
     commits?.markHandled(offset);

@@ -62,7 +62,7 @@ export class CursorCommits {
     if (this.#acknowledged < this.#handled) this.#sendSoon();
   }
 
-  /** Forgets all offsets, because the servers have started a new event log. */
+  /** Forgets all offsets, because the servers have started a new event log, or do not have these offsets. */
   reset(): void {
     this.#log += 1;
     this.#isNew = true;

@@ -28,3 +28,8 @@ export function parseRecord<Item extends object>(line: string): Item {
   if ('Error' in record) throw new Error(record.Error.Message);
   return record;
 }
+
+/** The same rule as in `proto/schema/stream-position.ts`, because this library is published without the code of that folder. */
+export function isRewind(record: LogRecord): boolean {
+  return 'Gap' in record && record.Gap.To < record.Gap.From;
+}

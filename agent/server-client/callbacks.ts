@@ -1,15 +1,17 @@
 /** RPC methods that a server calls on this agent, over the connection that the agent opened. */
+
 import { ExpectedError, isExpected } from '../../proto/errors.ts';
 import { keyToBase64 } from '../../proto/gossip/encryption.ts';
 import type { Handlers } from '../../proto/rpc/client.ts';
 import type { RpcCalls, RpcPeer } from '../../proto/rpc.ts';
+import { valueSeriesMax } from '../../proto/schema/limits.ts';
 import type { GossipMembership } from '../gossip-runtime/gossip-client.ts';
 import type { LocalServices } from '../local/local-services.ts';
 import { runCheck, setMaintenance } from '../local/remote-work.ts';
 import type { NodeIdCheck } from './node-id-check.ts';
 import type { RunHistory } from './run-history.ts';
 
-/** The size limit for all outputs in one response. For the checks that are left out, the server uses the output in the catalog. */
+/** The size limit for all outputs and their ids in one response. For the checks that are left out, the server uses the output in the catalog. */
 const outputBytesMax = 1_048_576;
 
 interface CallbackPorts {
@@ -38,7 +40,7 @@ export function makeAgentRpcHandlers(
       },
       'agent.values': async (params, peer) => {
         checkRequest(node, params.node, peer);
-        return { values: local.values.of(params.check) };
+        return { values: local.values.of(params.check).slice(-valueSeriesMax) };
       },
       'agent.runHistory': async (params, peer) => {
         checkRequest(node, params.node, peer);
@@ -98,7 +100,7 @@ function checkOutputs(
   let bytes = 0;
   for (const { id, output, resultAtWallMs } of local.checks()) {
     if (!wanted.has(id) || resultAtWallMs === 0) continue;
-    bytes += Buffer.byteLength(output);
+    bytes += Buffer.byteLength(id) + Buffer.byteLength(output);
     if (bytes > outputBytesMax) break;
     outputs[id] = { output, atWallMs: resultAtWallMs };
   }

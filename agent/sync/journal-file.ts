@@ -2,10 +2,12 @@
  * The file format of the journal, the agent's on-disk queue of changes for the servers, and the in-memory state that is
  * built from the file's records. The same code updates that state when a record is written and when it is read back.
  */
+
 import { assert } from '../../proto/assert.ts';
 import { decode, encode } from '../../proto/codec.ts';
 import { ExpectedError } from '../../proto/errors.ts';
 import type { JournalRecord } from '../../proto/schema/journal.ts';
+import type { SignedIndex } from '../../proto/schema/rpc/journal.ts';
 import type { LogRecord, StoredRecord } from '../../proto/store/record.ts';
 
 /** Type codes of the records. They are stored on disk, so never change them. */
@@ -24,7 +26,7 @@ export interface JournalHeader {
   /** Highest revision that the servers have acknowledged. */
   readonly acknowledged: number;
   /** The leader's index at the last acknowledgement; see `Journal.seenIndex`. */
-  readonly seenIndex?: number;
+  readonly seenIndex?: SignedIndex | null;
   readonly lost: DroppedRecords | null;
 }
 
@@ -39,7 +41,7 @@ export function encodeEntry(record: JournalRecord): LogRecord {
   return { type: recordType.entry, body: encode(record) };
 }
 
-export function encodeAck(revision: number, seenIndex: number): LogRecord {
+export function encodeAck(revision: number, seenIndex: SignedIndex | null): LogRecord {
   return { type: recordType.acknowledged, body: encode([revision, seenIndex]) };
 }
 
@@ -103,7 +105,7 @@ export class JournalState {
         return record;
       }
       case recordType.acknowledged:
-        this.#acknowledge(...(decode(body) as [number, number]));
+        this.#acknowledge(...(decode(body) as [number, SignedIndex | null]));
         return null;
       case recordType.lost: {
         const lost = decode(body) as DroppedRecords;
@@ -123,7 +125,7 @@ export class JournalState {
     }
   }
 
-  #acknowledge(revision: number, seenIndex: number): void {
+  #acknowledge(revision: number, seenIndex: SignedIndex | null): void {
     const { lost } = this.#head;
     const acknowledged = Math.max(this.#head.acknowledged, revision);
     const last = Math.max(this.#head.last, revision);

@@ -14,6 +14,7 @@
 import type { ExpectedError } from '../../proto/errors.ts';
 import type { Clock, Disk, Random } from '../../proto/host.ts';
 import type { JournalDraft, JournalRecord } from '../../proto/schema/journal.ts';
+import type { SignedIndex } from '../../proto/schema/rpc/journal.ts';
 import type { LogCorruption } from '../../proto/store/disk-errors.ts';
 import type { LogRecord, StoredRecord } from '../../proto/store/record.ts';
 import { SegmentLog } from '../../proto/store/segment-log.ts';
@@ -49,10 +50,10 @@ export class Journal {
   /** Called when the disk has failed and the journal continues in memory. */
   onFault: ((error: ExpectedError) => void) | null = null;
   /**
-   * The newest index that the leader has sent to this agent; 0 before the first. The agent sends it back, so that the
+   * The newest index that the leader has sent to this agent; null before the first. The agent sends it back, so that the
    * leader notices if the servers have lost entries. It is saved with each acknowledgement.
    */
-  seenIndex: number;
+  seenIndex: SignedIndex | null;
 
   readonly #ports: JournalPorts;
   readonly #recordsMax: number;
@@ -81,7 +82,8 @@ export class Journal {
     this.#log = log;
     this.#state = state;
     this.#damage = log.damage;
-    this.seenIndex = state.head.seenIndex ?? 0;
+    // Earlier versions saved a number without a signature.
+    this.seenIndex = Array.isArray(state.head.seenIndex) ? state.head.seenIndex : null;
     this.#openedAt = state.head.last;
     this.#durable = state.head.last;
   }

@@ -54,7 +54,7 @@ import {
 } from './handshake/handshake.ts';
 import { decodeObject, HandshakeError, toHandshakeError } from './handshake/handshake-error.ts';
 import { Keepalive } from './keepalive.ts';
-import { EncodedPiece, joinPieces, LargeAnswer } from './large-answer.ts';
+import { answerTooLarge, EncodedPiece, joinPieces, LargeAnswer } from './large-answer.ts';
 import { PendingCalls } from './pending-calls.ts';
 import { WriteBuffer } from './write-buffer.ts';
 
@@ -324,7 +324,7 @@ export class RpcConnection implements Rpc {
     const { kind, id, body } = frame;
     switch (kind) {
       case 'answer':
-        this.#calls.settle(id)?.resolve(decode(body));
+        this.#receiveAnswer(id, body);
         return;
       case 'failure': {
         const failure = decodeError(body);
@@ -362,7 +362,7 @@ export class RpcConnection implements Rpc {
         );
         return;
       case 'pong':
-        if (id !== 0) this.#calls.settle(id)?.resolve(decode(body));
+        if (id !== 0) this.#receiveAnswer(id, body);
         return;
       case 'cluster':
         this.#updateCluster(decodeObject(body).clusterId);
@@ -377,18 +377,37 @@ export class RpcConnection implements Rpc {
     }
   }
 
+  #receiveAnswer(id: number, body: Uint8Array): void {
+    const call = this.#calls.settle(id);
+    if (call === undefined) return;
+    const bytesMax = call.options?.answerBytesMax ?? frameBytesMax;
+    try {
+      if (body.length > bytesMax) call.reject(answerTooLarge(bytesMax));
+      else call.resolve(decode(body));
+    } catch (error) {
+      // The call is no longer pending, so neither its timeout nor the end of the connection would reject it.
+      call.reject(toHandshakeError(error));
+      throw error;
+    }
+  }
+
   #receiveLargeAnswer(id: number): void {
     const call = this.#calls.settle(id);
     if (call === undefined) return;
     const window = new ReceiveWindow((bytes) => this.#send('credit', id, encode(bytes)), answerWindowBytes);
     this.#streams.set(id, window);
     this.#largeAnswers.add(id);
-    const answer = new LargeAnswer(this.#host.clock, window, () => {
+    const onClose = () => {
       if (this.#streams.delete(id)) this.#send('cancel', id);
       this.#largeAnswers.delete(id);
       this.#endWhenIdle();
-    });
-    call.resolve(call.options?.relay ? answer : answer.decode(this.#valueBytesMax, call.options?.signal));
+    };
+    const { clock } = this.#host;
+    const { answerBytesMax, relay, signal } = call.options ?? {};
+    const leftMs =
+      answerBytesMax === undefined ? undefined : Math.max(0, Math.ceil(call.deadlineMs - clock.nowMs()));
+    const answer = new LargeAnswer(clock, window, onClose, leftMs);
+    call.resolve(relay ? answer : answer.decode(answerBytesMax ?? this.#valueBytesMax, signal));
   }
 
   /**

@@ -1,10 +1,12 @@
 /** Reassembles large RPC answers and stream items, which `result-sender.ts` splits into several `piece` frames. */
+
 import { decode } from '../codec.ts';
 import { ExpectedError, isExpected } from '../errors.ts';
 import type { Clock } from '../host.ts';
 import { PieceJoiner } from '../slices/pieces.ts';
 import { runStep } from '../slices/scheduler.ts';
 import type { ReceiveWindow } from './flow-control.ts';
+import { CallTimeout } from './pending-calls.ts';
 
 /** Maximum time that the transfer of one large answer may take. */
 export const transferMsMax = 120_000;
@@ -36,8 +38,7 @@ export async function joinPieces(
   for (let piece = first; piece !== undefined; piece = (await window.take())?.value) {
     const bytes = bytesOf(piece);
     received += bytes.length;
-    if (received > bytesMax)
-      throw new ExpectedError('TOO_LARGE', `an answer is larger than the limit of ${bytesMax} bytes`);
+    if (received > bytesMax) throw answerTooLarge(bytesMax);
     const value = await runStep(clock, () => joiner.add(decode(bytes)));
     if (value !== undefined) return value;
   }
@@ -54,13 +55,11 @@ export class LargeAnswer {
   /** Tells the sender to stop, unless it has finished. */
   readonly close: () => void;
 
-  constructor(clock: Clock, window: ReceiveWindow, onClose: () => void) {
+  constructor(clock: Clock, window: ReceiveWindow, onClose: () => void, timeoutMs = transferMsMax) {
     this.#clock = clock;
     this.#window = window;
-    const timer = clock.after(transferMsMax, () => {
-      window.end(
-        new ExpectedError('TIMEOUT', `rpc error: a large answer took more than ${transferMsMax} ms`),
-      );
+    const timer = clock.after(timeoutMs, () => {
+      window.end(new CallTimeout(`rpc error: a large answer took more than ${timeoutMs} ms`, true));
       onClose();
     });
     this.close = () => {
@@ -93,6 +92,10 @@ export class LargeAnswer {
       this.close();
     }
   }
+}
+
+export function answerTooLarge(bytesMax: number): ExpectedError {
+  return new ExpectedError('TOO_LARGE', `an answer is larger than the limit of ${bytesMax} bytes`);
 }
 
 const interrupted = 'relay interrupted';

@@ -89,7 +89,7 @@ export class PendingCalls {
    * Removes a call and returns its callbacks. Returns undefined if the call is not pending any more, for example after
    * a timeout.
    */
-  settle(id: number): Pick<Waiting, 'resolve' | 'reject' | 'options'> | undefined {
+  settle(id: number): Pick<Waiting, 'resolve' | 'reject' | 'options' | 'deadlineMs'> | undefined {
     const call = this.#waiting.get(id);
     if (call === undefined) return undefined;
     call.unlisten();

@@ -84,6 +84,14 @@ export const builtInChecks = {
     type: 'disk',
     writers: ['agent'],
   },
+  index: {
+    id: '_agent_index',
+    name: 'Agent index',
+    notes:
+      'The data directory of this agent is from another cluster, or somebody sends false requests with its token.',
+    type: '',
+    writers: ['leader'],
+  },
   nameConflict: {
     id: '_agent_name_conflict',
     name: 'Agent name conflict',

@@ -149,7 +149,9 @@ const gapNotice = z.strictObject({
   Gap: z
     .strictObject({
       From: count.describe('First offset that is missing.'),
-      To: count.describe('Last offset that is missing. The stream continues after this offset.'),
+      To: count.describe(
+        'Last offset that is missing. The stream continues after this offset. It is lower than `From` if the servers do not have the offset that you asked for, as after the restore of their disks.',
+      ),
       Reason: z.string().describe('Why these events are missing.'),
     })
     .describe(

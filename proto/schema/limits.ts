@@ -26,6 +26,8 @@ export const tagsMax = 256;
 export const tagLengthMax = 4_096;
 /** Maximum number of keys in one map, such as the metadata or the tagged addresses. */
 export const mapKeysMax = 256;
+/** Maximum number of series of measured values that an agent sends for one check. */
+export const valueSeriesMax = 100;
 /** The end of the year 9999 in Unix milliseconds. Later times have no form in RFC 3339. */
 export const unixMsMax = 253_402_300_799_999;
 

@@ -49,6 +49,7 @@ const meaning: Readonly<Record<ErrorCode, 'notWritten' | 'unknown' | 'rejected' 
   PERMISSION_DENIED: 'final',
   TOKEN_UNKNOWN: 'final',
   NOT_FOUND: 'final',
+  AGENT_ERROR: 'final',
   NAME_TAKEN: 'final',
   NODE_ID_IN_USE: 'final',
   NODE_REMOVED: 'final',

@@ -5,10 +5,12 @@
  *
  *   position < last ──▶ read a page          position = last ──▶ wait for an append; send the position regularly
  */
+
 import { ExpectedError, isExpected } from '../../proto/errors.ts';
 import { TimeSlices } from '../../proto/filter/time-slices.ts';
 import type { Clock } from '../../proto/host.ts';
 import { sleep } from '../../proto/notifier.ts';
+import type { RpcCalls } from '../../proto/rpc.ts';
 import type { HealthEvent, StreamNotice } from '../../proto/schema/event.ts';
 import type { Gap } from '../fsm/offset-gaps.ts';
 import { type PageLimits, StoredEvent } from './event-cache.ts';
@@ -37,8 +39,8 @@ export interface SubscriptionPorts {
    * servers.
    */
   firstRetained(): number;
-  /** Last offset on the leader, which may first write a gap that includes `after`; null when there is no leader. */
-  leaderLast(after: number): Promise<number | null>;
+  /** Calls `events.last` on the leader, which may first write a gap that includes `after`; null when there is no leader. */
+  leaderLast(after: number): Promise<RpcCalls['events.last']['answer'] | null>;
   /** Events after `after` from another server, for events that this one does not have. */
   fetchFromPeers(after: number, signal: AbortSignal): AsyncIterable<HealthEvent>;
 }
@@ -94,7 +96,7 @@ export async function* subscribe(
   }
   const cursor = new Cursor(ports, request, signal);
   if (request.after === null) yield cursor.position();
-  else await cursor.reach(request.after);
+  else yield* cursor.reach(request.after);
   while (!signal.aborted) {
     yield* cursor.readOn();
     if (request.positions && cursor.hasSkipped) yield cursor.position();
@@ -126,12 +128,17 @@ class Cursor {
 
   /**
    * Waits until this server has the event at `after`, because the subscriber can be ahead of this server. Throws
-   * OFFSET_FUTURE if the subscriber is also ahead of the leader.
+   * OFFSET_FUTURE if the subscriber is also ahead of the leader, unless the leader sends the subscriber back with a gap.
    */
-  async reach(after: number): Promise<void> {
+  async *reach(after: number): AsyncGenerator<SubscriptionItem, void, undefined> {
     const { source } = this.#ports;
     while (after > source.last && !this.#signal.aborted) {
-      const last = await this.#ports.leaderLast(after);
+      const { last = null, rewindTo = null } = (await this.#ports.leaderLast(after)) ?? {};
+      if (rewindTo !== null) {
+        const cause = `the servers do not have event ${after}, perhaps because a disk was restored`;
+        yield this.#gap(rewindTo, `${cause}: read the catalog again, and continue after offset ${rewindTo}`);
+        return;
+      }
       if (last !== null && after > last && after > source.last) {
         const text = `offset ${after} is after the last event, ${last}`;
         throw new ExpectedError('OFFSET_FUTURE', text, { data: { last } });

@@ -91,6 +91,15 @@ export class AgentWatch {
     return this.#compared.has(node);
   }
 
+  /** Puts the warning `_agent_index` on a node whose agent has sent an index without a valid signature; see `lost-history.ts`. */
+  async reportUnsignedIndex(node: string): Promise<void> {
+    const row = this.#leader.state().catalog.node(node);
+    if (row?.state !== 'alive' || row.external) return;
+    const problem = 'has reported an index that these servers have not signed';
+    const output = `The agent of ${node} ${problem}. The servers have ignored the index.`;
+    await this.#write(row, builtInRow(builtInChecks.index, 'warning', output), problem);
+  }
+
   *#findUnsynced(signal: AbortSignal): Work<void> {
     const members = this.#leader.gossip.members();
     // Agents sync less often in larger clusters. Compute the timeout for twice the cluster size, because an agent may

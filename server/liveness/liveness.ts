@@ -10,7 +10,7 @@ import type { Observation, ParamsOf } from '../../proto/rpc.ts';
 import type { NodeRow } from '../../proto/schema/catalog.ts';
 import { serfHealth } from '../../proto/schema/constants.ts';
 import type { AgentIdentity } from '../../proto/schema/journal.ts';
-import { type RunReport, runReport } from '../../proto/schema/rpc/liveness.ts';
+import type { RunReport } from '../../proto/schema/rpc/liveness.ts';
 import { forEachSliced } from '../../proto/slices/lists.ts';
 import { runSliced, type Work } from '../../proto/slices/scheduler.ts';
 import { every, onAbort } from '../../proto/tasks.ts';
@@ -19,6 +19,7 @@ import type { Body, CommandBody } from '../fsm/command.ts';
 import { lastChangeWallMs } from '../fsm/tables/clock.ts';
 import { mayStateDurations } from '../fsm/unconfirmed-stop.ts';
 import type { GossipChange } from '../gossip-view.ts';
+import { ClientReports } from './client-reports.ts';
 import type { LivenessContext } from './context.ts';
 import { type Facts, needsOwnAgent } from './facts.ts';
 import { absenceCommand, explainReturn } from './gaps.ts';
@@ -52,6 +53,7 @@ export class Liveness {
   readonly #signal: AbortSignal;
   readonly #sinceMs: number;
   readonly #reachability: Reachability;
+  readonly #clientReports: ClientReports;
   /** The nodes whose state in the catalog may be wrong, by name. */
   readonly #watches = new Map<string, NodeWatch>();
   /** The names of the failed nodes for which this leader has logged the probe results of an agent. */
@@ -67,6 +69,7 @@ export class Liveness {
     this.#signal = signal;
     this.#sinceMs = clock.nowMs();
     this.#reachability = new Reachability(context, signal);
+    this.#clientReports = new ClientReports(context);
     const unsubscribe = gossip.onChange((change) => this.#onChange(change));
     onAbort(signal, () => {
       unsubscribe();
@@ -82,6 +85,11 @@ export class Liveness {
   /** Takes what an agent has observed about other nodes, and verifies each node that the catalog may have wrong. */
   observe(observations: readonly Observation[]): void {
     for (const observation of observations) this.#observe(observation);
+  }
+
+  /** Does the same for a client agent in a cluster with access control, whose reports count only in part. */
+  observeFromClient(observations: readonly Observation[]): void {
+    this.observe(observations.flatMap((each) => this.#clientReports.admit(each) ?? []));
   }
 
   /**
@@ -298,7 +306,7 @@ export class Liveness {
   /** Asks an agent for the times in which it did not run. Returns null if the agent does not answer, or sends an invalid answer. */
   async #runHistory(node: string, nodeId: string): Promise<RunReport | null> {
     try {
-      return runReport.safeParse(await this.#context.runHistory(node, nodeId)).data ?? null;
+      return await this.#context.runHistory(node, nodeId);
     } catch (error) {
       if (!isExpected(error)) throw error;
       return null;

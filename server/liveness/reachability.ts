@@ -113,7 +113,8 @@ export class Reachability {
     this.#updatedMs = nowMs;
     const lasting = new Set(reported.filter(isProven).flatMap(({ pair }) => pair));
     const pairs = paths.map(({ pair }) => pair);
-    const wanted = hostsToWarn(pairs, (host) => this.#rank(host));
+    const observers = new Set(pairs.map(([observer]) => observer));
+    const wanted = hostsToWarn(pairs, (host) => this.#rank(host, observers.has(host)));
     const changed = [...wanted].filter(
       ([node, others]) => lasting.has(node) && this.#isOutdated(node, others),
     );
@@ -162,11 +163,14 @@ export class Reachability {
 
   /**
    * Decides which of two hosts that cannot reach each other gets the warning, if both have equally many broken paths. A host that already
-   * has the warning ranks highest, then a client agent, then a server.
+   * has the warning ranks highest, then a client agent, then a server. With access control, a client agent that reports failed pings
+   * precedes all of these, so that the word of one host puts no warning on another host.
    */
-  #rank(host: string): number {
+  #rank(host: string, isObserver: boolean): number {
     const { catalog, servers } = this.#context.state();
-    return this.#warned.has(host) ? 2 : Number(!servers.has(catalog.node(host)?.id ?? ''));
+    const isClient = !servers.has(catalog.node(host)?.id ?? '');
+    const rank = this.#warned.has(host) ? 2 : Number(isClient);
+    return this.#context.hasAccessControl && isClient && isObserver ? rank + 2 : rank;
   }
 
   async #warn(name: string, others: readonly string[]): Promise<void> {

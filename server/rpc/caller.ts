@@ -3,11 +3,9 @@
  * about itself.
  */
 
-import { z } from 'zod';
 import { type Access, fullAccess } from '../../proto/acl/access.ts';
 import { ExpectedError, isExpected } from '../../proto/errors.ts';
 import type { RpcPeer } from '../../proto/rpc.ts';
-import { parseUntrusted } from '../../proto/schema/parse-untrusted.ts';
 import type { AgentConnection } from '../host.ts';
 import { consensusOf, type MethodContext } from './methods/context.ts';
 
@@ -36,7 +34,6 @@ export interface Caller {
 
 /** Timeout for asking an agent for its token. It is short because a running agent answers from memory. */
 const tokenTimeoutMs = 1_000;
-const tokenAnswer = z.object({ secret: z.string().max(1_024) });
 /**
  * The ACL token that the agent on each connection has presented most recently. An agent first presents it right after
  * connecting, when it has its node id checked. Remembering the token lets an agent stay verified while its process
@@ -111,6 +108,17 @@ export function ownsNode(context: MethodContext, caller: Caller, node: NamedNode
 }
 
 /**
+ * Runs `verifyAgent` for each connection that states the name and the id of this node. A host with another name is not even asked for its
+ * token, because its silence would delay each call to the node.
+ */
+export function verifyAgentsOf(context: MethodContext, node: NamedNode): Array<Promise<AgentConnection>> {
+  return context
+    .agents(node.nodeId)
+    .filter((agent) => agent.node === node.node)
+    .map((agent) => verifyAgent(context, agent, node));
+}
+
+/**
  * Verifies that an agent connection may answer for this node, and resolves with the connection. Otherwise it rejects
  * with an `ExpectedError`. The token is checked on every call, because it can be set, replaced or deleted while the
  * connection is open.
@@ -130,7 +138,7 @@ export async function verifyAgent(
   };
   if (isVerified()) return agent;
   const answer = await agent.call('agent.token', {}, { timeoutMs: tokenTimeoutMs });
-  shownTokens.set(agent, parseUntrusted(tokenAnswer, answer).data?.secret ?? '');
+  shownTokens.set(agent, answer.secret);
   if (!isVerified()) throw new ExpectedError('PERMISSION_DENIED');
   return agent;
 }

@@ -11,20 +11,20 @@ const keptMs = 60_000;
 
 export class LastContacts {
   readonly #clock: Clock;
-  readonly #byNodeId = new Map<string, Set<RpcConnection>>();
+  readonly #byNode = new Map<string, Set<RpcConnection>>();
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
   add(connection: RpcConnection): void {
-    const { nodeId } = connection.peer;
-    const connections = this.#byNodeId.get(nodeId) ?? new Set();
+    const key = keyOf(connection.peer.node, connection.peer.nodeId);
+    const connections = this.#byNode.get(key) ?? new Set();
     // Only the newest contact counts, so a node that keeps reconnecting leaves no closed connections here.
     for (const earlier of connections) if (!earlier.usable) connections.delete(earlier);
-    this.#byNodeId.set(nodeId, connections.add(connection));
+    this.#byNode.set(key, connections.add(connection));
     const forget = () => {
-      if (connections.delete(connection) && connections.size === 0) this.#byNodeId.delete(nodeId);
+      if (connections.delete(connection) && connections.size === 0) this.#byNode.delete(key);
     };
     void connection.closed.then((error) => {
       if (error instanceof HandshakeError && error.reason === 'timeout') this.#clock.after(keptMs, forget);
@@ -34,8 +34,13 @@ export class LastContacts {
   }
 
   /** Returns the milliseconds since data last arrived from this node, or undefined if that time is not known. */
-  agoMs(nodeId: string): number | undefined {
-    const timesMs = Array.from(this.#byNodeId.get(nodeId) ?? [], ({ receivedMs }) => receivedMs);
+  agoMs(node: string, nodeId: string): number | undefined {
+    const timesMs = Array.from(this.#byNode.get(keyOf(node, nodeId)) ?? [], ({ receivedMs }) => receivedMs);
     return timesMs.length === 0 ? undefined : Math.round(this.#clock.nowMs() - Math.max(...timesMs));
   }
+}
+
+/** The id alone is not enough: a host can state any node id, while an enrolled host's certificate proves its name. */
+function keyOf(node: string, nodeId: string): string {
+  return JSON.stringify([node, nodeId]);
 }

@@ -1,13 +1,15 @@
 /** The RPC listener of a server, and its connections to the other servers. */
+
 import { ExpectedError } from '../../proto/errors.ts';
 import type { Endpoint } from '../../proto/host.ts';
 import { type OnRefused, sourceOf } from '../../proto/listeners/connection-budget.ts';
 import { type Handlers, makeRpcHost, type RpcConnection, type RpcHost } from '../../proto/rpc/client.ts';
-import type { RpcPeer } from '../../proto/rpc.ts';
+import type { Rpc, RpcPeer } from '../../proto/rpc.ts';
 import type { ServerUsages } from '../../proto/schema/rpc/self-monitoring.ts';
 import { formatAddress } from '../../proto/text/address.ts';
 import type { EnrollmentExchanges } from '../enrollment/exchanges.ts';
 import type { AgentConnection, ServerTransport, TransportHost } from '../host.ts';
+import { withValidAnswers } from './agent-connection.ts';
 import { connectionUsages } from './connection-usage.ts';
 import { LastContacts } from './last-contacts.ts';
 import { connectionsMax, RpcListener } from './listener.ts';
@@ -35,8 +37,8 @@ export class RpcTransport implements ServerTransport {
   readonly peerConnections: PeerConnections;
   readonly lastContacts: LastContacts;
   /** The connections of agents, keyed by the node id that they claim, newest first. */
-  readonly #agents = new Map<string, readonly RpcConnection[]>();
-  readonly #localAgent: AgentConnection;
+  readonly #agents = new Map<string, readonly AgentConnection[]>();
+  readonly #localAgent: Pick<Rpc, 'call'>;
   readonly #identity: () => RpcPeer;
   readonly #listener: RpcListener;
   readonly #advertised: string;
@@ -101,7 +103,8 @@ export class RpcTransport implements ServerTransport {
 
   agents(nodeId: string): readonly AgentConnection[] {
     const connected = this.#agents.get(nodeId) ?? [];
-    return nodeId === this.#identity().nodeId ? [this.#localAgent, ...connected] : connected;
+    const own = this.#identity();
+    return nodeId === own.nodeId ? [withValidAnswers(own.node, this.#localAgent), ...connected] : connected;
   }
 
   usages(): ServerUsages {
@@ -113,10 +116,11 @@ export class RpcTransport implements ServerTransport {
   }
 
   #addAgent(connection: RpcConnection): void {
-    const { nodeId } = connection.peer;
-    this.#agents.set(nodeId, [connection, ...(this.#agents.get(nodeId) ?? [])]);
+    const { node, nodeId } = connection.peer;
+    const agent = withValidAnswers(node, connection);
+    this.#agents.set(nodeId, [agent, ...(this.#agents.get(nodeId) ?? [])]);
     connection.onUnusable(() => {
-      const left = (this.#agents.get(nodeId) ?? []).filter((each) => each !== connection);
+      const left = (this.#agents.get(nodeId) ?? []).filter((each) => each !== agent);
       if (left.length > 0) this.#agents.set(nodeId, left);
       else this.#agents.delete(nodeId);
     });
@@ -130,9 +134,8 @@ export class RpcTransport implements ServerTransport {
 }
 
 /** Calls the agent of this process directly. */
-function localAgentRpc(handlers: Handlers, host: TransportHost): AgentConnection {
+function localAgentRpc(handlers: Handlers, host: TransportHost): Pick<Rpc, 'call'> {
   return {
-    isLocal: true,
     call: async (method, params) => {
       const handler = handlers.calls?.[method];
       if (handler === undefined) throw new ExpectedError('PROTOCOL', `an agent has no method ${method}`);

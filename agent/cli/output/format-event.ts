@@ -1,7 +1,9 @@
 /** Prints a record of the event log, or an event received by gossip, on one line. */
+
 import { eventKinds, isAboutProblem } from '../../../proto/schema/constants.ts';
 import type { HealthEvent, StreamRecord } from '../../../proto/schema/event.ts';
 import type { LocalEvent, LocalRecord } from '../../../proto/schema/local-event.ts';
+import { isRewind } from '../../../proto/schema/stream-position.ts';
 import { type Display, isTerminal, plainDisplay, stripControlChars } from '../terminal.ts';
 import { clockTime, timeOrAge } from './age.ts';
 import { paintStatus } from './colors.ts';
@@ -33,7 +35,7 @@ export function formatRecord(record: StreamRecord | LocalRecord, format = plain)
   if ('Kind' in record) return formatEvent(record, format);
   if ('Gap' in record) {
     const { From, To, Reason } = record.Gap;
-    if (To === 0) return `--- gap: ${stripControlChars(Reason)} ---`;
+    if (To === 0 || isRewind(record)) return `--- gap: ${stripControlChars(Reason)} ---`;
     const which = From === To ? `event ${From}` : `events ${From} to ${To}`;
     return `--- gap: ${which} missing (${stripControlChars(Reason)}) ---`;
   }

@@ -47,7 +47,9 @@ export async function checkSerializer(
   const outputs = await fetchOutputs(rows, context);
   return (row) => {
     const check = shapeCheck(row, pending);
-    const newest = outputs.get(row.node)?.[row.id];
+    const ofNode = outputs.get(row.node) ?? {};
+    // A check may have an id such as `constructor`, which every object inherits.
+    const newest = Object.hasOwn(ofNode, row.id) ? ofNode[row.id] : undefined;
     if (newest === undefined) return { ...check, OutputLive: false, OutputTime: row.lastChange };
     const time = new Date(newest.atWallMs).toISOString();
     return { ...check, Output: newest.output, OutputLive: true, OutputTime: time };

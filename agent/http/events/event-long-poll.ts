@@ -2,7 +2,7 @@ import { requireEventRead } from '../../../proto/acl/event-access.ts';
 import { ExpectedError, isExpected } from '../../../proto/errors.ts';
 import type { EventFilter } from '../../../proto/rpc.ts';
 import type { HealthEvent, StreamNotice } from '../../../proto/schema/event.ts';
-import { positionOf } from '../../../proto/schema/stream-position.ts';
+import { isRewind, positionOf } from '../../../proto/schema/stream-position.ts';
 import { eventLogStatus, followEvents } from '../../server-client/event-feed.ts';
 import type { HttpContext } from '../context.ts';
 import type { ApiRequest } from '../request.ts';
@@ -152,8 +152,11 @@ async function readPage(context: HttpContext, signal: AbortSignal, request: Page
   return { records, position };
 }
 
-function trimmed({ Gap: { From, To } }: GapNotice): ExpectedError {
+function trimmed(gap: GapNotice): ExpectedError {
+  const { From, To, Reason } = gap.Gap;
   const first = To + 1;
-  const message = `event ${From} is no longer stored; the oldest available event is ${first}`;
+  const message = isRewind(gap)
+    ? Reason
+    : `event ${From} is no longer stored; the oldest available event is ${first}`;
   return new ExpectedError('OFFSET_TRIMMED', message, { data: { first } });
 }

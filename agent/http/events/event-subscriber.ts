@@ -2,7 +2,7 @@ import { ExpectedError, isExpected } from '../../../proto/errors.ts';
 import { needsCatalog } from '../../../proto/filter/event-filter.ts';
 import { compileSubscription } from '../../../proto/filter/problem-ends.ts';
 import type { HealthEvent, StreamRecord } from '../../../proto/schema/event.ts';
-import { positionOf } from '../../../proto/schema/stream-position.ts';
+import { isRewind, positionOf } from '../../../proto/schema/stream-position.ts';
 import { type EventStreamRequest, followEvents } from '../../server-client/event-feed.ts';
 import type { RouteContext } from '../route.ts';
 import type { EventBatch } from './event-encoding.ts';
@@ -53,10 +53,10 @@ export class EventSubscriber implements FanOutTarget {
   #skipped = 0;
   #sentMs: number;
   /**
-   * True after the event feed that many subscribers share has failed. This subscriber then reads the event log
-   * directly, and attaches to the shared feed again only after that read has delivered a record.
+   * True after the event feed that many subscribers share has failed, or if the servers must judge a start offset after the last
+   * event. This subscriber then reads the event log directly, and attaches to the shared feed only after that read has delivered a record.
    */
-  #feedFailed = false;
+  #mustReadDirectly: boolean;
   #onDetached: () => void = () => {};
 
   constructor(context: SubscriberContext, sink: EventSink, start: SubscriberStart, signal: AbortSignal) {
@@ -66,6 +66,7 @@ export class EventSubscriber implements FanOutTarget {
     this.#start = start;
     this.#signal = signal;
     this.#position = start.position;
+    this.#mustReadDirectly = start.position > start.lastOffset;
     this.#after = cursor === undefined ? start.position : after;
     this.#wantsAll = Object.values(filter).every((part) => part.length === 0);
     const canAttach = cursor === undefined && !needsCatalog(filter);
@@ -90,7 +91,8 @@ export class EventSubscriber implements FanOutTarget {
       if (request.after === null && request.cursor === undefined) this.#send({ Position: this.#position });
       let isOver = false;
       while (!isOver && !this.#signal.aborted) {
-        if (!this.#feedFailed && this.#isNearEnd() && fanOut.attach(this, logId)) await this.#untilDetached();
+        if (!this.#mustReadDirectly && this.#isNearEnd() && fanOut.attach(this, logId))
+          await this.#untilDetached();
         else isOver = await this.#catchUp();
         await this.#sink.drained();
       }
@@ -117,7 +119,7 @@ export class EventSubscriber implements FanOutTarget {
   }
 
   onDetached(feedFailed: boolean): void {
-    this.#feedFailed = feedFailed;
+    this.#mustReadDirectly = feedFailed;
     this.#onDetached();
   }
 
@@ -154,7 +156,7 @@ export class EventSubscriber implements FanOutTarget {
       if ('Error' in record) return true;
       if (!hasRoom) await this.#sink.drained();
       if (this.#signal.aborted) return false;
-      this.#feedFailed = false;
+      this.#mustReadDirectly = false;
       if (this.#isNearEnd() && fanOut.hasCaughtUp(this, logId)) return false;
     }
     return true;
@@ -162,7 +164,7 @@ export class EventSubscriber implements FanOutTarget {
 
   /** Handles one record of the shared feed. Records at or before this subscriber's position are ignored. */
   #receive(record: StreamRecord): boolean {
-    if (positionOf(record, 0) <= this.#position) return true;
+    if (positionOf(record, 0) <= this.#position && !isRewind(record)) return true;
     // A `Position` record in the shared feed means that the servers have skipped events that the token may not read.
     // Only remember the new offset here: `onTick` sends it to the client later.
     if ('Position' in record) return this.#skip(record);

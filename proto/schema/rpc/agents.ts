@@ -26,6 +26,9 @@ export interface ValueSeries {
   }>;
 }
 
+/** Maximum number of checks in one call of `agent.output`. */
+export const outputChecksMax = 10_000;
+
 const node = z.string().min(1).max(512);
 const id = z.string().max(1_024);
 
@@ -44,7 +47,7 @@ export const agentRpc = {
    * Returns the latest output of checks, which only their agent knows. The server that is connected to that agent
    * forwards the call. Unknown checks are omitted, and so is output beyond the size limit.
    */
-  'agent.output': call(z.object({ node, checks: z.array(id).max(10_000) })).returns<{
+  'agent.output': call(z.object({ node, checks: z.array(id).max(outputChecksMax) })).returns<{
     outputs: Readonly<Record<string, { readonly output: string; readonly atWallMs: number }>>;
   }>(),
   /**
@@ -58,7 +61,7 @@ export const agentRpc = {
    */
   'agent.runHistory': call(z.object({ node, nodeId: id })).returns<RunReport>(),
   /**
-   * Runs a check now. The call is forwarded to the check's agent, like `agent.output`. Rejects with BAD_REQUEST for a
+   * Runs a check now. The call is forwarded to the check's agent, like `agent.output`. Rejects with AGENT_ERROR for a
    * check that cannot be run, such as a TTL check.
    */
   'agent.run': call(z.object({ node, check: id })).returns<{

@@ -142,9 +142,13 @@ export const eventRpc = {
   'events.read': stream(readParams).yields<StreamRecord>(),
   /**
    * Returns the offset of the leader's last event, for a subscriber that wants to continue after the offset `after`. If
-   * that offset shows that the servers have lost events, the leader first writes a gap that includes it.
+   * that offset shows that the servers have lost events, the leader first writes a gap that includes it, but only for
+   * a subscriber with `operator:write`. Any other subscriber must go back to the offset `rewindTo`, which is otherwise null.
    */
-  'events.last': call(z.object({ after: z.int().nonnegative() })).returns<{ last: number }>(),
+  'events.last': call(z.object({ after: z.int().nonnegative(), isOperator: z.boolean() })).returns<{
+    last: number;
+    rewindTo: number | null;
+  }>(),
   /**
    * Tells the leader that a server has applied entries up to `index` that the cluster does not have. The leader writes a
    * gap, unless it has already written one for that index.

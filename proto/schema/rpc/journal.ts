@@ -12,11 +12,13 @@ const recordsMax = 1_000;
 
 const journal = { identity: agentIdentity, journalId: z.string().min(1).max(128) };
 const revision = z.number().int().nonnegative();
+/** An index of the cluster, and the signature that proves that a leader has issued the index. */
+export type SignedIndex = [index: number, signature: string];
 /**
  * The newest `index` that the leader has sent to this agent in an answer. It shows the leader whether the servers have
  * lost entries since.
  */
-const seenIndex = z.int().nonnegative().optional();
+const seenIndex = z.tuple([z.int().nonnegative(), z.string().max(64)]).nullish();
 const deliverParams = z.object({
   ...journal,
   seenIndex,
@@ -53,7 +55,11 @@ export const journalRpc = {
    * record of the run that wrote them. If the leader returns `lateMs` (see `sentAtWallMs`), it has applied nothing and
    * `revision` is 0. Otherwise `index` is the leader's newest index.
    */
-  'journal.deliver': call(deliverParams).returns<{ revision: number; index?: number; lateMs?: number }>(),
+  'journal.deliver': call(deliverParams).returns<{
+    revision: number;
+    index?: SignedIndex | null;
+    lateMs?: number;
+  }>(),
   /**
    * Asks whether the catalog matches the agent's own services and checks. The agent sends only a digest of its rows
    * (`rows-digest.ts`) and the revision of its journal.
@@ -61,7 +67,7 @@ export const journalRpc = {
   'journal.digest': call(digestParams).returns<{
     same: boolean;
     /** The leader's newest index; see `seenIndex`. */
-    index?: number;
+    index?: SignedIndex | null;
     /**
      * The catalog's status and shortened output for each check of the node. Only set if there is a difference although the catalog
      * has applied the journal up to this revision, which means that the catalog may be newer than the agent's disk.

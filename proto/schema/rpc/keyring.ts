@@ -2,7 +2,9 @@
  * RPC methods for changing and listing the gossip keys of a cluster whose hosts enrolled with join tokens. In such a
  * cluster, keys are sent only over TLS and never by gossip.
  */
+
 import { z } from 'zod';
+import { isKey } from '../../gossip/encryption.ts';
 import { gossipKeysMax, type KeyReport, keyringOperations } from '../../gossip/keyring-operations.ts';
 import { call } from './wire.ts';
 
@@ -10,8 +12,17 @@ import { call } from './wire.ts';
 const key = z.string().max(64);
 const keyRequest = z.object({ operation: z.enum(keyringOperations), key });
 
+const installedKey = z.base64().refine((text) => isKey(Buffer.from(text, 'base64')));
+
 /** The keys of an agent after an operation, the primary key first. `error` is '' if the operation has succeeded. */
-export const keyringAnswer = z.object({ keys: z.array(key).max(gossipKeysMax), error: z.string().max(256) });
+export const keyringAnswer = z.object({
+  // A repeated key would count as the key of several hosts.
+  keys: z
+    .array(installedKey)
+    .max(gossipKeysMax)
+    .refine((keys) => new Set(keys).size === keys.length),
+  error: z.string().max(256),
+});
 
 export const keyringRpc = {
   /**

@@ -1,4 +1,4 @@
-/** The key that signs the links in notifications. */
+/** The key that signs the links in notifications, and the indexes that the leader sends to agents. */
 import { z } from 'zod';
 import { boundedName } from '../../../proto/schema/bounded.ts';
 import type { Change } from '../change.ts';

@@ -22,6 +22,8 @@ export interface SkippedIndexesState {
   indexOffset: number;
   /** The newest ranges of skipped indexes, oldest first. */
   skippedIndexes: readonly IndexRange[];
+  /** The offset of the last event before the indexes last jumped because of a restart. */
+  restartOffset: number;
   /** Subscribers have got a gap for all lost entries before this index. 0 if there has been no such gap. */
   gapIndex: number;
   /** The last offset of that gap, and when the gap was written. See `server/notify/suppression/lost-history.ts`. */
@@ -36,6 +38,7 @@ export const skippedIndexesTable = defineTable({
   empty: (): SkippedIndexesState => ({
     indexOffset: 0,
     skippedIndexes: [],
+    restartOffset: 0,
     gapIndex: 0,
     lostHistory: { offset: 0, clusterMs: 0 },
   }),
@@ -44,13 +47,14 @@ export const skippedIndexesTable = defineTable({
       schema: z.object({
         indexOffset: count,
         skippedIndexes: z.array(z.tuple([count, count]).readonly()).readonly(),
+        restartOffset: count.default(0),
         gapIndex: count,
         lostHistory: z.object({ offset: count, clusterMs: z.number() }),
       }),
-      save: ({ indexOffset, skippedIndexes, gapIndex, lostHistory }) =>
+      save: ({ indexOffset, skippedIndexes, restartOffset, gapIndex, lostHistory }) =>
         indexOffset === 0 && lostHistory.offset === 0
           ? []
-          : [{ indexOffset, skippedIndexes, gapIndex, lostHistory }],
+          : [{ indexOffset, skippedIndexes, restartOffset, gapIndex, lostHistory }],
       load: (state, row) => void Object.assign(state, row),
     },
   },
@@ -85,6 +89,7 @@ export function skipLostHistory(change: Change<SkippedIndexesState>, to: number,
 
 function applyIndexesSkip(change: Change<SkippedIndexesState>, _body: object): ApplyResult {
   skipIndexes(change, afterLostHistory(change.index, change.wallMs));
+  change.state.restartOffset = change.state.events.last;
   return {};
 }
 

@@ -4,11 +4,11 @@
  * the other servers.
  */
 
-import { ExpectedError, isExpected } from '../../../proto/errors.ts';
+import { type ErrorCode, ExpectedError, isExpected } from '../../../proto/errors.ts';
 import type { RpcCalls } from '../../../proto/rpc.ts';
 import { targetCheckId } from '../../../proto/schema/constants.ts';
 import { agentRpc } from '../../../proto/schema/rpc/agents.ts';
-import { verifyAgent } from '../caller.ts';
+import { verifyAgentsOf } from '../caller.ts';
 import { defineMethods, type MethodRequest } from '../method.ts';
 import { requireChecksRead } from './check-access.ts';
 import { consensusOf, type MethodContext } from './context.ts';
@@ -113,7 +113,8 @@ function passOn<M extends AgentMethod>(
 
 /**
  * Calls a method on a node's agent, through whichever server is connected to it. Rejects with NOT_FOUND if no server
- * has a verified connection to the agent, and with TIMEOUT if the agent does not answer.
+ * has a verified connection to the agent, with TIMEOUT if the agent does not answer, and with AGENT_ERROR if it answers
+ * with an error or with invalid data.
  */
 export async function askAgent<M extends AgentMethod>(
   method: M,
@@ -163,8 +164,7 @@ async function findAgent({ node: name, nodeId: givenId }: AgentName, context: Me
     );
   }
   const node = { node: row?.name ?? name, nodeId };
-  const verified = context.agents(nodeId).map((each) => verifyAgent(context, each, node));
-  const agent = await firstOf(verified, node.node).catch((error: unknown) => {
+  const agent = await firstOf(verifyAgentsOf(context, node), node.node).catch((error: unknown) => {
     // Treat a timeout as "no connection" too. An unverified connection that does not answer may not belong to the
     // node's real agent at all.
     if (isExpected(error)) return null;
@@ -179,7 +179,8 @@ async function firstOf<Answer>(asked: ReadonlyArray<Promise<Answer>>, node: stri
   } catch (error) {
     const reasons = error instanceof AggregateError ? (error.errors as unknown[]) : [error];
     const bug = reasons.find((reason) => !isExpected(reason));
-    throw bug ?? reasons.find((reason) => isExpected(reason, 'TIMEOUT')) ?? noConnection(node);
+    const withCode = (code: ErrorCode) => reasons.find((reason) => isExpected(reason, code));
+    throw bug ?? withCode('AGENT_ERROR') ?? withCode('TIMEOUT') ?? noConnection(node);
   }
 }
 

@@ -45,7 +45,7 @@ export interface MethodContext {
    */
   agents(nodeId: string): readonly AgentConnection[];
   /** Returns the milliseconds since data last arrived from this node, or undefined if that time is not known. */
-  contactAgoMs(nodeId: string): number | undefined;
+  contactAgoMs(node: string, nodeId: string): number | undefined;
   bootstrapStatus(): BootstrapStatus;
   acceptIdentity(identity: ClusterIdentity): Promise<{ clusterId: string }>;
   /** Stops this server, which cannot join because the cluster has finalized the upgrade to `version`. */

@@ -2,16 +2,20 @@
 import { cursorRpc } from '../../../proto/schema/rpc/cursors.ts';
 import { defineMethods, leaderRead } from '../method.ts';
 import { leaderTasksOf } from './context.ts';
-import { lastOffset } from './events.ts';
+import { lastOffset, offsetClaim } from './events.ts';
 
 export const cursorMethods = defineMethods(cursorRpc, {
   'cursor.acknowledge': {
     access: ({ name }, { caller }) => caller.access().require('cursor:write', name),
     runsOn: 'leader',
     idempotency: 'idempotent',
-    handle: async ({ name, offset, pendingProblems }, { context, consensus }) => {
+    handle: async ({ name, offset, pendingProblems }, { context, consensus, caller }) => {
       // The subscriber may have got this event before the disks of the servers were restored.
-      if (offset > consensus.fsm.state.events.last) await lastOffset(context, consensus, offset);
+      if (offset > consensus.fsm.state.events.last) {
+        const { rewindTo } = await lastOffset(context, consensus, offsetClaim(caller, offset));
+        // The cursor stays where it is, because new events will get this offset. The subscriber's stream reports the gap.
+        if (rewindTo !== null) return { offset: consensus.fsm.state.cursors.get(name)?.offset ?? rewindTo };
+      }
       await leaderTasksOf(context).cursors.acknowledge(name, offset, pendingProblems);
       return { offset };
     },

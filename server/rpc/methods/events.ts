@@ -3,7 +3,7 @@
 import { canReadEvent, requireEventRead, withReadableServices } from '../../../proto/acl/event-access.ts';
 import { ExpectedError, isExpected } from '../../../proto/errors.ts';
 import { compileSubscription } from '../../../proto/filter/problem-ends.ts';
-import type { EventSearch, FoundEvents, RpcStreams } from '../../../proto/rpc.ts';
+import type { EventSearch, FoundEvents, RpcCalls, RpcStreams } from '../../../proto/rpc.ts';
 import { labelsOf } from '../../../proto/schema/check-labels.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import { eventRpc } from '../../../proto/schema/rpc/events.ts';
@@ -21,6 +21,7 @@ import { requireChecksRead } from './check-access.ts';
 import { leaderTasksOf, type MethodContext, untilStopped } from './context.ts';
 
 type Read = RpcStreams['events.read'];
+type Last = RpcCalls['events.last'];
 type ReadParams = Read['params'];
 
 export const eventMethods = defineMethods(eventRpc, {
@@ -39,9 +40,7 @@ export const eventMethods = defineMethods(eventRpc, {
     access: 'servers',
     runsOn: 'leader',
     idempotency: 'idempotent',
-    handle: async ({ after }, { context, consensus }) => ({
-      last: await lastOffset(context, consensus, after),
-    }),
+    handle: (claim, { context, consensus }) => lastOffset(context, consensus, claim),
   },
   'events.lost': {
     access: 'servers',
@@ -143,7 +142,7 @@ function subscribeHere(
     source: consensus.events,
     clock: context.clock,
     firstRetained: () => consensus.fsm.state.events.first,
-    leaderLast: (offset: number) => leaderLast(context, consensus, offset),
+    leaderLast: (offset: number) => leaderLast(context, consensus, offsetClaim(caller, offset)),
     fetchFromPeers: (from: number, until: AbortSignal) =>
       fetchFromPeers(context, { after: from, logId: consensus.events.logId }, until),
   };
@@ -213,7 +212,7 @@ async function* readWithCursor(
     if (params.warnAfterMs !== undefined) await cursors.configure(cursor, params.warnAfterMs);
     // Acknowledged events are not delivered again, even when a subscriber reconnects with an older offset.
     const after = Math.max(params.after ?? 0, confirmed);
-    if (params.confirms) lease.acknowledge(after);
+    if (params.confirms) lease.acknowledge(Math.min(after, last));
     const { progress } = lease;
     if (confirmed < Math.min(after, last)) {
       const earlier = { ...params, after: confirmed, positions: true };
@@ -261,17 +260,22 @@ async function examineEarlierEvents(
   }
 }
 
+/** The offset that a subscriber says it has seen, and whether its word is enough to declare for all that events were lost. */
+export function offsetClaim(caller: Caller, after: number): Last['params'] {
+  return { after, isOperator: caller.access().allows('operator:write') };
+}
+
 /** Calls `events.last` on the leader. Returns null if no leader is reachable. */
 async function leaderLast(
   context: MethodContext,
   consensus: Consensus,
-  after: number,
-): Promise<number | null> {
+  claim: Last['params'],
+): Promise<Last['answer'] | null> {
   const { leader } = consensus.raftNode.softState;
   if (leader === null) return null;
   try {
-    if (leader === context.id) return await lastOffset(context, consensus, after);
-    return (await context.rpc(leader).call('events.last', { after })).last;
+    if (leader === context.id) return await lastOffset(context, consensus, claim);
+    return await context.rpc(leader).call('events.last', claim);
   } catch (error) {
     if (isExpected(error)) return null;
     throw error;
@@ -279,18 +283,18 @@ async function leaderLast(
 }
 
 /**
- * Returns the leader's last offset to a subscriber that has seen the offset `after`. If `after` shows that events were lost, the leader
- * first writes a gap. Rejects with NO_LEADER while a new leader cannot tell that yet.
+ * Returns the leader's last offset to a subscriber that has seen the offset `after`. See `LostHistory.checkSubscriber` for an offset
+ * after the last event. Rejects with NO_LEADER while a new leader cannot judge that offset yet.
  */
 export async function lastOffset(
   context: MethodContext,
   { raftNode, fsm }: Consensus,
-  after: number,
-): Promise<number> {
+  { after, isOperator }: Last['params'],
+): Promise<Last['answer']> {
   // Confirm the leadership first, because a restarted leader may have fewer events than the subscriber has seen.
   await raftNode.readBarrier('consistent');
   // A leader that has restarted records that fact before its `leader.elected`, by skipping indexes.
   if (fsm.state.electedTerm !== raftNode.softState.term) throw new ExpectedError('NO_LEADER');
-  await leaderTasksOf(context).lostHistory.checkSubscriber(after);
-  return fsm.state.events.last;
+  const rewindTo = await leaderTasksOf(context).lostHistory.checkSubscriber(after, isOperator);
+  return { last: fsm.state.events.last, rewindTo };
 }

@@ -13,7 +13,6 @@ import { journalRpc } from '../../../proto/schema/rpc/journal.ts';
 import type { Catalog } from '../../catalog/catalog.ts';
 import { dataSize } from '../../catalog/data-size.ts';
 import type { CommandBody } from '../../fsm/command.ts';
-import { clientIndex } from '../../fsm/tables/skipped-indexes.ts';
 import { requireOwnNode } from '../caller.ts';
 import { defineMethods, leaderRead, type MethodRequest } from '../method.ts';
 import { leaderTasksOf, type MethodContext } from './context.ts';
@@ -49,25 +48,25 @@ export const journalMethods = defineMethods(journalRpc, {
       if (Math.abs(lateMs) > lateMsMax) return { revision: 0, lateMs };
       if (dataSize(params.records) > deliveryBytesMax)
         throw new ExpectedError('TOO_LARGE', `journal records have more than ${deliveryBytesMax} bytes`);
-      await leaderTasksOf(context).lostHistory.checkAgent(params.identity.node, params.seenIndex ?? 0);
+      const { lostHistory, sizeLimit } = leaderTasksOf(context);
+      await lostHistory.checkAgent(params.identity.node, params.seenIndex);
       await leaderTasksOf(context).liveness().ensureNode(params.identity);
-      const { sizeLimit } = leaderTasksOf(context);
       const current = () => {
         const { identity, journalId, records } = afterWait(params, Math.round(clock.nowMs() - receivedMs));
         return { kind: 'journal', v: 1, identity, journalId, records, limit: sizeLimit } as const;
       };
-      const { revision, index } = await proposeForAgent(request, current, params.records.length);
+      const { revision } = await proposeForAgent(request, current, params.records.length);
       if (revision >= (params.records[0]?.revision ?? 0)) synced(context, params.identity);
-      return { revision, index };
+      return { revision, index: lostHistory.signedIndex() };
     },
   },
   'journal.digest': {
     access: ofOwnNode,
     ...leaderRead,
     handle: async (params, { context, consensus }) => {
-      const { identity, journalId, seenIndex = 0, revision, digest } = params;
+      const { identity, journalId, seenIndex, revision, digest } = params;
       await leaderTasksOf(context).lostHistory.checkAgent(identity.node, seenIndex);
-      const index = clientIndex(consensus.fsm.state);
+      const index = leaderTasksOf(context).lostHistory.signedIndex();
       const { catalog } = consensus.fsm.state;
       const row = catalog.node(identity.node);
       const isCurrent =

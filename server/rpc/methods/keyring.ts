@@ -7,7 +7,7 @@ import { ExpectedError, isExpected } from '../../../proto/errors.ts';
 import { keyFromBase64 } from '../../../proto/gossip/encryption.ts';
 import type { KeyReport } from '../../../proto/gossip/keyring-operations.ts';
 import type { RpcCalls } from '../../../proto/rpc.ts';
-import { keyringAnswer, keyringRpc } from '../../../proto/schema/rpc/keyring.ts';
+import { keyringRpc } from '../../../proto/schema/rpc/keyring.ts';
 import { clientIndex } from '../../fsm/tables/skipped-indexes.ts';
 import { defineMethods, type MethodRequest } from '../method.ts';
 import { askAgent, askConnectedAgent } from './agents.ts';
@@ -49,8 +49,8 @@ export const keyringMethods = defineMethods(keyringRpc, {
 });
 
 /**
- * Sends the key operation to all agents, and returns their answers by node name. Agents that are not connected or do
- * not answer are left out.
+ * Sends the key operation to all agents, and returns their answers by node name. Agents that are not connected or give
+ * no valid answer are left out.
  */
 async function askAllAgents(
   { operation, key }: RpcCalls['keyring.run']['params'],
@@ -64,7 +64,7 @@ async function askAllAgents(
       if (fsm.state.revokedNames.has(node)) continue;
       try {
         const answer = await askAgent('agent.keyring', { node, operation, key, version }, context);
-        answers.set(node, keyringAnswer.safeParse(answer).data ?? { keys: [], error: 'invalid response' });
+        answers.set(node, answer);
       } catch (error) {
         if (!isExpected(error)) throw error;
       }

@@ -1,12 +1,12 @@
 /** The methods with which agents report absences to the leader, and with which the leader has the servers verify a report. */
 
 import { CallTimeout } from '../../../proto/rpc/pending-calls.ts';
-import type { Rpc } from '../../../proto/rpc.ts';
 import { livenessRpc, type Observation } from '../../../proto/schema/rpc/liveness.ts';
+import type { AgentConnection } from '../../host.ts';
 import { needsOwnAgent } from '../../liveness/facts.ts';
 import { aged, observationOf } from '../../liveness/observation.ts';
 import { pingNode } from '../../liveness/ping-node.ts';
-import { type Caller, requireAgent, requireOwnNode, verifyAgent } from '../caller.ts';
+import { type Caller, requireAgent, requireOwnNode, verifyAgentsOf } from '../caller.ts';
 import { defineMethods } from '../method.ts';
 import { leaderTasksOf, type MethodContext } from './context.ts';
 import { proposeForNode } from './limited-write.ts';
@@ -28,8 +28,10 @@ export const livenessMethods = defineMethods(livenessRpc, {
     paramsForLeader: ({ observations }, waitedMs) => ({
       observations: observations.map((observation) => aged(observation, waitedMs)),
     }),
-    handle: ({ observations }, { context }) => {
-      leaderTasksOf(context).liveness().observe(observations);
+    handle: ({ observations }, { context, caller }) => {
+      const liveness = leaderTasksOf(context).liveness();
+      if (caller.access().isUnrestricted) liveness.observe(observations);
+      else liveness.observeFromClient(observations);
       return {};
     },
   },
@@ -68,7 +70,7 @@ export const livenessMethods = defineMethods(livenessRpc, {
         { node, nodeId, address: ping, mayHaveMoved },
       );
       const member = gossip.member(node);
-      const contactAgoMs = context.contactAgoMs(nodeId);
+      const contactAgoMs = context.contactAgoMs(node, nodeId);
       return {
         result,
         ...(contactAgoMs !== undefined && { contactAgoMs }),
@@ -89,17 +91,17 @@ function pingConnections(
   target: { node: string; nodeId: string },
 ): Promise<unknown>[] {
   const { node, nodeId } = target;
-  const ping = (rpc: Pick<Rpc, 'call'>) =>
+  const ping = (rpc: Pick<AgentConnection, 'call'>) =>
     rpc.call('agent.ping', { node }, { timeoutMs: agentTimeoutMs }).catch((error: unknown) => {
       if (!(error instanceof CallTimeout && error.hasReceivedData)) throw error;
     });
-  const calls = context.agents(nodeId).map((agent) => verifyAgent(context, agent, target).then(ping));
+  const calls = verifyAgentsOf(context, target).map((agent) => agent.then(ping));
   return context.isConnected(nodeId) ? [...calls, ping(context.rpc(nodeId))] : calls;
 }
 
 /**
  * Throws PERMISSION_DENIED unless the caller is the agent that each report names as its author (`observer`). Any agent
- * may report the failure or leave of any node, but not in the name of another agent.
+ * may report the failure of any node, but not in the name of another agent.
  */
 function requireOwnObservations(caller: Caller, observations: readonly Observation[]): void {
   requireAgent(caller);

@@ -1,8 +1,10 @@
 /** Checks whether another running agent uses the same node id, because its data directory was copied. */
+
 import { isExpected } from '../../../proto/errors.ts';
 import type { Clock, Timer } from '../../../proto/host.ts';
-import type { NodeIdHolder, Rpc, RpcCalls } from '../../../proto/rpc.ts';
+import type { NodeIdHolder, RpcCalls } from '../../../proto/rpc.ts';
 import { nodeClaimRpc } from '../../../proto/schema/rpc/node-claim.ts';
+import type { AgentConnection } from '../../host.ts';
 import { ownsNode, verifyAgent } from '../caller.ts';
 import { defineMethods, type MethodRequest } from '../method.ts';
 
@@ -33,7 +35,7 @@ async function findHolder(
   const { nodeId } = claim;
   const wasForwarded = caller.kind === 'server';
   const isVerified = wasForwarded ? params.isVerified : ownsNode(context, caller, claim);
-  const ask = (rpc: Pick<Rpc, 'call'>, timeoutMs: number) =>
+  const ask = (rpc: Pick<AgentConnection, 'call'>, timeoutMs: number) =>
     rpc.call('node.claim', { claim, isVerified }, { timeoutMs });
   const state = context.consensus()?.fsm.state;
   const owner = state?.catalog.nodeById(nodeId);

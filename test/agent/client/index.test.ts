@@ -198,3 +198,18 @@ test('the client runs in a browser: its bundle has no imports and uses only brow
   const { connect: connectInBrowser } = runInNewContext(`${code}; rollcall`, browser);
   expect(await take(connectInBrowser([on.url('')]).events({ after: 0 }), 4)).toEqual([1, 2, 3, 4]);
 });
+
+test.each([{}, { cursor: 'pager' }])(
+  'a subscriber with %j that is ahead of restored servers goes back after its gap, and others get no gap',
+  async (options) => {
+    const on = await startApi();
+    on.server.flap('ext', 'critical', 4);
+    on.server.rewindTo = 3;
+    const other = connect(on.url('')).events({ after: 4 });
+    await other.next();
+    expect(await take(connect(on.url('')).events({ after: 99, ...options }), 3)).toEqual(['100-3', 4, 5]);
+    expect(on.server.cursors.get('pager')?.offset).toBe('cursor' in options ? 4 : undefined);
+    on.server.flap('ext', 'passing');
+    expect(await take(other, 1)).toEqual([6]);
+  },
+);

@@ -45,6 +45,8 @@ export class FakeServer implements Rpc {
   access = fullAccess;
   knownLeader = true;
   firstKept = 1;
+  /** Where a subscriber continues that is ahead of the log; null if it gets an error. */
+  rewindTo: number | null = null;
   logId = 'log-1';
   readonly cursors = new Map<string, CursorStatus>();
   history: Omit<HistoryAnswer, 'offset' | 'logId'> = {
@@ -262,7 +264,11 @@ export class FakeServer implements Rpc {
       (node, id) => labelsOf(catalog.check(node, id)),
     );
     let at = params.after ?? this.cursors.get(params.cursor ?? '')?.offset ?? this.lastOffset;
-    if (at > this.lastOffset) throw new ExpectedError('OFFSET_FUTURE');
+    if (at > this.lastOffset) {
+      if (this.rewindTo === null) throw new ExpectedError('OFFSET_FUTURE');
+      yield { Gap: { From: at + 1, To: this.rewindTo, Reason: 'restored' } };
+      at = this.rewindTo;
+    }
     if (at + 1 < this.firstKept) {
       yield { Gap: { From: at + 1, To: this.firstKept - 1, Reason: 'trimmed' } };
       at = this.firstKept - 1;

@@ -48,7 +48,7 @@ class Harness {
       random: new SeededRandom('sync'),
       rpc: { call: (method: string, params: unknown) => this.#respond(method, params) } as unknown as Rpc,
       journal: {
-        seenIndex: 0,
+        seenIndex: null,
         id: 'journal-1',
         get lastRevision() {
           return harness.lastRevision;

@@ -28,8 +28,8 @@ function waiting(state: JournalState): number[] {
 }
 
 test('records that are neither acknowledged nor dropped remain, with position and size', () => {
-  const state = stateOf(encodeHeader('j'), entry(1), entry(2), entry(3), encodeAck(1, 0));
-  expect(state.head).toEqual({ id: 'j', last: 3, acknowledged: 1, seenIndex: 0, lost: null });
+  const state = stateOf(encodeHeader('j'), entry(1), entry(2), entry(3), encodeAck(1, [7, 'signed']));
+  expect(state.head).toEqual({ id: 'j', last: 3, acknowledged: 1, seenIndex: [7, 'signed'], lost: null });
   expect(waiting(state)).toEqual([2, 3]);
   expect(state.waiting[0]!.position).toBe(3);
   expect(state.bytes).toBe(entry(2).body.length + entry(3).body.length);
@@ -38,9 +38,9 @@ test('records that are neither acknowledged nor dropped remain, with position an
 test('the number of dropped records is kept until it is acknowledged', () => {
   const state = stateOf(encodeHeader('j'), entry(1), entry(2), entry(3), encodeDropped(lost(2, 2)));
   expect([state.head.lost?.count, waiting(state)]).toEqual([2, [3]]);
-  state.apply({ ...encodeAck(1, 0), position: 9 });
+  state.apply({ ...encodeAck(1, [7, 'signed']), position: 9 });
   expect(state.head.lost?.count).toBe(2);
-  state.apply({ ...encodeAck(2, 0), position: 10 });
+  state.apply({ ...encodeAck(2, [7, 'signed']), position: 10 });
   expect(state.head).toMatchObject({ lost: null, acknowledged: 2 });
 });
 
@@ -50,14 +50,14 @@ test('a new journal discards the records before it', () => {
 });
 
 test('a segment header replaces deleted segments, and only the first header counts', () => {
-  const before = stateOf(encodeHeader('j'), entry(1), entry(2), encodeAck(2, 0));
+  const before = stateOf(encodeHeader('j'), entry(1), entry(2), encodeAck(2, [7, 'signed']));
   const makeHead = before.encodeHead();
   before.apply({ ...entry(3), position: 5 });
   const state = new JournalState();
   state.readHeader(makeHead());
   state.apply({ ...entry(3), position: 5 });
   state.readHeader(new JournalState().encodeHead()());
-  expect(state.head).toEqual({ id: 'j', last: 3, acknowledged: 2, seenIndex: 0, lost: null });
+  expect(state.head).toEqual({ id: 'j', last: 3, acknowledged: 2, seenIndex: [7, 'signed'], lost: null });
 });
 
 test('a gap in the numbers throws, and so does a record type of a newer version', () => {

@@ -36,6 +36,8 @@ const advice: Readonly<Record<ErrorCode, string>> = {
   PROTOCOL: 'Check that the address is the RPC port of a rollcall server.',
   OFFSET_TRIMMED:
     'The requested events were deleted because of the retention limits in `event_log`. Read the current state from `/v1/events/snapshot`, and continue after the `Offset` in that response.',
+  AGENT_ERROR:
+    'The text after "the agent of NODE answered:" comes from that host, not from the servers. Check the request, and the log of that agent.',
   OFFSET_FUTURE:
     'The offset may belong to another cluster. To find out, compare the response header `X-Rollcall-Log`, which is the id of the event log, with the value that you received together with the offset.',
   INDEX_CHANGED: 'Read the value again, and repeat the change.',

@@ -52,7 +52,7 @@ class Reader {
       source: log,
       clock,
       firstRetained: () => firstKept,
-      leaderLast: async () => leaderLast,
+      leaderLast: async () => (leaderLast === null ? null : { last: leaderLast, rewindTo: null }),
       async *fetchFromPeers(after: number) {
         for (const one of elsewhere) if (one.Offset > after) yield one;
       },

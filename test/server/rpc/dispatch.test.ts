@@ -125,7 +125,7 @@ const table: { [M in RpcMethod]: [allowed: Who[], params: ParamsOf<M>] } = {
   'enrollment.readmit': [servers, { host: applicant('web-3').host }],
   'enrollment.renew': [ownNode, { node }],
   'events.history': [ownNode, { node, check: '', sinceWallMs: 0 }],
-  'events.last': [servers, { after: 0 }],
+  'events.last': [servers, { after: 0, isOperator: false }],
   'events.lost': [servers, { index: 0 }],
   'events.read': [managers, { after: 0, logId: '', filter, cursor: 'mail' }],
   'events.search': [

@@ -15,7 +15,7 @@ interface Check {
 }
 
 /** Nodes a and b with one check each. Only the agents in `outputs` respond. */
-async function cluster(outputs: Record<string, string>, timesOutSoon = false) {
+async function cluster(outputs: Record<string, string>, timesOutSoon = false, id = 'disk') {
   const after: Clock['after'] = (delayMs, run) => realClock.after(timesOutSoon ? 50 : delayMs, run);
   const api = await startApi({ clock: { ...realClock, after } });
   const calls: Array<RpcCalls['agent.output']['params']> = [];
@@ -33,7 +33,7 @@ async function cluster(outputs: Record<string, string>, timesOutSoon = false) {
         {
           ...{
             node,
-            id: 'disk',
+            id,
             name: 'disk',
             notes: '',
             status: 'passing',
@@ -110,4 +110,11 @@ test('a filter sees the newest output, and other filters select before the agent
   await nodes('Node==b');
   expect(calls.map(({ node }) => node)).toEqual(['b']);
   expect(await nodes('Output==full')).toEqual(['a']);
+});
+
+test('a check whose id is a property of every object does not fail the request', async () => {
+  const { read } = await cluster({}, false, 'constructor');
+  expect(await read('/v1/health/state/any?output=live')).toContainEqual(
+    expect.objectContaining({ CheckID: 'constructor', OutputLive: false }),
+  );
 });

@@ -32,7 +32,8 @@ function context(holder: string, serverIds: readonly string[] = ['s1', 's2', 's3
     clock: new VirtualClock(),
     consensus: () => ({ fsm }),
     otherServers: () => ['s2', 's3'],
-    agents: (nodeId: string) => (holder === 's1' && nodeId === 'id-web-1' ? [answering('agent', true)] : []),
+    agents: (nodeId: string) =>
+      holder === 's1' && nodeId === 'id-web-1' ? [{ node: 'web-1', ...answering('agent', true) }] : [],
     rpc: (id: string) => answering(id, id === holder),
   } as unknown as MethodContext;
   return { made, asked };
