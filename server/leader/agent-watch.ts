@@ -92,6 +92,15 @@ export class AgentWatch {
     return this.#compared.has(node);
   }
 
+  /** Puts the warning `_agent_index` on a node whose agent has sent an index without a valid signature; see `lost-history.ts`. */
+  async reportUnsignedIndex(node: string): Promise<void> {
+    const row = this.#leader.state().catalog.node(node);
+    if (row?.state !== 'alive' || row.external) return;
+    const problem = 'has reported an index that these servers have not signed';
+    const output = `The agent of ${node} ${problem}. The servers have ignored the index.`;
+    await this.#write(row, builtInRow(builtInChecks.index, 'warning', output), problem);
+  }
+
   *#findUnsynced(signal: AbortSignal): Work<void> {
     const { gossip, state, enrollment } = this.#leader;
     const members = new Map<string, GossipMember>();

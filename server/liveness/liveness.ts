@@ -10,7 +10,7 @@ import type { NodeProbe, Observation, ParamsOf } from '../../proto/rpc.ts';
 import type { NodeRow } from '../../proto/schema/catalog.ts';
 import { serfHealth } from '../../proto/schema/constants.ts';
 import type { AgentIdentity } from '../../proto/schema/journal.ts';
-import { type RunReport, runReport } from '../../proto/schema/rpc/liveness.ts';
+import type { RunReport } from '../../proto/schema/rpc/liveness.ts';
 import { forEachSliced } from '../../proto/slices/lists.ts';
 import { runSliced, type Work } from '../../proto/slices/scheduler.ts';
 import { every, onAbort } from '../../proto/tasks.ts';
@@ -20,6 +20,7 @@ import type { Body, CommandBody } from '../fsm/command.ts';
 import { lastChangeWallMs } from '../fsm/tables/clock.ts';
 import { mayStateDurations } from '../fsm/unconfirmed-stop.ts';
 import type { GossipChange } from '../gossip-view.ts';
+import { ClientReports } from './client-reports.ts';
 import type { LivenessContext } from './context.ts';
 import { type Facts, needsOwnAgent } from './facts.ts';
 import { absenceCommand, explainReturn } from './gaps.ts';
@@ -55,6 +56,7 @@ export class Liveness {
   readonly #sinceMs: number;
   readonly #reachability: Reachability;
   readonly #pingRounds: PingRounds;
+  readonly #clientReports: ClientReports;
   /** The nodes whose state in the catalog may be wrong, by name. */
   readonly #watches = new Map<string, NodeWatch>();
   /** The names of the failed nodes for which this leader has logged the probe results of an agent. */
@@ -75,6 +77,7 @@ export class Liveness {
       this.#consider(node);
     });
     if (context.enrollment) void this.#pingRounds.run(signal);
+    this.#clientReports = new ClientReports(context);
     const unsubscribe = gossip.onChange((change) => this.#onChange(change));
     onAbort(signal, () => {
       unsubscribe();
@@ -90,6 +93,11 @@ export class Liveness {
   /** Takes what an agent has observed about other nodes, and verifies each node that the catalog may have wrong. */
   observe(observations: readonly Observation[]): void {
     for (const observation of observations) this.#observe(observation);
+  }
+
+  /** Does the same for a client agent in a cluster with access control, whose reports count only in part. */
+  observeFromClient(observations: readonly Observation[]): void {
+    this.observe(observations.flatMap((each) => this.#clientReports.admit(each) ?? []));
   }
 
   /**
@@ -327,7 +335,7 @@ export class Liveness {
   /** Asks an agent for the times in which it did not run. Returns null if the agent does not answer, or sends an invalid answer. */
   async #runHistory(node: string, nodeId: string): Promise<RunReport | null> {
     try {
-      return runReport.safeParse(await this.#context.runHistory(node, nodeId)).data ?? null;
+      return await this.#context.runHistory(node, nodeId);
     } catch (error) {
       if (!isExpected(error)) throw error;
       return null;
