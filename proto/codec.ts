@@ -5,7 +5,9 @@
  * kept as a value of a key, -0 becomes 0). Integers are plain numbers, exact up to 2^53. It uses the
  * JavaScript part of msgpackr only, so that results do not depend on whether its native module is installed.
  */
+
 import { addExtension, Packr } from 'msgpackr/pack';
+import { countPacked, depthMax } from './count-values.ts';
 import { ExpectedError, messageOf } from './errors.ts';
 
 /** Default size limit of one encoded value, in bytes. */
@@ -58,6 +60,30 @@ export function decode(bytes: Uint8Array, limit?: CodecLimit): unknown {
   } catch (error) {
     throw new ExpectedError('PROTOCOL', `bytes are not a valid value: ${messageOf(error)}`, { cause: error });
   }
+}
+
+/** Limits for a value from a sender that is not trusted. */
+export interface InputLimit {
+  readonly bytesMax: number;
+  /** Maximum number of strings, numbers, lists, maps and keys; see `count-values.ts`. */
+  readonly valuesMax: number;
+}
+
+/** Whether the encoded value is within the limit. Throws PROTOCOL if it is not plain data. */
+export function isWithin(bytes: Uint8Array, { bytesMax, valuesMax }: InputLimit): boolean {
+  return bytes.length <= bytesMax && countPacked(bytes, valuesMax).values <= valuesMax;
+}
+
+/** Returns the error TOO_LARGE for a value that is not within the limit. */
+export function beyondLimit({ bytesMax, valuesMax }: InputLimit): ExpectedError {
+  const text = `the message is too large: it may have ${bytesMax} bytes and ${valuesMax} values in ${depthMax} levels`;
+  return new ExpectedError('TOO_LARGE', text);
+}
+
+/** Decodes like `decode`, but throws TOO_LARGE before it builds anything if the value is not within the limit. */
+export function decodeUntrusted(bytes: Uint8Array, limit: InputLimit): unknown {
+  if (!isWithin(bytes, limit)) throw beyondLimit(limit);
+  return decode(bytes);
 }
 
 /**

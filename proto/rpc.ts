@@ -3,7 +3,9 @@
  * directions. `proto/schema/rpc/` has the methods, `proto/rpc/` the frames and the handshake. Values are encoded with `proto/codec.ts`.
  * This file has only types, so that agents do not load the schemas.
  */
+
 import type { z } from 'zod';
+import type { InputLimit } from './codec.ts';
 import type * as subjects from './schema/rpc/index.ts';
 import type { WireMethod } from './schema/rpc/wire.ts';
 
@@ -90,6 +92,11 @@ export interface RpcPeer {
 
 /** The server side: one function per method. Streams stop when `signal` aborts. */
 export type RpcHandlers = {
+  /**
+   * Returns the limit for a request that is beyond `inputLimits.small`, before its parameters are decoded. May throw or
+   * reject to refuse the request. Default: `inputLimits.usual`.
+   */
+  limitOf?(method: string, peer: RpcPeer): InputLimit | Promise<InputLimit>;
   calls: {
     [M in CallMethod]: (params: RpcCalls[M]['params'], peer: RpcPeer) => Promise<RpcCalls[M]['answer']>;
   };

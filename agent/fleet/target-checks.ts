@@ -12,7 +12,7 @@ import type { CheckTypes } from '../../checks/types/check-type.ts';
 import { isExpected } from '../../proto/errors.ts';
 import type { Clock } from '../../proto/host.ts';
 import { Notifier, sleep } from '../../proto/notifier.ts';
-import type { Rpc } from '../../proto/rpc.ts';
+import type { ParamsOf, Rpc } from '../../proto/rpc.ts';
 import { reportedLengthMax, targetCheckId } from '../../proto/schema/constants.ts';
 import type { CheckDefinition } from '../../proto/schema/definitions.ts';
 import type { TargetResult } from '../../proto/schema/rpc/fleet.ts';
@@ -25,6 +25,8 @@ const reportMs = 3_000;
 /** How long the agent waits before a report to the leader, so that several status changes are sent together. */
 const gatherMs = 20;
 const retryMs = 500;
+/** Maximum number of results in one request. They stay within the servers' limits even with the longest outputs. */
+const resultsPerCall = 500;
 /**
  * Time per new check over which the first runs are spread. Starting thousands of checks at once would cause timeouts
  * and keep the agent from reporting.
@@ -109,7 +111,7 @@ export class TargetChecks {
    * Keeps sending the check results to the leader until `signal` aborts. An agent without such checks sends nothing.
    */
   async report(signal: AbortSignal): Promise<void> {
-    const { node, nodeId, runId, clock, rpc, onIndex } = this.#ports;
+    const { node, nodeId, runId, clock } = this.#ports;
     for (let sequence = 1; !signal.aborted; ) {
       if (this.#unsent !== null && !this.#isUrgent)
         await this.#changes.wait(this.#results.size === 0 ? 3_600_000 : reportMs, signal);
@@ -121,10 +123,14 @@ export class TargetChecks {
         unsent === null ? [...this.#results.values()] : [...unsent].map((id) => this.#results.get(id)!);
       this.#unsent = new Set();
       try {
-        const report = { node, nodeId, runId, sequence: sequence++, isComplete: unsent === null, results };
-        const { wantsAll, index } = await rpc().call('targets.report', report, { timeoutMs: reportMs });
-        if (wantsAll) this.#unsent = null;
-        onIndex(index);
+        let isComplete = unsent === null;
+        do {
+          const some = results.splice(0, resultsPerCall);
+          const more = results.length > 0 && { hasMore: true };
+          const report = { node, nodeId, runId, sequence: sequence++, isComplete, results: some, ...more };
+          await this.#send(report);
+          isComplete = false;
+        } while (results.length > 0 && !signal.aborted);
       } catch (error) {
         if (!isExpected(error)) throw error;
         // Resend all results after an error, unless this agent has no checks of targets left. In that case no report is
@@ -133,6 +139,13 @@ export class TargetChecks {
         await sleep(clock, retryMs, signal);
       }
     }
+  }
+
+  async #send(report: ParamsOf<'targets.report'>): Promise<void> {
+    const { rpc, onIndex } = this.#ports;
+    const { wantsAll, index } = await rpc().call('targets.report', report, { timeoutMs: reportMs });
+    if (wantsAll) this.#unsent = null;
+    onIndex(index);
   }
 
   #update(id: string): void {

@@ -1,12 +1,16 @@
 /**
  * Reads and parses request bodies. As in Consul, the content type is ignored, and error messages use Consul's wording.
  */
+
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { Readable } from 'node:stream';
 import type { z } from 'zod';
+import { countJson, depthMax } from '../../proto/count-values.ts';
 import { ExpectedError } from '../../proto/errors.ts';
 import { lazyImport } from '../../proto/lazy-import.ts';
 import type { BudgetedConnection } from '../../proto/listeners/connection-budget.ts';
 import { freeBuffer } from '../../proto/listeners/free-buffer.ts';
+import { inputLimits } from '../../proto/rpc/input-limits.ts';
 import type { ParsedDefinition } from '../../proto/schema/definitions.ts';
 import { type ApiRequest, noBody } from './request.ts';
 
@@ -61,7 +65,7 @@ export function readBody(
       else reject(error);
       for (const chunk of chunks) freeBuffer(chunk);
     };
-    const onData = (chunk: Buffer) => {
+    const onData = paced(request, (chunk) => {
       // Ignore data that arrives after the agent has closed the connection for exceeding the memory budget.
       // The HTTP parser still delivers the chunks that it had buffered.
       if (budgeted?.isEvicted) return onError();
@@ -70,7 +74,7 @@ export function readBody(
       budgeted?.hold(chunk.length + chunkOverheadBytes);
       if (length > bytesMax)
         finish(tooLarge(request.headers['content-length'] ?? `at least ${length}`, bytesMax));
-    };
+    });
     const onError = () => finish(new ExpectedError('CONNECTION_LOST'));
     request.on('data', onData).on('end', finish).on('error', onError);
   });
@@ -83,7 +87,8 @@ export function readBody(
 export function discardBody(request: IncomingMessage, response: ServerResponse): void {
   if (request.readableEnded || !hasBody(request)) return;
   // Free the chunks only if no handler reads the body as a stream, because such a handler may still use them.
-  if (request.listenerCount('data') + request.listenerCount('readable') === 0) request.on('data', freeBuffer);
+  if (request.listenerCount('data') + request.listenerCount('readable') === 0)
+    request.on('data', paced(request, freeBuffer));
   // Without the call of `read`, Node.js would discard the body itself. The chunks would then stay in memory until the
   // next garbage collection instead of being freed at once.
   request.resume().read(0);
@@ -97,6 +102,23 @@ export function discardBody(request: IncomingMessage, response: ServerResponse):
     Reflect.deleteProperty(socket, 'destroySoon');
     if (socket.writableEnded) socket.destroySoon();
   });
+}
+
+/** Number of chunks of a body after which other work runs. */
+const chunksPerTurn = 256;
+
+/**
+ * Wraps a listener for the chunks of a body, so that the request pauses for one turn of the event loop after every
+ * `chunksPerTurn` chunks. Otherwise a body in very small chunks would delay all other work.
+ */
+export function paced(request: Readable, onChunk: (chunk: Buffer) => void): (chunk: Buffer) => void {
+  let chunks = 0;
+  return (chunk) => {
+    onChunk(chunk);
+    if (++chunks % chunksPerTurn !== 0) return;
+    request.pause();
+    setImmediate(() => request.resume());
+  };
 }
 
 function tooLarge(size: string, bytesMax: number): ExpectedError {
@@ -142,8 +164,21 @@ export function parseJsonBody({ body }: ApiRequest): Record<string, unknown> {
   return value;
 }
 
-/** Parses a body as a JSON object. `null` counts as an empty object. Throws BAD_REQUEST for anything else. */
-export function decodeJsonBody(body: Buffer): Record<string, unknown> {
+/** Throws TOO_LARGE if a JSON body has too many values or levels. Call it before the body is parsed. */
+export function checkJsonValues(body: Buffer, valuesMax: number = inputLimits.usual.valuesMax): void {
+  if (countJson(body, valuesMax) <= valuesMax) return;
+  throw new ExpectedError(
+    'TOO_LARGE',
+    `Request body too large, max size: ${valuesMax} values in ${depthMax} levels`,
+  );
+}
+
+/**
+ * Parses a body as a JSON object. `null` counts as an empty object. Throws BAD_REQUEST for anything else, and TOO_LARGE
+ * like `checkJsonValues`.
+ */
+export function decodeJsonBody(body: Buffer, valuesMax?: number): Record<string, unknown> {
+  checkJsonValues(body, valuesMax);
   const text = body.toString('utf8');
   if (text.trim() === '') throw decodeError('EOF');
   let value: unknown;

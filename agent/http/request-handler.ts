@@ -4,6 +4,7 @@
  */
 
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import { countJson } from '../../proto/count-values.ts';
 import { ExpectedError, isExpected, retryAfterMsOf } from '../../proto/errors.ts';
 import type { BudgetedConnection, ConnectionBudget } from '../../proto/listeners/connection-budget.ts';
 import { sleep } from '../../proto/notifier.ts';
@@ -21,7 +22,14 @@ import { deniedReason, readMethods } from './access/blocked-requests.ts';
 import { otherSiteReason } from './access/browser-check.ts';
 import { readOnlyReason } from './access/read-only.ts';
 import type { ActiveRequests } from './active-requests.ts';
-import { announcedBytes, bodyBytesMax, checkAnnouncedBytes, discardBody, readBody } from './body.ts';
+import {
+  announcedBytes,
+  bodyBytesMax,
+  checkAnnouncedBytes,
+  checkJsonValues,
+  discardBody,
+  readBody,
+} from './body.ts';
 import { watchBody } from './body-timeout.ts';
 import { ConnectionBurst } from './connection-burst.ts';
 import { pingRoutes } from './fleet/cron-jobs.ts';
@@ -75,6 +83,8 @@ export const headersMax = 100;
  * unauthenticated connections, but not if an earlier request has authenticated the connection, so the limit is small.
  */
 const publicBodyBytesMax = 32 * 1024;
+/** Maximum number of JSON values in the body of a caller without credentials. A login with all its metadata has 135. */
+export const publicValuesMax = 160;
 
 /**
  * How long the agent delays a rate limit error. A client that ignores `Retry-After` then retries only four times a
@@ -246,14 +256,15 @@ export class RequestHandler {
     context: RouteContext,
     { request, response, budgeted, expectsContinue }: Exchange,
   ): Promise<ApiResponse<unknown>> {
-    const bytesMax =
-      route.bodyBytesMax ?? (route.access === 'anyone' || route.signed ? publicBodyBytesMax : bodyBytesMax);
+    const isPublic = route.access === 'anyone' || route.signed || !apiRequest.access.hasCredentials;
+    const bytesMax = isPublic ? publicBodyBytesMax : (route.bodyBytesMax ?? bodyBytesMax);
     const readsBody = !route.streams && !readMethods.has(request.method!);
     if (readsBody) checkAnnouncedBytes(request, bytesMax);
     const run = async () => {
       if (expectsContinue && (readsBody || route.streams)) response.writeContinue();
       if (readsBody) apiRequest.body = await readBody(request, bytesMax, budgeted);
       else if (!route.streams) discardBody(request, response);
+      if (isPublic) checkPublicBody(route, apiRequest);
       if (budgeted !== undefined && isTrusted(route.access, apiRequest)) budgeted.release();
       // While many clients connect at once, handlers wait so that Node.js can accept the connections first. Handlers
       // that stream the body do not wait, because their unread bytes would use memory that no budget counts.
@@ -262,6 +273,13 @@ export class RequestHandler {
     };
     return route.queuesUploads ? this.#uploads.run(request, bytesMax, run) : run();
   }
+}
+
+/** Throws if the body has too many values for a caller without credentials. A missing right is the more useful error. */
+function checkPublicBody({ access }: Route, request: ApiRequest): void {
+  if (countJson(request.body, publicValuesMax) <= publicValuesMax) return;
+  authorizeForAnyName(access, request);
+  checkJsonValues(request.body, publicValuesMax);
 }
 
 /** Whether the client asks for indented JSON. Throws BAD_REQUEST for an unclear value. */

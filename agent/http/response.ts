@@ -10,8 +10,8 @@ import { compress, gzipBytesMin, JsonBody } from './json/json-body.ts';
 export type Headers = Readonly<Record<string, string>>;
 
 /**
- * The response that a route returns. Its body is one of `json`, `text` and `write`, or is empty if none is set. `Body`
- * is the type of the JSON.
+ * The response that a route returns. Its body is one of `json`, `text`, `constant` and `write`, or is empty if none
+ * is set. `Body` is the type of the JSON.
  */
 export interface ApiResponse<Body = never> {
   readonly status: number;
@@ -19,6 +19,8 @@ export interface ApiResponse<Body = never> {
   /** A value to encode as JSON, or a `JsonBody` that is already encoded. */
   readonly json?: Body | JsonBody;
   readonly text?: string;
+  /** A body that never changes, and was therefore compressed in advance. */
+  readonly constant?: { readonly plain: Buffer; readonly gzipped: Buffer };
   /** Writes a body of unknown length, until it is complete or the client disconnects. */
   readonly write?: (response: ServerResponse) => Promise<void>;
   /** Called when the response was sent, or the client has disconnected. */
@@ -56,7 +58,7 @@ const varyHeader = { Vary: 'Accept-Encoding' };
 export async function sendResponse(
   request: IncomingMessage,
   response: ServerResponse,
-  { status, headers: ownHeaders, json, text = '', write, onSent }: ApiResponse<unknown>,
+  { status, headers: ownHeaders, json, text = '', constant, write, onSent }: ApiResponse<unknown>,
   commonHeaders: Headers,
   pretty: boolean,
   clock: Clock,
@@ -70,7 +72,7 @@ export async function sendResponse(
     return;
   }
   const acceptsGzip = String(request.headers['accept-encoding']).includes('gzip');
-  let body: string | Buffer = text;
+  let body: string | Buffer = constant?.plain ?? text;
   if (json !== undefined) headers['Content-Type'] = 'application/json';
   // Most writes are answered with `true`. Node.js sends a short string faster than a buffer.
   if (typeof json === 'boolean') body = jsonText(json, pretty);
@@ -82,7 +84,7 @@ export async function sendResponse(
   }
   let length = Buffer.byteLength(body);
   if (length >= gzipBytesMin && acceptsGzip) {
-    body = await compress(body);
+    body = constant?.gzipped ?? (await compress(body));
     length = body.length;
     headers['Content-Encoding'] = 'gzip';
   }

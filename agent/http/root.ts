@@ -2,18 +2,10 @@
  * The routes outside `/v1`: Consul's banner, and the files of the web page, which `npm run build` builds from
  * `agent/ui/`.
  */
-import { readFile } from 'node:fs/promises';
-import { fileURLToPath } from 'node:url';
+import { cachedBuilt, readBuilt } from './built-files.ts';
 import type { ApiRequest } from './request.ts';
 import { type ApiResponse, type Headers, text } from './response.ts';
 import { defineRoutes } from './route.ts';
-
-/**
- * Folder of the built web page. When the agent runs from its TypeScript sources, as in tests, it serves the last build
- * in `dist/`.
- */
-const builtFolder = import.meta.url.endsWith('.ts') ? '../../dist/agent/ui/' : '../ui/';
-const folder = fileURLToPath(new URL(builtFolder, import.meta.url));
 
 const contentTypes: Readonly<Record<string, string>> = {
   js: 'text/javascript; charset=utf-8',
@@ -62,10 +54,10 @@ function pageOrAsset({ path }: ApiRequest): Promise<ApiResponse> {
 }
 
 export async function page(file: 'index.html' | 'status.html'): Promise<ApiResponse> {
-  const html = await read(file);
+  const html = await readBuilt(`ui/${file}`);
   return html === null
     ? text(404, 'This installation has no web page: run `npm run build`.')
-    : text(200, html.replaceAll('"./assets/', '"./ui/assets/'), pageHeaders);
+    : text(200, html.toString().replaceAll('"./assets/', '"./ui/assets/'), pageHeaders);
 }
 
 /**
@@ -74,22 +66,11 @@ export async function page(file: 'index.html' | 'status.html'): Promise<ApiRespo
  */
 async function asset(file: string): Promise<ApiResponse> {
   const type = /^[\w-]{1,100}\.([a-z]+)$/.exec(file)?.[1] ?? '';
-  const content = contentTypes[type] === undefined ? null : await read(`assets/${file}`);
+  const content = contentTypes[type] === undefined ? null : await cachedBuilt(`ui/assets/${file}`);
   if (content === null) return text(404, 'no such file');
   const headers = {
     'Cache-Control': 'public, max-age=31536000, immutable',
     'X-Content-Type-Options': 'nosniff',
   };
-  return text(200, content, { 'Content-Type': contentTypes[type]!, ...headers });
-}
-
-/**
- * Reads a file of the web page, or returns null if it does not exist. Files are not cached, because most agents never
- * serve the page.
- */
-async function read(path: string): Promise<string | null> {
-  return readFile(folder + path, 'utf8').catch((error: NodeJS.ErrnoException) => {
-    if (error.code === 'ENOENT') return null;
-    throw error;
-  });
+  return { status: 200, headers: { 'Content-Type': contentTypes[type]!, ...headers }, constant: content };
 }

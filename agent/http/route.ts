@@ -104,6 +104,8 @@ export class Router {
   readonly #fixed = new Map<string, Map<string, Route>>();
   /** Routes with a path parameter, keyed by the part of the path before the parameter. */
   readonly #withParam = new Map<string, Map<string, Route>>();
+  /** Length of the longest key of `#withParam`. The search begins there, however many slashes a path has. */
+  readonly #prefixLengthMax: number;
 
   constructor(routes: Routes) {
     for (const [key, route] of Object.entries(routes)) {
@@ -113,6 +115,7 @@ export class Router {
       const methods = paths.get(prefix) ?? new Map<string, Route>();
       paths.set(prefix, methods.set(method, route));
     }
+    this.#prefixLengthMax = Math.max(0, ...[...this.#withParam.keys()].map(({ length }) => length));
   }
 
   /**
@@ -122,7 +125,8 @@ export class Router {
   find(path: string): { readonly methods: Methods; readonly param: string } | undefined {
     let methods = this.#fixed.get(path);
     if (methods !== undefined) return { methods, param: '' };
-    for (let end = path.lastIndexOf('/') + 1; end > 1; end = path.lastIndexOf('/', end - 2) + 1) {
+    const longest = path.lastIndexOf('/', this.#prefixLengthMax) + 1;
+    for (let end = longest; end > 1; end = path.lastIndexOf('/', end - 2) + 1) {
       methods = this.#withParam.get(path.slice(0, end));
       if (methods !== undefined) return { methods, param: path.slice(end) };
     }

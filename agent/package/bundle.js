@@ -6,6 +6,7 @@
  * Bundled code runs in another folder below `dist/agent` than its source. Paths from `import.meta.url` must therefore begin with `../`.
  */
 import { readFile, rm, writeFile } from 'node:fs/promises';
+import { pathToFileURL } from 'node:url';
 import { build } from 'esbuild';
 
 const options = {
@@ -33,6 +34,20 @@ await build({
   ...options,
   entryPoints: ['agent/config/child-main.ts', 'agent/gossip-runtime/gossip-worker.ts'],
 });
+await writeOpenApiDocument();
+
+/** Runs the step as a temporary bundle, because Node.js 20 cannot run TypeScript and `npm pack` compiles no modules. */
+async function writeOpenApiDocument() {
+  const program = 'dist/agent/chunks/write-document.js';
+  await build({
+    ...options,
+    entryPoints: ['agent/http/openapi/write-document.ts'],
+    outdir: undefined,
+    outfile: program,
+  });
+  await import(pathToFileURL(program));
+  await rm(program);
+}
 
 /**
  * The command `rollcall` of the npm package is this JavaScript file itself. Like the launcher script of the other

@@ -117,7 +117,8 @@ export async function* followEvents(
  * restarts, until the other servers have confirmed its node id.
  */
 export async function eventLogStatus(rpc: Rpc): Promise<ServerStatus> {
-  const status = await rpc.call('status', {});
+  let status = await rpc.call('status', {});
+  if (status.isRestricted) status = await rpc.call('status.full', {});
   if (status.logId === '')
     throw new ExpectedError('NO_LEADER', 'this server is still waiting for the other servers');
   return status;

@@ -444,6 +444,7 @@ function isRepeatable<M extends CallMethod>(method: M, params: RpcCalls[M]['para
     'session.renew',
     'session.versions',
     'status',
+    'status.full',
     'leader.time',
     'journal.deliver',
     'liveness.observe',

@@ -25,6 +25,7 @@ import type { CatalogStatus } from '../../proto/schema/rpc/journal.ts';
 import { compareIntervalMs, scaleFactor } from '../../proto/sync-interval.ts';
 import { Backoff } from '../../proto/tasks.ts';
 import { BatchSender, isInvalid, type RefusedRecord } from './batch-sender.ts';
+import { sendComparison } from './comparison-sender.ts';
 import type { Journal } from './journal.ts';
 
 /**
@@ -32,11 +33,8 @@ import type { Journal } from './journal.ts';
  * a megabyte if all check outputs have their maximum size.
  */
 export const batchRecordsMax = 256;
-/**
- * Length to which check outputs are cut when the request that sends all services and checks to the servers would
- * otherwise be too large.
- */
-const shortOutputLength = 200;
+/** Size of a batch after the servers have applied only a few records of the previous batch. */
+const batchRecordsMin = 8;
 const retryMsMin = 250;
 const retryMsMax = 15_000;
 /**
@@ -119,12 +117,11 @@ export class AntiEntropy {
    */
   #gapBefore: number | null = null;
   /**
-   * Whether the last request with all services and checks was rejected as too large. Retries then send shortened check
-   * outputs until one succeeds. If each retry tried the full outputs first, it could use up the node's rate limit, and
-   * the short version would never get through.
+   * Size of the next batch. The servers may apply only the start of a large node's batch, but charge its rate limit for
+   * the whole batch, so the size follows what they have applied.
    */
-  #wasTooLarge = false;
-  #stopped = false;
+  #batchRecords = batchRecordsMax;
+  readonly #stopping = new AbortController();
 
   constructor(ports: AntiEntropyPorts) {
     this.#ports = ports;
@@ -147,7 +144,7 @@ export class AntiEntropy {
    * request are sent again after the next start.
    */
   stop(): void {
-    this.#stopped = true;
+    this.#stopping.abort();
     for (const unsubscribe of this.#unsubscribe) unsubscribe();
     this.#compareTimer?.cancel();
     this.#retryTimer?.cancel();
@@ -165,6 +162,10 @@ export class AntiEntropy {
       failures: this.#backoff.failures,
       lastFailure: this.#lastFailure,
     };
+  }
+
+  get #stopped(): boolean {
+    return this.#stopping.signal.aborted;
   }
 
   #onConnected(): void {
@@ -228,9 +229,9 @@ export class AntiEntropy {
    * checks may not have fit into the batch, and a service without checks counts as passing.
    */
   #nextBatch(): readonly JournalRecord[] {
-    const records = this.#ports.journal.pending(batchRecordsMax);
+    const records = this.#ports.journal.pending(this.#batchRecords);
     const lastService = records.findLastIndex(({ kind }) => kind === 'service.put');
-    return records.length === batchRecordsMax && lastService > 0 ? records.slice(0, lastService) : records;
+    return records.length === this.#batchRecords && lastService > 0 ? records.slice(0, lastService) : records;
   }
 
   async #deliver(records: readonly JournalRecord[]): Promise<void> {
@@ -247,6 +248,8 @@ export class AntiEntropy {
       // The revision that the servers acknowledge may be higher than the last one in this batch, or even higher than
       // any that this journal ever wrote. `Journal.acknowledge` handles both cases.
       journal.acknowledge(revision);
+      const applied = revision < records.at(-1)!.revision ? revision - before : this.#batchRecords;
+      this.#batchRecords = Math.min(batchRecordsMax, Math.max(batchRecordsMin, 2 * applied));
       return;
     }
     if (revision < before) {
@@ -340,23 +343,8 @@ export class AntiEntropy {
       services: state.ownServices(),
       checks: state.ownChecks(),
     };
-    const sendShort = () => {
-      // Shortening the outputs loses little: the servers only take the output from this request if the catalog lacks
-      // the check or has a different status for it.
-      const checks = rows.checks.map((check) => ({
-        ...check,
-        output: check.output.slice(0, shortOutputLength),
-      }));
-      return rpc.call('journal.compare', { ...rows, checks });
-    };
-    const { repairs, revision: held } = await (this.#wasTooLarge
-      ? sendShort()
-      : rpc.call('journal.compare', rows).catch((error: unknown) => {
-          if (!isExpected(error, 'TOO_LARGE')) throw error;
-          this.#wasTooLarge = true;
-          return sendShort();
-        }));
-    this.#wasTooLarge = false;
+    const { signal } = this.#stopping;
+    const { repairs, revision: held } = await sendComparison({ clock, rpc, signal }, rows);
     this.#comparedAtWallMs = clock.wallMs();
     if (repairs > 0) logger.info(`anti-entropy: corrected ${repairs} catalog entries of this node`);
     return held;

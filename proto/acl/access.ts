@@ -1,7 +1,7 @@
 /** The permissions of the ACL token that came with one request. */
 import { ExpectedError } from '../errors.ts';
 import type { Authorizer } from './authorizer.ts';
-import type { Permission } from './permission.ts';
+import { type Permission, resources } from './permission.ts';
 
 /** Accessor ID of the anonymous token, which is used for requests that carry no token. */
 export const anonymousId = '00000000-0000-0000-0000-000000000002';
@@ -47,6 +47,19 @@ export class Access {
   /** Whether the token may read all nodes and all services, and therefore all checks. */
   get readsAll(): boolean {
     return this.allowsAll('node:read') && this.allowsAll('service:read');
+  }
+
+  /** Whether the request has a token, or callers without a token have some right. Always true without access control. */
+  get hasCredentials(): boolean {
+    return (
+      this.accessorId !== anonymousId || resources.some((resource) => this.allowsAny(`${resource}:read`))
+    );
+  }
+
+  /** Throws PERMISSION_DENIED unless `hasCredentials` is true. */
+  requireCredentials(): void {
+    if (!this.hasCredentials)
+      throw new ExpectedError('PERMISSION_DENIED', 'Permission denied: this request needs an ACL token');
   }
 
   /** Throws PERMISSION_DENIED, with Consul's message, unless the token has the permission for `name`. */

@@ -2,12 +2,14 @@
  * Selects events for subscribers. A filter consists of lists (of kinds, nodes, services and so on) and an expression,
  * and an event must match all of them.
  */
+
 import { ExpectedError, isExpected } from '../errors.ts';
 import type { EventFilter } from '../rpc.ts';
 import { eventKinds, isAboutProblem } from '../schema/constants.ts';
 import type { HealthEvent, ProblemEvidence } from '../schema/event.ts';
 import type { Fields } from './filter.ts';
-import { compileFilter } from './filter.ts';
+import { parseFilter } from './filter.ts';
+import { RegexEffort } from './regex.ts';
 
 /** The event fields that a filter expression may use. */
 export const eventFields: Fields = {
@@ -64,11 +66,16 @@ export function compileEventFilter(
 ): (event: HealthEvent) => boolean {
   const hasNames = compileNameFilter(filter, serviceOf, labelsOf);
   if (filter.expression === '') return hasNames;
-  const matches = passWhenTooLong(compileFilter(filter.expression, eventFields));
+  const effort = new RegexEffort();
+  const matches = passWhenTooLong(parseFilter(filter.expression, eventFields, effort).matches);
   // The alert of a host also stands for the services on that host.
   const matchesService = (event: HealthEvent) =>
     problemEvidenceOf(event)?.Services?.some((ServiceName) => matches({ ...event, ServiceName })) ?? false;
-  return (event) => hasNames(event) && (matches(event) || matchesService(event));
+  return (event) => {
+    // One limit covers the event with all its services, of which a host may have thousands.
+    effort.reset();
+    return hasNames(event) && (matches(event) || matchesService(event));
+  };
 }
 
 type EventNames = Pick<HealthEvent, 'Kind' | 'Node' | 'Service' | 'ServiceName' | 'Check' | 'To'> &

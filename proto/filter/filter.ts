@@ -12,7 +12,7 @@ import { compileCondition } from './conditions.ts';
 import type { Fields, Operator } from './fields.ts';
 import { findField } from './fields.ts';
 import { RegexEffort } from './regex.ts';
-import { TokenReader } from './tokens.ts';
+import { refuse, TokenReader } from './tokens.ts';
 
 export type { Filter } from './conditions.ts';
 export type { Field, Fields } from './fields.ts';
@@ -40,18 +40,25 @@ export function compileFilter(expression: string, fields: Fields): Filter {
   return parseFilter(expression, fields).matches;
 }
 
-/** Compiles an expression like `compileFilter`, and also returns its syntax tree. */
-export function parseFilter(expression: string, fields: Fields): Expression {
-  const reader = new TokenReader(expression);
+/**
+ * Compiles an expression like `compileFilter`, and also returns its syntax tree. By default each row has its own limit
+ * for regular expressions. With `shared`, all rows count together until the caller resets it.
+ */
+export function parseFilter(expression: string, fields: Fields, shared?: RegexEffort): Expression {
   if (expression.length > expressionLengthMax) {
-    reader.fail(`a filter may have ${expressionLengthMax} characters, this one has ${expression.length}`);
+    refuse(
+      1,
+      `a filter may have ${expressionLengthMax} characters, this one has ${expression.length}`,
+      expression,
+    );
   }
+  const reader = new TokenReader(expression);
   if (reader.atEnd()) return { kind: 'and', parts: [], matches: () => true };
-  const effort = new RegexEffort();
+  const effort = shared ?? new RegexEffort();
   const filter = new Parser(reader, fields, effort).either(0);
   if (!reader.atEnd()) reader.fail(`expected "and", "or" or the end, not "${reader.peek().text}"`);
   const matches: Filter = (row) => {
-    effort.reset();
+    if (shared === undefined) effort.reset();
     return filter.matches(row);
   };
   return { ...filter, matches };

@@ -69,7 +69,7 @@ export class TokenReader {
 }
 
 /** Throws BAD_REQUEST for a syntax error. The message starts like Consul's, because API clients look for that text. */
-function refuse(column: number, why: string, text: string): never {
+export function refuse(column: number, why: string, text: string): never {
   const shown = text.length > 200 ? `${text.slice(0, 200)}…` : text;
   throw new ExpectedError(
     'BAD_REQUEST',

@@ -53,6 +53,7 @@ import {
   sameCluster,
 } from './handshake/handshake.ts';
 import { decodeObject, HandshakeError, toHandshakeError } from './handshake/handshake-error.ts';
+import { checkFrame } from './input-limits.ts';
 import { Keepalive } from './keepalive.ts';
 import { EncodedPiece, joinPieces, LargeAnswer } from './large-answer.ts';
 import { PendingCalls } from './pending-calls.ts';
@@ -321,6 +322,7 @@ export class RpcConnection implements Rpc {
   }
 
   #dispatch(frame: Frame): void {
+    if (this.#peer.kind !== 'server') checkFrame(frame, this.#streams.get(frame.id));
     const { kind, id, body } = frame;
     switch (kind) {
       case 'answer':

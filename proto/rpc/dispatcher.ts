@@ -2,7 +2,8 @@
  * Runs the handlers for calls, messages and streams of the other side and sends the results. The number of running
  * handlers is limited; further requests are rejected with BUSY.
  */
-import { decode } from '../codec.ts';
+
+import { beyondLimit, decode, type InputLimit, isWithin } from '../codec.ts';
 import { ExpectedError, isExpected } from '../errors.ts';
 import type { Clock } from '../host.ts';
 import { freeBuffer } from '../listeners/free-buffer.ts';
@@ -11,6 +12,7 @@ import { encodeError } from './error-codec.ts';
 import { answerWindowBytes, SendWindow } from './flow-control.ts';
 import { encodeFrame, type Frame, headerBytes, ownBufferBytesMin } from './frames.ts';
 import { HandshakeError } from './handshake/handshake-error.ts';
+import { inputLimits, readRequestHead } from './input-limits.ts';
 import { ResultSender } from './result-sender.ts';
 import type { WriteBuffer } from './write-buffer.ts';
 
@@ -20,7 +22,7 @@ export const callsServedMax = 4096;
 export const streamsServedMax = 16_384;
 
 /** The RPC methods that this side of a connection implements. Calls of any other method are rejected. */
-export interface Handlers {
+export interface Handlers extends Pick<RpcHandlers, 'limitOf'> {
   readonly calls?: Partial<RpcHandlers['calls']>;
   readonly messages?: Partial<RpcHandlers['messages']>;
   readonly streams?: Partial<RpcHandlers['streams']>;
@@ -39,7 +41,7 @@ export interface DispatcherHost {
   readonly clock: Clock;
   readonly handlers: Handlers;
   readonly onBug: (error: unknown, method: string) => void;
-  /** Called for each call that has failed, with the size of its request. */
+  /** Called for each call that has failed and each request beyond its limit, with the size of its request. */
   readonly onRefused?: (method: string, bytes: number) => void;
 }
 
@@ -51,6 +53,8 @@ export class Dispatcher {
   /** The running calls by ID. If a call is cancelled, its handler keeps running, but the answer is not sent. */
   readonly #calls = new Map<number, SendWindow>();
   readonly #results: ResultSender;
+  /** The size of the requests that are not decoded yet, because their token is being looked up. */
+  #undecodedBytes = 0;
   #stopped = false;
 
   constructor(host: DispatcherHost, writeBuffer: WriteBuffer, peer: () => RpcPeer) {
@@ -62,7 +66,7 @@ export class Dispatcher {
 
   /** Whether no call or stream of the other side is running. */
   get idle(): boolean {
-    return this.#calls.size === 0 && this.#streams.size === 0;
+    return this.#calls.size === 0 && this.#streams.size === 0 && this.#undecodedBytes === 0;
   }
 
   get streams(): number {
@@ -77,13 +81,10 @@ export class Dispatcher {
     const { kind, id, body } = frame;
     switch (kind) {
       case 'call':
-        void this.#answer(id, decodeRequest(frame)).then(onIdle);
-        return;
       case 'message':
-        this.#receiveMessage(decodeRequest(frame));
-        return;
       case 'open':
-        void this.#stream(id, decodeRequest(frame)).then(onIdle);
+        if (this.#peer().kind === 'server' || isWithin(body, inputLimits.small)) this.#start(frame, onIdle);
+        else void this.#startLarge(frame, onIdle);
         return;
       case 'credit':
         (this.#streams.get(id)?.window ?? this.#calls.get(id))?.grant(decodeCredit(decode(body)));
@@ -109,6 +110,46 @@ export class Dispatcher {
     for (const window of this.#calls.values()) window.close();
     this.#calls.clear();
     for (const id of [...this.#streams.keys()]) this.#stopStream(id);
+  }
+
+  #start(frame: Frame, onIdle: () => void): void {
+    const request = decodeRequest(frame);
+    if (frame.kind === 'call') void this.#answer(frame.id, request).then(onIdle);
+    else if (frame.kind === 'open') void this.#stream(frame.id, request).then(onIdle);
+    else this.#receiveMessage(request);
+  }
+
+  /**
+   * Starts a large request if its method and token allow that size, and otherwise refuses it without decoding it. The
+   * connection stays open, because an agent also sends the requests of its API clients.
+   */
+  async #startLarge(frame: Frame, onIdle: () => void): Promise<void> {
+    const bytes = frame.body.length;
+    let method = '';
+    try {
+      if (this.#undecodedBytes > inputLimits.usual.bytesMax) throw new ExpectedError('BUSY');
+      const head = readRequestHead(frame.body);
+      method = head.method;
+      let limit = this.#host.handlers.limitOf?.(method, this.#peerWith(head.token)) ?? inputLimits.usual;
+      if (limit instanceof Promise) limit = await this.#waitForLimit(limit, bytes);
+      if (!isWithin(frame.body, limit)) throw beyondLimit(limit);
+      if (!this.#stopped) this.#start(frame, onIdle);
+    } catch (error) {
+      this.#report(error, method);
+      if (hasOwnBuffer(frame)) freeBuffer(new Uint8Array(frame.body.buffer));
+      if (frame.kind !== 'message') this.#fail(frame.id, error);
+      this.#host.onRefused?.(method, bytes);
+      onIdle();
+    }
+  }
+
+  async #waitForLimit(limit: Promise<InputLimit>, bytes: number): Promise<InputLimit> {
+    this.#undecodedBytes += bytes;
+    try {
+      return await limit;
+    } finally {
+      this.#undecodedBytes -= bytes;
+    }
   }
 
   async #answer(id: number, { method, params, token, bytes }: Request): Promise<void> {
@@ -166,7 +207,7 @@ export class Dispatcher {
     return token === undefined ? this.#peer() : { ...this.#peer(), token };
   }
 
-  #handler<H>(group: keyof Handlers, method: string): H {
+  #handler<H>(group: 'calls' | 'messages' | 'streams', method: string): H {
     const handlers: Record<string, unknown> = this.#host.handlers[group] ?? {};
     if (!Object.hasOwn(handlers, method)) {
       throw new ExpectedError(
@@ -214,8 +255,7 @@ function decodeRequest(frame: Frame): Request {
   const bytes = frame.body.length;
   // Free the buffer of a large request now, or such buffers would pile up until the next garbage collection. This is
   // safe unless the parameters contain byte fields, which are views into the buffer.
-  const hasOwnBuffer = bytes > ownBufferBytesMin && frame.body.byteOffset === headerBytes;
-  if (hasOwnBuffer && !mayHaveBytes(params, 16)) freeBuffer(new Uint8Array(frame.body.buffer));
+  if (hasOwnBuffer(frame) && !mayHaveBytes(params, 16)) freeBuffer(new Uint8Array(frame.body.buffer));
   return {
     method,
     params,
@@ -223,6 +263,10 @@ function decodeRequest(frame: Frame): Request {
     token: typeof token === 'string' ? token : undefined,
     credit: frame.kind === 'open' ? decodeCredit(credit) : 0,
   };
+}
+
+function hasOwnBuffer({ body }: Frame): boolean {
+  return body.length > ownBufferBytesMin && body.byteOffset === headerBytes;
 }
 
 /**

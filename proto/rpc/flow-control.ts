@@ -53,6 +53,8 @@ export class SendWindow {
 
 /** Received items that were not read yet. */
 export class ReceiveWindow {
+  /** The number of values in all pieces so far. Counted only if the writer is not a server; see `checkFrame`. */
+  receivedValues = 0;
   readonly #grant: (bytes: number) => void;
   readonly #items: Array<{ readonly value: unknown; readonly bytes: number }> = [];
   readonly #bytesMax: number;

@@ -91,6 +91,19 @@ export type JournalDraft = JournalRecord extends infer R
     : never
   : never;
 
+/**
+ * Marks one of several requests that together carry all services and checks of a large node. The first part has no
+ * rows, but the ids of all rows, so that obsolete rows are removed before new rows need their room.
+ */
+export const comparisonPart = z.object({
+  ids: z
+    .object({ services: z.array(boundedName).max(65_536), checks: z.array(boundedCheckId).max(65_536) })
+    .optional(),
+  isLast: z.boolean(),
+  /** The ids of the warnings that earlier parts have caused, such as `_agent_size_limit`. The last part ends the others. */
+  warnings: z.array(boundedCheckId).max(8),
+});
+
 /** Identity of an agent, sent with journal records and rows. */
 export const agentIdentity = z.object({
   node: boundedName.min(1),

@@ -43,3 +43,6 @@ export function cutToLength(text: string, lengthMax = textLengthMax): string {
   const end = text.slice(-half).replace(/^[\udc00-\udfff]/, '');
   return start + cutMark + end;
 }
+
+/** Maximum number of services and checks that one request of a comparison with the catalog carries or removes. */
+export const comparedRowsMax = 250;

@@ -5,6 +5,7 @@
  */
 
 import { createHash } from 'node:crypto';
+import { runAtOnce, type Work } from '../slices/scheduler.ts';
 import { withKeys } from '../with-keys.ts';
 import type { OwnCheck, OwnService } from './catalog.ts';
 import type { AgentIdentity } from './journal.ts';
@@ -12,15 +13,26 @@ import type { AgentIdentity } from './journal.ts';
 type Comparable = Omit<OwnCheck, 'output'>;
 
 /** Returns the digest in hexadecimal. It does not depend on the order of rows or keys. */
-export function hashRows(
+export function hashRows(...rows: Parameters<typeof hashRowsInSteps>): string {
+  return runAtOnce(hashRowsInSteps(...rows));
+}
+
+/** Works like `hashRows`, and can pause after each row. */
+export function* hashRowsInSteps(
   identity: AgentIdentity,
   services: readonly OwnService[],
   checks: readonly Comparable[],
-): string {
+): Work<string> {
   const hash = createHash('sha256');
   hash.update(canonical(identity));
-  for (const service of byId(services)) hash.update(`\nservice ${canonical(service)}`);
-  for (const check of byId(checks)) hash.update(`\ncheck ${canonical(withKeys(check, { output: '' }))}`);
+  for (const service of byId(services)) {
+    hash.update(`\nservice ${canonical(service)}`);
+    yield;
+  }
+  for (const check of byId(checks)) {
+    hash.update(`\ncheck ${canonical(withKeys(check, { output: '' }))}`);
+    yield;
+  }
   return hash.digest('hex');
 }
 

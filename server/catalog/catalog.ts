@@ -12,7 +12,8 @@ import { Discovery } from './discovery.ts';
 import { Indexes, statusTopic, topicOf } from './indexes.ts';
 import { Lookups } from './lookups.ts';
 import { NodeHealth } from './node-health.ts';
-import { NodeRows } from './node-rows.ts';
+import { compareIds, NodeRows } from './node-rows.ts';
+import { ServiceChecks } from './service-checks.ts';
 import { ServiceNames } from './service-names.ts';
 
 /** The nodes and services that have changed in the catalog, as sorted names. */
@@ -43,6 +44,9 @@ export class Catalog {
   readonly #nameOfId = new Map<string, string>();
   readonly #services = new NodeRows<ServiceRow>();
   readonly #checks = new NodeRows<CheckRow>();
+  readonly #serviceChecks = new ServiceChecks(this.#checks);
+  /** The node and the index of the last change of a check that belongs to no service. */
+  #lastNodeCheck = { node: '', index: 0 };
   readonly nodeHealth = new NodeHealth();
   readonly lookups = new Lookups();
   readonly #serviceNames = new ServiceNames((name) => this.#tagsOf(name));
@@ -96,12 +100,22 @@ export class Catalog {
     return this.#checks.of(node);
   }
 
+  /** Returns the checks of one service instance, sorted by id. */
+  checksOfService(node: string, serviceId: string): CheckRow[] {
+    return [...this.#serviceChecks.of(node, serviceId)].sort(compareIds);
+  }
+
   /**
-   * Returns the checks of one node unsorted, which is faster than `checksOf` after a check was added or removed. The
-   * order differs between servers.
+   * Returns the checks of one node, or only those of one of its service instances. It is faster than `checksOf` after a
+   * check was added or removed, but the order differs between servers.
    */
-  unsortedChecksOf(node: string): Iterable<CheckRow> {
-    return this.#checks.unsorted(node);
+  unsortedChecksOf(node: string, serviceId?: string): Iterable<CheckRow> {
+    return serviceId === undefined ? this.#checks.unsorted(node) : this.#serviceChecks.of(node, serviceId);
+  }
+
+  /** The number of rows that decide the health of a node: its services, and its checks that are not passing. */
+  healthRowCount(node: string): number {
+    return this.#services.count(node) + this.nodeHealth.notPassingCount(node);
   }
 
   /** Returns all services, sorted by node and id, for a snapshot. Later changes do not affect the result. */
@@ -240,6 +254,7 @@ export class Catalog {
     const { node, modifyIndex } = row;
     const before = this.#checks.put(row);
     this.lookups.updateCheck(node, before, row);
+    this.#serviceChecks.replace(node, before, row);
     if (before !== undefined && before.serviceName !== row.serviceName)
       this.#checkChanged(before, modifyIndex);
     else if (before !== undefined && before.status !== row.status)
@@ -252,6 +267,7 @@ export class Catalog {
     const row = this.#checks.remove(node, id);
     if (row === undefined) return;
     this.lookups.updateCheck(node, row, undefined);
+    this.#serviceChecks.replace(node, row, undefined);
     this.#checkChanged(row, index);
     this.nodeHealth.replace(node, row, undefined);
     this.#healthChanged(row);
@@ -304,7 +320,9 @@ export class Catalog {
       const exists = this.#hasService(serviceName);
       this.indexes.change(topicOf('serviceChecks', serviceName), index, exists, node);
       this.indexes.change(topicOf('health', serviceName), index, exists, node);
-    } else {
+    } else if (this.#lastNodeCheck.index !== index || this.#lastNodeCheck.node !== node) {
+      // Once for each command is enough, however many checks of the node it writes.
+      this.#lastNodeCheck = { node, index };
       for (const name of this.#serviceNamesOf(node))
         this.indexes.change(topicOf('health', name), index, true, node);
     }

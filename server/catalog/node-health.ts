@@ -19,6 +19,10 @@ export class NodeHealth {
     return this.#notPassing.get(node)?.values() ?? [];
   }
 
+  notPassingCount(node: string): number {
+    return this.#notPassing.get(node)?.size ?? 0;
+  }
+
   /**
    * Whether a passing check shows that an instance is up, or the node itself if `serviceId` is ''. Built-in checks and
    * checks that do not affect discovery do not show that.

@@ -90,7 +90,7 @@ export class NodeRows<Row extends { readonly node: string; readonly id: string }
   }
 }
 
-function compareIds(a: { readonly id: string }, b: { readonly id: string }): number {
+export function compareIds(a: { readonly id: string }, b: { readonly id: string }): number {
   return a.id < b.id ? -1 : 1;
 }
 

@@ -13,7 +13,7 @@ import type { CommandResult } from '../fsm/outcome.ts';
 
 /** Maximum number of commands that are queued or not yet applied. Further commands are rejected with BUSY. */
 export const proposalsMax = 20_000;
-/** Maximum size of an encoded command. The largest command is the full sync of an agent with thousands of checks. */
+/** Maximum size of an encoded command. The largest command is a `rollcall apply` with thousands of definitions. */
 export const commandBytesMax = 8 * 1024 * 1024;
 
 interface QueuedProposal {

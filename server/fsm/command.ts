@@ -11,6 +11,7 @@ import type { Change } from './change.ts';
 import { type CommandError, type CommandResult, unchanged } from './outcome.ts';
 import { removeMapPrototypes } from './plain-data.ts';
 import { type Commands, type State, tables } from './state.ts';
+import type { CommandTime } from './table.ts';
 
 export type CommandKind = keyof Commands;
 
@@ -62,6 +63,11 @@ const commands = new Map(
  */
 export function levelOf(kind: CommandKind): number {
   return commands.get(kind)?.definition.level ?? 1;
+}
+
+/** Returns the error with which the command would be rejected now, or null; see `CommandDefinition.refusal`. */
+export function refusalOf(state: Readonly<State>, body: CommandBody, now: CommandTime): CommandError | null {
+  return commands.get(body.kind)!.definition.refusal?.(state as never, body as never, now)?.error ?? null;
 }
 
 /** Applies a command to its table, and returns the result fields that are specific to that command. */

@@ -245,7 +245,7 @@ function passEventsToTables(change: Change<State>): void {
  * Returns the stored result for a repeated Idempotency-Key. A command of a different kind gets an error instead,
  * because it is not a retry and its sender expects different result fields.
  */
-function repeatedResult(first: CommandResult, kind: string): CommandResult {
+export function repeatedResult(first: CommandResult, kind: string): CommandResult {
   if (first.kind === kind) return first;
   const message = `this Idempotency-Key was used for ${first.kind}: use a new key for each write`;
   return { ...first, ...reject('BAD_REQUEST', message) };

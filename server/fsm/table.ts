@@ -1,4 +1,5 @@
 /** What defines a table of the replicated state. The list of tables is in `tables/index.ts`. */
+
 import { z } from 'zod';
 import type { AclCommand, CatalogCommand } from '../../proto/schema/command.ts';
 import type { HealthEvent } from '../../proto/schema/event.ts';
@@ -6,6 +7,7 @@ import { boundedJson } from '../../proto/schema/evidence.ts';
 import type { Catalog, CatalogChanges } from '../catalog/catalog.ts';
 import type { Change, ClockStep } from './change.ts';
 import type { CoreState } from './core-state.ts';
+import type { CommandError } from './outcome.ts';
 
 /**
  * The definition of a table. `Own` is the set of fields that the table adds to the state. `Used` is those fields plus
@@ -64,6 +66,12 @@ export interface RecordDefinition<Own, Row> {
   readonly isRestored?: false;
 }
 
+/** The time of a command: Unix milliseconds, and the elapsed milliseconds of the cluster. */
+export interface CommandTime {
+  readonly wallMs: number;
+  readonly clusterMs: number;
+}
+
 export interface CommandDefinition<AnyChange> {
   /**
    * The command level (the version of the set of Raft commands) that introduced this command; see `proto/version.ts`.
@@ -81,6 +89,12 @@ export interface CommandDefinition<AnyChange> {
    * Only the commands in `SchemaElsewhere` have no schema here.
    */
   readonly schema?: z.ZodType;
+  /**
+   * Returns the error with which `apply` would reject the command in this state, or null. It changes nothing. The leader
+   * asks before it proposes, so that a refused request adds nothing to the Raft log. A command needs this function if
+   * `apply` can reject it and a client host or a caller without a token can cause it.
+   */
+  readonly refusal?: (state: never, body: never, now: CommandTime) => { error: CommandError } | null;
   /**
    * Applies the command. The types of the command's body and result are inferred from this function. The table's index
    * rises unless it returns an error or `unchanged`.

@@ -3,13 +3,15 @@
 import { z } from 'zod';
 import { ExpectedError, isExpected } from '../../proto/errors.ts';
 import { sleep } from '../../proto/notifier.ts';
-import type { CallMethod, RpcHandlers, RpcPeer, StreamMethod } from '../../proto/rpc.ts';
+import { inputLimits } from '../../proto/rpc/input-limits.ts';
+import type { CallMethod, RpcHandlers, RpcMethod, RpcPeer, StreamMethod } from '../../proto/rpc.ts';
 import { parseUntrusted } from '../../proto/schema/parse-untrusted.ts';
 import { startRead } from '../../proto/slices/scheduler.ts';
 import { type Caller, callerOf } from './caller.ts';
 import { type Method, MethodRequest, type PerRequest } from './method.ts';
 import { type MethodContext, untilStopped } from './methods/context.ts';
 import { methods } from './methods/index.ts';
+import { requestLimit } from './request-limit.ts';
 
 type Named<Kind = Method['kind']> = Extract<Method, { kind: Kind }> & { readonly name: string };
 
@@ -28,7 +30,15 @@ export function makeHandlers(context: MethodContext): RpcHandlers {
     handlers[method.kind][name] = (raw: unknown, peer: RpcPeer, signal: AbortSignal) =>
       runners[method.kind](context, named, raw, peer, signal);
   }
-  return handlers as RpcHandlers;
+  return { ...(handlers as RpcHandlers), limitOf: (name, peer) => limitOf(context, name, peer) };
+}
+
+function limitOf(context: MethodContext, name: string, peer: RpcPeer) {
+  if (!Object.hasOwn(methods, name)) return inputLimits.small;
+  const method = methods[name as RpcMethod];
+  const caller = knownCaller(context, method, peer);
+  if (caller !== null) return requestLimit(method, caller);
+  return waitForToken(context, method, peer).then((found) => requestLimit(method, found));
 }
 
 async function runCall(
@@ -143,7 +153,7 @@ function validate({ name, params }: Named, value: unknown): unknown {
     schema = z.compile(params);
     compiled.set(name, schema);
   }
-  const parsed = parseUntrusted(schema, value);
+  const parsed = parseUntrusted(schema, value, { abortEarly: true });
   if (parsed.success) return parsed.data;
   const errors = parsed.error.issues
     .slice(0, 5)

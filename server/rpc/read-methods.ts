@@ -142,7 +142,7 @@ async function answerOf<Query, Rows>(
 ): Promise<ReadAnswer<Rows>> {
   const { fsm, raftNode } = consensus;
   const answer = {
-    offset: fsm.state.events.last,
+    offset: caller.access().hasCredentials ? fsm.state.events.last : 0,
     logId: fsm.state.events.logId,
     knownLeader: raftNode.softState.leader !== null,
     lastContactMs: Math.round(raftNode.lastContactMs),

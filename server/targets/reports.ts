@@ -25,6 +25,8 @@ interface Reporter {
   silentMs: number;
   /** The agent's latest result for each check, keyed by `targetCheckId`. */
   results: Map<string, TargetResult>;
+  /** The earlier results, which still count while a complete report arrives in several requests. */
+  earlier?: Map<string, TargetResult> | undefined;
 }
 
 export class Reports {
@@ -39,7 +41,7 @@ export class Reports {
   refusalChanges = 0;
 
   /** Stores an agent's report. Returns false if the report contains only changes and an earlier report is missing. */
-  receive({ node, runId, sequence, isComplete, results }: ParamsOf<'targets.report'>): boolean {
+  receive({ node, runId, sequence, isComplete, hasMore, results }: ParamsOf<'targets.report'>): boolean {
     this.heardOf(node);
     const known = this.#reporters.get(node);
     const isSameRun = known?.runId === runId;
@@ -49,7 +51,14 @@ export class Reports {
     const all = isComplete ? new Map<string, TargetResult>() : known!.results;
     if (all.size + results.length > 2 * fleetDefinitionsMax.targets) return false;
     for (const result of results) all.set(targetCheckId(result.target, result.check), result);
-    this.#reporters.set(node, { runId, sequence, silentMs: 0, results: all });
+    const earlier = isComplete ? known?.results : known?.earlier;
+    this.#reporters.set(node, {
+      runId,
+      sequence,
+      silentMs: 0,
+      results: all,
+      earlier: hasMore ? earlier : undefined,
+    });
     return true;
   }
 
@@ -123,7 +132,9 @@ export class Reports {
    * the agent has reported no result for this version (`revision`) of the target's definition.
    */
   resultOf(node: string, target: string, check: string, revision: number): TargetResult | undefined {
-    const result = this.#reporters.get(node)?.results.get(targetCheckId(target, check));
+    const reporter = this.#reporters.get(node);
+    const id = targetCheckId(target, check);
+    const result = reporter?.results.get(id) ?? reporter?.earlier?.get(id);
     return result?.revision === revision ? result : undefined;
   }
 }

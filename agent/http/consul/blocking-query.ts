@@ -240,7 +240,8 @@ export function readHeaders(metadata: ReadMetadata, mode: ReadMode, request: Api
     'X-Consul-KnownLeader': String(metadata.knownLeader),
     'X-Consul-LastContact': mode === 'stale' ? String(Math.round(metadata.lastContactMs)) : '0',
     'X-Consul-Effective-Consistency': effectiveConsistency[mode],
-    'X-Rollcall-Offset': String(metadata.offset),
+    // The answer may come from a cache that callers with a token share.
+    'X-Rollcall-Offset': String(request.access.hasCredentials ? metadata.offset : 0),
     'X-Rollcall-Log': metadata.logId,
     ...(request.sharedFlag('cached') ? { 'X-Cache': 'MISS' } : {}),
   };

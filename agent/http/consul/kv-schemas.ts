@@ -1,4 +1,5 @@
 /** Schemas and descriptions of the routes in `kv.ts`. */
+
 import { z } from 'zod';
 import { ExpectedError } from '../../../proto/errors.ts';
 import type { KeyOperation } from '../../../proto/rpc.ts';
@@ -6,6 +7,7 @@ import { count, text } from '../../../proto/schema/api/fields.ts';
 import { operationsMax } from '../../../proto/schema/kv.ts';
 import { parseUint64, quoteFlags } from '../../../proto/text/flags-json.ts';
 import { tryParseJson } from '../../../proto/text/try-parse-json.ts';
+import { checkJsonValues } from '../body.ts';
 import { decodeBody } from '../decode-body.ts';
 import type { Operations } from '../openapi/operation.ts';
 import { blocking, consistency } from '../openapi/parameters.ts';
@@ -97,6 +99,7 @@ export const operations = {
 
 /** Parses the body of `/v1/txn`. Throws BAD_REQUEST, or TOO_LARGE for too many operations. */
 export function parseOperations(body: Buffer): KeyOperation[] {
+  checkJsonValues(body);
   const value = tryParseJson(quoteFlags(body.toString()));
   if (!Array.isArray(value)) throw unreadable('expected a JSON list of operations');
   if (value.length > operationsMax) {

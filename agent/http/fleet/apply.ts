@@ -20,6 +20,8 @@ const schemas = lazyImport(() => import('./apply-schemas.ts'));
  * whitespace of the JSON, so the body may be larger.
  */
 const bodyBytesMax = 16 * 1024 * 1024;
+/** The keys and values of definitions take more than four bytes on average, so valid bodies reach their size limit first. */
+const bodyValuesMax = bodyBytesMax / 4;
 /**
  * Timeout of the RPC call. It is long because the leader may have to validate thousands of definitions in time slices.
  */
@@ -32,7 +34,7 @@ export const applyRoutes = defineRoutes(schemas, {
 
 async function apply(request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse<ApiApplyResult>> {
   const bytes = await readBody(request.stream as IncomingMessage, bodyBytesMax);
-  const body = (await schemas()).parseDefinitions(decodeJsonBody(bytes));
+  const body = (await schemas()).parseDefinitions(decodeJsonBody(bytes, bodyValuesMax));
   const definitions = fleetKinds.flatMap((kind) =>
     (body[kind] ?? []).map((definition) => ({ kind, source: JSON.stringify(definition) })),
   );

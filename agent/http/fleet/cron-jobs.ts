@@ -10,6 +10,7 @@ import { freeBuffer } from '../../../proto/listeners/free-buffer.ts';
 import type { ParamsOf } from '../../../proto/rpc.ts';
 import { reportedLengthMax } from '../../../proto/schema/constants.ts';
 import { type Redact, redactor } from '../../../proto/text/redact.ts';
+import { paced } from '../body.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, json, text } from '../response.ts';
 import { defineRoutes, type Route, type RouteContext } from '../route.ts';
@@ -108,10 +109,13 @@ async function endOf(body: Readable, redact: Redact): Promise<string> {
   try {
     // Anybody can send this body without a token, so free each chunk at once.
     await finished(
-      body.on('data', (chunk: Buffer) => {
-        kept = Buffer.concat([kept, chunk.subarray(-readBytesMax)]).subarray(-readBytesMax);
-        freeBuffer(chunk);
-      }),
+      body.on(
+        'data',
+        paced(body, (chunk) => {
+          kept = Buffer.concat([kept, chunk.subarray(-readBytesMax)]).subarray(-readBytesMax);
+          freeBuffer(chunk);
+        }),
+      ),
     );
   } catch {
     throw new ExpectedError('CONNECTION_LOST');

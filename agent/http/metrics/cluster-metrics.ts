@@ -1,9 +1,11 @@
 /** Metrics of the whole cluster. Only the leader reports them, so that a sum over all agents counts nothing twice. */
+
 import { isExpected } from '../../../proto/errors.ts';
 import type { Rpc } from '../../../proto/rpc.ts';
 import type { ApiReceiver } from '../../../proto/schema/api/notify.ts';
 import { checkStatuses } from '../../../proto/schema/constants.ts';
 import type { NodeState } from '../../../proto/schema/status.ts';
+import { eventLogStatus } from '../../server-client/event-feed.ts';
 import type { HttpContext } from '../context.ts';
 import { countByState, counter, gauge, type Metric, sumByState } from './metric.ts';
 
@@ -38,7 +40,7 @@ function none(error: unknown): Metric[] {
 }
 
 async function eventMetrics(rpc: Rpc): Promise<Metric[]> {
-  const { firstOffset, lastOffset } = await rpc.call('status', {});
+  const { firstOffset, lastOffset } = await eventLogStatus(rpc);
   const { cursors } = await rpc.call('cursor.list', {});
   return [
     gauge('rollcall_events_first_offset', 'Offset of the oldest available event.', firstOffset),

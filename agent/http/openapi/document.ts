@@ -1,6 +1,6 @@
 /**
- * Builds the OpenAPI 3.1 document of the HTTP API. This file is loaded only when the document is first requested,
- * because zod and the schemas need 12 MiB of memory.
+ * Builds the OpenAPI 3.1 document of the HTTP API. It runs during the build and not in an agent, because it takes 0.3 s,
+ * and zod and the schemas need 12 MiB of memory.
  */
 import { z } from 'zod';
 import { programVersion } from '../../../proto/version.ts';
@@ -54,7 +54,8 @@ export async function openApiDocument({ strict = false } = {}): Promise<Json> {
     openapi: '3.1.0',
     info: {
       title: 'rollcall',
-      version: programVersion,
+      // Only the major version, because the document needs no token.
+      version: programVersion.split('.')[0],
       description:
         "Consul's HTTP API, and the event log. Keys of request bodies may also have Consul's spelling: `ServiceID` for `service_id`.",
     },

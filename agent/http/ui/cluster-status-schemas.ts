@@ -40,7 +40,7 @@ export type Rights = JsonOf<typeof rights>;
 export const operations = {
   'GET /v1/status/cluster': {
     summary:
-      'Returns the state of the servers as this agent sees it, including whether they have a leader and can therefore accept writes. The agent responds even when it cannot reach any server.',
+      'Returns the state of the servers as this agent sees it, including whether they have a leader and can therefore accept writes. The agent responds even when it cannot reach any server. With access control, `Version` is empty and `Term` and `LastOffset` are 0 unless a server accepts the token of the request.',
     answer: clusterStatus,
   },
   'GET /v1/status/rights': {

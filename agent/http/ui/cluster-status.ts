@@ -2,11 +2,15 @@
  * `/v1/status/cluster`: whether the servers can accept writes, as this agent sees it. The route responds even if no
  * server is reachable. Its response is under 2 KB, so that the web page can poll it every few seconds.
  */
+
 import { isExpected, messageOf } from '../../../proto/errors.ts';
 import type { ServerStatus } from '../../../proto/rpc.ts';
 import { formatAddress } from '../../../proto/text/address.ts';
+import { withToken } from '../../acl/with-token.ts';
 import type { Member } from '../../gossip/membership.ts';
 import { serverAddressFromTags } from '../../gossip-runtime/member-tags.ts';
+import { secretOf } from '../access/authorize.ts';
+import type { ApiRequest } from '../request.ts';
 import { json } from '../response.ts';
 import { defineRoutes, type RouteContext } from '../route.ts';
 import type { ClusterStatus, ServerState } from './cluster-status-schemas.ts';
@@ -19,7 +23,7 @@ const schemas = () => import('./cluster-status-schemas.ts');
 export const clusterStatusRoutes = defineRoutes(schemas, {
   'GET /v1/status/cluster': {
     access: 'anyone',
-    handler: async (_request, context) => json(await clusterStatus(context)),
+    handler: async (request, context) => json(await clusterStatus(request, context)),
   },
   // This is not part of the status, because looking up a token can need a server.
   'GET /v1/status/rights': {
@@ -29,8 +33,10 @@ export const clusterStatusRoutes = defineRoutes(schemas, {
   },
 });
 
-async function clusterStatus(context: RouteContext): Promise<ClusterStatus> {
-  const { clock, facts, membership, rpc } = context;
+async function clusterStatus(request: ApiRequest, context: RouteContext): Promise<ClusterStatus> {
+  const { clock, facts, membership, acl } = context;
+  // The server checks the token from its own state. A lookup by this agent could wait for a leader.
+  const rpc = withToken(context.rpc, acl?.secretFor(secretOf(request)));
   const answer = await rpc.call('status', {}, { timeoutMs }).catch((error: unknown) => {
     if (isExpected(error)) return messageOf(error);
     throw error;
@@ -41,7 +47,7 @@ async function clusterStatus(context: RouteContext): Promise<ClusterStatus> {
     Time: new Date(clock.wallMs()).toISOString(),
     Agent: facts.node,
     Datacenter: facts.datacenter,
-    Version: facts.version,
+    Version: acl === null || (status !== null && !status.isRestricted) ? facts.version : '',
     Error: typeof answer === 'string' ? answer : '',
     ConnectedTo: context.poolStatus()?.used?.name ?? '',
     Leader: status?.leaderName ?? '',

@@ -16,9 +16,11 @@ export function Cluster() {
     <>
       <h1 tabIndex={-1}>Cluster</h1>
       <p class="lead">
-        {Leader === '' ? 'There is no leader.' : `${Leader} is the leader in term ${Term}.`}{' '}
+        {Leader === ''
+          ? 'There is no leader.'
+          : `${Leader} is the leader${Term > 0 ? ` in term ${Term}` : ''}.`}{' '}
         {autopilot !== undefined && Leader !== '' && <Tolerance count={autopilot.FailureTolerance} />}{' '}
-        <span class="quiet">{LastOffset.toLocaleString()} events so far.</span>
+        {Term > 0 && <span class="quiet">{LastOffset.toLocaleString()} events so far.</span>}
       </p>
       <Table
         rows={servers

@@ -3,7 +3,7 @@
  * event's ID, its filters and the user's own payload (`docs/internals/gossip-protocol.md`, Consul). Other events that begin with
  * `consul:` are internal to Consul.
  */
-import { decode, encode } from '../../codec.ts';
+import { decodeUntrusted, encode } from '../../codec.ts';
 import { isRecord } from '../../type-guards.ts';
 
 export const consulPrefix = 'consul:';
@@ -23,6 +23,8 @@ export interface ConsulEvent {
 
 /** Serf's maximum size of a user event, in bytes. */
 const bytesMax = 9_216;
+/** An event has 15 values. The rest is room for keys of later versions. */
+const valuesMax = 256;
 
 /** Returns the payload of the user event. As in Consul, empty fields are left out. */
 export function encodeConsulEvent(event: ConsulEvent): Uint8Array {
@@ -65,7 +67,7 @@ function bytesOf(value: unknown): Uint8Array | undefined {
 
 function decoded(payload: Uint8Array): unknown {
   try {
-    return decode(payload, { bytesMax });
+    return decodeUntrusted(payload, { bytesMax, valuesMax });
   } catch {
     return undefined;
   }

@@ -3,8 +3,10 @@
  * counted, and a message for the log. The reasons tell apart, for example, port scans, agents of another cluster and
  * wrong gossip keys.
  */
-import { decode, encode } from '../../codec.ts';
+
+import { decodeUntrusted, encode } from '../../codec.ts';
 import { type ErrorCode, ExpectedError, errorCodes, isExpected, messageOf } from '../../errors.ts';
+import { inputLimits } from '../input-limits.ts';
 
 export const handshakeErrorReasons = [
   /** The bytes are not rollcall RPC. */
@@ -67,7 +69,7 @@ export function decodeRejection(body: Uint8Array): ExpectedError {
 export function decodeObject(body: Uint8Array): Record<string, unknown> {
   let value: unknown;
   try {
-    value = decode(body);
+    value = decodeUntrusted(body, inputLimits.small);
   } catch (error) {
     throw new HandshakeError('invalid', 'PROTOCOL', messageOf(error));
   }

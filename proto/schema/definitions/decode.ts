@@ -72,11 +72,11 @@ export function decode<Schema extends z.ZodType>(
   const reader = new KeyReader(options);
   const named = reader.read(schema, value);
   const { problems, faulty } = reader;
-  const spelt = (path: Path) => findInInput(schema, value, path).path;
+  const spelt = (path: Path) => findInInput(reader, schema, value, path).path;
   const parsed = parseUntrusted(schema, named);
   for (const issue of parsed.error?.issues ?? []) {
     const path = issue.path as Path;
-    problems.push(fromIssue(issue, findInInput(schema, value, path), valueAt(named, path)));
+    problems.push(fromIssue(issue, findInInput(reader, schema, value, path), valueAt(named, path)));
   }
   for (const issue of parsed.error?.issues ?? []) {
     // Remove the invalid key, so that the rest can be parsed again. For an invalid list item, remove the key of the
@@ -114,6 +114,8 @@ class KeyReader {
   readonly #options: DecodeOptions;
   /** Path in the input of the value that is being read. */
   readonly #at: Array<string | number> = [];
+  /** For each object of the input that has an error: its keys, by the schema key that they stand for. */
+  #spellings: Map<object, Map<unknown, string>> | undefined;
 
   constructor(options: DecodeOptions) {
     this.#options = options;
@@ -139,6 +141,20 @@ class KeyReader {
     return inner?.type === 'object' ? this.#readObject(inner.shape!, value) : value;
   }
 
+  /** Returns the first key of `value` that stands for the schema key `name`. Many errors share one pass over the keys. */
+  spelling(
+    shape: Readonly<Record<string, unknown>>,
+    value: object,
+    name: string | number,
+  ): string | undefined {
+    this.#spellings ??= new Map();
+    if (!this.#spellings.has(value)) {
+      const keys = Object.keys(value).filter((key) => Reflect.get(value, key) !== null);
+      this.#spellings.set(value, new Map(keys.reverse().map((key) => [nameOf(shape, key), key])));
+    }
+    return this.#spellings.get(value)!.get(name);
+  }
+
   #below(key: string | number, schema: unknown, value: unknown): unknown {
     this.#at.push(key);
     const read = this.read(schema, value);
@@ -155,7 +171,7 @@ class KeyReader {
       if (name === undefined && this.#options.unknownKeys === 'ignored') continue;
       if (name === undefined) this.#report(() => this.#unknownKey(key, Object.keys(shape)));
       else if (Object.hasOwn(out, name)) {
-        const former = Object.keys(value).find((each) => nameOf(shape, each) === name);
+        const former = this.spelling(shape, value, name);
         this.#report(() => problem([...this.#at, key], `is given twice, here and as "${former}"`));
       } else if (item !== null && !(item === '' && openWhenEmpty.has(name))) {
         out[name] = typeof item === 'string' ? item : this.#below(key, shape[name], item);
@@ -188,15 +204,17 @@ interface InputPlace {
 }
 
 /** Finds the keys of a schema path in the input, which may spell them differently. */
-function findInInput(schema: unknown, value: unknown, path: Path): InputPlace {
+function findInInput(reader: KeyReader, schema: unknown, value: unknown, path: Path): InputPlace {
   const found: Array<string | number> = [];
   let field = '';
   let inner = unwrap(schema);
   let at = value;
   for (const step of path) {
     const { shape } = inner ?? {};
-    const keys = shape !== undefined && typeof at === 'object' ? Object.entries(at ?? {}) : [];
-    const key = keys.find(([each, item]) => item !== null && nameOf(shape!, each) === step)?.[0];
+    const key =
+      shape !== undefined && typeof at === 'object' && at !== null
+        ? reader.spelling(shape, at, step)
+        : undefined;
     if (key !== undefined) field = String(step);
     found.push(key ?? step);
     at = valueAt(at, [key ?? step]);

@@ -26,6 +26,8 @@ export interface ServerStatus {
   readonly level?: number;
   /** Milliseconds until an upgrade is finalized automatically. Missing unless all servers are upgraded. */
   readonly finalizesInMs?: number;
+  /** Set if this server has found no credentials of the caller. The term, indexes and offsets are then those of an empty log. */
+  readonly isRestricted?: true;
 }
 
 /** Exchanged by servers before they have a leader, to bootstrap a cluster. */
@@ -104,6 +106,8 @@ const raftMessages = z.object({ messages: z.custom<readonly RaftMessage[]>(Array
 
 export const clusterRpc = {
   status: call(noParams).returns<ServerStatus>(),
+  /** Like `status`, but never restricted: it waits for a new token, and refuses a caller without credentials. */
+  'status.full': call(noParams).returns<ServerStatus>(),
   'bootstrap.status': call(noParams).returns<BootstrapStatus>(),
   /** Bootstraps a server with an empty data directory. Returns its cluster id. */
   'bootstrap.take': call(clusterIdentity).returns<{ clusterId: string }>(),

@@ -132,6 +132,8 @@ export const fleetRpc = {
       runId: z.string().max(64),
       sequence: count,
       isComplete: z.boolean(),
+      /** Set if the results did not fit into one request, and the next request continues this report. */
+      hasMore: z.boolean().optional(),
       results: z.array(targetResult).max(fleetDefinitionsMax.targets),
     }),
   ).returns<{ wantsAll: boolean; index: number }>(),

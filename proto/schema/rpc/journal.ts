@@ -4,7 +4,7 @@
  */
 import { z } from 'zod';
 import { ownCheck, ownService } from '../catalog.ts';
-import { agentIdentity, journalRecord } from '../journal.ts';
+import { agentIdentity, comparisonPart, journalRecord } from '../journal.ts';
 import { call } from './wire.ts';
 
 /** Maximum number of records per request; agents send fewer. */
@@ -37,6 +37,7 @@ const compareParams = z.object({
   revision,
   services: z.array(ownService),
   checks: z.array(ownCheck),
+  part: comparisonPart.optional(),
 });
 
 export interface CatalogStatus {
@@ -70,11 +71,13 @@ export const journalRpc = {
   }>(),
   /**
    * Sends all of the agent's services and checks, after `journal.digest` has found a difference. The leader corrects
-   * the catalog with one Raft entry.
+   * the catalog. A node with more than `comparedRowsMax` rows sends them in several requests; see `comparisonPart`.
    */
   'journal.compare': call(compareParams).returns<{
     /** Number of corrected rows. */
     repairs: number;
+    /** For a part: the value of `part.warnings` in the next request. */
+    warnings?: string[];
     /** Sequence number of the last record of the agent's journal that the catalog has applied. */
     revision: number;
   }>(),

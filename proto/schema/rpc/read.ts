@@ -16,7 +16,7 @@ export type ReadMode = z.infer<typeof readMode>;
 export interface ReadMetadata {
   /** Consul's X-Consul-Index: index of the last change of the result, at least 1. */
   readonly index: number;
-  /** Offset of the last event that the result includes. */
+  /** Offset of the last event that the result includes; 0 for a caller without credentials. */
   readonly offset: number;
   readonly logId: string;
   readonly knownLeader: boolean;

@@ -19,7 +19,7 @@ import { boundedName, shortenedText } from '../../../proto/schema/bounded.ts';
 import type { WireBody } from '../../../proto/schema/command.ts';
 import { type ApplyResult, type CommandError, reject, unchanged } from '../outcome.ts';
 import { sharedLimits, tooMany } from '../shared-limits.ts';
-import { count, defineTable, sortedEntries } from '../table.ts';
+import { type CommandTime, count, defineTable, sortedEntries } from '../table.ts';
 import {
   applyAuthMethodDelete,
   applyAuthMethodPut,
@@ -121,8 +121,8 @@ export const aclTable = defineTable({
     'acl.authMethod.delete': { level: 1, version: 1, apply: applyAuthMethodDelete },
     'acl.bindingRule.put': { level: 1, version: 1, apply: applyBindingRulePut },
     'acl.bindingRule.delete': { level: 1, version: 1, apply: applyBindingRuleDelete },
-    'acl.login': { level: 1, version: 1, schema: loginBody, apply: applyLogin },
-    'acl.bootstrap': { level: 1, version: 1, apply: applyBootstrap },
+    'acl.login': { level: 1, version: 1, schema: loginBody, refusal: loginRefusal, apply: applyLogin },
+    'acl.bootstrap': { level: 1, version: 1, refusal: bootstrapRefusal, apply: applyBootstrap },
   },
 });
 
@@ -225,16 +225,36 @@ function applyLogin(
   const second = Math.floor(change.state.clusterMs / 1_000);
   if (second !== acl.cleanedClusterSecond) deleteExpiredTokens(change, null);
   acl.cleanedClusterSecond = second;
+  const refusal = loginLimitError(acl, jwtHash);
+  if (refusal !== null) return refusal;
+  const result = checkAndStore(change, token, true);
+  if (!('error' in result))
+    putToken(acl, { ...acl.tokens.get(token.accessorId)!, login: { authMethod, jwtHash } });
+  return result;
+}
+
+function loginLimitError(acl: AclState, jwtHash: string) {
   if ((acl.logins.byJwt.get(jwtHash) ?? 0) >= tokensPerJwtMax) {
     return reject('BUSY', `too many tokens for this JWT (limit ${tokensPerJwtMax}): log out first`);
   }
   if (acl.logins.all >= sharedLimits.login_tokens.max) {
     return tooMany(sharedLimits.login_tokens);
   }
-  const result = checkAndStore(change, token, true);
-  if (!('error' in result))
-    putToken(acl, { ...acl.tokens.get(token.accessorId)!, login: { authMethod, jwtHash } });
-  return result;
+  return null;
+}
+
+function loginRefusal(
+  { acl }: AclChange['state'],
+  { token, jwtHash }: z.infer<typeof loginBody>,
+  now: CommandTime,
+) {
+  const error = loginLimitError(acl, jwtHash)?.error ?? tokenError(acl, token, undefined, true);
+  if (error === null) return null;
+  // The command deletes expired tokens, which may make room.
+  for (const { expiresWallMs, expiresClusterMs = 0 } of acl.tokens.values())
+    if (expiresWallMs !== null && expiresWallMs <= now.wallMs && expiresClusterMs <= now.clusterMs)
+      return null;
+  return { error };
 }
 
 function tokenError(
@@ -297,10 +317,23 @@ function applyTokenDelete(change: AclChange, { accessorId }: WireBody<'acl.token
  * Creates the first token with the management policy. If a token with this secret already has that policy, the command
  * changes nothing, so that a configured secret can be bootstrapped at every start.
  */
-function applyBootstrap(change: AclChange, { token, resetIndex }: WireBody<'acl.bootstrap'>): ApplyResult {
+function applyBootstrap(change: AclChange, body: WireBody<'acl.bootstrap'>): ApplyResult {
   const { acl } = change.state;
-  const known = acl.tokens.get(acl.accessors.get(token.secretHash ?? '') ?? '');
-  if (known?.policyIds.includes(managementPolicyId) === true) return unchanged;
+  if (isManagementSecret(acl, body.token)) return unchanged;
+  const refusal = bootstrapRefusal(change.state, body);
+  if (refusal !== null) return refusal;
+  store(change, body.token, undefined);
+  acl.bootstrapIndex = change.index;
+  return {};
+}
+
+function isManagementSecret(acl: AclState, { secretHash }: TokenInput): boolean {
+  const known = acl.tokens.get(acl.accessors.get(secretHash ?? '') ?? '');
+  return known?.policyIds.includes(managementPolicyId) === true;
+}
+
+function bootstrapRefusal({ acl }: AclChange['state'], { token, resetIndex }: WireBody<'acl.bootstrap'>) {
+  if (isManagementSecret(acl, token)) return null;
   if (acl.bootstrapIndex !== 0 && resetIndex !== acl.bootstrapIndex) {
     return reject(
       'PERMISSION_DENIED',
@@ -308,8 +341,5 @@ function applyBootstrap(change: AclChange, { token, resetIndex }: WireBody<'acl.
     );
   }
   const error = tokenError(acl, token, acl.tokens.get(token.accessorId), true);
-  if (error !== null) return { error };
-  store(change, token, undefined);
-  acl.bootstrapIndex = change.index;
-  return {};
+  return error && { error };
 }

@@ -13,12 +13,21 @@ import { removeService } from './services.ts';
 
 const meta: EventMeta = { Cause: 'operator' };
 
+export function deregisterRefusal(
+  { catalog }: Pick<Change, 'catalog'>,
+  body: WireBody<'catalog.deregister'>,
+) {
+  const row = catalog.node(body.node);
+  return row?.appliedAs === undefined ? null : fleetNodeError(row);
+}
+
 export function applyDeregister(
   change: Change<ProblemsState>,
   body: WireBody<'catalog.deregister'>,
 ): ApplyResult {
+  const refusal = deregisterRefusal(change, body);
+  if (refusal !== null) return refusal;
   const row = change.catalog.node(body.node);
-  if (row?.appliedAs !== undefined) return fleetNodeError(row);
   const { rows } = change.catalog.sizeOf(body.node);
   if (body.serviceId !== '') removeService(change, body.node, body.serviceId, meta);
   else if (body.checkId !== '') removeCheck(change, body.node, body.checkId, meta);

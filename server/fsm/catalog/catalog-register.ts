@@ -23,6 +23,7 @@ import {
   type SizeLimit,
   serviceGrowth,
   setWarning,
+  sizeWarning,
   statusOnly,
   warnOfSize,
 } from './size-limit.ts';
@@ -39,7 +40,32 @@ const meta: EventMeta = { Cause: 'operator' };
 export function applyRegister(change: Change, body: Register & { readonly limit?: SizeLimit }): ApplyResult {
   const refusal = registrationError(change, body);
   if (refusal !== null) return refusal;
-  const { node, service, limit = noSizeLimit } = body;
+  const { node, limit = noSizeLimit } = body;
+  const { newService, checks, growth } = rowsToWrite(change, body, limit);
+  if (checks === null) return reject('NODE_FULL', warnOfSize(change, node.name, limit, growth.rows));
+  registerNode(change, node);
+  if (newService !== null) putService(change, node.name, newService, meta);
+  for (const check of checks) putCheck(change, check, meta, 'newest');
+  if (growth.rows > 0) endSizeWarning(change, node.name);
+  return {};
+}
+
+/**
+ * Returns why a registration would be rejected, or null. The first registration that does not fit is not refused here,
+ * because its command writes the warning that the node is full.
+ */
+export function registerRefusal(state: Change['state'], body: Register & { readonly limit?: SizeLimit }) {
+  const { node, limit = noSizeLimit } = body;
+  const refusal = registrationError(state, body);
+  if (refusal !== null || state.catalog.check(node.name, builtInChecks.sizeLimit.id) === undefined)
+    return refusal;
+  const { checks, growth } = rowsToWrite(state, body, limit);
+  return checks === null ? reject('NODE_FULL', sizeWarning(state, node.name, limit, growth.rows)) : null;
+}
+
+/** Returns what a registration writes within the node's size limit. `checks` is null if the registration does not fit. */
+function rowsToWrite(change: Pick<Change, 'catalog'>, body: Register, limit: SizeLimit) {
+  const { node, service } = body;
   let checks = body.checks.map((check): CheckInput => {
     const owner =
       check.serviceId === service?.id ? service : change.catalog.service(node.name, check.serviceId);
@@ -55,21 +81,17 @@ export function applyRegister(change: Change, body: Register & { readonly limit?
       return { ...check, status, output };
     });
     if (!fits(change, node.name, growthOf(change, node.name, newService, withOldResults), limit))
-      return reject('NODE_FULL', warnOfSize(change, node.name, limit, growth.rows));
+      return { newService, checks: null, growth };
     checks = checks.map((check) => {
       const { status, output } = statusOnly(change, check) ?? check;
       return { ...check, status, output };
     });
   }
-  registerNode(change, node);
-  if (newService !== null) putService(change, node.name, newService, meta);
-  for (const check of checks) putCheck(change, check, meta, 'newest');
-  if (growth.rows > 0) endSizeWarning(change, node.name);
-  return {};
+  return { newService, checks, growth };
 }
 
 function growthOf(
-  change: Change,
+  change: Pick<Change, 'catalog'>,
   node: string,
   service: Register['service'],
   checks: readonly CheckInput[],
@@ -94,7 +116,7 @@ export function endSizeWarning(change: Change, node: string): void {
   if (change.catalog.node(node)?.external) setWarning(change, node, builtInChecks.sizeLimit, '');
 }
 
-function registrationError(change: Change, body: Register): { error: CommandError } | null {
+function registrationError(change: Pick<Change, 'catalog'>, body: Register): { error: CommandError } | null {
   const { catalog } = change;
   const { name, id } = body.node;
   const row = catalog.node(name);

@@ -13,7 +13,8 @@ import {
   isReservedServiceId,
 } from '../../../proto/schema/built-in-checks.ts';
 import { ownCheck, ownService } from '../../../proto/schema/catalog.ts';
-import { agentIdentity } from '../../../proto/schema/journal.ts';
+import { agentIdentity, comparisonPart } from '../../../proto/schema/journal.ts';
+import { comparedRowsMax } from '../../../proto/schema/limits.ts';
 import type { Change } from '../change.ts';
 import type { FleetSelectors } from '../fleet-selection.ts';
 import type { ApplyResult } from '../outcome.ts';
@@ -35,10 +36,19 @@ export const syncBody = z.object({
   revision: count,
   services: commandList(ownService),
   checks: commandList(ownCheck),
+  part: comparisonPart.optional(),
   /** Size limit for the node's services and checks. Default: no limit. */
   limit: sizeLimit.optional(),
 });
 export type SyncBody = z.infer<typeof syncBody>;
+
+interface Repairs {
+  repairs: number;
+  /** Set if more rows are obsolete than one command may remove. The leader then proposes the same command again. */
+  isUnfinished?: true;
+  /** For a part that is not the last: the warnings that this part and the earlier parts have caused. */
+  warnings?: string[];
+}
 
 /**
  * Applies an agent's full list of services and checks. Returns the number of catalog rows that were corrected, and the
@@ -47,16 +57,17 @@ export type SyncBody = z.infer<typeof syncBody>;
 export function applySync(
   change: Change<RevokedNames & FleetSelectors>,
   body: SyncBody,
-): ApplyResult<{ repairs: number; revision: number }> {
+): ApplyResult<Repairs & { revision: number }> {
   const row = upsertAgentNode(change, body.identity);
   if ('error' in row) return row;
   const isStale = row.journalId === body.journalId && row.revision > body.revision;
   if (isStale || row.state === 'left') return { repairs: 0, revision: row.revision };
-  const repairs = repairRows(change, row.name, body);
-  if (row.journalId !== body.journalId || row.revision !== body.revision) {
+  const repaired = repairRows(change, row.name, body);
+  const isComplete = !repaired.isUnfinished && body.part?.isLast !== false;
+  if (isComplete && (row.journalId !== body.journalId || row.revision !== body.revision)) {
     change.catalog.advanceJournal(row.name, body.journalId, body.revision);
   }
-  return { repairs, revision: body.revision };
+  return { ...repaired, revision: body.revision };
 }
 
 const meta: EventMeta = { Cause: 'sync' };
@@ -65,23 +76,43 @@ const meta: EventMeta = { Cause: 'sync' };
  * Makes the node's services and checks match the agent's, and returns the number of corrections. Obsolete rows are
  * removed first, to make room for new rows under the size limit.
  */
-function repairRows(change: Change<FleetSelectors>, node: string, body: SyncBody): number {
+function repairRows(change: Change<FleetSelectors>, node: string, body: SyncBody): Repairs {
   const services = body.services.filter((service) => !isReservedServiceId(service.id));
   const checks = body.checks.filter((check) => checkRowError('agent', check) === null);
-  const serviceIds = new Set(services.map(({ id }) => id));
-  const checkIds = new Set(checks.map(({ id }) => id)).add(builtInChecks.sizeLimit.id);
+  const { part } = body;
+  const ids = part === undefined ? { services: services.map(idOf), checks: checks.map(idOf) } : part.ids;
   const rows = new LimitedRows(change, node, body.limit);
+  let repairs = ids === undefined ? 0 : removeObsolete(change, node, ids);
+  if (repairs === comparedRowsMax) return { repairs, isUnfinished: true };
+  // Write each service only once, because that also rewrites all its checks.
+  for (const service of new Map(services.map((each) => [each.id, each])).values())
+    if (rows.putService(service, meta)) repairs += 1;
+  for (const check of checks) if (rows.putCheck(checkInput(change, node, check), meta)) repairs += 1;
+  const warnings = new Set(part?.warnings);
+  if (rows.refused > 0 && body.limit !== undefined) {
+    warnOfSize(change, node, body.limit);
+    warnings.add(builtInChecks.sizeLimit.id);
+  }
+  if (part?.isLast === false) return { repairs, warnings: [...warnings] };
+  if (!warnings.has(builtInChecks.sizeLimit.id)) setWarning(change, node, builtInChecks.sizeLimit, '');
+  return { repairs };
+}
+
+const idOf = ({ id }: { id: string }) => id;
+
+/** Removes up to `comparedRowsMax` services and checks that the agent does not have, and returns their number. */
+function removeObsolete(change: Change, node: string, ids: Record<'services' | 'checks', string[]>): number {
+  const serviceIds = new Set(ids.services);
+  const checkIds = new Set(ids.checks).add(builtInChecks.sizeLimit.id);
   let repairs = 0;
   for (const { id } of change.catalog.servicesOf(node)) {
     if (!serviceIds.has(id) && !isReservedServiceId(id) && removeService(change, node, id, meta))
       repairs += 1;
+    if (repairs === comparedRowsMax) return repairs;
   }
   for (const { id } of change.catalog.checksOf(node)) {
     if (!checkIds.has(id) && !isLivenessCheckId(id) && removeCheck(change, node, id, meta)) repairs += 1;
+    if (repairs === comparedRowsMax) break;
   }
-  for (const service of services) if (rows.putService(service, meta)) repairs += 1;
-  for (const check of checks) if (rows.putCheck(checkInput(change, node, check), meta)) repairs += 1;
-  if (rows.refused > 0 && body.limit !== undefined) warnOfSize(change, node, body.limit);
-  else setWarning(change, node, builtInChecks.sizeLimit, '');
   return repairs;
 }

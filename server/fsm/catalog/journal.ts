@@ -52,6 +52,13 @@ export type JournalBody = z.infer<typeof journalBody>;
 const runsMax = 8;
 
 /**
+ * Number of rows that one batch may read again before it ends early. Some records make the servers read the health of
+ * the whole node, or all checks of a service, and a full batch of such records would block them on a node with
+ * thousands of rows. The agent sends the remaining records again.
+ */
+export const rereadRowsMax = 4_000;
+
+/**
  * Applies a batch of changes from an agent's journal. Returns the revision number of the last change of this journal
  * that the catalog has applied. If the whole batch was applied before, that is the last change of the run in which the
  * batch ends.
@@ -65,7 +72,7 @@ export function applyJournal(
   // If this command made the node join or return, enter that in the uptime history with the current time, even if the
   // agent's changes in this batch are older.
   if (change.events.length > 0) recordNode(change, row.name, change.wallMs);
-  const beforeRecord = availabilityRecorder(change, row.name);
+  const endedChangeOf = changeGrouper(change);
   const rows = new LimitedRows(change, row.name, body.limit);
   let firstRefused: JournalRecord | undefined;
   const runs = new Map(row.journalRuns);
@@ -75,12 +82,17 @@ export function applyJournal(
   const lastKnown = body.records.findLastIndex((record) => record.revision <= appliedInRun(record));
   let revision = lastKnown === -1 ? startOf(row, body) : appliedInRun(body.records[lastKnown]!);
   let hasApplied = false;
+  let rereadRows = 0;
   for (const record of body.records.slice(lastKnown + 1)) {
     if (record.revision <= appliedInRun(record) || revisionBefore(record) > revision) continue;
+    const endedWallMs = endedChangeOf(record);
+    const reread = rowsReadBy(change, row.name, record, endedWallMs !== null);
+    rereadRows += reread;
+    if (hasApplied && reread > 0 && rereadRows > rereadRowsMax) break;
     revision = record.revision;
     runs.set(runOf(record), revision);
     hasApplied = true;
-    beforeRecord(record);
+    if (endedWallMs !== null) recordNode(change, row.name, endedWallMs);
     // An agent that could reach no leader sends the failure of an instance, its removal and its replacement in one
     // batch. The down time of the service depends on the states in between, so the other tables must see them.
     const isRemoval = removesFailingInstance(change, row.name, record);
@@ -109,17 +121,29 @@ export function applyJournal(
   return { revision };
 }
 
+/** Estimates how many other rows of the node are read for this record. `endsChange` is the result of `changeGrouper`. */
+function rowsReadBy(
+  change: Change<ProblemsState>,
+  node: string,
+  record: JournalRecord,
+  endsChange: boolean,
+): number {
+  const { catalog } = change;
+  const readsNode = endsChange || record.kind === 'service.remove' || mayEndDownTime(change, node, record);
+  const checks =
+    record.kind === 'service.put' ? [...catalog.unsortedChecksOf(node, record.service.id)].length : 0;
+  return checks + (readsNode ? catalog.healthRowCount(node) : 0);
+}
+
 /** Whether the record deregisters a service instance that is critical or stale, by its own check or by a check of its node. */
 function removesFailingInstance({ catalog }: Change, node: string, record: JournalRecord): boolean {
   if (record.kind !== 'service.remove') return false;
-  return catalog
-    .checksOf(node)
-    .some(
-      (check) =>
-        ['', record.service].includes(check.serviceId) &&
-        ['critical', 'stale'].includes(check.status) &&
-        affectsDiscovery(check),
-    );
+  return [...catalog.nodeHealth.notPassing(node)].some(
+    (check) =>
+      ['', record.service].includes(check.serviceId) &&
+      ['critical', 'stale'].includes(check.status) &&
+      affectsDiscovery(check),
+  );
 }
 
 /** Whether the record is a good result for a service that counts as down because its failed instances were deregistered. */
@@ -139,23 +163,26 @@ function mayEndDownTime(
 const togetherMs = 500;
 
 /**
- * Returns a function to call before each change from the agent's journal is applied. The function enters the node's
- * health so far into the uptime history. Without it, a failure and its recovery in the same batch would leave no down
- * time. The health after the last change is entered at the end of the command, as usual.
+ * Returns a function to call before each change from the agent's journal is applied. If the record begins a new change
+ * in the uptime history, the function returns the time of the previous one, at which the node's health so far must be
+ * entered. Otherwise a failure and its recovery in the same batch would leave no down time.
+ * The health after the last change is entered at the end of the command, as usual.
  */
-function availabilityRecorder(change: RecordChange, node: string): (record: JournalRecord) => void {
+function changeGrouper(change: Change): (record: JournalRecord) => number | null {
   const checks = new Set<string>();
   let firstMs: number | null = null;
   return (record) => {
     const observedWallMs = observedWallMsOf(change, record);
     const isRepeated = record.kind === 'check.status' && checks.has(record.check);
+    let endedWallMs: number | null = null;
     if (firstMs !== null && (isRepeated || observedWallMs - firstMs > togetherMs)) {
-      recordNode(change, node, firstMs);
+      endedWallMs = firstMs;
       checks.clear();
       firstMs = null;
     }
     firstMs ??= observedWallMs;
     if (record.kind === 'check.status') checks.add(record.check);
+    return endedWallMs;
   };
 }
 

@@ -22,19 +22,13 @@ export const aliveOutput = 'Agent alive and reachable';
 export const failedOutput = 'Agent not live or unreachable';
 export const leftOutput = 'Agent left the cluster';
 
-/**
- * Creates or updates the catalog row of an agent's node. An existing node keeps its state (alive, failed or left). The
- * node is marked as alive if the row is new, or if the agent has a new node id because it uses another data directory.
- * Returns an error if the name belongs to a node that was removed from the cluster, or to a running agent with another
- * node id.
- */
-export function upsertAgentNode(
-  change: Change<RevokedNames>,
-  identity: AgentIdentity,
-  evidence: HealthEvent['Evidence'] = null,
-): NodeRow | { error: CommandError } {
-  const { catalog } = change;
-  if (change.state.revokedNames.has(identity.node))
+/** Returns why an agent may not write under this node name and id, or null if it may. */
+export function identityRefusal(
+  state: Change<RevokedNames>['state'],
+  { identity }: { readonly identity: AgentIdentity },
+): { error: CommandError } | null {
+  const { catalog } = state;
+  if (state.revokedNames.has(identity.node))
     return reject('PERMISSION_DENIED', `Permission denied: ${identity.node} was removed from the cluster`);
   const row = catalog.node(identity.node);
   if (row?.appliedAs !== undefined) {
@@ -57,6 +51,26 @@ export function upsertAgentNode(
       `node id ${identity.nodeId} is used by the running agent ${former.name} (${former.address}); a copied data directory needs a new node id`,
     );
   }
+  return null;
+}
+
+/**
+ * Creates or updates the catalog row of an agent's node. An existing node keeps its state (alive, failed or left). The
+ * node is marked as alive if the row is new, or if the agent has a new node id because it uses another data directory.
+ * Returns an error if the name belongs to a node that was removed from the cluster, or to a running agent with another
+ * node id.
+ */
+export function upsertAgentNode(
+  change: Change<RevokedNames>,
+  identity: AgentIdentity,
+  evidence: HealthEvent['Evidence'] = null,
+): NodeRow | { error: CommandError } {
+  const { catalog } = change;
+  const refusal = identityRefusal(change.state, { identity });
+  if (refusal !== null) return refusal;
+  const row = catalog.node(identity.node);
+  const isForeign = row !== undefined && (row.external || row.id !== identity.nodeId);
+  const former = catalog.nodeById(identity.nodeId);
   const journal = former ?? { journalId: '', revision: 0 };
   if (former !== undefined && former.name !== identity.node) deleteNode(change, former, 'join');
   if (row !== undefined && !isForeign) return refreshNode(change, row, identity);

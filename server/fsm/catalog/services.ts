@@ -9,7 +9,7 @@ import type { EventMeta } from './checks.ts';
 const ownKeys = ownService.keyof().options;
 
 /** Whether the catalog already has exactly this service on the node. */
-export function hasService({ catalog }: Change, node: string, service: OwnService): boolean {
+export function hasService({ catalog }: Pick<Change, 'catalog'>, node: string, service: OwnService): boolean {
   const row = catalog.service(node, service.id);
   if (row === undefined) return false;
   for (const key of ownKeys) if (!isSameData(row[key], service[key])) return false;
@@ -27,8 +27,7 @@ export function writeService(change: Change, node: string, service: OwnService):
       modifyIndex: change.index,
     }),
   );
-  for (const check of change.catalog.checksOf(node)) {
-    if (check.serviceId !== service.id) continue;
+  for (const check of change.catalog.checksOfService(node, service.id)) {
     const copy = { ...check, serviceName: service.name, serviceTags: service.tags };
     if (!isSameData(check, copy)) change.catalog.putCheck({ ...copy, modifyIndex: change.index });
   }
@@ -54,8 +53,8 @@ export function removeService(change: Change, node: string, id: string, meta: Ev
 
 /** Removes a service and its checks without emitting an event. */
 export function deleteService(change: Change, node: string, id: string): void {
-  for (const check of change.catalog.checksOf(node)) {
-    if (check.serviceId === id) change.catalog.removeCheck(node, check.id, change.index);
+  for (const check of change.catalog.checksOfService(node, id)) {
+    change.catalog.removeCheck(node, check.id, change.index);
   }
   change.catalog.removeService(node, id, change.index);
 }

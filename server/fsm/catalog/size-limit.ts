@@ -56,7 +56,12 @@ export interface Growth {
  * Whether the node stays within its size limits after the given rows and bytes are added. A write that adds nothing
  * always fits, even if the node is above a limit that was lowered.
  */
-export function fits({ catalog }: Change, node: string, growth: Growth, limit: SizeLimit): boolean {
+export function fits(
+  { catalog }: Pick<Change, 'catalog'>,
+  node: string,
+  growth: Growth,
+  limit: SizeLimit,
+): boolean {
   if (growth.rows <= 0 && growth.bytes <= 0) return true;
   const used = catalog.sizeOf(node);
   return (
@@ -65,7 +70,7 @@ export function fits({ catalog }: Change, node: string, growth: Growth, limit: S
   );
 }
 
-export function checkGrowth({ catalog }: Change, input: CheckInput): Growth {
+export function checkGrowth({ catalog }: Pick<Change, 'catalog'>, input: CheckInput): Growth {
   const before = catalog.check(input.node, input.id);
   if (before !== undefined) return { rows: 0, bytes: sizeChange(before, input) };
   return { rows: 1, bytes: dataSize(input) + checkColumnsBytes };
@@ -75,18 +80,22 @@ export function checkGrowth({ catalog }: Change, input: CheckInput): Growth {
  * Returns how much the node grows when this service is written. That includes the service's checks, because each check
  * stores a copy of the service's name and tags.
  */
-export function serviceGrowth({ catalog }: Change, node: string, service: OwnService): Growth {
+export function serviceGrowth(
+  { catalog }: Pick<Change, 'catalog'>,
+  node: string,
+  service: OwnService,
+): Growth {
   const before = catalog.service(node, service.id);
   let bytes = dataSize({ ...service, node, ...serviceColumns }) - dataSize(before);
   const copyBytes = dataSize([service.name, service.tags]);
-  for (const check of catalog.unsortedChecksOf(node)) {
-    if (check.serviceId === service.id) bytes += copyBytes - dataSize([check.serviceName, check.serviceTags]);
+  for (const check of catalog.unsortedChecksOf(node, service.id)) {
+    bytes += copyBytes - dataSize([check.serviceName, check.serviceTags]);
   }
   return { rows: Number(before === undefined), bytes };
 }
 
 /** Returns the existing check with only its status and a shortened output updated; undefined if the check is new. */
-export function statusOnly({ catalog }: Change, input: CheckInput): CheckInput | undefined {
+export function statusOnly({ catalog }: Pick<Change, 'catalog'>, input: CheckInput): CheckInput | undefined {
   const before = catalog.check(input.node, input.id);
   const isLong = input.output.length > shortOutputLength;
   // Copy the text through a Buffer, because a plain slice would keep the whole output in memory and could end in half a
@@ -173,8 +182,8 @@ export class LimitedRows {
   #isUnchecked(serviceId: string): boolean {
     const { catalog } = this.#change;
     if (isReservedServiceId(serviceId) || catalog.service(this.#node, serviceId) === undefined) return false;
-    for (const check of catalog.unsortedChecksOf(this.#node))
-      if (check.serviceId === serviceId && !isMaintenanceId(check.id)) return false;
+    for (const check of catalog.unsortedChecksOf(this.#node, serviceId))
+      if (!isMaintenanceId(check.id)) return false;
     return true;
   }
 
@@ -188,23 +197,28 @@ export class LimitedRows {
  * Adds the warning check `_agent_size_limit` to the node, and returns its text. `newRows` is the number of rows that
  * the refused write would have added.
  */
-export function warnOfSize(
-  change: Change,
+export function warnOfSize(change: Change, node: string, limit: SizeLimit, newRows = 1): string {
+  const output = sizeWarning(change, node, limit, newRows);
+  // If the node already has this warning, keep its text. The warning is a check and counts toward the row limit itself,
+  // so a text computed now could blame the row limit when the byte limit was reached.
+  if (change.catalog.check(node, builtInChecks.sizeLimit.id) === undefined)
+    setWarning(change, node, builtInChecks.sizeLimit, output);
+  return output;
+}
+
+/** Returns the text that says which size limit the node has reached. */
+export function sizeWarning(
+  change: Pick<Change, 'catalog'>,
   node: string,
   { rowsMax, bytesMax }: SizeLimit,
-  newRows = 1,
+  newRows: number,
 ): string {
   const mebibytes = Number((bytesMax / 1024 / 1024).toFixed(1));
   const reached =
     change.catalog.sizeOf(node).rows + newRows > rowsMax
       ? `its limit of ${rowsMax} services and checks (limits.node_max_rows)`
       : `its limit of ${mebibytes} MiB for services and checks (limits.node_max_size)`;
-  const output = `${node} has reached ${reached}. New ones are not in the catalog, so their failures are not reported. Remove some, or raise the limit on all servers.`;
-  // If the node already has this warning, keep its text. The warning is a check and counts toward the row limit itself,
-  // so a text computed now could blame the row limit when the byte limit was reached.
-  if (change.catalog.check(node, builtInChecks.sizeLimit.id) === undefined)
-    setWarning(change, node, builtInChecks.sizeLimit, output);
-  return output;
+  return `${node} has reached ${reached}. New ones are not in the catalog, so their failures are not reported. Remove some, or raise the limit on all servers.`;
 }
 
 export const rateWarningBody = z.object({ node: boundedName, output: shortenedText });

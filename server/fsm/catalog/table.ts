@@ -11,8 +11,8 @@ import type { Change } from '../change.ts';
 import type { CatalogState } from '../core-state.ts';
 import { count, defineTable, sortedEntries } from '../table.ts';
 import { applyNodeAbsence, nodeAbsenceBody } from './absences.ts';
-import { applyDeregister } from './catalog-deregister.ts';
-import { applyRegister } from './catalog-register.ts';
+import { applyDeregister, deregisterRefusal } from './catalog-deregister.ts';
+import { applyRegister, registerRefusal } from './catalog-register.ts';
 import { applySync, syncBody } from './full-sync.ts';
 import {
   applyNodeAlive,
@@ -23,6 +23,7 @@ import {
   nodeFailedBody,
 } from './gossip-status.ts';
 import { applyJournal, journalBody } from './journal.ts';
+import { identityRefusal } from './nodes.ts';
 import { putConsulService } from './servers.ts';
 import { applyRateWarning, rateWarningBody } from './size-limit.ts';
 
@@ -80,10 +81,10 @@ export const catalogTable = defineTable({
     'node.reap': { level: 1, version: 1, apply: applyNodeReap },
     'node.absence': { level: 1, version: 1, schema: nodeAbsenceBody, apply: applyNodeAbsence },
     'node.rateWarning': { level: 1, version: 1, schema: rateWarningBody, apply: applyRateWarning },
-    journal: { level: 1, version: 1, schema: journalBody, apply: applyJournal },
-    sync: { level: 1, version: 1, schema: syncBody, apply: applySync },
-    'catalog.register': { level: 1, version: 1, apply: applyRegister },
-    'catalog.deregister': { level: 1, version: 1, apply: applyDeregister },
+    journal: { level: 1, version: 1, schema: journalBody, refusal: identityRefusal, apply: applyJournal },
+    sync: { level: 1, version: 1, schema: syncBody, refusal: identityRefusal, apply: applySync },
+    'catalog.register': { level: 1, version: 1, refusal: registerRefusal, apply: applyRegister },
+    'catalog.deregister': { level: 1, version: 1, refusal: deregisterRefusal, apply: applyDeregister },
   },
 });
 

@@ -6,7 +6,7 @@ import { type EventMeta, putCheck } from '../catalog/checks.ts';
 import type { Change, StepOf } from '../change.ts';
 import { withMovedTimes } from '../move-times.ts';
 import { type ApplyResult, reject, unchanged } from '../outcome.ts';
-import { commandList, count } from '../table.ts';
+import { type CommandTime, commandList, count } from '../table.ts';
 import {
   type CronRun,
   cronCheckId,
@@ -131,10 +131,32 @@ export function startsEndedBy(
   return started.filter((start) => start.runId === endedId && start.atWallMs <= untilWallMs);
 }
 
+const unknownUrl = reject('NOT_FOUND', 'no cron job has this URL');
+const tooManyStarts = reject(
+  'BAD_REQUEST',
+  `${startedMax} runs of this job have started and have not reported their end`,
+);
+
+/** Returns the running starts after a start report. A start that arrives after the end of its run is left out. */
+function startedAfter(run: CronRun, ping: CronPing, wallMs: number): CronRun['started'] {
+  const { sender, sequence, runId, atWallMs } = ping;
+  const hasEnded = hasLaterEnd(run, ping, wallMs) && run.recent.some((report) => report.endedRunId === runId);
+  return hasEnded
+    ? run.started
+    : withStart(run.started, { sender, sequence, runId, atWallMs, isLate: false });
+}
+
+export function cronPingRefusal(state: FleetChange['state'], ping: CronPing, { wallMs }: CommandTime) {
+  const run = state.cronRuns.get(state.cronSecrets.get(ping.secret) ?? '');
+  if (run === undefined) return unknownUrl;
+  const isNewStart = ping.status === 'started' && !isRepeated(run, ping);
+  return isNewStart && startedAfter(run, ping, wallMs).length > startedMax ? tooManyStarts : null;
+}
+
 export function applyCronPing(change: FleetChange, ping: CronPing): ApplyResult {
   const { state, catalog, wallMs } = change;
   const before = state.cronRuns.get(state.cronSecrets.get(ping.secret) ?? '');
-  if (before === undefined) return reject('NOT_FOUND', 'no cron job has this URL');
+  if (before === undefined) return unknownUrl;
   if (isRepeated(before, ping)) return correctTime(change, before, ping);
   const { name } = before;
   const { sender, sequence, runId, atWallMs } = ping;
@@ -146,14 +168,8 @@ export function applyCronPing(change: FleetChange, ping: CronPing): ApplyResult 
     catchingUpWallMs: ping.wasKept ? wallMs : null,
   };
   if (ping.status === 'started') {
-    const hasEnded = isOvertaken && run.recent.some((report) => report.endedRunId === runId);
-    const start = { sender, sequence, runId, atWallMs, isLate: false };
-    const started = hasEnded ? run.started : withStart(run.started, start);
-    if (started.length > startedMax)
-      return reject(
-        'BAD_REQUEST',
-        `${startedMax} runs of this job have started and have not reported their end`,
-      );
+    const started = startedAfter(before, ping, wallMs);
+    if (started.length > startedMax) return tooManyStarts;
     setCronRun(state, name, { ...run, started });
     return {};
   }

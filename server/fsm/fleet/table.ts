@@ -19,6 +19,7 @@ import {
   applyCronPing,
   cronDeadlinesBody,
   cronPingBody,
+  cronPingRefusal,
 } from './cron-commands.ts';
 import { restoreFleet } from './restore.ts';
 import { cronRun, type FleetState, fleetRow, setAgents, setCronRun } from './state.ts';
@@ -68,7 +69,13 @@ export const fleetTable = defineTable({
     'fleet.maintenance': { level: 1, version: 1, schema: maintenanceBody, apply: applyMaintenance },
     'targets.assign': { level: 1, version: 1, schema: targetAgentsBody, apply: applyTargetAgents },
     'targets.status': { level: 1, version: 1, schema: targetStatusesBody, apply: applyTargetStatuses },
-    'cron.ping': { level: 1, version: 1, schema: cronPingBody, apply: applyCronPing },
+    'cron.ping': {
+      level: 1,
+      version: 1,
+      schema: cronPingBody,
+      refusal: cronPingRefusal,
+      apply: applyCronPing,
+    },
     'cron.deadlines': { level: 1, version: 1, schema: cronDeadlinesBody, apply: applyCronDeadlines },
   },
 });

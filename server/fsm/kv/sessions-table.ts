@@ -12,6 +12,7 @@ import {
   applyExpire,
   checkSessionsOf,
   createBody,
+  createRefusal,
   destroyBody,
   endSession,
   expireBody,
@@ -61,7 +62,13 @@ export const sessionsTable = defineTable({
     for (const session of saved.sessions.values()) addSession(state, { ...session, createIndex: index });
   },
   commands: {
-    'session.create': { level: 1, version: 1, schema: createBody, apply: applyCreate },
+    'session.create': {
+      level: 1,
+      version: 1,
+      schema: createBody,
+      refusal: createRefusal,
+      apply: applyCreate,
+    },
     'session.destroy': { level: 1, version: 1, schema: destroyBody, apply: applyDestroy },
     'session.expire': { level: 1, version: 1, schema: expireBody, apply: applyExpire },
   },

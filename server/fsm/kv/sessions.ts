@@ -48,20 +48,30 @@ export interface Reason {
 
 export const createBody = z.object({ id: boundedName, session: sessionDraft });
 
-export function applyCreate(change: SessionChange, body: z.infer<typeof createBody>): ApplyResult {
-  const { id, session } = body;
-  const node = change.catalog.node(session.node) ?? change.catalog.nodeIgnoringCase(session.node);
+export function createRefusal(
+  { catalog, sessions }: SessionChange['state'],
+  { session }: z.infer<typeof createBody>,
+) {
+  const node = catalog.node(session.node) ?? catalog.nodeIgnoringCase(session.node);
   if (node === undefined || node.state === 'left') return reject('BAD_REQUEST', 'Missing node registration');
   for (const checkId of checksOf(session)) {
-    const check = change.catalog.check(node.name, checkId);
+    const check = catalog.check(node.name, checkId);
     if (check === undefined) return reject('BAD_REQUEST', `Missing check '${checkId}' registration`);
     if (consulStatus(check, node.settings?.pendingStatus ?? 'critical') === 'critical') {
       return reject('BAD_REQUEST', `Check '${checkId}' is in critical state`);
     }
   }
-  if (change.state.sessions.size >= sharedLimits.sessions.max) {
+  if (sessions.size >= sharedLimits.sessions.max) {
     return tooMany(sharedLimits.sessions);
   }
+  return null;
+}
+
+export function applyCreate(change: SessionChange, body: z.infer<typeof createBody>): ApplyResult {
+  const refusal = createRefusal(change.state, body);
+  if (refusal !== null) return refusal;
+  const { id, session } = body;
+  const node = change.catalog.node(session.node) ?? change.catalog.nodeIgnoringCase(session.node)!;
   addSession(change.state, {
     ...session,
     node: node.name,

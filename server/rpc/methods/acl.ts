@@ -12,6 +12,7 @@ import { requireInitialized } from '../../enrollment/authority.ts';
 import type { AclState } from '../../fsm/acl/state.ts';
 import { defineMethods, leaderRead } from '../method.ts';
 import type { MethodContext } from './context.ts';
+import { proposeUnlessRefused } from './propose-unless-refused.ts';
 
 /** Settings for a write that first reads the leader's state. */
 const leaderWrite = { ...leaderRead, idempotency: 'notIdempotent' } as const;
@@ -87,7 +88,14 @@ export const aclMethods = defineMethods(aclRpc, {
       // Hash the JWT without its signature, because a client could turn the signature into other valid forms.
       const jwtHash = hashSecret(jwt.slice(0, jwt.lastIndexOf('.')));
       const methodIndex = method.modifyIndex;
-      await consensus.raftNode.propose({ kind: 'acl.login', v: 1, token, authMethod, methodIndex, jwtHash });
+      await proposeUnlessRefused(consensus, {
+        kind: 'acl.login',
+        v: 1,
+        token,
+        authMethod,
+        methodIndex,
+        jwtHash,
+      });
       return { ...linkedToken(consensus.fsm.state.acl, token.accessorId), secret };
     },
   },
@@ -130,7 +138,7 @@ export const aclMethods = defineMethods(aclRpc, {
       tokensOf(context);
       if (context.authority !== null) requireInitialized(consensus.fsm.state);
       const resetIndex = await context.aclReset.read();
-      await consensus.raftNode.propose({ kind: 'acl.bootstrap', v: 1, token, resetIndex });
+      await proposeUnlessRefused(consensus, { kind: 'acl.bootstrap', v: 1, token, resetIndex });
       if (resetIndex !== 0) await context.aclReset.remove();
       return {};
     },

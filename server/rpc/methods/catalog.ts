@@ -7,6 +7,7 @@ import { defineMethods } from '../method.ts';
 import { indexesMethod, queryMethod, versionsMethod } from '../read-methods.ts';
 import { limitedToRights, requireWrite } from './catalog-access.ts';
 import { leaderTasksOf } from './context.ts';
+import { proposeUnlessRefused } from './propose-unless-refused.ts';
 
 /** Maximum size of one registration in bytes, equal to Consul's limit for a KV value. */
 const writeBytesMax = 512 * 1024;
@@ -42,7 +43,7 @@ export const catalogMethods = defineMethods(catalogRpc, {
         ? { kind: 'node', node }
         : { kind: 'token', node, accessorId: access.accessorId };
       const { index, offset } = await rateLimits.write(writer, costOf(body, events), () =>
-        consensus.raftNode.propose(command, idempotencyKey, writeBytesMax),
+        proposeUnlessRefused(consensus, command, idempotencyKey, writeBytesMax),
       );
       return { index, offset };
     },

@@ -1,8 +1,11 @@
 /** Status of a server, and changes of leadership and membership. */
+
+import { isExpected } from '../../../proto/errors.ts';
 import type { RpcCalls } from '../../../proto/rpc.ts';
 import { clusterRpc } from '../../../proto/schema/rpc/cluster.ts';
 import type { State } from '../../fsm/state.ts';
 import { msUntilFinalized } from '../../leader/finalize-upgrade.ts';
+import type { Caller } from '../caller.ts';
 import { defineMethods } from '../method.ts';
 import { leaderTasksOf, type MethodContext } from './context.ts';
 
@@ -11,6 +14,13 @@ export const clusterMethods = defineMethods(clusterRpc, {
   // no token can be resolved.
   status: {
     access: 'anyone',
+    runsOn: 'any',
+    idempotency: 'read',
+    handle: (_, { context, caller }) =>
+      hasCredentials(caller) ? status(context) : restricted(status(context)),
+  },
+  'status.full': {
+    access: (_, { caller }) => caller.access().requireCredentials(),
     runsOn: 'any',
     idempotency: 'read',
     handle: (_, { context }) => status(context),
@@ -82,6 +92,20 @@ export const clusterMethods = defineMethods(clusterRpc, {
     },
   },
 });
+
+function hasCredentials(caller: Caller): boolean {
+  try {
+    return caller.access().hasCredentials;
+  } catch (error) {
+    if (!isExpected(error)) throw error;
+    return false;
+  }
+}
+
+/** Leaves out the numbers that would show a stranger when something fails. */
+function restricted({ gaps: _, ...full }: RpcCalls['status']['answer']): RpcCalls['status']['answer'] {
+  return { ...full, term: 0, commit: 0, applied: 0, firstOffset: 1, lastOffset: 0, isRestricted: true };
+}
 
 /** Status of this server, without asking others. */
 function status(context: MethodContext): RpcCalls['status']['answer'] {

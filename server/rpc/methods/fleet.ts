@@ -18,6 +18,7 @@ import { costOf } from '../../leader/rate-limits.ts';
 import { requireOwnNode } from '../caller.ts';
 import { defineMethods, leaderRead, type MethodRequest } from '../method.ts';
 import { leaderTasksOf, untilStopped } from './context.ts';
+import { proposeUnlessRefused } from './propose-unless-refused.ts';
 
 function ofOwnNode(agent: { node: string; nodeId: string }, { context, caller }: MethodRequest): void {
   requireOwnNode(context, caller, agent);
@@ -160,7 +161,7 @@ export const fleetMethods = defineMethods(fleetRpc, {
       const isChange = ping.status !== 'started' && ping.status !== catalog.check(node, cronCheckId)?.status;
       const cost = isChange ? { events: 1, bytes: 0 } : costOf(ping, 0);
       await leaderTasksOf(context).rateLimits.write({ kind: 'cron', node }, cost, () =>
-        consensus.raftNode.propose({ kind: 'cron.ping', v: 1, ...ping }),
+        proposeUnlessRefused(consensus, { kind: 'cron.ping', v: 1, ...ping }),
       );
       return {};
     },

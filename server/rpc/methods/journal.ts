@@ -8,8 +8,10 @@ import type { ParamsOf } from '../../../proto/rpc.ts';
 import { isLivenessCheckId, isReservedServiceId } from '../../../proto/schema/built-in-checks.ts';
 import type { NodeRow } from '../../../proto/schema/catalog.ts';
 import type { AgentIdentity } from '../../../proto/schema/journal.ts';
-import { hashRows } from '../../../proto/schema/rows-digest.ts';
+import { comparedRowsMax } from '../../../proto/schema/limits.ts';
+import { hashRowsInSteps } from '../../../proto/schema/rows-digest.ts';
 import { journalRpc } from '../../../proto/schema/rpc/journal.ts';
+import { runAtOnce, runSliced, type Work } from '../../../proto/slices/scheduler.ts';
 import type { Catalog } from '../../catalog/catalog.ts';
 import { dataSize } from '../../catalog/data-size.ts';
 import type { CommandBody } from '../../fsm/command.ts';
@@ -72,7 +74,7 @@ export const journalMethods = defineMethods(journalRpc, {
       const row = catalog.node(identity.node);
       const isCurrent =
         row?.state === 'alive' && row.journalId === journalId && row.revision === revision && !row.external;
-      const same = isCurrent && digest === digestOf(catalog, row);
+      const same = isCurrent && digest === (await digestOf(context, catalog, row));
       if (same) context.leaderTasks()?.agentWatch.compared(identity.node);
       const isOwnRow = row?.id === identity.nodeId && row.journalId === journalId;
       if (same || !isOwnRow || row.revision < revision) return { same, index };
@@ -93,6 +95,12 @@ export const journalMethods = defineMethods(journalRpc, {
     handle: async (params, request) => {
       const { context, consensus, caller } = request;
       const { identity } = params;
+      const sentRows = params.services.length + params.checks.length;
+      if (sentRows > comparedRowsMax)
+        throw new ExpectedError(
+          'TOO_LARGE',
+          `one request may compare ${comparedRowsMax} services and checks`,
+        );
       // Check the permission again. The node may have been revoked during the read barrier, and `ensureNode` would let
       // it back in.
       requireOwnNode(context, caller, identity);
@@ -104,18 +112,31 @@ export const journalMethods = defineMethods(journalRpc, {
         throw new ExpectedError('BUSY', text);
       }
       const command = { kind: 'sync', v: 1, ...params, limit: leaderTasksOf(context).sizeLimit } as const;
-      const rows =
-        params.services.length +
-        params.checks.length +
-        consensus.fsm.state.catalog.sizeOf(identity.node).rows;
-      const { repairs, revision } = await proposeForAgent(request, () => command, rows);
+      const result = await proposeComparison(request, command, sentRows);
       // The state machine ignores a comparison that is older than the last change that it has from this agent.
-      if (revision === params.revision) context.leaderTasks()?.agentWatch.compared(identity.node);
+      if (result.revision === params.revision && params.part?.isLast !== false)
+        context.leaderTasks()?.agentWatch.compared(identity.node);
       else synced(context, identity);
-      return { repairs, revision };
+      return result;
     },
   },
 });
+
+/** Proposes a comparison, and repeats it until all obsolete rows are removed. Other writes can run in between. */
+async function proposeComparison(
+  request: MethodRequest,
+  command: Extract<CommandBody, { kind: 'sync' }>,
+  sentRows: number,
+) {
+  const { fsm } = request.consensus;
+  for (let repairs = 0; ; ) {
+    const events = sentRows + fsm.state.catalog.sizeOf(command.identity.node).rows;
+    const result = await proposeForAgent(request, () => command, events);
+    const { revision, warnings } = result;
+    repairs += result.repairs;
+    if (!result.isUnfinished) return { repairs, revision, ...(warnings && { warnings }) };
+  }
+}
 
 /**
  * Proposes an agent's command within its rate limit. A rate-limited agent still counts as synced, because it does reach
@@ -159,7 +180,15 @@ function synced(context: MethodContext, { node }: AgentIdentity): void {
   context.leaderTasks()?.agentWatch.synced(node);
 }
 
-function digestOf(catalog: Catalog, row: NodeRow): string {
+/** Size of a node's rows up to which their digest is computed at once, so that the agent does not wait behind reads. */
+const quickDigestBytesMax = 128 * 1024;
+
+function digestOf({ clock }: MethodContext, catalog: Catalog, row: NodeRow): string | Promise<string> {
+  const work = digestSteps(catalog, row);
+  return catalog.sizeOf(row.name).bytes <= quickDigestBytesMax ? runAtOnce(work) : runSliced(clock, work);
+}
+
+function digestSteps(catalog: Catalog, row: NodeRow): Work<string> {
   const services = catalog
     .servicesOf(row.name)
     .filter(({ id }) => !isReservedServiceId(id))
@@ -170,7 +199,7 @@ function digestOf(catalog: Catalog, row: NodeRow): string {
     .map(({ id, name, notes, status, serviceId, type, definition }) => {
       return { id, name, notes, status, serviceId, type, definition };
     });
-  return hashRows(identityOf(row), services, checks);
+  return hashRowsInSteps(identityOf(row), services, checks);
 }
 
 function identityOf({

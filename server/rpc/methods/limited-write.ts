@@ -1,8 +1,10 @@
 /** Proposes a command for a host or a token, within its rate limits. */
+
 import type { CommandBody, CommandResultOf } from '../../fsm/command.ts';
 import { costOf } from '../../leader/rate-limits.ts';
 import type { MethodRequest } from '../method.ts';
 import { leaderTasksOf } from './context.ts';
+import { proposeUnlessRefused } from './propose-unless-refused.ts';
 
 /**
  * Proposes a Raft command and charges it to the node's rate limit. `events` is the highest number of events that the
@@ -18,6 +20,6 @@ export function proposeForNode<Body extends CommandBody>(
   current: () => Body = () => command,
 ): Promise<CommandResultOf<Body['kind']>> {
   return leaderTasksOf(context).rateLimits.write({ kind: 'node', node }, costOf(command, events), () =>
-    consensus.raftNode.propose(current()),
+    proposeUnlessRefused(consensus, current()),
   );
 }

@@ -2,6 +2,7 @@
  * RPC methods for sessions. The ACL rule `session "NODE"` decides who may create, renew and destroy the sessions of a
  * node.
  */
+
 import { ExpectedError } from '../../../proto/errors.ts';
 import { sessionRpc } from '../../../proto/schema/rpc/sessions.ts';
 import { makeUuid } from '../../../proto/text/uuid.ts';
@@ -9,6 +10,7 @@ import { sessionRead } from '../../reads/kv.ts';
 import { defineMethods, leaderRead, type MethodRequest } from '../method.ts';
 import { indexesMethod, queryMethod, versionsMethod } from '../read-methods.ts';
 import { leaderTasksOf } from './context.ts';
+import { proposeUnlessRefused } from './propose-unless-refused.ts';
 
 export const sessionMethods = defineMethods(sessionRpc, {
   'session.query': queryMethod(sessionRead),
@@ -20,7 +22,7 @@ export const sessionMethods = defineMethods(sessionRpc, {
     idempotency: 'notIdempotent',
     async handle(session, { consensus, context }) {
       const id = makeUuid(context.random);
-      await consensus.raftNode.propose({ kind: 'session.create', v: 1, id, session });
+      await proposeUnlessRefused(consensus, { kind: 'session.create', v: 1, id, session });
       return { id };
     },
   },

@@ -1,14 +1,20 @@
 /** Tokens with some rights, and tokens that are deleted while they are in use, on a real agent. */
+
 import { randomUUID } from 'node:crypto';
 import { Resolver } from 'node:dns/promises';
 import { once } from 'node:events';
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { WebSocket } from 'ws';
+import { publicValuesMax } from '../../../agent/http/request-handler.ts';
+import type { ClusterStatus } from '../../../agent/http/ui/cluster-status-schemas.ts';
+import { programVersion } from '../../../proto/version.ts';
+import { RaftNode } from '../../../server/consensus/raft-node.ts';
 import { until } from '../../e2e/agents.ts';
 import { freePort } from '../../ports.ts';
 import { AgentHarness } from '../agent-harness.ts';
+import { tokenlessRoutes } from '../http/tokenless-routes.ts';
 
 const root = randomUUID();
 const harness = new AgentHarness(afterAll);
@@ -56,6 +62,34 @@ acl: {enabled: true, default_policy: deny, tokens: {initial_management: ${root}}
   await harness.start();
   await untilInCatalog('serfHealth');
   await register('payroll');
+});
+
+test('without a token, no route writes a Raft entry, parses a large body, or tells the newest offset', async () => {
+  const propose = vi.spyOn(RaftNode.prototype, 'propose');
+  const large = JSON.stringify({ Tags: Array(publicValuesMax).fill('unparsed') });
+  const parse = vi.spyOn(JSON, 'parse');
+  for (const { key, method, path, body } of tokenlessRoutes) {
+    for (const each of body === null ? [null] : [body, large]) {
+      const response = await fetch(harness.url + path, { method, body: each });
+      await response.body?.cancel();
+      expect(response.headers.get('X-Rollcall-Offset') ?? '0', key).toBe('0');
+    }
+  }
+  expect(parse.mock.calls.filter(([text]) => text === large)).toEqual([]);
+  // The leader also writes on its own, for example about the warning of `payroll`.
+  const isOfLeader =
+    /^(notify\.(save|linkKey)|problems\.|warning\.|level\.|clock\.|availability\.|journal|sync)/;
+  expect(propose.mock.calls.map(([{ kind }]) => kind).filter((kind) => !isOfLeader.test(kind))).toEqual([]);
+  vi.restoreAllMocks();
+});
+
+test('the version, the term and the newest offset need a token', async () => {
+  const status = async (token: string) => (await get('/v1/status/cluster', token)).json<ClusterStatus>();
+  for (const token of ['', 'wrong'])
+    expect(await status(token)).toMatchObject({ Leader: 'web-1', Version: '', Term: 0, LastOffset: 0 });
+  const { Version, Term, LastOffset } = await status(root);
+  expect([Version, Term > 0, LastOffset > 0]).toEqual([programVersion, true, true]);
+  expect((await get('/v1/openapi.json', '')).text).not.toContain(programVersion);
 });
 
 test('measured values need the rights to the node and to the service of the check', async () => {

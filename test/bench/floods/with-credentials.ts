@@ -12,7 +12,7 @@ import { type Flood, type Host, type Hosts, ports } from './flood.ts';
 const read = ({ home }: Host, file: string) => readFileSync(`${home}/${file}`, 'utf8').trim();
 
 /** Connects to the server with the files of the client agent. */
-async function connectAsClient({ client, server }: Hosts) {
+export async function connectAsClient({ client, server }: Hosts) {
   const enrolled = (file: string) => read(client, `data/enrollment/${file}`);
   const headers = { 'X-Consul-Token': enrolled('agent.token') };
   const response = await fetch(`http://${server.address}:${ports.http}/v1/catalog/node/${client.name}`, {
@@ -108,6 +108,6 @@ export const floodsWithCredentials: Readonly<Record<string, Flood>> = {
     cause: 'check',
   })),
   'host-many-checks': deliveries(250, newCheck(4_000)),
-  'host-huge-checks': deliveries(1, newCheck(7_000_000)),
+  'host-huge-checks': deliveries(1, newCheck(4_000_000)),
   'cron-url': { target: 'server', start: pingCronJob },
 };

@@ -2,9 +2,12 @@
 
 import { randomUUID } from 'node:crypto';
 import { expect, test, vi } from 'vitest';
-import { isExpected } from '../../../proto/errors.ts';
+import { ExpectedError, isExpected } from '../../../proto/errors.ts';
+import { inputLimits } from '../../../proto/rpc/input-limits.ts';
 import type { ParamsOf, RpcMethod, RpcPeer } from '../../../proto/rpc.ts';
 import type { PolicyRule } from '../../../proto/schema/acl.ts';
+import { methods } from '../../../server/rpc/methods/index.ts';
+import { connected } from '../../proto/rpc/connected.ts';
 import { TestCluster, type TestServer, until } from '../cluster.ts';
 import { applicant, joinTokenOf } from '../enrollment/fixtures.ts';
 import { cronReport } from '../fleet/cron-report.ts';
@@ -201,6 +204,7 @@ const table: { [M in RpcMethod]: [allowed: Who[], params: ParamsOf<M>] } = {
   'snapshot.restore': [managers, { step: 'begin', id: 'x' }],
   'snapshot.save': [managers, { stale: false }],
   status: [anyone, {}],
+  'status.full': [validTokens.filter((who) => !who.startsWith('anonymous')), {}],
 };
 
 const operatorRule = (access: 'read' | 'write'): PolicyRule => ({
@@ -271,6 +275,70 @@ test.each(Object.keys(table) as RpcMethod[])('%s is refused to all but its calle
       if (await until(shared.cluster, isAllowed(server, method, peers[who]))) allowed.push(who);
     expect(allowed.sort()).toEqual(table[method][0].toSorted());
   }
+});
+
+test('no method writes a Raft entry for a caller without a token', async () => {
+  const { cluster, leader, follower } = await start();
+  await cluster.settle(5_000);
+  const writers = [];
+  for (const method of Object.keys(methods) as RpcMethod[]) {
+    const before = leader.consensus.fsm.state.index;
+    for (const server of [leader, follower]) await until(cluster, isAllowed(server, method, peers.anonymous));
+    if (leader.consensus.fsm.state.index !== before) writers.push(method);
+  }
+  expect(writers).toEqual([]);
+});
+
+/** Returns a function that sends a list over a real connection, and tells whether the server has decoded it. */
+async function connectAgent({ cluster, leader } = shared) {
+  const decoded = () => {
+    throw new ExpectedError('NOT_FOUND');
+  };
+  const all = Object.fromEntries(Object.keys(methods).map((method) => [method, decoded]));
+  const { far } = await connected({}, { ...leader.handlers!, calls: all, streams: all }, 'agent');
+  return (method: RpcMethod, values: number, token: string) => {
+    const params = Array(values).fill(0) as never;
+    const answer =
+      methods[method].kind === 'streams'
+        ? far.stream(method as never, params, { token }).next()
+        : far.call(method as never, params, { token });
+    return until(
+      cluster,
+      answer.catch(({ code }) => (code === 'NOT_FOUND' ? 'decoded' : code)),
+    );
+  };
+}
+
+test('no method decodes a large request of a caller without a token', async () => {
+  const send = await connectAgent();
+  const { valuesMax } = inputLimits.small;
+  for (const method of Object.keys(methods) as RpcMethod[]) {
+    const ignoresToken = ['anyone', 'servers'].includes(methods[method].access as string);
+    expect(await send(method, valuesMax - 5, ''), method).toBe('decoded');
+    expect(await send(method, valuesMax, ''), method).toBe(ignoresToken ? 'TOO_LARGE' : 'PERMISSION_DENIED');
+    expect(await send(method, valuesMax, 'deleted'), method).toBe(
+      ignoresToken ? 'TOO_LARGE' : 'TOKEN_UNKNOWN',
+    );
+  }
+});
+
+test('only an operator may send more values than a host', async () => {
+  const send = await connectAgent();
+  const { usual, operator } = inputLimits;
+  expect(await send('journal.deliver', usual.valuesMax - 5, 'web-1')).toBe('decoded');
+  expect(await send('journal.deliver', usual.valuesMax, 'web-1')).toBe('TOO_LARGE');
+  expect(await send('fleet.put', usual.valuesMax, 'web-1')).toBe('PERMISSION_DENIED');
+  expect(await send('fleet.put', usual.valuesMax, 'operator')).toBe('decoded');
+  expect(await send('fleet.put', operator.valuesMax, 'operator')).toBe('TOO_LARGE');
+});
+
+test('the term and the newest offset are only for callers with a token', async () => {
+  const { calls } = shared.leader.handlers!;
+  for (const peer of [peers.anonymous, peers.deletedToken])
+    expect(await calls.status({}, peer)).toMatchObject({ term: 0, commit: 0, applied: 0, lastOffset: 0 });
+  expect((await calls.status({}, peers.agent)).lastOffset).toBeGreaterThan(0);
+  const read = calls['catalog.query'](table['catalog.query'][1], peers.anonymous);
+  expect((await until(shared.cluster, read)).offset).toBe(0);
 });
 
 test('a follower that is behind accepts a new token, and the leader refuses a deleted one', async () => {

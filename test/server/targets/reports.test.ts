@@ -18,3 +18,12 @@ test('changes count only after all earlier reports, and a late report does not r
   expect(reports.receive(report(7, false, 'critical'))).toBe(true);
   expect(status()).toBe('critical');
 });
+
+test('earlier results count until the last part of a complete report has arrived', () => {
+  const reports = new Reports();
+  reports.receive(report(1, true, 'critical'));
+  reports.receive({ ...report(2, true, 'passing'), results: [], hasMore: true });
+  expect(reports.resultOf('a', 'blog', 'home', 7)?.status).toBe('critical');
+  reports.receive({ ...report(3, false, 'passing'), results: [] });
+  expect(reports.resultOf('a', 'blog', 'home', 7)).toBeUndefined();
+});

@@ -1,0 +1,111 @@
+/**
+ * Sends all services and checks of this agent to the servers, which correct the catalog. A large node sends several
+ * requests, because a server does nothing else while it decodes and applies one request.
+ */
+import { encode, isWithin } from '../../proto/codec.ts';
+import { ExpectedError, isExpected, retryAfterMsOf } from '../../proto/errors.ts';
+import type { Clock } from '../../proto/host.ts';
+import { sleep } from '../../proto/notifier.ts';
+import { inputLimits } from '../../proto/rpc/input-limits.ts';
+import type { ResultOf, Rpc, RpcCalls } from '../../proto/rpc.ts';
+import type { OwnCheck, OwnService } from '../../proto/schema/catalog.ts';
+import { comparedRowsMax } from '../../proto/schema/limits.ts';
+import { estimateBytes } from '../../proto/slices/size.ts';
+
+type Request = RpcCalls['journal.compare']['params'];
+type Answer = ResultOf<'journal.compare'>;
+
+interface Rows {
+  readonly services: OwnService[];
+  readonly checks: OwnCheck[];
+}
+
+export interface ComparisonPorts {
+  readonly clock: Clock;
+  readonly rpc: Rpc;
+  /** Aborted when the agent stops. */
+  readonly signal: AbortSignal;
+}
+
+/** Size of all rows above which check outputs are shortened, so that a comparison fits into the node's rate limit. */
+const fullOutputsBytesMax = 8 * 1024 * 1024;
+const shortOutputLength = 200;
+/** The rows of one request stay well below the servers' limits, which leaves room for the identity of the node. */
+const partBytesMax = inputLimits.usual.bytesMax / 4;
+const partValuesMax = inputLimits.usual.valuesMax / 2;
+/** Maximum wait for the rate limit between two requests, because a new leader may allow the request sooner. */
+const waitMsMax = 15_000;
+
+/** Sends the rows, and returns the sum of the corrections. Rejects if a request fails; the caller then starts again. */
+export async function sendComparison(ports: ComparisonPorts, whole: Request): Promise<Answer> {
+  const { services } = whole;
+  const isTooLarge = estimateBytes(whole, fullOutputsBytesMax) > fullOutputsBytesMax;
+  // Shortening the outputs loses little: the servers only take an output if the catalog lacks the check or has a
+  // different status for it.
+  const checks = isTooLarge
+    ? whole.checks.map((check) => ({ ...check, output: check.output.slice(0, shortOutputLength) }))
+    : whole.checks;
+  const parts = split(byService(whole.services, checks));
+  if (parts.length === 1) return ports.rpc.call('journal.compare', { ...whole, checks });
+  const ids = { services: services.map(({ id }) => id), checks: checks.map(({ id }) => id) };
+  const first = { ...whole, services: [], checks: [], part: { ids, isLast: false, warnings: [] } };
+  let answer = await ports.rpc.call('journal.compare', first);
+  let { repairs } = answer;
+  for (const rows of parts) {
+    // The servers ignore all parts if they have newer changes of this agent.
+    if (answer.revision !== whole.revision) break;
+    const part = { isLast: rows === parts.at(-1), warnings: answer.warnings ?? [] };
+    answer = await sendWithinRateLimit(ports, { ...whole, ...rows, part });
+    repairs += answer.repairs;
+  }
+  return { repairs, revision: answer.revision };
+}
+
+/** Waits for the rate limit instead of failing, because a comparison that always started again might never end. */
+async function sendWithinRateLimit(
+  { clock, rpc, signal }: ComparisonPorts,
+  request: Request,
+): Promise<Answer> {
+  while (!signal.aborted) {
+    try {
+      return await rpc.call('journal.compare', request);
+    } catch (error) {
+      if (!isExpected(error, 'RATE_LIMITED')) throw error;
+      await sleep(clock, Math.min(waitMsMax, retryAfterMsOf(error) ?? waitMsMax), signal);
+    }
+  }
+  throw new ExpectedError('STOPPING');
+}
+
+/**
+ * Groups each service with its checks, after the checks of the node. A service must not arrive before these checks,
+ * because it would count as passing. For the same reason, failing checks come first in a group.
+ */
+function byService(services: Request['services'], checks: Request['checks']): Rows[] {
+  const ofNode: Rows = { services: [], checks: [] };
+  const groups = new Map<string, Rows>(services.map((each) => [each.id, { services: [each], checks: [] }]));
+  const rank = ({ status }: OwnCheck) => ['warning', 'passing'].indexOf(status);
+  for (const check of checks.toSorted((a, b) => rank(a) - rank(b)))
+    (groups.get(check.serviceId) ?? ofNode).checks.push(check);
+  return [ofNode, ...groups.values()];
+}
+
+/** Halves the groups until each half fits into one request. A group is divided only if it is too large by itself. */
+function split(groups: readonly Rows[]): Rows[] {
+  const services = groups.flatMap((group) => group.services);
+  const checks = groups.flatMap((group) => group.checks);
+  const rows = { services, checks };
+  if (fits(rows) || (groups.length === 1 && checks.length <= 1)) return [rows];
+  if (groups.length > 1) return halves(groups).flatMap(split);
+  return halves(checks).flatMap((half, at) => split([{ services: at === 0 ? services : [], checks: half }]));
+}
+
+function halves<Item>(items: readonly Item[]): Item[][] {
+  const middle = Math.ceil(items.length / 2);
+  return [items.slice(0, middle), items.slice(middle)];
+}
+
+function fits(rows: Rows): boolean {
+  if (rows.services.length + rows.checks.length > comparedRowsMax) return false;
+  return isWithin(encode(rows), { bytesMax: partBytesMax, valuesMax: partValuesMax });
+}

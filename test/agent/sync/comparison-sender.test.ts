@@ -1,0 +1,88 @@
+/** Comparisons of large nodes, with a real server. */
+import { expect, test } from 'vitest';
+import { sendComparison } from '../../../agent/sync/comparison-sender.ts';
+import { encode, isWithin } from '../../../proto/codec.ts';
+import { inputLimits } from '../../../proto/rpc/input-limits.ts';
+import type { Rpc } from '../../../proto/rpc.ts';
+import type { OwnCheck, OwnService } from '../../../proto/schema/catalog.ts';
+import { comparedRowsMax } from '../../../proto/schema/limits.ts';
+import type { NodeLimits } from '../../../proto/schema/node-limits.ts';
+import { hashRows } from '../../../proto/schema/rows-digest.ts';
+import { localRpc } from '../../../server/rpc/in-process.ts';
+import { TestCluster, until } from '../../server/cluster.ts';
+import { checkOf, identityOf, serviceOf, turned } from '../../server/fsm-harness.ts';
+
+const head = { identity: identityOf('web'), journalId: 'j', revision: 1 };
+const ids = (prefix: string, length = comparedRowsMax + 1) =>
+  Array.from({ length }, (_, at) => `${prefix}${at}`);
+
+async function start(nodeLimits: Partial<NodeLimits> = {}) {
+  const cluster = new TestCluster('parts');
+  const { clock } = cluster;
+  const leader = await cluster.grow(1, { nodeLimits });
+  leader.gossip.setMember('web', { id: 'id-web' });
+  const server = localRpc(leader.handlers!, { ...head.identity, kind: 'agent', clusterId: '' }, clock);
+  const { catalog } = leader.consensus.fsm.state;
+  const call: Rpc['call'] = (method, params) => {
+    expect(isWithin(encode(params), inputLimits.usual)).toBe(true);
+    // Between two requests, no service may count as passing because its check has not arrived.
+    expect(catalog.servicesOf('web').filter(({ id }) => !catalog.check('web', id))).toEqual([]);
+    return server.call(method, params);
+  };
+  const ports = { clock, rpc: { ...server, call }, signal: new AbortController().signal };
+  /** Resolves with whether the catalog matches afterwards. */
+  const compare = async (services: OwnService[], checks: OwnCheck[]) => {
+    await until(cluster, sendComparison(ports, { ...head, services, checks }));
+    const digest = hashRows(head.identity, services, checks);
+    return (await until(cluster, call('journal.digest', { ...head, digest }))).same;
+  };
+  const register = (names: string[], fields: Partial<OwnService> = {}) =>
+    compare(
+      names.map((id) => serviceOf(id, fields)),
+      names.map((id) => checkOf(id, { serviceId: id })),
+    );
+  return { cluster, server, catalog, compare, register };
+}
+
+test('a node with more rows or values than one request may have is registered, replaced and emptied', async () => {
+  const { register } = await start({ rowsMax: 600 });
+  const meta = Object.fromEntries(ids('k').map((key) => [key, '']));
+  expect(await register(ids('a'))).toBe(true);
+  expect(await register(ids('b'))).toBe(true);
+  expect(await register(ids('c', 90), { meta, tags: ids('t') })).toBe(true);
+  expect(await register([])).toBe(true);
+});
+
+test('the size warning stays if any part did not fit, and ends when all parts fit', async () => {
+  const { compare, catalog } = await start({ rowsMax: 300 });
+  const checks = ids('a', 290).map((id) => checkOf(id));
+  await compare([], checks);
+  await compare([], [...ids('b', 20).map((id) => checkOf(id)), ...checks]);
+  expect(catalog.check('web', '_agent_size_limit')).toBeDefined();
+  expect(await compare([], checks)).toBe(true);
+});
+
+test('a comparison continues after the rate limit has stopped one of its parts', async () => {
+  const { compare } = await start({ bytesMax: 120_000, bytesPerSecond: 20_000 });
+  const checks = ids('a').map((id) => checkOf(id));
+  await compare([], checks);
+  expect(
+    await compare(
+      [],
+      checks.map((check) => ({ ...check, output: 'x'.repeat(1_200) })),
+    ),
+  ).toBe(true);
+});
+
+test('one request of a host changes a bounded number of rows', async () => {
+  const { cluster, server, register } = await start();
+  const whole = { ...head, services: [], checks: ids('a').map((id) => checkOf(id)) };
+  await expect(until(cluster, server.call('journal.compare', whole))).rejects.toMatchObject({
+    code: 'TOO_LARGE',
+  });
+  await register(ids('a'));
+  const records = ids('', 20).map((_, at) => turned(at + 2, 'a0', at % 2 ? 'passing' : 'critical'));
+  const deliver = async () =>
+    (await until(cluster, server.call('journal.deliver', { ...head, records }))).revision;
+  expect([await deliver(), await deliver()]).toEqual([17, 21]);
+});

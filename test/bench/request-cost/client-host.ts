@@ -1,0 +1,124 @@
+/** The most expensive requests that we know for the token of a client host: first the largest inputs, then a full node. */
+import { readFileSync } from 'node:fs';
+import { sendComparison } from '../../../agent/sync/comparison-sender.ts';
+import { hostClock } from '../../../proto/host-clock.ts';
+import { inputLimits } from '../../../proto/rpc/input-limits.ts';
+import type { CallMethod, Rpc } from '../../../proto/rpc.ts';
+import type { OwnCheck, OwnService } from '../../../proto/schema/catalog.ts';
+import type { AgentIdentity } from '../../../proto/schema/journal.ts';
+import { checkOf, serviceOf } from '../../server/fsm-harness.ts';
+import { hosts, operatorHeaders } from '../floods/cluster.ts';
+import { ports } from '../floods/flood.ts';
+import { http, listOf, mapOf, printBlock, type Send } from './meter.ts';
+
+const { valuesMax, bytesMax } = inputLimits.usual;
+
+class ClientHost {
+  readonly token = readFileSync(`${hosts.client.home}/data/enrollment/agent.token`, 'utf8').trim();
+  readonly identity: AgentIdentity;
+  readonly #rpc: Rpc;
+  #journals = 0;
+
+  constructor(rpc: Rpc, identity: AgentIdentity) {
+    this.#rpc = rpc;
+    this.identity = identity;
+  }
+
+  call(method: CallMethod, params: object): Send {
+    const own = { identity: this.identity, ...this.identity, journalId: 'j', revision: 0, digest: '' };
+    return () => this.#rpc.call(method, { ...own, ...params } as never, { timeoutMs: 60_000 });
+  }
+
+  deliver(drafts: readonly object[]): Send {
+    const records = drafts.map((draft, at) => ({ ...draft, revision: at + 1, observedAtWallMs: Date.now() }));
+    return this.call('journal.deliver', { journalId: `j${this.#journals++}`, records });
+  }
+
+  compare(services: OwnService[], checks: OwnCheck[]): Send {
+    const ports = { clock: hostClock(), rpc: this.#rpc, signal: new AbortController().signal };
+    return () =>
+      sendComparison(ports, { identity: this.identity, journalId: 'j', revision: 0, services, checks });
+  }
+
+  get(path: string): Send {
+    return http('GET', path, null, this.token);
+  }
+
+  put(path: string, body: object): Send {
+    return http('PUT', path, JSON.stringify(body), this.token);
+  }
+}
+
+export async function measureHost(rpc: Rpc, identity: AgentIdentity): Promise<void> {
+  // Take the token from the real agent, which would otherwise undo the changes.
+  const url = `http://${hosts.client.address}:${ports.http}/v1/agent/token/agent`;
+  await fetch(url, { method: 'PUT', headers: operatorHeaders(), body: '{"Token":"anonymous"}' });
+  console.log(
+    '\nA client host: longest block of the main thread in ms of CPU time (target 100; up to 20 too high)',
+  );
+  const host = new ClientHost(rpc, identity);
+  await measureInputs(host);
+  for (const services of [500, 4_900]) await measureNode(host, services);
+}
+
+async function measureInputs(host: ClientHost): Promise<void> {
+  const most = valuesMax - 256;
+  const Node = host.identity.node;
+  const texts = listOf(50, (at) => checkOf(`c${at}`, { output: 'a'.repeat(8_000) }));
+  const requests = {
+    'values above the limit': host.call('fleet.work', { extra: listOf(valuesMax, () => ({})) }),
+    'empty maps': host.call('fleet.work', { extra: listOf(most, () => ({})) }),
+    'one large map': host.call('fleet.work', { meta: mapOf(most / 2, 'x') }),
+    'one large map of errors': host.call('fleet.work', { meta: mapOf(most / 2, 1) }),
+    'maps with different keys': host.call('fleet.work', {
+      extra: listOf(most / 17, (at) => mapOf(8, 1, `k${at}-`)),
+    }),
+    'a list of errors': host.call('journal.compare', { services: listOf(most, () => ({})) }),
+    'a long text': host.call('fleet.work', { extra: 'ä'.repeat(bytesMax / 2 - 1_024) }),
+    'JSON with a large map of errors': host.put('/v1/catalog/register', {
+      Node,
+      NodeMeta: mapOf(most / 2, 1),
+    }),
+    'JSON with unknown keys': host.put('/v1/agent/check/register', mapOf(most / 2, 1)),
+    'long outputs': host.compare([], texts),
+    'a filter on them': host.get(`/v1/health/node/${Node}?filter=Output matches "(a|b)*[ab]{230}[cd]$"`),
+    'a search in them': host.get(`/v1/lists/checks?search=${'a'.repeat(200)}b`),
+    '2,000 failing checks in one registration': host.put('/v1/catalog/register', {
+      ...{ Node, SkipNodeUpdate: true },
+      Checks: listOf(2_000, (at) => ({ Name: `c${at}`, Status: 'critical' })),
+    }),
+    'their removal': host.compare([], []),
+  };
+  for (const [name, send] of Object.entries(requests)) await printBlock(name, send);
+}
+
+/** Each service has its own name and one check. 4,900 services are close to the default limit of rows. */
+async function measureNode(host: ClientHost, count: number): Promise<void> {
+  const services = listOf(count, (at) => serviceOf(`s${at}`));
+  const checks = [checkOf('host'), ...services.map(({ id }) => checkOf(id, { serviceId: id }))];
+  const turn = (check: string, status: string) => ({
+    kind: 'check.status',
+    check,
+    status,
+    output: '',
+    cause: 'check',
+  });
+  const some = services.slice(0, 1_000);
+  const requests = {
+    registration: host.compare(services, checks),
+    digest: host.call('journal.digest', {}),
+    'all service names': host.get('/v1/catalog/services'),
+    'all checks': host.get('/v1/health/state/any'),
+    'a batch of changed services': host.deliver(
+      some.map((each) => ({ kind: 'service.put', service: { ...each, port: 1 } })),
+    ),
+    'a batch of failures': host.deliver(some.map(({ id }) => turn(id, 'critical'))),
+    'a batch of removals': host.deliver(some.map(({ id }) => ({ kind: 'service.remove', service: id }))),
+    'a flapping check of the node': host.deliver(
+      listOf(999, (at) => turn('host', at % 2 ? 'passing' : 'critical')),
+    ),
+    'all problems': host.get('/v1/problems'),
+    'deregistration of the node': host.put('/v1/catalog/deregister', { Node: host.identity.node }),
+  };
+  for (const [name, send] of Object.entries(requests)) await printBlock(`${count} services, ${name}`, send);
+}

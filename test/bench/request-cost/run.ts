@@ -1,0 +1,24 @@
+/**
+ * Measures what single requests cost a real server of an enrolled cluster, in about a minute:
+ *
+ *     npm run bench:requests [-- strangers|host]
+ *
+ * `strangers` prints the CPU time of each RPC method and HTTP route that needs no token (target: 10 ms). `host` prints
+ * for how long the most expensive requests of a client host block the main thread (target: 100 ms). All times are CPU
+ * times, so other programs on the machine matter little. The exit code is 1 if a target is missed.
+ */
+import { enrollHosts, hosts, startCluster } from '../floods/cluster.ts';
+import { connectAsClient } from '../floods/with-credentials.ts';
+import { measureHost } from './client-host.ts';
+import { misses, prepareMeter } from './meter.ts';
+import { measureStrangers } from './strangers.ts';
+
+const [only] = process.argv.slice(2);
+await enrollHosts();
+prepareMeter();
+await startCluster();
+const { rpc, identity } = await connectAsClient(hosts);
+if (only !== 'host') await measureStrangers(rpc);
+if (only !== 'strangers') await measureHost(rpc, identity);
+console.log(`\n${misses.length} above their target${misses.map((name) => `\n  ${name}`).join('')}`);
+process.exit(Math.min(1, misses.length));
