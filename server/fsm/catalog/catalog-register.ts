@@ -24,12 +24,15 @@ import {
   type SizeLimit,
   serviceGrowth,
   setWarning,
+  sizeWarning,
   statusOnly,
   warnOfSize,
 } from './size-limit.ts';
 
 type Register = WireBody<'catalog.register'>;
 type ExternalNode = Register['node'] & Pick<NodeRow, 'appliedAs'>;
+
+type RegisterState = Change<AllowedServices & RevokedNames>['state'];
 
 const meta: EventMeta = { Cause: 'operator' };
 
@@ -41,9 +44,34 @@ export function applyRegister(
   change: Change<AllowedServices & RevokedNames>,
   body: Register & { readonly limit?: SizeLimit },
 ): ApplyResult {
-  const refusal = registrationError(change, body);
+  const refusal = registrationError(change.state, body);
   if (refusal !== null) return refusal;
-  const { node, service, limit = noSizeLimit } = body;
+  const { node, limit = noSizeLimit } = body;
+  const { newService, checks, growth } = rowsToWrite(change, body, limit);
+  if (checks === null) return reject('NODE_FULL', warnOfSize(change, node.name, limit, growth.rows));
+  registerNode(change, node);
+  if (newService !== null) putService(change, node.name, newService, meta);
+  for (const check of checks) putCheck(change, check, meta, 'newest');
+  if (growth.rows > 0) endSizeWarning(change, node.name);
+  return {};
+}
+
+/**
+ * Returns why a registration would be rejected, or null. The first registration that does not fit is not refused here,
+ * because its command writes the warning that the node is full.
+ */
+export function registerRefusal(state: RegisterState, body: Register & { readonly limit?: SizeLimit }) {
+  const { node, limit = noSizeLimit } = body;
+  const refusal = registrationError(state, body);
+  if (refusal !== null || state.catalog.check(node.name, builtInChecks.sizeLimit.id) === undefined)
+    return refusal;
+  const { checks, growth } = rowsToWrite(state, body, limit);
+  return checks === null ? reject('NODE_FULL', sizeWarning(state, node.name, limit, growth.rows)) : null;
+}
+
+/** Returns what a registration writes within the node's size limit. `checks` is null if the registration does not fit. */
+function rowsToWrite(change: Pick<Change, 'catalog'>, body: Register, limit: SizeLimit) {
+  const { node, service } = body;
   let checks = body.checks.map((check): CheckInput => {
     const owner =
       check.serviceId === service?.id ? service : change.catalog.service(node.name, check.serviceId);
@@ -59,21 +87,17 @@ export function applyRegister(
       return { ...check, status, output };
     });
     if (!fits(change, node.name, growthOf(change, node.name, newService, withOldResults), limit))
-      return reject('NODE_FULL', warnOfSize(change, node.name, limit, growth.rows));
+      return { newService, checks: null, growth };
     checks = checks.map((check) => {
       const { status, output } = statusOnly(change, check) ?? check;
       return { ...check, status, output };
     });
   }
-  registerNode(change, node);
-  if (newService !== null) putService(change, node.name, newService, meta);
-  for (const check of checks) putCheck(change, check, meta, 'newest');
-  if (growth.rows > 0) endSizeWarning(change, node.name);
-  return {};
+  return { newService, checks, growth };
 }
 
 function growthOf(
-  change: Change,
+  change: Pick<Change, 'catalog'>,
   node: string,
   service: Register['service'],
   checks: readonly CheckInput[],
@@ -98,15 +122,12 @@ export function endSizeWarning(change: Change, node: string): void {
   if (change.catalog.node(node)?.external) setWarning(change, node, builtInChecks.sizeLimit, '');
 }
 
-function registrationError(
-  change: Change<AllowedServices & RevokedNames>,
-  body: Register,
-): { error: CommandError } | null {
-  const { catalog } = change;
+function registrationError(state: RegisterState, body: Register): { error: CommandError } | null {
+  const { catalog } = state;
   const { name, id } = body.node;
   const row = catalog.node(name);
   if (row?.appliedAs !== undefined) return fleetNodeError(row);
-  const denial = enrolledHostError(change.state, body, row);
+  const denial = enrolledHostError(state, body, row);
   if (denial !== null) return reject('PERMISSION_DENIED', `Permission denied: ${denial}`);
   if (row !== undefined && id !== '' && row.id !== '' && row.id !== id && row.state === 'alive') {
     return reject(
