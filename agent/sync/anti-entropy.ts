@@ -351,7 +351,11 @@ export class AntiEntropy {
       checks: state.ownChecks(),
     };
     const { signal } = this.#stopping;
-    const { repairs, revision: held, serviceRefusal = '' } = await sendComparison({ clock, rpc, signal }, rows);
+    const {
+      repairs,
+      revision: held,
+      serviceRefusal = '',
+    } = await sendComparison({ clock, rpc, signal }, rows);
     this.#comparedAtWallMs = clock.wallMs();
     this.#onServiceRefusal(serviceRefusal);
     if (repairs > 0) logger.info(`anti-entropy: corrected ${repairs} catalog entries of this node`);

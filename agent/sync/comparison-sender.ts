@@ -58,7 +58,7 @@ export async function sendComparison(ports: ComparisonPorts, whole: Request): Pr
     answer = await sendWithinRateLimit(ports, { ...whole, ...rows, part });
     repairs += answer.repairs;
   }
-  return { repairs, revision: answer.revision };
+  return { ...answer, repairs };
 }
 
 /** Waits for the rate limit instead of failing, because a comparison that always started again might never end. */

@@ -25,7 +25,7 @@ npm run sim -- --history [OPTIONS]  who is notified of what, compared with a mod
 --seed SEED         default: random
 --seeds COUNT       runs COUNT seeds, starting with the number SEED
 --workers COUNT     seeds at the same time; default: the number of processors
---minutes MINUTES   virtual time with faults; default 1, with --gossip and --liar 2, with --history 10
+--minutes MINUTES   virtual time with faults; default 1, with --gossip 2, with --history 10
 --nodes COUNT       servers, default 5; with --gossip members, default 50
 --agents COUNT      agents that are not servers
 --faults KIND,…     only with --system: ${systemFaultKinds.join(', ')};
@@ -61,7 +61,7 @@ async function main(): Promise<void> {
     ...(locks && { locks }),
     ...(targets && { targets }),
     nodes: integer('nodes', values.nodes ?? (gossip ? '50' : '5'), 1),
-    minutes: positive('minutes', values.minutes ?? (gossip || liar ? '2' : history ? '10' : '1')),
+    minutes: positive('minutes', values.minutes ?? (gossip ? '2' : history ? '10' : '1')),
     ...(values.agents !== undefined && { agents: integer('agents', values.agents, 1) }),
     ...(values.transitions !== undefined && {
       transitionsPerSecond: positive('transitions', values.transitions),

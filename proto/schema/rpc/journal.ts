@@ -82,12 +82,14 @@ export const journalRpc = {
    * Sends all of the agent's services and checks, after `journal.digest` has found a difference. The leader corrects
    * the catalog. A node with more than `comparedRowsMax` rows sends them in several requests; see `comparisonPart`.
    */
-  'journal.compare': call(compareParams).returns<{
-    /** Number of corrected rows. */
-    repairs: number;
-    /** For a part: the value of `part.warnings` in the next request. */
-    warnings?: string[];
-    /** Sequence number of the last record of the agent's journal that the catalog has applied. */
-    revision: number;
-  } & ServiceRefusal>(),
+  'journal.compare': call(compareParams).returns<
+    {
+      /** Number of corrected rows. */
+      repairs: number;
+      /** For a part: the value of `part.warnings` in the next request. */
+      warnings?: string[];
+      /** Sequence number of the last record of the agent's journal that the catalog has applied. */
+      revision: number;
+    } & ServiceRefusal
+  >(),
 };

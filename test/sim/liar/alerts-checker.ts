@@ -37,8 +37,16 @@ export class AlertsChecker {
     this.#truth = truth;
     this.#count = count;
     const never = Number.NEGATIVE_INFINITY;
-    const first = { state: 'healthy', sinceMs: never, earlierSinceMs: never, liarUntilMs: never, wasTold: true } as const;
-    this.#tracked = new Map(truth.subjects.map((subject) => [subject.key, { ...first, subject, open: new Set() }]));
+    const first = {
+      state: 'healthy',
+      sinceMs: never,
+      earlierSinceMs: never,
+      liarUntilMs: never,
+      wasTold: true,
+    } as const;
+    this.#tracked = new Map(
+      truth.subjects.map((subject) => [subject.key, { ...first, subject, open: new Set() }]),
+    );
   }
 
   /** The deadlines begin again, because the server may have been the leader. */
@@ -48,7 +56,9 @@ export class AlertsChecker {
 
   /** Whether the receivers know the state of everything that this node affects. */
   isTold(node: string): boolean {
-    return [...this.#tracked.values()].every(({ subject, wasTold }) => wasTold || !subject.nodes.includes(node));
+    return [...this.#tracked.values()].every(
+      ({ subject, wasTold }) => wasTold || !subject.nodes.includes(node),
+    );
   }
 
   /** Call it after each change of the truth, and every second. */
@@ -57,7 +67,8 @@ export class AlertsChecker {
     for (const tracked of this.#tracked.values()) {
       const { subject, open } = tracked;
       const state = subject.state();
-      if (state !== tracked.state) Object.assign(tracked, { state, earlierSinceMs: tracked.sinceMs, sinceMs: nowMs, wasTold: false });
+      if (state !== tracked.state)
+        Object.assign(tracked, { state, earlierSinceMs: tracked.sinceMs, sinceMs: nowMs, wasTold: false });
       if (state === 'liar') tracked.liarUntilMs = nowMs;
       const missing = subject.receivers.filter((name) => !open.has(name));
       const untold = { failing: missing, healthy: [...open], either: [], liar: [] }[state];
@@ -95,10 +106,18 @@ export class AlertsChecker {
     else open.delete(receiver);
     if (nowMs < liarUntilMs + programMs) return;
     const isResponsible = subject.receivers.includes(receiver);
-    if (isOpen && !isResponsible && receiver !== 'everything') this.#violate('only the right receivers are told', tracked, text);
+    if (isOpen && !isResponsible && receiver !== 'everything')
+      this.#violate('only the right receivers are told', tracked, text);
     // A message can still be about an earlier state.
-    if (isOpen && state === 'healthy' && nowMs > sinceMs + programMs) this.#violate('no false alarm', tracked, text);
-    if (!isOpen && isResponsible && state === 'failing' && nowMs > earlierSinceMs + programMs && nowMs > sinceMs + 5_000)
+    if (isOpen && state === 'healthy' && nowMs > sinceMs + programMs)
+      this.#violate('no false alarm', tracked, text);
+    if (
+      !isOpen &&
+      isResponsible &&
+      state === 'failing' &&
+      nowMs > earlierSinceMs + programMs &&
+      nowMs > sinceMs + 5_000
+    )
       this.#violate('no false recovery', tracked, text);
   }
 
@@ -106,7 +125,8 @@ export class AlertsChecker {
   #isAllowed({ node, check, status, service, serviceName = service }: Alert): boolean {
     if (node === liarName) return true;
     if (node === '' && check === '') return this.#truth.allows(serviceName);
-    if (check === '_server_tolerance') return Number.isFinite(this.#serverFailedMs);
+    if (check === '_server_voter')
+      return this.#tracked.get(`node ${node}`)!.open.size > 0 || !this.#truth.isUp(node);
     return status === 'warning' && warningsAboutLies.includes(check);
   }
 

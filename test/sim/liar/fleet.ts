@@ -1,5 +1,6 @@
 /** The hosts, services and routes of the simulation with a lying host, and who must be told about what. */
 import type { Notification } from '../../../server/notify/notification.ts';
+import { apply, targetOf } from '../system/applying.ts';
 import { WholeSystem } from '../system/cluster.ts';
 import { startEnrolled } from '../system/enrollment.ts';
 import type { SystemHost } from '../system/host.ts';
@@ -18,6 +19,8 @@ export interface Service {
 export const liarName = 'a0';
 /** The services that the liar may register, if its join token has a list. */
 export const liarServices = ['cache', 'own'];
+/** A device that only the servers check. */
+export const targetName = 'printer';
 export const services: readonly Service[] = [
   { name: 'shop', nodes: ['a1'], team: 'red' },
   { name: 'queue', nodes: ['a2', 'a3'], team: 'blue' },
@@ -43,8 +46,9 @@ const routes = [
 const notify = {
   routes: routes.map((route) => ({ ...route, flapping: false })),
   receivers: routes.map(({ receiver }) => ({ type: 'webhook', name: receiver, url: 'https://example.com' })),
-  // Three client hosts, one server and the liar can fail together, so a sixth failure is false.
-  outage: { min: 6 },
+  // Three client hosts, one server, the target and the liar can fail together, so a seventh failure is false.
+  outage: { min: 7 },
+  on_quorum_loss: ['everything'],
 };
 
 /** The name under which `Devices` has the program of an instance. */
@@ -61,7 +65,11 @@ export async function createFleet(seed: number | string): Promise<WholeSystem> {
 }
 
 /** With `isLimited`, the liar may register only `liarServices`. */
-export function startFleet(system: WholeSystem, isLimited: boolean, receive: (notification: Notification) => void): Promise<void> {
+export async function startFleet(
+  system: WholeSystem,
+  isLimited: boolean,
+  receive: (notification: Notification) => void,
+): Promise<void> {
   for (const host of system.hosts) {
     host.programs = [];
     host.serverPorts = (process) => ({
@@ -75,11 +83,22 @@ export function startFleet(system: WholeSystem, isLimited: boolean, receive: (no
       }),
     });
   }
-  return startEnrolled(system, { fileOf, services: isLimited ? { [liarName]: liarServices } : {} });
+  // Most seeds save the CPU time for encryption and for frequent Raft heartbeats. The liar has the key anyway.
+  const isEncrypted = system.random.chance(0.1);
+  const performance = { raft_multiplier: system.random.chance(0.1) ? 1 : 4 };
+  await startEnrolled(system, {
+    isEncrypted,
+    fileOf: (host) => (host.isServer ? { notify, performance } : clientFile(host)),
+    services: isLimited ? { [liarName]: liarServices } : {},
+  });
+  const target = targetOf(system, targetName, {
+    labels: { team: 'red' },
+    from: { select: { node: ['s*'] } },
+  });
+  await apply(system, { targets: [target] });
 }
 
-function fileOf(host: SystemHost): object {
-  if (host.isServer) return { notify };
+function clientFile(host: SystemHost): object {
   return {
     services: services
       .filter(({ nodes }) => nodes.includes(host.name))
@@ -88,7 +107,15 @@ function fileOf(host: SystemHost): object {
         tags: [team],
         meta: { team },
         ...(parent && { depends_on: [parent] }),
-        checks: [{ id: `${name}-port`, tcp: `${programOf(name, host.name)}:80`, interval: '5s', start_period: '0s', labels: { team } }],
+        checks: [
+          {
+            id: `${name}-port`,
+            tcp: `${programOf(name, host.name)}:80`,
+            interval: '5s',
+            start_period: '0s',
+            labels: { team },
+          },
+        ],
       })),
   };
 }

@@ -47,7 +47,7 @@ function draw(def: z.core.$ZodTypes['_zod']['def'], values: Values, field: strin
     case 'catch':
       return inner(def.innerType);
     case 'pipe':
-      return inner(def.in);
+      return inner(def.in._zod.def.type === 'custom' ? def.out : def.in);
     case 'lazy':
       return inner(def.getter());
     case 'union':
@@ -69,7 +69,12 @@ function draw(def: z.core.$ZodTypes['_zod']['def'], values: Values, field: strin
     case 'custom':
     case 'unknown':
     case 'any':
-      return random.pick([null, random.bytes(8), values.text(field), { [values.text('')]: values.number('') }]);
+      return random.pick([
+        null,
+        random.bytes(8),
+        values.text(field),
+        { [values.text('')]: values.number('') },
+      ]);
     default:
       throw new Error(`cannot generate ${field}, which has the zod type "${def.type}"`);
   }

@@ -1,8 +1,19 @@
 /** Generates gossip messages from the codecs of memberlist, Serf and rollcall. The zero value of a codec gives its fields and their types. */
 import { textToIp } from '../../../agent/gossip/members/addresses.ts';
 import { encodeStreamMessage } from '../../../proto/gossip/memberlist-codec.ts';
-import { memberlistStructs, type PacketMessage, type PushPull, pushNodeState, type StreamMessage, serfStructs } from '../../../proto/gossip/messages.ts';
-import { decodeRollcallMessage, encodeRollcallMessage, rollcallMark } from '../../../proto/gossip/rollcall-messages.ts';
+import {
+  memberlistStructs,
+  type PacketMessage,
+  type PushPull,
+  pushNodeState,
+  type StreamMessage,
+  serfStructs,
+} from '../../../proto/gossip/messages.ts';
+import {
+  decodeRollcallMessage,
+  encodeRollcallMessage,
+  rollcallMark,
+} from '../../../proto/gossip/rollcall-messages.ts';
 import { encodeFilter } from '../../../proto/gossip/serf/query-filter.ts';
 import { encodeSerf } from '../../../proto/gossip/serf/serf-codec.ts';
 import { encodeTags } from '../../../proto/gossip/serf/tags.ts';
@@ -14,10 +25,22 @@ const rollcallZeros = Array.from({ length: 32 }, (_, type) => type).flatMap(
 );
 const { err: _, ...packetStructs } = memberlistStructs;
 /** The messages that change the state of a member are listed again, so that they are drawn more often. */
-const memberlistZeros = [...Object.values(packetStructs), ...(['alive', 'alive', 'alive', 'alive', 'suspect', 'dead', 'dead'] as const).map((type) => packetStructs[type])].map(({ zero }) => zero);
-const serfZeros = [...Object.values(serfStructs), ...(['serf.leave', 'serf.leave', 'serf.userEvent', 'serf.query'] as const).map((type) => serfStructs[type])].map(({ zero }) => zero);
+const memberlistZeros = [
+  ...Object.values(packetStructs),
+  ...(['alive', 'alive', 'alive', 'alive', 'suspect', 'dead', 'dead'] as const).map(
+    (type) => packetStructs[type],
+  ),
+].map(({ zero }) => zero);
+const serfZeros = [
+  ...Object.values(serfStructs),
+  ...(['serf.leave', 'serf.leave', 'serf.userEvent', 'serf.query'] as const).map((type) => serfStructs[type]),
+].map(({ zero }) => zero);
 const eventNames = ['rollcall:check', 'rollcall:agent-stalled', 'rollcall:agent-resumed', 'consul:event:a'];
-const queryNames = ['rollcall:members', 'rollcall:health', ...['conflict', 'ping', 'install-key', 'use-key', 'remove-key', 'list-keys'].map((name) => `_serf_${name}`)];
+const queryNames = [
+  'rollcall:members',
+  'rollcall:health',
+  ...['conflict', 'ping', 'install-key', 'use-key', 'remove-key', 'list-keys'].map((name) => `_serf_${name}`),
+];
 const optionalTags = ['id', 'id', 'rc_port', 'rc_expect', 'rc_level', 'rc_copy_of', 'rc_exit', 'rc_http'];
 
 export function packetMessage(values: Values): PacketMessage {
@@ -81,14 +104,16 @@ function maximumOf(field: string): number {
 /** The fields with a format that their zero value does not show. */
 const specialFields: Readonly<Record<string, (values: Values) => unknown>> = {
   meta: (values) => encodeTags(changedTags(values.member().tags, values)),
-  vsn: ({ random }) => (random.chance(0.9) ? Uint8Array.of(1, 5, 2, 2, 5, 4) : random.bytes(6).map((byte) => byte % 6)),
+  vsn: ({ random }) =>
+    random.chance(0.9) ? Uint8Array.of(1, 5, 2, 2, 5, 4) : random.bytes(6).map((byte) => byte % 6),
   state: ({ random }) => random.pick(['alive', 'alive', 'suspect', 'dead', 'left']),
   // A `dead` message from the member itself means that the member has left.
   from: (values) => values.random.pick([values.member(), values.random.pick(values.known.members)]).name,
   payload,
   pushPull: (values) => encodeStreamMessage(pushPull(values)),
   filters: (values) => values.some(() => encodeFilter({ kind: 'nodes', nodes: [values.member().name] })),
-  statusLtimes: (values) => new Map(values.some(() => [values.member().name, values.number('ltime')] as const)),
+  statusLtimes: (values) =>
+    new Map(values.some(() => [values.member().name, values.number('ltime')] as const)),
   member: (values) => ({
     ...filled({ name: '', addr: null, port: 0 }, values),
     ...{ delegateCur: 4, delegateMax: 5, delegateMin: 2, protocolCur: 2, protocolMax: 5, protocolMin: 1 },
@@ -98,7 +123,10 @@ const specialFields: Readonly<Record<string, (values: Values) => unknown>> = {
   'serf.userEvent.name': ({ random }) => random.pick(eventNames),
   'serf.query.name': ({ random }) => random.pick(queryNames),
   'serf.pushPull.events': (values) =>
-    values.some(() => ({ ltime: values.number('ltime'), events: [filled(serfStructs['serf.userEvent'].zero, values)] })),
+    values.some(() => ({
+      ltime: values.number('ltime'),
+      events: [filled(serfStructs['serf.userEvent'].zero, values)],
+    })),
 };
 
 function changedTags(real: Readonly<Record<string, string>>, values: Values): Map<string, string> {

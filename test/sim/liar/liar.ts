@@ -6,7 +6,7 @@ import { VirtualProcess } from '../machine/process.ts';
 import { SeededRandom } from '../machine/random.ts';
 import type { WholeSystem } from '../system/cluster.ts';
 import type { SystemHost } from '../system/host.ts';
-import { liarName } from './fleet.ts';
+import { liarName, targetName } from './fleet.ts';
 import { LyingGossip } from './lying-gossip.ts';
 import { LyingRpc } from './lying-rpc.ts';
 import { type Knowledge, Values } from './values.ts';
@@ -34,10 +34,11 @@ export class Liar {
     this.#random = random;
     this.#count = count;
     this.#known = knowledgeOf(system, random, victim);
-    this.#gossip = new LyingGossip(system.network, newValues);
+    const keys = stolen.keys.map((key) => Buffer.from(key, 'base64'));
+    this.#gossip = new LyingGossip(system.network, keys, newValues);
     const network = system.tcp.ofProcess(stolen.host, clock);
     const onBug = (error: unknown, method: string) => system.noteBug(`the liar's ${method}`, error);
-    this.#rpc = new LyingRpc({ clock, random, network, newValues, count, onBug });
+    this.#rpc = new LyingRpc({ clock, random, network, keys: () => keys, newValues, count, onBug });
     // The real agent corrects the lies about its own node, and answers some calls of the servers.
     if (random.chance(0.3)) return;
     system.note('the liar replaces the agent of its host');
@@ -54,7 +55,8 @@ export class Liar {
       // With few new lies, the effect of a lie lasts, because no other lie undoes it.
       this.#every(random.pick([400, 1_500, 10_000]), () => tell(random.unit()));
       if (this.#known.victim === null) continue;
-      for (const seed of [random.unit(), random.unit()]) this.#every(random.pick([700, 3_000]), () => tell(seed));
+      for (const seed of [random.unit(), random.unit()])
+        this.#every(random.pick([700, 3_000]), () => tell(seed));
     }
   }
 
@@ -74,7 +76,8 @@ export class Liar {
     let closers: Array<() => void> = [];
     const toggle = () => {
       for (const close of closers) close();
-      closers = closers.length > 0 ? [] : this.#known.invented.map(({ address }) => this.#gossip.listen(address));
+      closers =
+        closers.length > 0 ? [] : this.#known.invented.map(({ address }) => this.#gossip.listen(address));
     };
     toggle();
     this.#every(this.#random.pick([30_000, 600_000]), toggle);
@@ -112,7 +115,7 @@ function knowledgeOf(system: WholeSystem, random: SeededRandom, victim: SystemHo
     self,
     members,
     invented: Array.from({ length: inventedCount }, (_, n) => ({
-      name: `invented-${n}`,
+      name: n === 0 ? targetName : `invented-${n}`,
       address: { host: self.address.host, port: 9_000 + n },
       tags: { ...random.pick(members).tags, id: makeUuid(random) },
     })),

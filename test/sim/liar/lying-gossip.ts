@@ -4,23 +4,27 @@ import { type StreamReader, streamDone, streamMore } from '../../../agent/gossip
 import { noLabel } from '../../../proto/gossip/label.ts';
 import { encodeMessage } from '../../../proto/gossip/memberlist-codec.ts';
 import { type PacketMessage, type StreamMessage, serfStructs } from '../../../proto/gossip/messages.ts';
-import { decodePacket, encodePacket } from '../../../proto/gossip/packet.ts';
+import {
+  type DecryptOptions,
+  decodePacket,
+  encodePacket,
+  type PacketOptions,
+} from '../../../proto/gossip/packet.ts';
 import { decodeSerf, encodeSerf } from '../../../proto/gossip/serf/serf-codec.ts';
 import { encodeStream, StreamDecoder } from '../../../proto/gossip/stream.ts';
 import type { Endpoint } from '../../../proto/host.ts';
 import type { VirtualNetwork } from '../machine/network.ts';
-import { gossipKey } from '../system/enrollment.ts';
 import { filled, packetMessage, pushPull, rollcallMessage, streamMessage } from './gossip-messages.ts';
 import type { Values } from './values.ts';
-
-const decryption = { label: noLabel, keys: [gossipKey] };
-const framing = { label: noLabel, crc: false, compress: false, seal: { key: gossipKey, nonce: new Uint8Array(12) } };
 
 export class LyingGossip {
   readonly #network: VirtualNetwork;
   readonly #newValues: () => Values;
+  readonly #format: PacketOptions & DecryptOptions;
 
-  constructor(network: VirtualNetwork, newValues: () => Values) {
+  constructor(network: VirtualNetwork, keys: readonly Uint8Array[], newValues: () => Values) {
+    const seal = keys[0] === undefined ? null : { key: keys[0], nonce: new Uint8Array(12) };
+    this.#format = { label: noLabel, crc: false, compress: false, seal, keys };
     this.#network = network;
     this.#newValues = newValues;
   }
@@ -37,7 +41,7 @@ export class LyingGossip {
       return message;
     }
     const message = streamMessage(values);
-    const request = encodeStream(message, { ...framing, sender: 'client' });
+    const request = encodeStream(message, { ...this.#format, sender: 'client' });
     this.#network.exchange(from, random.pick(receivers).address, request, 1_000, null);
     return message;
   }
@@ -46,7 +50,8 @@ export class LyingGossip {
   listen(at: Endpoint): () => void {
     return this.#network.listen(at, {
       receivePacket: (from, packet) => {
-        for (const message of decodePacket(packet, decryption).messages) this.#answerPacket(at, from, message);
+        for (const message of decodePacket(packet, this.#format).messages)
+          this.#answerPacket(at, from, message);
       },
       acceptStream: () => this.#streamReader(),
     });
@@ -63,12 +68,15 @@ export class LyingGossip {
   }
 
   #streamReader(): StreamReader {
-    const decoder = new StreamDecoder('client', decryption);
+    const decoder = new StreamDecoder('client', this.#format);
     return {
       receive: (bytes) => {
         const progress = decoder.push(bytes);
         if (progress.state !== 'complete') return progress.state === 'invalid' ? streamDone : streamMore;
-        return { done: true, reply: encodeStream(this.#answerTo(progress.message), { ...framing, sender: 'server' }) };
+        return {
+          done: true,
+          reply: encodeStream(this.#answerTo(progress.message), { ...this.#format, sender: 'server' }),
+        };
       },
       fail: () => {},
     };
@@ -80,6 +88,6 @@ export class LyingGossip {
   }
 
   #send(from: Endpoint, to: Endpoint, message: PacketMessage): void {
-    this.#network.send(from, to, encodePacket([encodeMessage(message)], framing));
+    this.#network.send(from, to, encodePacket([encodeMessage(message)], this.#format));
   }
 }

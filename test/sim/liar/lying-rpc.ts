@@ -1,17 +1,24 @@
 /** Sends the false RPC requests of the liar over its own connections, and gives false answers to the calls of the servers. */
-import { z } from 'zod';
+import type { z } from 'zod';
 import { ExpectedError, isExpected } from '../../../proto/errors.ts';
-import { connectRpc, type Handlers, makeRpcHost, type RpcConnection, type RpcHost, type RpcIdentity } from '../../../proto/rpc/client.ts';
+import {
+  connectRpc,
+  type Handlers,
+  makeRpcHost,
+  type RpcConnection,
+  type RpcHost,
+  type RpcIdentity,
+} from '../../../proto/rpc/client.ts';
 import type { CallMethod, MessageMethod, RpcMethod, StreamMethod } from '../../../proto/rpc.ts';
+import { agentAnswers } from '../../../proto/schema/rpc/agent-answers.ts';
 import * as subjects from '../../../proto/schema/rpc/index.ts';
 import type { WireMethod } from '../../../proto/schema/rpc/wire.ts';
 import { methods } from '../../../server/rpc/methods/index.ts';
-import { gossipKey, tokenOf, tokenPurposes } from '../system/enrollment.ts';
+import { tokenOf, tokenPurposes } from '../system/enrollment.ts';
 import { liarName } from './fleet.ts';
 import { fromSchema } from './from-schema.ts';
 import type { Values } from './values.ts';
 
-const agentAnswers = { 'agent.ping': z.object({}), 'agent.output': z.unknown(), 'agent.token': z.unknown(), 'agent.runHistory': subjects.runReport };
 const wires: Readonly<Record<RpcMethod, WireMethod>> = Object.assign(
   {},
   ...Object.entries(subjects).flatMap(([name, value]) => (name.endsWith('Rpc') ? [value] : [])),
@@ -19,13 +26,15 @@ const wires: Readonly<Record<RpcMethod, WireMethod>> = Object.assign(
 const allMethods = Object.keys(wires) as RpcMethod[];
 /** The methods with which an agent reports something. Most other methods only read, or refuse every client host. */
 const reportingMethods = allMethods.filter(
-  (name) => /^(journal|liveness|node|targets)\.|^catalog\.write|^events\.read/.test(name) && methods[name].access !== 'servers',
+  (name) =>
+    /^(journal|liveness|node|targets)\.|^catalog\.write|^events\.read/.test(name) &&
+    methods[name].access !== 'servers',
 );
-const journalMethods = allMethods.filter((name) => name.startsWith('journal.'));
+const writingMethods: readonly RpcMethod[] = ['journal.deliver', 'journal.compare', 'catalog.write'];
 const rpcPort = 8300;
 const timeoutMs = 2_000;
 
-export interface LyingRpcPorts extends Pick<RpcHost, 'clock' | 'random' | 'network' | 'onBug'> {
+export interface LyingRpcPorts extends Pick<RpcHost, 'clock' | 'random' | 'network' | 'keys' | 'onBug'> {
   newValues(): Values;
   count(what: string): void;
 }
@@ -42,8 +51,10 @@ export class LyingRpc {
   /** Sends one request. Resolves with the request if a server has accepted it, and otherwise with null. */
   async lie(values: Values): Promise<object | null> {
     const { random } = values;
-    const method = random.pick(random.pick([allMethods, reportingMethods, reportingMethods, journalMethods]));
-    const token = random.chance(0.9) ? tokenOf(liarName, 'agent') : random.pick(['', ...tokenPurposes.map((purpose) => tokenOf(liarName, purpose))]);
+    const method = random.pick(random.pick([allMethods, reportingMethods, reportingMethods, writingMethods]));
+    const token = random.chance(0.9)
+      ? tokenOf(liarName, 'agent')
+      : random.pick(['', ...tokenPurposes.map((purpose) => tokenOf(liarName, purpose))]);
     try {
       const connection = await this.#connect(values);
       const params = fromSchema(wires[method].params, values) as never;
@@ -51,17 +62,19 @@ export class LyingRpc {
         connection.send(method as MessageMethod, params);
         return null;
       }
-      if (wires[method].kind === 'calls') await connection.call(method as CallMethod, params, { token, timeoutMs });
+      if (wires[method].kind === 'calls')
+        await connection.call(method as CallMethod, params, { token, timeoutMs });
       else {
         const abort = new AbortController();
         this.#ports.clock.after(timeoutMs, () => abort.abort());
-        for await (const _ of connection.stream(method as StreamMethod, params, { token, signal: abort.signal }));
+        for await (const _ of connection.stream(method as StreamMethod, params, {
+          token,
+          signal: abort.signal,
+        }));
       }
       if (reportingMethods.includes(method)) this.#ports.count('accepted reports');
-      if (process.env.STATS) console.log('STAT', method, 'ok');
       return { method, params };
     } catch (error) {
-      if (process.env.STATS) console.log('STAT', method, String(error).slice(15, 110));
       if (!isExpected(error)) this.#ports.onBug(error, method);
       return null;
     }
@@ -79,14 +92,17 @@ export class LyingRpc {
     const key = JSON.stringify([host, identity]);
     const open = this.#connections.get(key);
     if (open?.usable) return open;
-    const own = makeRpcHost({ ...this.#ports, identity: () => identity, keys: () => [gossipKey], handlers: this.#handlers() });
+    const own = makeRpcHost({ ...this.#ports, identity: () => identity, handlers: this.#handlers() });
     const connection = await connectRpc({ host, port: rpcPort }, own);
     this.#connections.set(key, connection);
     return connection;
   }
 
   #handlers(): Handlers {
-    const calls = Object.entries(agentAnswers).map(([method, schema]) => [method, async () => this.#answer(method, schema)]);
+    const calls = Object.entries(agentAnswers).map(([method, { schema }]) => [
+      method,
+      async () => this.#answer(method, schema),
+    ]);
     return { calls: Object.fromEntries(calls) };
   }
 
@@ -97,7 +113,8 @@ export class LyingRpc {
     if (method === 'agent.token' && random.chance(0.9)) return { secret: tokenOf(liarName, 'agent') };
     this.#ports.count('false answers');
     if (random.chance(0.1)) return new Promise(() => {});
-    if (random.chance(0.1)) throw new ExpectedError(random.pick(['NO_LEADER', 'TOKEN_UNKNOWN', 'NODE_ID_IN_USE', 'STOPPING']));
-    return fromSchema(random.chance(0.8) ? schema : random.pick<z.ZodType>(Object.values(agentAnswers)), values);
+    if (random.chance(0.1))
+      throw new ExpectedError(random.pick(['NO_LEADER', 'TOKEN_UNKNOWN', 'NODE_ID_IN_USE', 'STOPPING']));
+    return fromSchema(random.chance(0.8) ? schema : random.pick(Object.values(agentAnswers)).schema, values);
   }
 }

@@ -5,7 +5,7 @@ import type { SeededRandom } from '../machine/random.ts';
 import type { WholeSystem } from '../system/cluster.ts';
 import type { SystemHost } from '../system/host.ts';
 import { AlertsChecker } from './alerts-checker.ts';
-import { createFleet, liarName, programOf, services, startFleet } from './fleet.ts';
+import { createFleet, liarName, programOf, services, startFleet, targetName } from './fleet.ts';
 import { Liar } from './liar.ts';
 import { Truth } from './truth.ts';
 
@@ -23,6 +23,8 @@ export interface LiarRunResult {
 
 /** A run in which one of these counts is 0 proves nothing. */
 const requiredCounts = ['accepted reports', 'accepted gossip', 'told failures'];
+/** No run writes this many events. Servers that believe that they have lost history continue far above it. */
+const offsetMax = 1_000_000;
 
 export async function runLiarSeed({ seed, minutes }: LiarRunOptions): Promise<LiarRunResult> {
   const system = await createFleet(seed);
@@ -68,19 +70,30 @@ class LiarRun {
     await startFleet(system, this.#isLimited, (notification) => this.#checker.receive(notification));
     this.#endMs = clock.nowMs() + durationMs;
     const victim = random.chance(0.6) ? random.pick(honest) : null;
-    system.note(`the liar may register ${this.#isLimited ? 'some' : 'all'} services; its victim is ${victim?.name ?? 'any host'}`);
+    system.note(
+      `the liar may register ${this.#isLimited ? 'some' : 'all'} services; its victim is ${victim?.name ?? 'any host'}`,
+    );
     this.#checker.sample();
     this.#countAcceptedGossip(honest);
-    if (!process.env.HONEST) new Liar(system, victim, this.#count).start();
+    new Liar(system, victim, this.#count).start();
     void this.#askLiar();
+    clock.after(random.between(0, durationMs / 2), () => void this.#failPrograms(targetName, [targetName]));
     for (const host of honest) if (!host.isServer) void this.#failRepeatedly(host);
-    if (random.chance(0.5)) void this.#failServer(victim?.isServer ? victim : random.pick([system.leader!, ...system.servers]));
+    if (random.chance(0.5))
+      void this.#failServer(victim?.isServer ? victim : random.pick([system.leader!, ...system.servers]));
     if (random.chance(0.5)) void this.#revoke(random.between(10_000, durationMs / 2));
-    while (violations.none && (this.#hasTime() || !honest.every(({ name }) => this.#checker.isTold(name)))) {
+    const nodes = [targetName, ...honest.map(({ name }) => name)];
+    while (violations.none && (this.#hasTime() || !nodes.every((name) => this.#checker.isTold(name)))) {
       await clock.settleFor(1_000);
       this.#checker.sample();
     }
-    for (const what of violations.none && !process.env.HONEST ? requiredCounts : [])
+    const offset = Number(system.leader?.api?.raftStatus()?.last_offset ?? 0);
+    violations.check(
+      offset < offsetMax,
+      'no lost history',
+      () => `the event log has jumped to offset ${offset}`,
+    );
+    for (const what of violations.none ? requiredCounts : [])
       violations.check(what in this.#counts, 'the run tests something', () => `no ${what}`);
     return { violations: violations.list, timeline, counts: this.#counts };
   }
@@ -92,7 +105,11 @@ class LiarRun {
   #watchProcesses(honest: readonly SystemHost[]): void {
     const system = this.#system;
     system.onEnd = (host, error) =>
-      system.violations.check(!honest.includes(host), 'no other process ends', () => `${host.name}: ${error}`);
+      system.violations.check(
+        !honest.includes(host),
+        'no other process ends',
+        () => `${host.name}: ${error}`,
+      );
     for (const host of honest) {
       const note = (text: string) => system.note(`    ${host.name} logs: ${text}`);
       const error = (text: string, fields?: object) => {
@@ -108,7 +125,8 @@ class LiarRun {
     for (const { api } of honest) {
       api!.membership.onChange(({ member }) => {
         const real = honest.find(({ name }) => name === member.name);
-        if (real === undefined || (real.up && real.host.starts === 1)) this.#count('accepted gossip');
+        if (real === undefined ? member.name !== liarName : real.up && real.host.starts === 1)
+          this.#count('accepted gossip');
       });
       api!.membership.onUserEvent(({ name }) => {
         if (name !== 'rollcall:check') this.#count('accepted gossip');
@@ -127,50 +145,54 @@ class LiarRun {
   }
 
   async #failRepeatedly(host: SystemHost): Promise<void> {
-    const { devices } = this.#system;
     const random = this.#random;
     const own = services.filter(({ nodes }) => nodes.includes(host.name));
-    await this.#sleep(random.between(0, 30_000));
+    await this.#sleep(random.between(0, 20_000));
     while (this.#hasTime()) {
       if (random.chance(0.45)) await this.#failHost(host);
-      else {
-        const programs = random.pick([own, [own[0]!]]).map(({ name }) => programOf(name, host.name));
-        for (const isUp of [false, true]) {
-          for (const program of programs) devices.set(program, isUp);
-          await this.#hold(host, `${programs.join(' and ')}: ${isUp ? 'up' : 'down'}`);
-          if (!this.#hasTime()) return;
-        }
-      }
+      else
+        await this.#failPrograms(
+          host.name,
+          random.pick([own, [own[0]!]]).map(({ name }) => programOf(name, host.name)),
+        );
+    }
+  }
+
+  async #failPrograms(node: string, programs: readonly string[]): Promise<void> {
+    for (const isUp of [false, true]) {
+      if (!this.#hasTime()) return;
+      for (const program of programs) this.#system.devices.set(program, isUp);
+      await this.#hold(node, `${programs.join(' and ')}: ${isUp ? 'up' : 'down'}`);
     }
   }
 
   async #failServer(server: SystemHost): Promise<void> {
-    await this.#sleep(this.#random.between(0, 50_000));
+    await this.#sleep(this.#random.between(0, 40_000));
     this.#checker.serverFailed();
     await this.#failHost(server);
   }
 
   async #failHost(host: SystemHost): Promise<void> {
-    const mayStop = !host.isServer && 'told failures' in this.#counts;
-    const how = mayStop && this.#random.chance(0.2) ? 'stop' : this.#random.pick(['kill', 'power'] as const);
+    const how =
+      !host.isServer && this.#random.chance(0.2) ? 'stop' : this.#random.pick(['kill', 'power'] as const);
     if (how === 'stop') {
       this.#truth.stopped.add(host.name);
       host.stop();
     } else host.end(how);
-    await this.#hold(host, `${host.name} goes down: ${how}`);
+    await this.#hold(host.name, `${host.name} goes down: ${how}`);
     while (host.host.up) await this.#sleep(1_000);
     if (!this.#hasTime()) return;
     this.#truth.stopped.delete(host.name);
     host.start();
-    await this.#hold(host, `${host.name} starts`);
+    await this.#hold(host.name, `${host.name} starts`);
   }
 
   /** Keeps a new state until the receivers know it, so that no change escapes its deadline, and then for a random time. */
-  async #hold(host: SystemHost, change: string): Promise<void> {
+  async #hold(node: string, change: string): Promise<void> {
     this.#system.note(change);
     this.#checker.sample();
-    while (!this.#checker.isTold(host.name)) await this.#sleep(1_000);
-    await this.#sleep(this.#random.between(10_000, 40_000));
+    while (!this.#checker.isTold(node)) await this.#sleep(1_000);
+    await this.#sleep(this.#random.between(6_000, 25_000));
   }
 
   /** As `rollcall force-leave --revoke`, which the operator repeats while the servers have no leader. */

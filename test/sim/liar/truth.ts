@@ -1,6 +1,6 @@
 /** What each receiver must and may be told, from the processes and programs of the simulator. It asks no agent for its opinion. */
 import type { WholeSystem } from '../system/cluster.ts';
-import { liarName, liarServices, programOf, type Service, services } from './fleet.ts';
+import { liarName, liarServices, programOf, type Service, services, targetName } from './fleet.ts';
 
 /** A node, a check or a service. */
 export interface Subject {
@@ -31,8 +31,18 @@ export class Truth {
     this.#system = system;
     this.#isLimited = isLimited;
     this.subjects = [
+      {
+        key: `check ${targetName}/port`,
+        receivers: ['red-checks'],
+        nodes: [targetName],
+        extraMs: 0,
+        state: () => (system.devices.isUp(targetName) ? 'healthy' : 'failing'),
+      },
       ...system.hosts.filter(({ name }) => name !== liarName).map(({ name }) => this.#node(name)),
-      ...services.flatMap((service) => [this.#service(service), ...service.nodes.map((node) => this.#check(service, node))]),
+      ...services.flatMap((service) => [
+        this.#service(service),
+        ...service.nodes.map((node) => this.#check(service, node)),
+      ]),
     ];
   }
 
@@ -42,7 +52,7 @@ export class Truth {
   }
 
   isUp(node: string): boolean {
-    return this.#system.hosts.find(({ name }) => name === node)!.up;
+    return !this.#system.hosts.some(({ name, up }) => name === node && !up);
   }
 
   #node(node: string): Subject {

@@ -5,7 +5,7 @@
 import type { Member } from '../../../agent/gossip/membership.ts';
 import { builtInChecks } from '../../../proto/schema/built-in-checks.ts';
 import type { SeededRandom } from '../machine/random.ts';
-import { liarServices, services } from './fleet.ts';
+import { liarServices, services, targetName } from './fleet.ts';
 
 export type Identity = Pick<Member, 'name' | 'address' | 'tags'>;
 
@@ -38,8 +38,12 @@ const oneOf =
 
 /** The first rule that fits the field applies. */
 const textRules: readonly Rule<string>[] = [
-  [/(identity\.node|observer)$/, (values) => values.speaker.name],
-  [/identity\.nodeId$/, (values) => values.speaker.tags.id!],
+  [/(^\.node|identity\.node|body\.node(\.name)?|observer)$/, (values) => values.speaker.name],
+  [/(^\.nodeId|identity\.nodeId|body\.node\.id)$/, (values) => values.speaker.tags.id!],
+  [/target$/, oneOf(targetName)],
+  [/results\.check$/, oneOf('port')],
+  [/kinds$/, oneOf('node.failed', 'problem.opened')],
+  [/serviceId$/, (values) => values.random.pick(['', values.service(), values.service()])],
   [/(service\.?(id|name)?|services(\.id|\.name)?)$/i, (values) => values.service()],
   [/(check\.?(id|name)?|checks(\.id|\.name)?|outputs\.key)$/i, (values) => values.check()],
   [/(node|nodes|name|from|param|server|depends_on|members)$/i, (values) => values.member().name],
@@ -62,9 +66,12 @@ const textRules: readonly Rule<string>[] = [
 ];
 
 const numberRules: readonly Rule<number>[] = [
-  [/(revision|ltime)$/i, ({ known }) => known.next()],
+  [/(revision|sequence|ltime)$/i, ({ known }) => known.next()],
   [/incarnation$/, (values) => values.near(values.known.incarnation(values.member().name))],
-  [/(wallMs|\.At)$/i, ({ known, random }) => known.wallMs() + random.pick([-1, 1]) * random.pick(durationsMs)],
+  [
+    /(wallMs|\.At)$/i,
+    ({ known, random }) => known.wallMs() + random.pick([-1, 1]) * random.pick(durationsMs),
+  ],
   [/(Ms|Ns)$/, oneOf(...durationsMs)],
   [/index$/i, (values) => values.near(Number(values.known.raft().commit_index))],
   [/(offset|after|before)$/i, (values) => values.near(Number(values.known.raft().last_offset))],
@@ -92,7 +99,7 @@ export class Values {
     const other = victim ?? random.pick(members);
     this.#member = random.pick([self, other, other, other, random.pick(invented)]);
     this.#located = random.pick([this.#member, this.#member, self, random.pick(invented)]);
-    this.speaker = random.chance(0.85) ? self : this.#member;
+    this.speaker = random.chance(0.8) ? self : this.#member;
     const ofOther = services.filter(({ nodes }) => nodes.includes(other.name)).map(({ name }) => name);
     this.#service = random.pick([...serviceNames, ...ofOther, ...ofOther]);
     this.#oddShare = random.pick([0, 0, 0.03, 0.2]);
@@ -119,7 +126,9 @@ export class Values {
   text(field: string): string {
     const rule = this.#isOdd() ? undefined : textRules.find(([pattern]) => pattern.test(field));
     const text = (rule ?? this.random.pick(textRules))[1](this);
-    return this.#isOdd() ? this.random.pick([text.toUpperCase(), `${text}/`, '', '*']) : text;
+    return this.#isOdd()
+      ? this.random.pick([text.toUpperCase(), `${text}/`, `${text}\ud800`, '', '*'])
+      : text;
   }
 
   number(field: string): number {

@@ -220,7 +220,10 @@ export class WholeSystem {
 }
 
 /** `file` is the content of a configuration file. */
-export async function configOf(flags: Parameters<typeof loadConfig>[0]['flags'], file: object = {}): Promise<AgentConfig> {
+export async function configOf(
+  flags: Parameters<typeof loadConfig>[0]['flags'],
+  file: object = {},
+): Promise<AgentConfig> {
   const extra = fromPlain(file, { file: 'simulation', line: 0, column: 0 }) as SourceObject;
   const host = { hostname: 'host', folder: '/', addresses: [], defaultInterface: '', env: {} };
   const { config, problems } = await loadConfig(

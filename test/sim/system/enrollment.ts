@@ -20,6 +20,8 @@ const configs = new Map<string, AgentConfig>();
 export interface EnrollmentOptions {
   /** Further keys of the configuration file of a host. */
   fileOf?(host: SystemHost): object;
+  /** False leaves out the gossip key, which saves a sixth of the CPU time. Default: true. */
+  readonly isEncrypted?: boolean;
   /** By node name: the patterns of the services that the host may register. Default: any service. */
   readonly services?: Readonly<Record<string, string[]>>;
 }
@@ -74,7 +76,7 @@ async function install(system: WholeSystem, host: SystemHost, options: Enrollmen
   const config = configs.get(key) ?? (await configOf({}, file));
   configs.set(key, config);
   host.configure = () => config;
-  host.keys = [file.encrypt];
+  host.keys = options.isEncrypted === false ? [] : [file.encrypt];
   host.serverPorts = (process) => ({
     loadAuthority: async () => ({
       ca: '',
@@ -88,7 +90,13 @@ async function install(system: WholeSystem, host: SystemHost, options: Enrollmen
     ...serverPorts(process),
   });
   const { publicKey } = enrollingHost(host);
-  system.tcp.certificates.set(host.host.site, { publicKey, isP256: true, isVerified: true, isServer, enrolledAs: name });
+  system.tcp.certificates.set(host.host.site, {
+    publicKey,
+    isP256: true,
+    isVerified: true,
+    isServer,
+    enrolledAs: name,
+  });
 }
 
 function initialEnrollment(first: SystemHost, { services = {} }: EnrollmentOptions): Authority['initial'] {
@@ -98,7 +106,12 @@ function initialEnrollment(first: SystemHost, { services = {} }: EnrollmentOptio
     caFingerprint: hashSecret('ca'),
     joinTokens: [
       ...roles.map((role) => ({ ...token, role, secretHash: hashSecret(role) })),
-      ...Object.entries(services).map(([node, patterns]) => ({ ...token, role: 'client' as const, secretHash: hashSecret(node), services: patterns })),
+      ...Object.entries(services).map(([node, patterns]) => ({
+        ...token,
+        role: 'client' as const,
+        secretHash: hashSecret(node),
+        services: patterns,
+      })),
     ],
   };
 }

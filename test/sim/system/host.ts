@@ -270,7 +270,11 @@ export class SystemHost {
         folder,
         logger: this.logger,
         startServer: this.isServer
-          ? (context) => startServer(context, { ...this.#ports.receivers.of(this, process), ...this.serverPorts(process) })
+          ? (context) =>
+              startServer(context, {
+                ...this.#ports.receivers.of(this, process),
+                ...this.serverPorts(process),
+              })
           : null,
         keys: this.keys,
         readConfig: async () => this.#config(),
