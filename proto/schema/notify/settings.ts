@@ -60,7 +60,7 @@ export interface NotifyConfig {
   readonly receivers: readonly ReceiverConfig[];
   /**
    * The routes. If none are configured, default routes send all critical problems, and the warnings of `_agent_sync`,
-   * `_agent_name_conflict` and `_agent_disagreement`, to all receivers.
+   * `_agent_name_conflict`, `_agent_disagreement` and `_agent_service_refused`, to all receivers.
    */
   readonly routes: readonly RouteConfig[];
   readonly templates: { readonly title?: string; readonly text?: string };
@@ -207,7 +207,7 @@ export const notifySchema = z
     routes: z
       .array(route)
       .describe(
-        'The rules that say which receivers are notified of which problems. If several matching routes name the same receiver, the first of them applies. Without routes, every receiver is notified of all critical problems, and of warnings of the built-in checks `_agent_sync`, `_agent_name_conflict` and `_agent_disagreement`.',
+        'The rules that say which receivers are notified of which problems. If several matching routes name the same receiver, the first of them applies. Without routes, every receiver is notified of all critical problems, and of warnings of the built-in checks `_agent_sync`, `_agent_name_conflict`, `_agent_disagreement` and `_agent_service_refused`.',
       ),
     templates: z
       .strictObject({

@@ -39,7 +39,7 @@ test.each(['critical', 'warning'] as const)(
   (status) => {
     const run = new Scenario({ receiver: 'ops', match: { kind: ['check', 'service'] } });
     flood(run, 60, (at) => ({ serviceId: `s${at}` }));
-    run.disk(status, 3);
+    run.disk(status, 4);
     expect(run.sent).toHaveLength(121);
     expect(run.sent.findIndex(isAboutWeb)).toBeLessThan(status === 'critical' ? 2 : 12);
   },

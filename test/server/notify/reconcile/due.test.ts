@@ -123,13 +123,13 @@ test('a silenced failure that no leader has seen is not notified after the silen
 
 test('a failure that waits for its group is notified, however long ago it has ended', () => {
   const run = new Scenario({ receiver: 'ops', group: 'datacenter', group_interval: '1h' });
-  run.set('db', 'critical');
+  for (const node of ['db', 'nas']) run.set(node, 'critical');
   run.seconds(10);
   run.disk('critical', 20);
   run.disk('passing', 1_800);
   run.restart();
   run.seconds(1_800);
-  expect(run.take()).toEqual(['ops firing 1: db (1)', 'ops firing 2: web db (2)']);
+  expect(run.take()).toEqual(['ops firing 1: db nas (2)', 'ops firing 2: web db nas (3)']);
 });
 
 test('a service without instances in discovery is notified only to receivers that do not get the cause', () => {

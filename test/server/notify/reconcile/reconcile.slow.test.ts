@@ -44,15 +44,15 @@ test('a change does not lead to a look at the other open problems, or the other 
 });
 
 test('a failure stops waiting for `group_interval` when the incident of its group ends', () => {
-  const harness = withFailures(1);
+  const harness = withFailures(2);
   harness.pass(20_000);
   harness.set('new', 'critical');
   harness.pass(20_000);
-  harness.set('old-0', 'passing');
+  harness.write(setCheck('old-0', 'passing'), setCheck('old-1', 'passing'));
   harness.pass(5_000);
   expect(harness.take()).toEqual([
-    'ops firing 1: old-0 (1)',
-    'ops resolved 2: old-0 (1)',
+    'ops firing 1: old-0 old-1 (2)',
+    'ops resolved 2: old-0 old-1 (2)',
     'ops firing 1: new (1)',
   ]);
 });
