@@ -44,12 +44,7 @@ export function notificationOf(
  */
 function pathOf([first, ...more]: readonly Alert[]): string {
   if (first === undefined || more.length > 0) return '/ui/events';
-  if (first.node === '') return `/ui/services/${segmentOf(first.service)}`;
-  const node = `/ui/nodes/${segmentOf(first.node)}`;
-  return first.check === '' ? node : `${node}/checks/${segmentOf(first.check)}`;
-}
-
-/** Encodes a name for a URL. The Buffer replaces half of a surrogate pair, for which `encodeURIComponent` would throw. */
-function segmentOf(name: string): string {
-  return encodeURIComponent(Buffer.from(name).toString());
+  if (first.node === '') return `/ui/services/${encodeURIComponent(first.service)}`;
+  const node = `/ui/nodes/${encodeURIComponent(first.node)}`;
+  return first.check === '' ? node : `${node}/checks/${encodeURIComponent(first.check)}`;
 }

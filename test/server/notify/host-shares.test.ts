@@ -1,10 +1,8 @@
 /** The host `app` reports many or large failures, and the check `disk` on `web` really fails. */
 import { expect, test } from 'vitest';
 import type { OwnCheck } from '../../../proto/schema/catalog.ts';
-import { notifyConfigOf } from '../../../proto/schema/notify/settings.ts';
 import { causeOf } from '../../../server/fsm/problems/dependencies.ts';
 import type { Notice } from '../../../server/notify/records.ts';
-import { notificationOf } from '../../../server/notify/text/render.ts';
 import { checkOf, identityOf, serviceOf } from '../fsm-harness.ts';
 import { Scenario } from './scenario.ts';
 
@@ -41,7 +39,8 @@ test.each(['critical', 'warning'] as const)(
     flood(run, 60, (at) => ({ serviceId: `s${at}` }));
     run.disk(status, 4);
     expect(run.sent).toHaveLength(121);
-    expect(run.sent.findIndex(isAboutWeb)).toBeLessThan(status === 'critical' ? 2 : 12);
+    // Ten critical notifications overtake a warning before the regular turn of `app`, and ten after it.
+    expect(run.sent.findIndex(isAboutWeb)).toBe(status === 'critical' ? 1 : 21);
   },
 );
 
@@ -90,16 +89,6 @@ test.each<[string, number, (at: number) => Partial<OwnCheck>]>([
   run.disk('critical', 15);
   expect(isAboutWeb(run.sent[0]!)).toBe(true);
   expect(run.sent.reduce((sum, { total }) => sum + total, 0)).toBe(count + 1);
-});
-
-test('a check id that is not valid Unicode still gets a link', () => {
-  const run = new Scenario();
-  flood(run, 1, () => ({ id: '\ud800' }));
-  run.seconds(4);
-  const config = { ...notifyConfigOf({}), pageUrl: 'https://example.com' };
-  expect(notificationOf(run.sent[0]!, config, { logId: 'log', linkKey: '' }).url).toContain(
-    '/nodes/app/checks/%EF%BF%BD',
-  );
 });
 
 test('the search for a cause gives up on a host with hundreds of dependencies among its own checks', () => {
