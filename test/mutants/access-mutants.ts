@@ -36,6 +36,14 @@ const callers: readonly Mutant[] = [
     to: '',
   },
   {
+    name: 'unsigned-index-believed',
+    bug: 'an index that an agent has invented causes a gap for all subscribers',
+    test: 'test/server/leader/lost-history.test.ts',
+    file: 'server/leader/lost-history.ts',
+    from: 'isSignedIndex(state().linkKey, seen)',
+    to: 'true',
+  },
+  {
     name: 'claim-verifies-itself',
     bug: 'a caller without a token causes a name conflict on another agent',
     test: 'test/server/rpc/caller.slow.test.ts',

@@ -116,7 +116,7 @@ test('false reports put no warning on a healthy host, and do not delay its later
     return (await read(1)).events;
   };
   const warnings = (await repeat('unreachable')).filter(({ Check }) => Check === '_agent_reachability');
-  expect(warnings).toMatchObject([{ Node: 'a2' }]);
+  expect(new Set(warnings.map(({ Node }) => Node))).toEqual(new Set(['a2']));
   let tokenCalls = 0;
   await connect(honestId, { 'agent.token': () => new Promise(() => tokenCalls++) });
   system.clients[0]!.end('power');

@@ -109,6 +109,7 @@ function filled(): FsmHarness {
     withinMs: 1,
   });
   harness.commit(silenceCommand('long', 'x', 3_600_000));
+  harness.commit({ kind: 'indexes.skip', v: 1 });
   harness.commit({ kind: 'notify.linkKey', v: 1, key: 'key' });
   const warning = { kind: 'disk', subject: 'id-s1', node: 's1', output: 'full', receivers: ['ops'] } as const;
   harness.commit({ kind: 'warning.begin', v: 1, warning });
