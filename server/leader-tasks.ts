@@ -30,6 +30,7 @@ import { RateLimits } from './leader/rate-limits.ts';
 import { trimEvents } from './leader/retention.ts';
 import { SessionExpiry } from './leader/session-expiry.ts';
 import type { LivenessContext, LivenessLimits } from './liveness/context.ts';
+import { verify } from './liveness/verify.ts';
 import { Liveness } from './liveness/liveness.ts';
 import { NotifyTask } from './notify/notify-task.ts';
 import type { SoftState } from './raft/ready.ts';
@@ -169,7 +170,7 @@ export class LeaderTasks {
           timeoutMs,
         }),
     };
-    this.agentWatch = new AgentWatch(leader);
+    this.agentWatch = new AgentWatch(leader, async (row) => (await verify(this.#livenessContext, row, () => {})).outcome === 'reached');
     this.autopilot = new Autopilot(
       {
         ...leader,

@@ -40,6 +40,7 @@ const serverTimeoutMs = 1_500;
 
 export class AgentWatch {
   readonly #leader: LeaderContext;
+  readonly #answersPing: (row: NodeRow) => Promise<boolean>;
   /** Agents cannot sync while this server is paused, so that time does not count against them. */
   readonly #running: RunningClock;
   /** Time that each agent has left to sync before it is reported, by node name. */
@@ -55,7 +56,9 @@ export class AgentWatch {
   /** The nodes whose agents have compared all their checks with the catalog in this term. */
   readonly #compared = new Set<string>();
 
-  constructor(leader: LeaderContext) {
+  /** `answersPing` resolves with whether the agent of a node answers the ping of any server. */
+  constructor(leader: LeaderContext, answersPing: (row: NodeRow) => Promise<boolean>) {
+    this.#answersPing = answersPing;
     this.#leader = leader;
     this.#running = new RunningClock(leader.clock, tickMs);
   }
@@ -154,7 +157,18 @@ export class AgentWatch {
     }
   }
 
-  #writeUnsynced(row: NodeRow): Promise<void> {
+  /**
+   * Whether the leader may say that an agent is alive. Forged gossip can keep a dead enrolled host alive in the catalog for two minutes,
+   * so that host must answer a ping.
+   */
+  async #isRunning(row: NodeRow): Promise<boolean> {
+    return !isEnrolledAgent(row) || (await this.#answersPing(row));
+  }
+
+  async #writeUnsynced(row: NodeRow): Promise<void> {
+    if (this.#leader.state().catalog.check(row.name, builtInChecks.sync.id)?.status === 'warning') return;
+    // The agent may sync while the servers ping it.
+    if (!(await this.#isRunning(row)) || !this.#remainingMs.has(row.name)) return;
     const output = `The agent of ${row.name} is alive but does not sync with the servers, so its checks may be out of date. Run \`rollcall doctor\` on that host.`;
     // Use `warning`, because with `critical` a single expired token that all agents share would make all their
     // nodes critical.
@@ -169,7 +183,7 @@ export class AgentWatch {
     const suspected = this.#aliveRow(node);
     if (suspected === undefined || this.#verifying.has(node)) return;
     this.#verifying.add(node);
-    const isStalled = await this.#isStalled(suspected);
+    const isStalled = (await this.#isStalled(suspected)) && (await this.#isRunning(suspected));
     this.#verifying.delete(node);
     const row = this.#aliveRow(node);
     if (!isStalled || row === undefined || signal.aborted) return;

@@ -73,7 +73,7 @@ test('a new leader compares the catalog with gossip in slices', async () => {
 
 test('the leader looks for agents that do not sync in slices', async () => {
   const { context, signal, readsPerTurn } = slowLeader();
-  new AgentWatch(context).start(signal);
+  new AgentWatch(context, async () => true).start(signal);
   expectSlices(await readsPerTurn(10_000));
 });
 

@@ -5,7 +5,7 @@ import { liarName } from './fleet.ts';
 import type { Subject, Truth } from './truth.ts';
 
 /** The deadline for a change of a program, and for the return of a host. */
-const programMs = 30_000;
+export const programMs = 30_000;
 /** The deadline for the failure of a host: the bound in docs/reference/liveness.md, and the delay of a route. */
 const hostMs = 125_000;
 /** The warnings with which rollcall reports a lie. */

@@ -4,7 +4,7 @@ import type { Violation } from '../checkers/violations.ts';
 import type { SeededRandom } from '../machine/random.ts';
 import type { WholeSystem } from '../system/cluster.ts';
 import type { SystemHost } from '../system/host.ts';
-import { AlertsChecker } from './alerts-checker.ts';
+import { AlertsChecker, programMs } from './alerts-checker.ts';
 import { createFleet, liarName, programOf, services, startFleet, targetName } from './fleet.ts';
 import { Liar } from './liar.ts';
 import { Truth } from './truth.ts';
@@ -185,6 +185,8 @@ class LiarRun {
     this.#truth.stopped.delete(host.name);
     host.start();
     await this.#hold(host.name, `${host.name} starts`);
+    // No receiver is told of the return after an orderly stop. A host that dies before it has reached a server still counts as shut down.
+    if (how === 'stop') await this.#sleep(programMs);
   }
 
   /** Keeps a new state until the receivers know it, so that no change escapes its deadline, and then for a random time. */
