@@ -30,6 +30,7 @@ import { RateLimits } from './leader/rate-limits.ts';
 import { trimEvents } from './leader/retention.ts';
 import { SessionExpiry } from './leader/session-expiry.ts';
 import type { LivenessContext, LivenessLimits } from './liveness/context.ts';
+import { ConfirmedLeaves } from './liveness/confirmed-leaves.ts';
 import { verify } from './liveness/verify.ts';
 import { Liveness } from './liveness/liveness.ts';
 import { NotifyTask } from './notify/notify-task.ts';
@@ -98,6 +99,8 @@ const tasks: readonly LeaderTask[] = [
  */
 export class LeaderTasks {
   readonly agentWatch: AgentWatch;
+  /** Also runs on a follower. Null unless the cluster is enrolled. */
+  readonly confirmedLeaves: ConfirmedLeaves | null;
   readonly autopilot: Autopilot;
   readonly cursors: CursorLeases;
   readonly lostHistory: LostHistory;
@@ -161,6 +164,7 @@ export class LeaderTasks {
       hasAccessControl: Boolean(limits.acl),
       limits: limits.liveness ?? {},
       isElectionLogged: () => fsm.state.electedTerm === this.#leading?.term,
+      hadEarlierLeader: () => this.#leaderLostWallMs !== null,
       runHistory: (node, nodeId) => options.localRpc.call('agent.runHistory', { node, nodeId }),
       reportToLeader: (observations) =>
         options.localRpc.call('liveness.observe', { observations: [...observations] }),
@@ -170,6 +174,7 @@ export class LeaderTasks {
           timeoutMs,
         }),
     };
+    this.confirmedLeaves = leader.enrollment ? new ConfirmedLeaves(leader) : null;
     this.agentWatch = new AgentWatch(leader, async (row) => (await verify(this.#livenessContext, row, () => {})).outcome === 'reached');
     this.autopilot = new Autopilot(
       {

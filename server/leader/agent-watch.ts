@@ -55,6 +55,9 @@ export class AgentWatch {
   readonly #verifying = new Set<string>();
   /** The nodes whose agents have compared all their checks with the catalog in this term. */
   readonly #compared = new Set<string>();
+  /** The nodes that get `_agent_sync` if they answer a ping. They are pinged one at a time, because all agents can stop syncing together. */
+  readonly #queued = new Set<string>();
+  #lastPing = Promise.resolve(false);
 
   /** `answersPing` resolves with whether the agent of a node answers the ping of any server. */
   constructor(leader: LeaderContext, answersPing: (row: NodeRow) => Promise<boolean>) {
@@ -68,6 +71,7 @@ export class AgentWatch {
     const { clock, gossip } = this.#leader;
     this.#remainingMs.clear();
     this.#hints.clear();
+    this.#queued.clear();
     this.#compared.clear();
     void every({ clock, signal, intervalMs: tickMs }, () => runSliced(clock, this.#findUnsynced(signal)));
     const unsubscribe = gossip.onStallHint((node) => void this.#verifyStall(node, signal));
@@ -80,6 +84,7 @@ export class AgentWatch {
    */
   synced(node: string): void {
     this.#remainingMs.delete(node);
+    this.#queued.delete(node);
     const missing = this.#hints.get(node);
     if (missing !== undefined) missing.waitedMs = null;
   }
@@ -167,8 +172,12 @@ export class AgentWatch {
 
   async #writeUnsynced(row: NodeRow): Promise<void> {
     if (this.#leader.state().catalog.check(row.name, builtInChecks.sync.id)?.status === 'warning') return;
-    // The agent may sync while the servers ping it.
-    if (!(await this.#isRunning(row)) || !this.#remainingMs.has(row.name)) return;
+    if (this.#queued.has(row.name)) return;
+    this.#queued.add(row.name);
+    this.#lastPing = this.#lastPing.then(() => this.#aliveRow(row.name) !== undefined && this.#isRunning(row));
+    const isRunning = await this.#lastPing;
+    // `synced` removes an agent that has synced in the meantime.
+    if (!this.#queued.delete(row.name) || !isRunning) return;
     const output = `The agent of ${row.name} is alive but does not sync with the servers, so its checks may be out of date. Run \`rollcall doctor\` on that host.`;
     // Use `warning`, because with `critical` a single expired token that all agents share would make all their
     // nodes critical.

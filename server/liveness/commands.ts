@@ -139,12 +139,19 @@ function isLeaveBelieved(facts: RowFacts, leave: Observation): boolean {
 }
 
 /** Whether the agent left when it could not yet tell this leader, which was elected less than 2 minutes ago. */
-function isBeforeElection({ row, leadingMs, reachedAgoMs }: RowFacts, leave: Observation): boolean {
-  // The age of the leave may be forged. An enrolled host that has answered this leader did not leave before the election. And a forged
-  // leave may only delay the notification until `missing_after`, so it does not count for a host that would never be missed.
-  if (isEnrolledAgent(row) && (Number.isFinite(reachedAgoMs) || row.settings.missingAfterMs === null))
-    return false;
+function isBeforeElection(facts: RowFacts, leave: Observation): boolean {
+  const { row, leadingMs } = facts;
+  if (isEnrolledAgent(row) && !mayHaveLeftWithoutLeader(facts)) return false;
   return leadingMs < catchUpMs && leave.fromAgoMs > leadingMs - newLeaderMs;
+}
+
+/** Whether the servers have their own reason to believe the leave of an enrolled agent. The leave and its age may be forged. */
+function mayHaveLeftWithoutLeader({ row, reachedAgoMs, verification, hadEarlierLeader }: RowFacts): boolean {
+  if (Number.isFinite(reachedAgoMs)) return false;
+  if (verification?.answers.some(({ hasAnsweredLeave }) => hasAnsweredLeave)) return true;
+  // A server that has just started could not ping the agent. A forged leave may then delay the notification until `missing_after`, so it
+  // does not count for a host that would never be missed.
+  return !hadEarlierLeader && row.settings?.missingAfterMs !== null;
 }
 
 /** The evidence from the pings of the servers, for a failure about which no agent has sent evidence. */

@@ -74,6 +74,7 @@ export const livenessMethods = defineMethods(livenessRpc, {
       return {
         result,
         ...(contactAgoMs !== undefined && { contactAgoMs }),
+        ...(context.leaderTasks()?.confirmedLeaves?.has(node) && { hasAnsweredLeave: true as const }),
         server: name,
         observation: member === undefined ? null : observationOf(member, name, clock.wallMs()),
       };

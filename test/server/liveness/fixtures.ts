@@ -32,6 +32,7 @@ export function contextOf(clock: Clock, harness: FsmHarness, gossip = new FakeGo
     clusterMs: () => clock.nowMs(),
     state: () => harness.fsm.state,
     propose: async (body) => void harness.commit(body),
+    hadEarlierLeader: () => false,
     isElectionLogged: () => true,
     runHistory: async () => ({ recordedForMs: 0, gaps: [] }),
     reportToLeader: async () => {},
