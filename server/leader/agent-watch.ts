@@ -40,6 +40,7 @@ const serverTimeoutMs = 1_500;
 
 export class AgentWatch {
   readonly #leader: LeaderContext;
+  readonly #answersPing: (row: NodeRow) => Promise<boolean>;
   /** Agents cannot sync while this server is paused, so that time does not count against them. */
   readonly #running: RunningClock;
   /** Time that each agent has left to sync before it is reported, by node name. */
@@ -54,8 +55,13 @@ export class AgentWatch {
   readonly #verifying = new Set<string>();
   /** The nodes whose agents have compared all their checks with the catalog in this term. */
   readonly #compared = new Set<string>();
+  /** The nodes that get `_agent_sync` if they answer a ping. They are pinged one at a time, because all agents can stop syncing together. */
+  readonly #queued = new Set<string>();
+  #lastPing = Promise.resolve(false);
 
-  constructor(leader: LeaderContext) {
+  /** `answersPing` resolves with whether the agent of a node answers the ping of any server. */
+  constructor(leader: LeaderContext, answersPing: (row: NodeRow) => Promise<boolean>) {
+    this.#answersPing = answersPing;
     this.#leader = leader;
     this.#running = new RunningClock(leader.clock, tickMs);
   }
@@ -65,6 +71,7 @@ export class AgentWatch {
     const { clock, gossip } = this.#leader;
     this.#remainingMs.clear();
     this.#hints.clear();
+    this.#queued.clear();
     this.#compared.clear();
     void every({ clock, signal, intervalMs: tickMs }, () => runSliced(clock, this.#findUnsynced(signal)));
     const unsubscribe = gossip.onStallHint((node) => void this.#verifyStall(node, signal));
@@ -77,6 +84,7 @@ export class AgentWatch {
    */
   synced(node: string): void {
     this.#remainingMs.delete(node);
+    this.#queued.delete(node);
     const missing = this.#hints.get(node);
     if (missing !== undefined) missing.waitedMs = null;
   }
@@ -90,6 +98,15 @@ export class AgentWatch {
   /** Whether the node is alive, and its agent has compared all its checks with the catalog in this term. */
   hasSynced(node: string): boolean {
     return this.#compared.has(node);
+  }
+
+  /** Puts the warning `_agent_index` on a node whose agent has sent an index without a valid signature; see `lost-history.ts`. */
+  async reportUnsignedIndex(node: string): Promise<void> {
+    const row = this.#leader.state().catalog.node(node);
+    if (row?.state !== 'alive' || row.external) return;
+    const problem = 'has reported an index that these servers have not signed';
+    const output = `The agent of ${node} ${problem}. The servers have ignored the index.`;
+    await this.#write(row, builtInRow(builtInChecks.index, 'warning', output), problem);
   }
 
   *#findUnsynced(signal: AbortSignal): Work<void> {
@@ -145,7 +162,22 @@ export class AgentWatch {
     }
   }
 
-  #writeUnsynced(row: NodeRow): Promise<void> {
+  /**
+   * Whether the leader may say that an agent is alive. Forged gossip can keep a dead enrolled host alive in the catalog for two minutes,
+   * so that host must answer a ping.
+   */
+  async #isRunning(row: NodeRow): Promise<boolean> {
+    return !isEnrolledAgent(row) || (await this.#answersPing(row));
+  }
+
+  async #writeUnsynced(row: NodeRow): Promise<void> {
+    if (this.#leader.state().catalog.check(row.name, builtInChecks.sync.id)?.status === 'warning') return;
+    if (this.#queued.has(row.name)) return;
+    this.#queued.add(row.name);
+    this.#lastPing = this.#lastPing.then(() => this.#aliveRow(row.name) !== undefined && this.#isRunning(row));
+    const isRunning = await this.#lastPing;
+    // `synced` removes an agent that has synced in the meantime.
+    if (!this.#queued.delete(row.name) || !isRunning) return;
     const output = `The agent of ${row.name} is alive but does not sync with the servers, so its checks may be out of date. Run \`rollcall doctor\` on that host.`;
     // Use `warning`, because with `critical` a single expired token that all agents share would make all their
     // nodes critical.
@@ -160,7 +192,7 @@ export class AgentWatch {
     const suspected = this.#aliveRow(node);
     if (suspected === undefined || this.#verifying.has(node)) return;
     this.#verifying.add(node);
-    const isStalled = await this.#isStalled(suspected);
+    const isStalled = (await this.#isStalled(suspected)) && (await this.#isRunning(suspected));
     this.#verifying.delete(node);
     const row = this.#aliveRow(node);
     if (!isStalled || row === undefined || signal.aborted) return;

@@ -21,6 +21,7 @@ import type { Change } from '../change.ts';
 import { type FleetSelectors, fleetCheckOf, isRemovedFleetCheck } from '../fleet-selection.ts';
 import { type ApplyResult, unchanged } from '../outcome.ts';
 import { count } from '../table.ts';
+import { type AllowedServices, mayRegister, mayRegisterCheck, refusalText } from './allowed-services.ts';
 import { type CheckInput, checkInput, type EventMeta, putCheck, removeCheck } from './checks.ts';
 import { putService, removeService } from './services.ts';
 
@@ -56,7 +57,12 @@ export interface Growth {
  * Whether the node stays within its size limits after the given rows and bytes are added. A write that adds nothing
  * always fits, even if the node is above a limit that was lowered.
  */
-export function fits({ catalog }: Change, node: string, growth: Growth, limit: SizeLimit): boolean {
+export function fits(
+  { catalog }: Pick<Change, 'catalog'>,
+  node: string,
+  growth: Growth,
+  limit: SizeLimit,
+): boolean {
   if (growth.rows <= 0 && growth.bytes <= 0) return true;
   const used = catalog.sizeOf(node);
   return (
@@ -65,7 +71,7 @@ export function fits({ catalog }: Change, node: string, growth: Growth, limit: S
   );
 }
 
-export function checkGrowth({ catalog }: Change, input: CheckInput): Growth {
+export function checkGrowth({ catalog }: Pick<Change, 'catalog'>, input: CheckInput): Growth {
   const before = catalog.check(input.node, input.id);
   if (before !== undefined) return { rows: 0, bytes: sizeChange(before, input) };
   return { rows: 1, bytes: dataSize(input) + checkColumnsBytes };
@@ -75,18 +81,22 @@ export function checkGrowth({ catalog }: Change, input: CheckInput): Growth {
  * Returns how much the node grows when this service is written. That includes the service's checks, because each check
  * stores a copy of the service's name and tags.
  */
-export function serviceGrowth({ catalog }: Change, node: string, service: OwnService): Growth {
+export function serviceGrowth(
+  { catalog }: Pick<Change, 'catalog'>,
+  node: string,
+  service: OwnService,
+): Growth {
   const before = catalog.service(node, service.id);
   let bytes = dataSize({ ...service, node, ...serviceColumns }) - dataSize(before);
   const copyBytes = dataSize([service.name, service.tags]);
-  for (const check of catalog.unsortedChecksOf(node)) {
-    if (check.serviceId === service.id) bytes += copyBytes - dataSize([check.serviceName, check.serviceTags]);
+  for (const check of catalog.unsortedChecksOf(node, service.id)) {
+    bytes += copyBytes - dataSize([check.serviceName, check.serviceTags]);
   }
   return { rows: Number(before === undefined), bytes };
 }
 
 /** Returns the existing check with only its status and a shortened output updated; undefined if the check is new. */
-export function statusOnly({ catalog }: Change, input: CheckInput): CheckInput | undefined {
+export function statusOnly({ catalog }: Pick<Change, 'catalog'>, input: CheckInput): CheckInput | undefined {
   const before = catalog.check(input.node, input.id);
   const isLong = input.output.length > shortOutputLength;
   // Copy the text through a Buffer, because a plain slice would keep the whole output in memory and could end in half a
@@ -96,17 +106,23 @@ export function statusOnly({ catalog }: Change, input: CheckInput): CheckInput |
 }
 
 /**
- * Writes the services and checks that an agent has sent in one command, as far as they fit within the node's limits,
- * and counts those that were refused.
+ * Writes the services and checks that an agent has sent in one command, as far as they fit within the node's limits
+ * and the host may register them, and counts those that were refused.
  */
 export class LimitedRows {
   /** Number of services and checks that were not written, or of which only the status was written. */
   refused = 0;
-  readonly #change: Change<FleetSelectors>;
+  /** Names of the services that were not written because the host may not register them. */
+  readonly forbidden = new Set<string>();
+  readonly #change: Change<FleetSelectors & AllowedServices>;
   readonly #node: string;
   readonly #limit: SizeLimit;
 
-  constructor(change: Change<FleetSelectors>, node: string, limit: SizeLimit = noSizeLimit) {
+  constructor(
+    change: Change<FleetSelectors & AllowedServices>,
+    node: string,
+    limit: SizeLimit = noSizeLimit,
+  ) {
     this.#change = change;
     this.#node = node;
     this.#limit = limit;
@@ -114,6 +130,11 @@ export class LimitedRows {
 
   /** Writes the service if it fits. Returns true if the catalog changed. */
   putService(service: OwnService, meta: EventMeta): boolean {
+    if (!mayRegister(this.#change.state, this.#node, service.name)) {
+      this.forbidden.add(service.name);
+      // The agent no longer has the instance that had this id before.
+      return removeService(this.#change, this.#node, service.id, meta);
+    }
     if (this.#fits(serviceGrowth(this.#change, this.#node, service)))
       return putService(this.#change, this.#node, service, meta);
     this.refused += 1;
@@ -133,6 +154,9 @@ export class LimitedRows {
       this.refused += 1;
       return false;
     }
+    const hasSameService = before?.serviceId === input.serviceId && before.serviceName === input.serviceName;
+    if (!hasSameService && !mayRegisterCheck(change.state, input))
+      return removeCheck(change, input.node, input.id, meta);
     // Measure the check as it will be stored: the catalog keeps the old output while the status stays the same.
     const stored = before?.status === input.status ? { ...input, output: before.output } : input;
     const isBuiltIn = input.id.startsWith(agentPrefix) || input.id === nodeMaintenance;
@@ -173,8 +197,8 @@ export class LimitedRows {
   #isUnchecked(serviceId: string): boolean {
     const { catalog } = this.#change;
     if (isReservedServiceId(serviceId) || catalog.service(this.#node, serviceId) === undefined) return false;
-    for (const check of catalog.unsortedChecksOf(this.#node))
-      if (check.serviceId === serviceId && !isMaintenanceId(check.id)) return false;
+    for (const check of catalog.unsortedChecksOf(this.#node, serviceId))
+      if (!isMaintenanceId(check.id)) return false;
     return true;
   }
 
@@ -188,23 +212,33 @@ export class LimitedRows {
  * Adds the warning check `_agent_size_limit` to the node, and returns its text. `newRows` is the number of rows that
  * the refused write would have added.
  */
-export function warnOfSize(
-  change: Change,
+export function warnOfSize(change: Change, node: string, limit: SizeLimit, newRows = 1): string {
+  const output = sizeWarning(change, node, limit, newRows);
+  // If the node already has this warning, keep its text. The warning is a check and counts toward the row limit itself,
+  // so a text computed now could blame the row limit when the byte limit was reached.
+  if (change.catalog.check(node, builtInChecks.sizeLimit.id) === undefined)
+    setWarning(change, node, builtInChecks.sizeLimit, output);
+  return output;
+}
+
+/** Returns the text that says which size limit the node has reached. */
+export function sizeWarning(
+  change: Pick<Change, 'catalog'>,
   node: string,
   { rowsMax, bytesMax }: SizeLimit,
-  newRows = 1,
+  newRows: number,
 ): string {
   const mebibytes = Number((bytesMax / 1024 / 1024).toFixed(1));
   const reached =
     change.catalog.sizeOf(node).rows + newRows > rowsMax
       ? `its limit of ${rowsMax} services and checks (limits.node_max_rows)`
       : `its limit of ${mebibytes} MiB for services and checks (limits.node_max_size)`;
-  const output = `${node} has reached ${reached}. New ones are not in the catalog, so their failures are not reported. Remove some, or raise the limit on all servers.`;
-  // If the node already has this warning, keep its text. The warning is a check and counts toward the row limit itself,
-  // so a text computed now could blame the row limit when the byte limit was reached.
-  if (change.catalog.check(node, builtInChecks.sizeLimit.id) === undefined)
-    setWarning(change, node, builtInChecks.sizeLimit, output);
-  return output;
+  return `${node} has reached ${reached}. New ones are not in the catalog, so their failures are not reported. Remove some, or raise the limit on all servers.`;
+}
+
+/** Sets the node's warning check `_agent_service_refused`, or removes it if there are no `names` of refused services. */
+export function warnOfServices(change: Change, node: string, names: Iterable<string>): void {
+  setWarning(change, node, builtInChecks.serviceRefused, refusalText(node, names));
 }
 
 export const rateWarningBody = z.object({ node: boundedName, output: shortenedText });

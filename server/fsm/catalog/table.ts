@@ -11,8 +11,9 @@ import type { Change } from '../change.ts';
 import type { CatalogState } from '../core-state.ts';
 import { count, defineTable, sortedEntries } from '../table.ts';
 import { applyNodeAbsence, nodeAbsenceBody } from './absences.ts';
-import { applyDeregister } from './catalog-deregister.ts';
-import { applyRegister } from './catalog-register.ts';
+import { type AllowedServices, mayRegister } from './allowed-services.ts';
+import { applyDeregister, deregisterRefusal } from './catalog-deregister.ts';
+import { applyRegister, registerRefusal } from './catalog-register.ts';
 import { applySync, syncBody } from './full-sync.ts';
 import {
   applyNodeAlive,
@@ -23,6 +24,7 @@ import {
   nodeFailedBody,
 } from './gossip-status.ts';
 import { applyJournal, journalBody } from './journal.ts';
+import { identityRefusal } from './nodes.ts';
 import { putConsulService } from './servers.ts';
 import { applyRateWarning, rateWarningBody } from './size-limit.ts';
 
@@ -69,7 +71,7 @@ export const catalogTable = defineTable({
       isRestored: false,
     },
   },
-  restore(change, saved) {
+  restore(change: Change<AllowedServices>, saved) {
     change.state.catalog = mergeCatalogs(change, saved.catalog);
     for (const id of change.state.servers.keys()) putConsulService(change, id);
   },
@@ -80,10 +82,10 @@ export const catalogTable = defineTable({
     'node.reap': { level: 1, version: 1, apply: applyNodeReap },
     'node.absence': { level: 1, version: 1, schema: nodeAbsenceBody, apply: applyNodeAbsence },
     'node.rateWarning': { level: 1, version: 1, schema: rateWarningBody, apply: applyRateWarning },
-    journal: { level: 1, version: 1, schema: journalBody, apply: applyJournal },
-    sync: { level: 1, version: 1, schema: syncBody, apply: applySync },
-    'catalog.register': { level: 1, version: 1, apply: applyRegister },
-    'catalog.deregister': { level: 1, version: 1, apply: applyDeregister },
+    journal: { level: 1, version: 1, schema: journalBody, refusal: identityRefusal, apply: applyJournal },
+    sync: { level: 1, version: 1, schema: syncBody, refusal: identityRefusal, apply: applySync },
+    'catalog.register': { level: 1, version: 1, refusal: registerRefusal, apply: applyRegister },
+    'catalog.deregister': { level: 1, version: 1, refusal: deregisterRefusal, apply: applyDeregister },
   },
 });
 
@@ -95,7 +97,7 @@ export const catalogTable = defineTable({
  * - A node that `rollcall apply` created (a target or cron job) and that exists in both keeps its current status. The
  *   table `applied` then restores its definition.
  */
-function mergeCatalogs(change: Change, saved: Catalog): Catalog {
+function mergeCatalogs(change: Change<AllowedServices>, saved: Catalog): Catalog {
   const { catalog: present } = change;
   const catalog = new Catalog();
   const staying = present.nodes().filter((row) => !row.external || isFleetNodeIn(saved, row));
@@ -113,13 +115,18 @@ function mergeCatalogs(change: Change, saved: Catalog): Catalog {
  * Copies a node with its services and checks to another catalog. Every row gets the current index, so that all blocking
  * queries return.
  */
-function copyNode({ index, state }: Change, to: Catalog, from: Catalog, node: NodeRow): void {
+function copyNode(
+  { index, state }: Change<AllowedServices>,
+  to: Catalog,
+  from: Catalog,
+  node: NodeRow,
+): void {
   const marks = { createIndex: index, modifyIndex: index };
   to.putNode({ ...node, ...marks });
   for (const service of from.servicesOf(node.name)) {
     // Do not copy the `consul` service of a node that is not a server in this cluster's Raft configuration.
     if (isReservedServiceId(service.id) && !state.servers.has(node.id)) continue;
-    to.putService({ ...service, ...marks });
+    if (mayRegister(state, node.name, service.name)) to.putService({ ...service, ...marks });
   }
   for (const check of from.checksOf(node.name)) to.putCheck({ ...check, ...marks });
 }

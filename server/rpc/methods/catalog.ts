@@ -7,6 +7,7 @@ import { defineMethods } from '../method.ts';
 import { indexesMethod, queryMethod, versionsMethod } from '../read-methods.ts';
 import { limitedToRights, requireWrite } from './catalog-access.ts';
 import { leaderTasksOf } from './context.ts';
+import { proposeUnlessRefused } from './propose-unless-refused.ts';
 
 /** Maximum size of one registration in bytes, equal to Consul's limit for a KV value. */
 const writeBytesMax = 512 * 1024;
@@ -31,7 +32,7 @@ export const catalogMethods = defineMethods(catalogRpc, {
     handle: async ({ body, idempotencyKey }, { context, consensus, caller }) => {
       refuseReservedWrite(body, consensus.fsm.state.catalog);
       const { rateLimits, sizeLimit } = leaderTasksOf(context);
-      const allowed = limitedToRights(body, caller);
+      const allowed = limitedToRights(body, { caller, consensus });
       const command = allowed.kind === 'catalog.register' ? withKeys(allowed, { limit: sizeLimit }) : allowed;
       const [node, events] =
         body.kind === 'catalog.register' ? [body.node.name, body.checks.length + 2] : [body.node, 1];
@@ -42,7 +43,7 @@ export const catalogMethods = defineMethods(catalogRpc, {
         ? { kind: 'node', node }
         : { kind: 'token', node, accessorId: access.accessorId };
       const { index, offset } = await rateLimits.write(writer, costOf(body, events), () =>
-        consensus.raftNode.propose(command, idempotencyKey, writeBytesMax),
+        proposeUnlessRefused(consensus, command, idempotencyKey, writeBytesMax),
       );
       return { index, offset };
     },
