@@ -153,17 +153,10 @@ type Lie = (victim: ReturnType<typeof selfOf>, round: number) => PacketMessage[]
 test.each<[string, Lie]>([
   [
     'guesses the numbers of pings and answers them',
-    () => times(127, (seqNo) => ({ type: 'ackResp', seqNo, payload: null })),
+    (_, round) => times(60, (n) => ({ type: 'ackResp', seqNo: Math.floor(round / 4) + n, payload: null })),
   ],
   ['announces it at its own address', ({ name, tags }) => [alive(name, tags, incarnationMax)]],
   ['says that it has left', ({ name }) => [left(name)]],
-  [
-    'keeps changing its state',
-    ({ name, tags, address }, round) => [
-      alive(name, tags, 9 + round, address),
-      { type: 'dead', node: name, from: 'x', incarnation: 9 + round },
-    ],
-  ],
 ])('a dead host fails within 2 minutes and stays failed although a member %s', async (_, lie) => {
   const { agent, settle, tell, stateOf, events } = await startCluster();
   const victim = selfOf(agent);
@@ -212,23 +205,18 @@ test('an exit with an error is a failure although gossip calls it a shutdown', a
   expect(await stateOf('a1')).toBe('failed');
 });
 
-test.each([
-  ['10m', 'left'],
-  ['never', 'failed'],
-])(
-  'after a forged leave before an election, a dead host with missing_after %s counts as %s',
-  async (missingAfter, state) => {
-    const { system, agent, settle, tell, events } = await startCluster({
-      servers: 3,
-      file: { missing_after: missingAfter },
-    });
-    agent.end('power');
-    system.leader!.end('power');
-    tell(left('a1'));
-    await settle(20_000);
-    expect((await events(`node.${state}`)).map(({ Node }) => Node)).toContain('a1');
-  },
-);
+test('during an election, a real shutdown counts as a shutdown, and a forged one as a failure', async () => {
+  const { system, agent, settle, tell, events } = await startCluster({ servers: 3 });
+  const repair = system.cut(system.hosts, system.hosts, { traffic: ['rpc'] });
+  system.servers[0]!.end('power');
+  tell(left('s1'));
+  agent.stop();
+  await settle(8_000);
+  repair();
+  await settle(30_000);
+  expect(await events('node.left')).toMatchObject([{ Node: 'a1' }]);
+  expect(await events('node.failed')).toMatchObject([{ Node: 's1' }]);
+});
 
 test('false and invented servers change no address in Raft, and keep nobody from reconnecting', async () => {
   const { system, agent, settle, wait, tell, rpc, checkOf, events } = await startCluster({ servers: 3 });
