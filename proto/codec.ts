@@ -7,7 +7,7 @@
  */
 
 import { addExtension, Packr } from 'msgpackr/pack';
-import { countPacked, depthMax } from './count-values.ts';
+import { countPacked, valueLimitsText } from './count-values.ts';
 import { ExpectedError, messageOf } from './errors.ts';
 
 /** Default size limit of one encoded value, in bytes. */
@@ -76,7 +76,7 @@ export function isWithin(bytes: Uint8Array, { bytesMax, valuesMax }: InputLimit)
 
 /** Returns the error TOO_LARGE for a value that is not within the limit. */
 export function beyondLimit({ bytesMax, valuesMax }: InputLimit): ExpectedError {
-  const text = `the message is too large: it may have ${bytesMax} bytes and ${valuesMax} values in ${depthMax} levels`;
+  const text = `the message is too large: it may have ${bytesMax} bytes, ${valueLimitsText(valuesMax)}`;
   return new ExpectedError('TOO_LARGE', text);
 }
 

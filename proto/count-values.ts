@@ -7,6 +7,8 @@ import { ExpectedError } from './errors.ts';
 
 /** Maximum nesting of lists and maps. The deepest valid input is evidence with 16 levels inside a journal record. */
 export const depthMax = 32;
+/** Maximum number of keys in one map of a request. Valid maps have at most 256, and a key costs far more in a large map. */
+export const requestKeysMax = 512;
 /** Maximum length of a key in bytes. Valid keys have at most 1,024 characters, and far longer keys are slow to compare. */
 export const keyBytesMax = 8_192;
 /**
@@ -22,6 +24,11 @@ const lengthBytes = [1, 2, 4, 2, 4, 2, 4];
 /** For each level around the current one: twice the number of values that are left, plus 1 for a map. */
 const outerLevels = new Uint32Array(depthMax);
 
+/** Describes the limits for an error message. */
+export function valueLimitsText(valuesMax: number): string {
+  return `${valuesMax} values, ${depthMax} levels and ${requestKeysMax} keys in one map`;
+}
+
 export interface Counted {
   /** The number of values. If it is above the limit, counting has stopped early and `end` has no meaning. */
   readonly values: number;
@@ -30,10 +37,16 @@ export interface Counted {
 }
 
 /**
- * Counts the MessagePack value that begins at `start`. A value that is nested too deeply or has too long a key counts as
- * infinitely many. Throws PROTOCOL for an incomplete value, and for types that `encode` does not write for plain data.
+ * Counts the MessagePack value that begins at `start`. A value that is nested too deeply, or has too long a key or a
+ * map of more than `keysMax` keys, counts as infinitely many.
+ * Throws PROTOCOL for an incomplete value, and for types that `encode` does not write for plain data.
  */
-export function countPacked(bytes: Uint8Array, valuesMax: number, start = 0): Counted {
+export function countPacked(
+  bytes: Uint8Array,
+  valuesMax: number,
+  start = 0,
+  keysMax = requestKeysMax,
+): Counted {
   let at = start;
   let values = 1;
   let depth = 0;
@@ -51,7 +64,8 @@ export function countPacked(bytes: Uint8Array, valuesMax: number, start = 0): Co
     values += children;
     if (values > valuesMax) return { values, end: at };
     if (children === 0) at += length;
-    else if (depth === depthMax) return { values: Number.POSITIVE_INFINITY, end: at };
+    else if (depth === depthMax || children - length > keysMax)
+      return { values: Number.POSITIVE_INFINITY, end: at };
     else {
       outerLevels[depth++] = 2 * left + Number(isMap);
       left = children;
@@ -105,23 +119,28 @@ function invalid(why: string): ExpectedError {
   return new ExpectedError('PROTOCOL', `bytes are not a valid value: ${why}`);
 }
 
+/** The number of keys so far in each open JSON map. */
+const keysByDepth = new Uint16Array(depthMax + 1);
 const [quote, backslash, colon, comma, openList, closeList, openMap, closeMap] = Buffer.from('"\\:,[]{}');
 
 /**
  * Counts the values of a JSON text, up to just above `valuesMax`. An empty list or map counts as two values, and a text
- * that is nested too deeply as infinitely many. The syntax is not checked.
+ * that is nested too deeply or has too large a map as infinitely many. The syntax is not checked.
  */
 export function countJson(bytes: Uint8Array, valuesMax: number): number {
   let values = 1;
   let depth = 0;
+  keysByDepth[0] = 0;
   for (let at = 0; at < bytes.length && values <= valuesMax; at++) {
     const byte = bytes[at];
     if (byte === quote) at = closingQuote(bytes, at);
-    else if (byte === comma || byte === colon) values += 1;
+    else if (byte === comma) values += 1;
+    else if (byte === colon) values += ++keysByDepth[depth]! > requestKeysMax ? Number.POSITIVE_INFINITY : 1;
     else if (byte === closeList || byte === closeMap) depth -= 1;
     else if (byte === openList || byte === openMap) {
       values += 1;
       if (++depth > depthMax) return Number.POSITIVE_INFINITY;
+      keysByDepth[depth] = 0;
     }
   }
   return values;

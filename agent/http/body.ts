@@ -5,7 +5,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Readable } from 'node:stream';
 import type { z } from 'zod';
-import { countJson, depthMax } from '../../proto/count-values.ts';
+import { countJson, valueLimitsText } from '../../proto/count-values.ts';
 import { ExpectedError } from '../../proto/errors.ts';
 import { lazyImport } from '../../proto/lazy-import.ts';
 import type { BudgetedConnection } from '../../proto/listeners/connection-budget.ts';
@@ -141,9 +141,9 @@ export async function parseBody<Schema extends z.ZodType>(
 /** Parses the body as a check or service definition. Throws BAD_REQUEST. */
 export function parseDefinition<Definition>(
   request: ApiRequest,
-  parse: (body: Record<string, unknown>) => ParsedDefinition<Definition>,
+  parse: (body: Record<string, unknown>, options: { abortEarly: true }) => ParsedDefinition<Definition>,
 ): Definition {
-  const parsed = parse(parseJsonBody(request));
+  const parsed = parse(parseJsonBody(request), { abortEarly: true });
   if (parsed.ok) return parsed.definition;
   throw new ExpectedError('BAD_REQUEST', parsed.errors[0]!.consul);
 }
@@ -167,10 +167,7 @@ export function parseJsonBody({ body }: ApiRequest): Record<string, unknown> {
 /** Throws TOO_LARGE if a JSON body has too many values or levels. Call it before the body is parsed. */
 export function checkJsonValues(body: Buffer, valuesMax: number = inputLimits.usual.valuesMax): void {
   if (countJson(body, valuesMax) <= valuesMax) return;
-  throw new ExpectedError(
-    'TOO_LARGE',
-    `Request body too large, max size: ${valuesMax} values in ${depthMax} levels`,
-  );
+  throw new ExpectedError('TOO_LARGE', `Request body too large, max size: ${valueLimitsText(valuesMax)}`);
 }
 
 /**

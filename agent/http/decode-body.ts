@@ -15,7 +15,7 @@ export function decodeBody<Schema extends z.ZodType>(
   body: unknown,
   options?: DecodeOptions,
 ): z.output<Schema> {
-  const { raw, problems } = decode(schema, body, options);
+  const { raw, problems } = decode(schema, body, { abortEarly: true, ...options });
   if (raw !== undefined && problems.length === 0) return raw;
   throw new ExpectedError('BAD_REQUEST', problems[0]?.consul ?? 'Request decode failed');
 }

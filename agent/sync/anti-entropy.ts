@@ -20,6 +20,7 @@ import type { Rpc } from '../../proto/rpc.ts';
 import type { OwnCheck, OwnService } from '../../proto/schema/catalog.ts';
 import type { AgentIdentity, JournalRecord } from '../../proto/schema/journal.ts';
 import { revisionBefore } from '../../proto/schema/journal-revision.ts';
+import { batchRecordsMax } from '../../proto/schema/limits.ts';
 import { hashRows } from '../../proto/schema/rows-digest.ts';
 import type { CatalogStatus } from '../../proto/schema/rpc/journal.ts';
 import { compareIntervalMs, scaleFactor } from '../../proto/sync-interval.ts';
@@ -28,11 +29,6 @@ import { BatchSender, isInvalid, type RefusedRecord } from './batch-sender.ts';
 import { sendComparison } from './comparison-sender.ts';
 import type { Journal } from './journal.ts';
 
-/**
- * Maximum number of queued changes (journal records) that are sent to the servers in one request. Such a batch is about
- * a megabyte if all check outputs have their maximum size.
- */
-export const batchRecordsMax = 256;
 /** Size of a batch after the servers have applied only a few records of the previous batch. */
 const batchRecordsMin = 8;
 const retryMsMin = 250;

@@ -19,6 +19,9 @@ export const inputLimits = {
 /** Maximum number of values in all pieces of one answer. The largest valid answer, to `agent.values`, has 135,000. */
 export const piecesValuesMax = 3 * inputLimits.usual.valuesMax;
 
+/** Maximum number of keys in one map of an answer. `agent.output` has one for each check. */
+const answerKeysMax = 10_000;
+
 /** The MessagePack header of a list without items. A short list adds its length to this byte. */
 const listHeader = 0x90;
 
@@ -50,7 +53,7 @@ export function checkFrame({ kind, body }: Frame, pieces = { receivedValues: 0 }
   if (kind === 'call' || kind === 'message' || kind === 'open' || body.length === 0) return;
   const isResult = kind === 'answer' || kind === 'item' || kind === 'piece';
   const limit = isResult ? inputLimits.usual : inputLimits.small;
-  const { values } = countPacked(body, limit.valuesMax);
+  const { values } = countPacked(body, limit.valuesMax, 0, answerKeysMax);
   if (values > limit.valuesMax || body.length > limit.bytesMax) throw beyondLimit(limit);
   if (kind !== 'piece') return;
   pieces.receivedValues += values;

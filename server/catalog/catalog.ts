@@ -12,8 +12,8 @@ import { Discovery } from './discovery.ts';
 import { Indexes, statusTopic, topicOf } from './indexes.ts';
 import { Lookups } from './lookups.ts';
 import { NodeHealth } from './node-health.ts';
-import { compareIds, NodeRows } from './node-rows.ts';
-import { ServiceChecks } from './service-checks.ts';
+import { NodeRows } from './node-rows.ts';
+import { RowGroups } from './row-groups.ts';
 import { ServiceNames } from './service-names.ts';
 
 /** The nodes and services that have changed in the catalog, as sorted names. */
@@ -44,7 +44,8 @@ export class Catalog {
   readonly #nameOfId = new Map<string, string>();
   readonly #services = new NodeRows<ServiceRow>();
   readonly #checks = new NodeRows<CheckRow>();
-  readonly #serviceChecks = new ServiceChecks(this.#checks);
+  readonly #serviceChecks = new RowGroups(this.#checks, ({ serviceId }) => serviceId);
+  readonly #instances = new RowGroups(this.#services, ({ name }) => name);
   /** The node and the index of the last change of a check that belongs to no service. */
   #lastNodeCheck = { node: '', index: 0 };
   readonly nodeHealth = new NodeHealth();
@@ -102,7 +103,7 @@ export class Catalog {
 
   /** Returns the checks of one service instance, sorted by id. */
   checksOfService(node: string, serviceId: string): CheckRow[] {
-    return [...this.#serviceChecks.of(node, serviceId)].sort(compareIds);
+    return this.#serviceChecks.of(node, serviceId);
   }
 
   /**
@@ -110,7 +111,9 @@ export class Catalog {
    * check was added or removed, but the order differs between servers.
    */
   unsortedChecksOf(node: string, serviceId?: string): Iterable<CheckRow> {
-    return serviceId === undefined ? this.#checks.unsorted(node) : this.#serviceChecks.of(node, serviceId);
+    return serviceId === undefined
+      ? this.#checks.unsorted(node)
+      : this.#serviceChecks.unsorted(node, serviceId);
   }
 
   /** The number of rows that decide the health of a node: its services, and its checks that are not passing. */
@@ -239,6 +242,7 @@ export class Catalog {
   putService(row: ServiceRow): void {
     const before = this.#services.put(row);
     this.lookups.updateService(row.node, before, row);
+    this.#instances.replace(row.node, before, row);
     if (before !== undefined && before.name !== row.name) this.#removeInstance(before, row.modifyIndex);
     if (before?.name !== row.name || !hasSameTags(before, row)) this.#serviceNames.update(row.name, true);
     this.#serviceChanged(row, row.modifyIndex);
@@ -247,6 +251,7 @@ export class Catalog {
   removeService(node: string, id: string, index: number): void {
     const row = this.#services.remove(node, id);
     this.lookups.updateService(node, row, undefined);
+    this.#instances.replace(node, row, undefined);
     if (row !== undefined) this.#removeInstance(row, index);
   }
 
@@ -339,8 +344,8 @@ export class Catalog {
   #tagsOf(serviceName: string): string[] {
     const found = new Set<string>();
     for (const node of this.nodesWithService(serviceName)) {
-      for (const { name, tags } of this.servicesOf(node)) {
-        if (name === serviceName) for (const tag of tags) found.add(tag);
+      for (const { tags } of this.#instances.of(node, serviceName)) {
+        for (const tag of tags) found.add(tag);
       }
     }
     return [...found];

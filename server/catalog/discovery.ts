@@ -2,8 +2,10 @@
  * Tracks which instances of each service are in service discovery. This is derived from the catalog, and only the nodes
  * that have changed are examined again.
  */
+
 import { isMaintenanceId, isReservedServiceId } from '../../proto/schema/built-in-checks.ts';
 import type { CheckRow, NodeRow, ServiceRow } from '../../proto/schema/catalog.ts';
+import { serfHealth } from '../../proto/schema/constants.ts';
 import { discoveryStatus } from '../../proto/schema/consul-status.ts';
 
 export interface Instance {
@@ -85,6 +87,11 @@ function hasSameBlockers({ blockers: a }: Instance, { blockers: b }: Instance): 
   return a.length === b.length && a.every((check, at) => check === b[at]);
 }
 
+/**
+ * Number of a node's own critical checks that are listed for each of its instances, besides its liveness and its
+ * maintenance. The work would otherwise be the product of the node's checks and services.
+ */
+const nodeBlockersMax = 100;
 const noBlockers: readonly CheckRow[] = [];
 
 function instancesOf(node: NodeRow, services: readonly ServiceRow[], checks: Iterable<CheckRow>): Instance[] {
@@ -98,7 +105,9 @@ function instancesOf(node: NodeRow, services: readonly ServiceRow[], checks: Ite
     if (!byService.has(check.serviceId)) byService.set(check.serviceId, []);
     byService.get(check.serviceId)!.push(check);
   }
-  const ofNode = byService.get('') ?? noBlockers;
+  const ofNode = (byService.get('') ?? noBlockers).filter(
+    ({ id }, at) => at < nodeBlockersMax || id === serfHealth || isMaintenanceId(id),
+  );
   return rows.map((row) => {
     const own = byService.get(row.id);
     const blockers = own === undefined ? ofNode : ofNode.concat(own);

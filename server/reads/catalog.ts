@@ -22,12 +22,14 @@ export const catalogRead: Read<CatalogQuery, CatalogRows> = {
   // Alias checks use these queries, and must not fail because other readers keep the server busy.
   isCheap: (query) => (query.of === 'node' || query.of === 'nodeChecks') && query.select === undefined,
   topics: ({ catalog }, query) => topicsOf(catalog, query),
-  rows: ({ catalog }, query, access) => selectRows(catalog, query, access),
+  rows: ({ catalog }, query, access) =>
+    readsNothing(access) ? noRows(query) : selectRows(catalog, query, access),
   filter: (access, query, found) => {
     const rows = readableRows(access, query, found);
     return { rows, isFiltered: count(rows) < count(found) };
   },
-  hidesRows: ({ catalog }, query, access) => query.select !== undefined && hidesRows(catalog, query, access),
+  hidesRows: ({ catalog }, query, access) =>
+    (query.select !== undefined || readsNothing(access)) && hidesRows(catalog, query, access),
   select: applySelection,
   count,
   onlyService: ({ catalog }, query) =>
@@ -52,6 +54,16 @@ export const catalogRead: Read<CatalogQuery, CatalogRows> = {
     };
   },
 };
+
+/** Whether every row would be hidden. The rows are then not collected, so that a stranger's read is cheap in any catalog. */
+function readsNothing(access: Access): boolean {
+  return !access.allowsAny('node:read') && !access.allowsAny('service:read');
+}
+
+function noRows({ of, select }: CatalogQuery): CatalogRows {
+  const hasNames = of === 'serviceNames' && select === undefined;
+  return { nodes: [], services: [], checks: [], ...(hasNames && { serviceNames: [] }) };
+}
 
 function count({ nodes, services, checks, serviceNames = [] }: CatalogRows): number {
   return nodes.length + services.length + checks.length + serviceNames.length;

@@ -15,6 +15,11 @@ export const keyRead: Read<KeyQuery, KeyRows> = {
   topics: (_, { of, key }) => [of === 'key' ? keyTopic(key) : prefixTopic(keyTopic(key))],
   index: ({ keys }, { of, key }) => (of === 'key' ? keys.indexOfKey(key) : keys.indexOfPrefix(key)),
   rows({ keys }, { of, key }, access) {
+    if (of !== 'key' && !access.allowsAny('key:read')) {
+      // All keys will be hidden, and one key is enough for `filterInSlices` to say so.
+      const first = keys.rows.getPairOrNextHigher(key)?.[1];
+      return { entries: first?.key.startsWith(key) ? [first] : [] };
+    }
     if (of !== 'key') return { entries: valuesWithPrefix(keys.rows, key) };
     access.require('key:read', key);
     const row = keys.rows.get(key);

@@ -11,6 +11,7 @@
  * `call` 1.13 times and `journal` 1.73 times the rate of etcd on Node 20, 1.71 and 2.55 times on Node 24. At the highest rate,
  * 43,000 per second, client and servers together use 46 µs of two CPUs for each write.
  */
+
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -21,6 +22,7 @@ import type { RpcConnection } from '../../proto/rpc/connection.ts';
 import { tcp } from '../../proto/rpc/tcp.ts';
 import type { CatalogCommand } from '../../proto/schema/command.ts';
 import type { JournalRecord } from '../../proto/schema/journal.ts';
+import { batchRecordsMax } from '../../proto/schema/limits.ts';
 import { makeUuid } from '../../proto/text/uuid.ts';
 import { type ComparedServers, startEtcd, startRollcall } from './support/compared-servers.ts';
 import { machineLine, median, quantile } from './support/figures.ts';
@@ -86,13 +88,12 @@ async function openJournal(port: number): Promise<Writer> {
   const place = { address: '127.0.0.1', datacenter: 'dc1', taggedAddresses: {}, meta: {} };
   const identity = { node: nodeId, nodeId, ...place };
   let revision = 0;
-  let waiting: { readonly record: JournalRecord; readonly done: (ok: boolean) => void }[] = [];
+  const waiting: { readonly record: JournalRecord; readonly done: (ok: boolean) => void }[] = [];
   let delivering = false;
   const deliver = async () => {
     delivering = true;
     while (waiting.length > 0) {
-      const batch = waiting;
-      waiting = [];
+      const batch = waiting.splice(0, batchRecordsMax);
       const records = batch.map(({ record }) => record);
       const last = records.at(-1)!.revision;
       const ok = await connection.call('journal.deliver', { identity, journalId: nodeId, records }).then(

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { decodeUntrusted, encode } from '../../proto/codec.ts';
-import { countJson, countPacked, depthMax, keyBytesMax } from '../../proto/count-values.ts';
+import { countJson, countPacked, depthMax, keyBytesMax, requestKeysMax } from '../../proto/count-values.ts';
 
 function count(value: unknown): number {
   if (typeof value !== 'object' || value === null || value instanceof Uint8Array) return 1;
@@ -44,6 +44,20 @@ test.each([
   const limit = { bytesMax: 10_000, valuesMax: 100 };
   expect(decodeUntrusted(encode(make(0)), limit)).toEqual(make(0));
   expect(() => decodeUntrusted(encode(make(1)), limit)).toThrow('too large');
+});
+
+test('the limit of keys in one map is exact', () => {
+  const counts = (length: number) => {
+    const map = Object.fromEntries(Array.from({ length }, (_, at) => [`k${at}`, 0]));
+    return [
+      countPacked(encode([map, map]), 9_999).values,
+      countJson(Buffer.from(JSON.stringify([map, map])), 9_999),
+    ];
+  };
+  expect([counts(requestKeysMax), counts(requestKeysMax + 1)]).toEqual([
+    [2_051, 2_051],
+    [Infinity, Infinity],
+  ]);
 });
 
 test('extensions, keys that are not strings, and incomplete values are refused', () => {

@@ -21,6 +21,8 @@ export interface DecodeOptions {
   readonly numericDurations?: 'nanoseconds' | 'refused';
   /** Set this to ignore unknown keys. By default, they are reported as errors. */
   readonly unknownKeys?: 'ignored';
+  /** Set this if only the first problem is needed, as for an HTTP response. Later problems may then be left out. */
+  readonly abortEarly?: boolean;
 }
 
 export interface Decoded<Raw> {
@@ -73,7 +75,7 @@ export function decode<Schema extends z.ZodType>(
   const named = reader.read(schema, value);
   const { problems, faulty } = reader;
   const spelt = (path: Path) => findInInput(reader, schema, value, path).path;
-  const parsed = parseUntrusted(schema, named);
+  const parsed = parseUntrusted(schema, named, options);
   for (const issue of parsed.error?.issues ?? []) {
     const path = issue.path as Path;
     problems.push(fromIssue(issue, findInInput(reader, schema, value, path), valueAt(named, path)));
@@ -92,7 +94,7 @@ export function decode<Schema extends z.ZodType>(
     }
   }
   return {
-    raw: parsed.success ? parsed.data : parseUntrusted(schema, named).data,
+    raw: parsed.success ? parsed.data : parseUntrusted(schema, named, options).data,
     problems,
     spelt,
     isFaulty: (path) => faulty.size > 0 && faulty.has(JSON.stringify(spelt(path))),
@@ -190,7 +192,7 @@ class KeyReader {
   }
 
   #report(make: () => DefinitionProblem): void {
-    if (this.problems.length < problemsMax) this.problems.push(make());
+    if (this.problems.length < (this.#options.abortEarly ? 1 : problemsMax)) this.problems.push(make());
   }
 }
 

@@ -2,13 +2,12 @@
  * RPC methods with which an agent syncs its services and checks to the catalog. The agent delivers its journal (its
  * list of unacknowledged changes), and anti-entropy compares its rows with the catalog.
  */
+
 import { z } from 'zod';
 import { ownCheck, ownService } from '../catalog.ts';
 import { agentIdentity, comparisonPart, journalRecord } from '../journal.ts';
+import { batchRecordsMax } from '../limits.ts';
 import { call } from './wire.ts';
-
-/** Maximum number of records per request; agents send fewer. */
-const recordsMax = 1_000;
 
 const journal = { identity: agentIdentity, journalId: z.string().min(1).max(128) };
 const revision = z.number().int().nonnegative();
@@ -20,7 +19,7 @@ const seenIndex = z.int().nonnegative().optional();
 const deliverParams = z.object({
   ...journal,
   seenIndex,
-  records: z.array(journalRecord).max(recordsMax),
+  records: z.array(journalRecord).max(batchRecordsMax),
   /**
    * The agent's estimate of the leader's wall clock at the moment when the agent measured the ages of the records.
    *

@@ -112,7 +112,7 @@ function inheritProblem(change: ProblemChange, subject: ProblemSubject, at: Mome
     state.problems.get(node)?.get(check) ??
     // If several removed checks match, take the check that failed last. Otherwise the runs of a crash loop
     // could alternate between two problems.
-    rowsOf(state, node)
+    (state.problemIndex.hasDeregistered(subject) ? rowsOf(state, node) : [])
       .filter(
         (other) =>
           other.subject.serviceName === subject.serviceName &&
@@ -132,9 +132,12 @@ function inheritProblem(change: ProblemChange, subject: ProblemSubject, at: Mome
  */
 export function onChecksRemoved(change: ProblemChange, event: HealthEvent): void {
   const at = momentOf(change, event);
-  for (const row of rowsOf(change.state, event.Node)) {
-    const { check, service } = row.subject;
-    if (event.Check === '' ? service !== event.Service : check !== event.Check) continue;
+  const rows =
+    event.Check === ''
+      ? rowsOf(change.state, event.Node).filter(({ subject }) => subject.service === event.Service)
+      : [change.state.problems.get(event.Node)?.get(event.Check) ?? []].flat();
+  for (const row of rows) {
+    const { check } = row.subject;
     // rollcall removes a built-in check such as `_agent_disk` when the trouble is over, so that removal is normally a recovery.
     if (isReservedCheckId(check)) end(change, row, at, endsInFailure(change, row) ? '' : 'passing');
     else pause(change, countFailedStart(change, row, at.clusterMs), 'deregistered', at);

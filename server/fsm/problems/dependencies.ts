@@ -172,7 +172,7 @@ function serviceFailures(state: Readonly<State>, name: string, onNode: string): 
   for (const node of nodes) {
     const [nodeFailure] = nodeFailures(state, node);
     for (const { id } of catalog.servicesOf(node).filter((service) => service.name === name)) {
-      const failed = catalog.checksOf(node).find((check) => check.serviceId === id && isDown(check));
+      const failed = catalog.checksOfService(node, id).find(isDown);
       const planned = isInMaintenance(state, node, id) ? { node, check: '', isMaintenance: true } : undefined;
       const failure = nodeFailure ?? planned ?? (failed && { node, check: failed.id });
       if (failure === undefined) return [];

@@ -168,7 +168,9 @@ function newRow({ state, index }: ProblemChange, failure: Failure, at: Moment): 
   const key = `${node.replaceAll('%', '%25').replaceAll('/', '%2F')}/${place}`;
   // Another problem can already have this key, because a problem keeps its key when a restarted check with a
   // new id takes the problem over. If a check then uses the old id again, its problem needs a different key.
-  const isTaken = rowsOf(state, node).some((row) => row.key === key && placeOf(row.subject)[1] !== place);
+  const isTaken =
+    state.problemIndex.hasMoved(key) &&
+    rowsOf(state, node).some((row) => row.key === key && placeOf(row.subject)[1] !== place);
   // The id includes a hash of the key. The offset of the event alone would not be unique, because one event
   // can begin the problems of a check and of several services.
   const digest = hash('sha256', `${index} ${key}`).slice(0, 8);

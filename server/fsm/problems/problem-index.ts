@@ -7,7 +7,7 @@
 
 /** The fields of a `ProblemRow` that decide its place in the indexes. */
 interface Indexed {
-  readonly subject: { readonly node: string };
+  readonly subject: Readonly<Record<'node' | 'check' | 'checkName' | 'serviceName', string>>;
   readonly id: string;
   readonly key: string;
   readonly offset: number;
@@ -46,6 +46,29 @@ class Deadlines<Row extends Indexed> {
 
 const expiryOf = ({ expiresClusterMs }: Indexed) => expiresClusterMs ?? Infinity;
 
+class Groups<Row> {
+  readonly #byName = new Map<string, Set<Row>>();
+
+  has(name: string): boolean {
+    return this.#byName.has(name);
+  }
+
+  add(name: string, row: Row): void {
+    this.#byName.set(name, (this.#byName.get(name) ?? new Set<Row>()).add(row));
+  }
+
+  delete(name: string, row: Row): void {
+    const rows = this.#byName.get(name);
+    if (rows?.delete(row) && rows.size === 0) this.#byName.delete(name);
+  }
+}
+
+const isMoved = ({ key, subject }: Indexed) =>
+  key.slice(key.indexOf('/') + 1) !== (subject.node === '' ? subject.serviceName : subject.check);
+const isDeregistered = ({ paused, ended }: Indexed) => paused === 'deregistered' || ended?.status === '';
+const namesOf = ({ node, serviceName, checkName }: Indexed['subject']) =>
+  `${node}/${serviceName}/${checkName}`;
+
 /** The indexes of all rows in `ProblemsState.problems` and `ProblemsState.earlierProblems`. `storeRow` and its neighbors update them. */
 export class ProblemIndex<Row extends Indexed> {
   /** The problems that have not ended. */
@@ -56,16 +79,34 @@ export class ProblemIndex<Row extends Indexed> {
   readonly ended = new Deadlines<Row>();
   /** The paused problems, by the time at which they end. */
   readonly paused = new Deadlines<Row>();
+  /** The problems whose key does not end with the present id of their check, by key. */
+  readonly #moved = new Groups<Row>();
+  /** The problems of deregistered checks, by `namesOf`. */
+  readonly #deregistered = new Groups<Row>();
+
+  /** Whether a problem with this key belongs to a check with another id. Only then must a node's problems be searched. */
+  hasMoved(key: string): boolean {
+    return this.#moved.has(key);
+  }
+
+  /** Whether a deregistered check with the same node, name and service name has a problem. */
+  hasDeregistered(subject: Indexed['subject']): boolean {
+    return this.#deregistered.has(namesOf(subject));
+  }
 
   add(row: Row): void {
     this.#deadlinesOf(row)?.add(row);
     this.#setOf(row)?.add(row);
+    if (isMoved(row)) this.#moved.add(row.key, row);
+    if (isDeregistered(row)) this.#deregistered.add(namesOf(row.subject), row);
   }
 
   delete(row: Row | undefined): void {
     if (row === undefined) return;
     this.#deadlinesOf(row)?.delete(row);
     this.#setOf(row)?.delete(row);
+    if (isMoved(row)) this.#moved.delete(row.key, row);
+    if (isDeregistered(row)) this.#deregistered.delete(namesOf(row.subject), row);
   }
 
   #deadlinesOf({ ended, paused }: Row): Deadlines<Row> | null {

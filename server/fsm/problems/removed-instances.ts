@@ -36,7 +36,10 @@ export function onInstanceRemoved(change: ProblemChange, event: HealthEvent): vo
   // Find the problems that keep this instance out of service discovery. Skip problems that are no longer
   // critical, because one command can contain both the recovery of an instance and its removal.
   const causes = rowsOf(state, node)
-    .filter(({ key, subject }) => problem.causes.includes(key) && ['', id].includes(subject.service))
+    .filter(
+      ({ key, subject }) =>
+        (subject.service === '' || subject.service === id) && problem.causes.includes(key),
+    )
     .filter(({ ended, status }) => ended === null && status !== 'warning')
     .map((row) => counted(row, clusterMs));
   if (causes.length === 0) return;

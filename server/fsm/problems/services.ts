@@ -74,7 +74,7 @@ export function updateService(change: ProblemChange, name: string): void {
 function waitForChecks(change: ProblemChange, known: ProblemRow, instances: Instances): boolean {
   const { state, catalog, index } = change;
   const unchecked = [...instances.up].filter(
-    ({ row }) => !catalog.checksOf(row.node).some(({ serviceId }) => serviceId === row.id),
+    ({ row }) => catalog.checksOfService(row.node, row.id).length === 0,
   );
   if (instances.up.size - unchecked.length >= neededOf(instances)) return false;
   if (isWaitingForChecks(known)) return state.clusterMs < known.expiresClusterMs!;
@@ -174,7 +174,7 @@ export function serviceSubject(
   { catalog }: Pick<ProblemChange, 'catalog'>,
   { node, id, name, tags, meta }: ServiceRow,
 ): ProblemSubject {
-  const check = catalog.checksOf(node).find(({ serviceId }) => serviceId === id);
+  const [check] = catalog.checksOfService(node, id);
   const { datacenter, labels } = subjectOf(catalog, node, check?.id);
   return {
     node: '',

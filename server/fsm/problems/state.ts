@@ -231,13 +231,16 @@ export function rowsOf({ problems }: ProblemsState, node: string): ProblemRow[] 
 }
 
 /** Returns the newest problem with this key, such as `web-1/disk`. A key begins with the name of the node, in which `/` and `%` are escaped. */
-export function rowWithKey({ problems }: ProblemsState, key: string): ProblemRow | undefined {
+export function rowWithKey({ problems, problemIndex }: ProblemsState, key: string): ProblemRow | undefined {
   const slash = key.indexOf('/');
   const rows = problems.get(key.slice(0, slash).replaceAll('%2F', '/').replaceAll('%25', '%'));
   const row = rows?.get(key.slice(slash + 1));
   // A key normally ends with the id of the check. But when a scheduler registers a restarted check under a new id, the problem
   // moves to the new id and keeps its old key. Such a problem is found only by searching all problems of the node.
-  return row?.key === key ? row : [...(rows?.values() ?? [])].find((each) => each.key === key);
+  if (row?.key === key) return row;
+  return problemIndex.hasMoved(key)
+    ? [...(rows?.values() ?? [])].find((each) => each.key === key)
+    : undefined;
 }
 
 /** Returns the newest problem of every check, node and service, whether open or ended. */

@@ -136,6 +136,14 @@ export async function readProblems(
 ): Promise<ProblemList & LogPosition> {
   const access = caller.access();
   const { state } = consensus.fsm;
+  if (!access.hasCredentials)
+    return {
+      problems: [],
+      services: [],
+      nodes: { alive: 0, expected: 0 },
+      offset: 0,
+      logId: state.events.logId,
+    };
   const now = { clusterMs: consensus.raftNode.clusterMs, wallMs: context.clock.wallMs() };
   const all = listOpenProblems(state, now);
   const open = all.filter((problem) => problem.ended === null && isWanted(problem));

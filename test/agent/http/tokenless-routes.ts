@@ -19,6 +19,6 @@ export const tokenlessRoutes = Object.entries<Route>({ ...allRoutes, ...openApiR
     const [method = '', pattern = ''] = key.split(' ');
     const { body = {}, query = '' } = validInputs[key] ?? {};
     const hasBody = method !== 'GET' && method !== 'HEAD';
-    const path = `${pattern.replace(/\{\w+\}/, 'x')}?${query}`;
+    const path = `${pattern.replace(/\{\w+\}/, 'any')}?${query}`;
     return { key, method, path, body: hasBody ? JSON.stringify(body) : null, streams };
   });

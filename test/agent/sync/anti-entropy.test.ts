@@ -1,8 +1,9 @@
 import { expect, test } from 'vitest';
-import { AntiEntropy, batchRecordsMax } from '../../../agent/sync/anti-entropy.ts';
+import { AntiEntropy } from '../../../agent/sync/anti-entropy.ts';
 import { type ErrorCode, ExpectedError } from '../../../proto/errors.ts';
 import type { Rpc, RpcCalls } from '../../../proto/rpc.ts';
 import type { JournalRecord } from '../../../proto/schema/journal.ts';
+import { batchRecordsMax } from '../../../proto/schema/limits.ts';
 import { compareIntervalMs, scaleFactor } from '../../../proto/sync-interval.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
 import { SeededRandom } from '../../sim/machine/random.ts';

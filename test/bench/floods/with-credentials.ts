@@ -100,7 +100,7 @@ async function pingCronJob(server: Host, hosts: Hosts): Promise<void> {
 }
 
 export const floodsWithCredentials: Readonly<Record<string, Flood>> = {
-  'host-events': deliveries(1_000, (serial) => ({
+  'host-events': deliveries(256, (serial) => ({
     kind: 'check.status',
     check: 'flood',
     status: serial % 2 ? 'critical' : 'passing',

@@ -1,11 +1,14 @@
 /** The most expensive requests that we know for the token of a client host: first the largest inputs, then a full node. */
+
 import { readFileSync } from 'node:fs';
 import { sendComparison } from '../../../agent/sync/comparison-sender.ts';
+import { requestKeysMax } from '../../../proto/count-values.ts';
 import { hostClock } from '../../../proto/host-clock.ts';
 import { inputLimits } from '../../../proto/rpc/input-limits.ts';
 import type { CallMethod, Rpc } from '../../../proto/rpc.ts';
 import type { OwnCheck, OwnService } from '../../../proto/schema/catalog.ts';
 import type { AgentIdentity } from '../../../proto/schema/journal.ts';
+import { batchRecordsMax } from '../../../proto/schema/limits.ts';
 import { checkOf, serviceOf } from '../../server/fsm-harness.ts';
 import { hosts, operatorHeaders } from '../floods/cluster.ts';
 import { ports } from '../floods/flood.ts';
@@ -49,37 +52,50 @@ class ClientHost {
   }
 }
 
-export async function measureHost(rpc: Rpc, identity: AgentIdentity): Promise<void> {
+/** Acts as the client host from now on, and registers 9,800 rows, so that reads do not meet an empty catalog. */
+export async function takeOverHost(rpc: Rpc, identity: AgentIdentity): Promise<ClientHost> {
   // Take the token from the real agent, which would otherwise undo the changes.
   const url = `http://${hosts.client.address}:${ports.http}/v1/agent/token/agent`;
   await fetch(url, { method: 'PUT', headers: operatorHeaders(), body: '{"Token":"anonymous"}' });
+  const host = new ClientHost(rpc, identity);
+  await host.compare(
+    [],
+    listOf(9_800, (at) => checkOf(`f${at}`)),
+  )();
+  return host;
+}
+
+export async function measureHost(host: ClientHost): Promise<void> {
   console.log(
     '\nA client host: longest block of the main thread in ms of CPU time (target 100; up to 20 too high)',
   );
-  const host = new ClientHost(rpc, identity);
+  await host.compare([], [])();
   await measureInputs(host);
   for (const services of [500, 4_900]) await measureNode(host, services);
 }
 
 async function measureInputs(host: ClientHost): Promise<void> {
   const most = valuesMax - 256;
+  const maps = listOf(60, (at) => mapOf(requestKeysMax, 1, `m${at}-`));
   const Node = host.identity.node;
   const texts = listOf(50, (at) => checkOf(`c${at}`, { output: 'a'.repeat(8_000) }));
   const requests = {
     'values above the limit': host.call('fleet.work', { extra: listOf(valuesMax, () => ({})) }),
     'empty maps': host.call('fleet.work', { extra: listOf(most, () => ({})) }),
-    'one large map': host.call('fleet.work', { meta: mapOf(most / 2, 'x') }),
-    'one large map of errors': host.call('fleet.work', { meta: mapOf(most / 2, 1) }),
+    'large maps': host.call('fleet.work', { extra: maps }),
+    'large maps of errors': host.call('journal.compare', {
+      services: maps.map((meta) => ({ ...serviceOf('s'), meta })),
+    }),
     'maps with different keys': host.call('fleet.work', {
       extra: listOf(most / 17, (at) => mapOf(8, 1, `k${at}-`)),
     }),
     'a list of errors': host.call('journal.compare', { services: listOf(most, () => ({})) }),
     'a long text': host.call('fleet.work', { extra: 'ä'.repeat(bytesMax / 2 - 1_024) }),
-    'JSON with a large map of errors': host.put('/v1/catalog/register', {
+    'JSON with large maps of errors': host.put('/v1/catalog/register', {
       Node,
-      NodeMeta: mapOf(most / 2, 1),
+      Checks: maps.map((Header) => ({ Definition: { Header } })),
     }),
-    'JSON with unknown keys': host.put('/v1/agent/check/register', mapOf(most / 2, 1)),
+    'JSON with unknown keys': host.put('/v1/catalog/register', { Checks: maps }),
     'long outputs': host.compare([], texts),
     'a filter on them': host.get(`/v1/health/node/${Node}?filter=Output matches "(a|b)*[ab]{230}[cd]$"`),
     'a search in them': host.get(`/v1/lists/checks?search=${'a'.repeat(200)}b`),
@@ -103,7 +119,7 @@ async function measureNode(host: ClientHost, count: number): Promise<void> {
     output: '',
     cause: 'check',
   });
-  const some = services.slice(0, 1_000);
+  const some = services.slice(0, batchRecordsMax);
   const requests = {
     registration: host.compare(services, checks),
     digest: host.call('journal.digest', {}),
@@ -115,7 +131,7 @@ async function measureNode(host: ClientHost, count: number): Promise<void> {
     'a batch of failures': host.deliver(some.map(({ id }) => turn(id, 'critical'))),
     'a batch of removals': host.deliver(some.map(({ id }) => ({ kind: 'service.remove', service: id }))),
     'a flapping check of the node': host.deliver(
-      listOf(999, (at) => turn('host', at % 2 ? 'passing' : 'critical')),
+      listOf(batchRecordsMax - 1, (at) => turn('host', at % 2 ? 'passing' : 'critical')),
     ),
     'all problems': host.get('/v1/problems'),
     'deregistration of the node': host.put('/v1/catalog/deregister', { Node: host.identity.node }),

@@ -9,7 +9,7 @@
  */
 import { enrollHosts, hosts, startCluster } from '../floods/cluster.ts';
 import { connectAsClient } from '../floods/with-credentials.ts';
-import { measureHost } from './client-host.ts';
+import { measureHost, takeOverHost } from './client-host.ts';
 import { misses, prepareMeter } from './meter.ts';
 import { measureStrangers } from './strangers.ts';
 
@@ -18,7 +18,8 @@ await enrollHosts();
 prepareMeter();
 await startCluster();
 const { rpc, identity } = await connectAsClient(hosts);
+const host = await takeOverHost(rpc, identity);
 if (only !== 'host') await measureStrangers(rpc);
-if (only !== 'strangers') await measureHost(rpc, identity);
+if (only !== 'strangers') await measureHost(host);
 console.log(`\n${misses.length} above their target${misses.map((name) => `\n  ${name}`).join('')}`);
 process.exit(Math.min(1, misses.length));

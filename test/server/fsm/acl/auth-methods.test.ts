@@ -1,8 +1,8 @@
-import { refusalOf } from '../../../../server/fsm/command.ts';
 import { beforeEach, expect, test } from 'vitest';
 import { anonymousId } from '../../../../proto/acl/access.ts';
 import type { TokenInput } from '../../../../proto/schema/acl.ts';
 import { putToken } from '../../../../server/fsm/acl/state.ts';
+import { refusalOf } from '../../../../server/fsm/command.ts';
 import { encodeState, StateBuilder, viewState } from '../../../../server/fsm/snapshot.ts';
 import { loginOf, methodOf, ruleOf } from '../../acl/fixtures.ts';
 import { FsmHarness } from '../../fsm-harness.ts';
@@ -50,7 +50,11 @@ test('one JWT gets 100 tokens, and more after they have expired and are deleted'
   for (let n = 0; n < 100; n++) expect(login(`${n}`, { expiresInMs: 200_000 })).toBeUndefined();
   expect(login('more')).toMatch(/too many tokens for this JWT/);
   const refusalAt = (ms: number) =>
-    refusalOf(harness.fsm.state, { ...loginOf(acl(), 'more'), jwtHash: 'jwt' }, { wallMs: ms, clusterMs: ms });
+    refusalOf(
+      harness.fsm.state,
+      { ...loginOf(acl(), 'more'), jwtHash: 'jwt' },
+      { wallMs: ms, clusterMs: ms },
+    );
   expect([refusalAt(0)?.code, refusalAt(Infinity)]).toEqual(['BUSY', null]);
   expect(login('more', {}, 'another JWT')).toBeUndefined();
   for (let n = 0; n < 200; n++) putMethod('other');
