@@ -83,7 +83,7 @@ export const headersMax = 100;
  * unauthenticated connections, but not if an earlier request has authenticated the connection, so the limit is small.
  */
 const publicBodyBytesMax = 32 * 1024;
-/** Maximum number of JSON values in the body of a caller without credentials. A login with all its metadata has 135. */
+/** Maximum number of JSON values in the body of a caller without credentials. A login with 64 metadata keys has 135. */
 export const publicValuesMax = 160;
 
 /**

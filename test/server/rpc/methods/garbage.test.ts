@@ -24,6 +24,7 @@ test('invalid parameters of any method give an expected error', async () => {
   // These methods have no parameters.
   const careless = [
     'status',
+    'status.full',
     'bootstrap.status',
     'fleet.list',
     'cron.secrets',
