@@ -133,6 +133,7 @@ async function measureNode(host: ClientHost, count: number): Promise<void> {
     'a flapping check of the node': host.deliver(
       listOf(batchRecordsMax - 1, (at) => turn('host', at % 2 ? 'passing' : 'critical')),
     ),
+    'many failing checks of the node': host.deliver(listOf(150, (at) => turn(`host${at}`, 'critical'))),
     'all problems': host.get('/v1/problems'),
     'deregistration of the node': host.put('/v1/catalog/deregister', { Node: host.identity.node }),
   };

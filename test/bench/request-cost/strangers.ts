@@ -15,6 +15,11 @@ import { ports } from '../floods/flood.ts';
 import { http, listOf, mapOf, printCpu } from './meter.ts';
 
 const filter = 'Node matches "[a-z]{400}"';
+/** Regular expressions that are just within the limit for their size. */
+const patterns = {
+  'Unicode classes': '\\pL\\pN'.repeat(80),
+  'wide ranges that ignore case': `(?i)${'[\\x{100}-\\x{1e900}]'.repeat(3)}`,
+};
 const queries: Readonly<Record<string, object>> = {
   catalog: { of: 'checks', select: { filter, pending: 'critical' } },
   kv: { of: 'tree', key: '', separator: '' },
@@ -46,6 +51,10 @@ export async function measureStrangers(rpc: Rpc): Promise<void> {
   }
   for (const file of readdirSync(new URL('../../../agent/ui/assets', import.meta.url)))
     await printCpu(`GET /ui/assets/${file}`, [http('GET', `/ui/assets/${file}`)]);
+  for (const [name, pattern] of Object.entries(patterns)) {
+    const path = `/v1/health/state/any?filter=${encodeURIComponent(`Node matches \`${pattern}\``)}`;
+    await printCpu(`a filter with ${name}`, [http('GET', path)]);
+  }
   await printCpu('a long path', [http('GET', '/x'.repeat(7_500))]);
   await printCpu('a long query', [http('GET', `/v1/health/service/x?${'tag=x&'.repeat(2_500)}`)]);
   await printCpu('a cron report of 100 KB', [http('POST', '/v1/ping/unknown', 'a log line\n'.repeat(9_000))]);
