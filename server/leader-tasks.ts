@@ -17,7 +17,7 @@ import type { SizeLimit } from './fsm/catalog/size-limit.ts';
 import { AgentWatch } from './leader/agent-watch.ts';
 import { Autopilot, type AutopilotLimits } from './leader/autopilot.ts';
 import { watchClock } from './leader/clock-watch.ts';
-import type { LeaderContext, LeaderTask, RetentionLimits } from './leader/context.ts';
+import type { EnrollmentConfig, LeaderContext, LeaderTask, RetentionLimits } from './leader/context.ts';
 import { CursorLeases } from './leader/cursor-leases.ts';
 import { expireProblems } from './leader/expire-problems.ts';
 import { finalizeAfterWait, finalizeNow } from './leader/finalize-upgrade.ts';
@@ -30,6 +30,8 @@ import { RateLimits } from './leader/rate-limits.ts';
 import { trimEvents } from './leader/retention.ts';
 import { SessionExpiry } from './leader/session-expiry.ts';
 import type { LivenessContext, LivenessLimits } from './liveness/context.ts';
+import { ConfirmedLeaves } from './liveness/confirmed-leaves.ts';
+import { verify } from './liveness/verify.ts';
 import { Liveness } from './liveness/liveness.ts';
 import { NotifyTask } from './notify/notify-task.ts';
 import type { SoftState } from './raft/ready.ts';
@@ -45,6 +47,8 @@ export interface LeaderTasksLimits {
   readonly nodeLimits?: Partial<NodeLimits>;
   /** The ACL configuration. If it is null or missing, access control is off. */
   readonly acl?: ServerAclConfig | null;
+  /** Null or missing unless the cluster was made with `rollcall init`. */
+  readonly enrollment?: EnrollmentConfig | null;
 }
 
 export interface ServerAclConfig {
@@ -72,6 +76,7 @@ export interface LeaderTasksOptions
   readonly name: string;
   readonly consensus: Consensus;
   readonly localRpc: Rpc;
+  isConnected(server: string): boolean;
   /** See `HistoryGuard.mayHaveLostEntries`. */
   mayHaveLostEntries(): boolean;
 }
@@ -94,6 +99,8 @@ const tasks: readonly LeaderTask[] = [
  */
 export class LeaderTasks {
   readonly agentWatch: AgentWatch;
+  /** Also runs on a follower. Null unless the cluster is enrolled. */
+  readonly confirmedLeaves: ConfirmedLeaves | null;
   readonly autopilot: Autopilot;
   readonly cursors: CursorLeases;
   readonly lostHistory: LostHistory;
@@ -137,6 +144,7 @@ export class LeaderTasks {
       ...options,
       storeBytesMax: this.storeBytesMax,
       events,
+      enrollment: limits.enrollment ?? null,
       retention: limits.retention ?? {},
       initialManagement: limits.acl?.initialManagement ?? null,
       state: () => fsm.state,
@@ -156,6 +164,7 @@ export class LeaderTasks {
       hasAccessControl: Boolean(limits.acl),
       limits: limits.liveness ?? {},
       isElectionLogged: () => fsm.state.electedTerm === this.#leading?.term,
+      hadEarlierLeader: () => this.#leaderLostWallMs !== null,
       runHistory: (node, nodeId) => options.localRpc.call('agent.runHistory', { node, nodeId }),
       reportToLeader: (observations) =>
         options.localRpc.call('liveness.observe', { observations: [...observations] }),
@@ -165,11 +174,14 @@ export class LeaderTasks {
           timeoutMs,
         }),
     };
-    this.agentWatch = new AgentWatch(leader);
+    this.confirmedLeaves = leader.enrollment ? new ConfirmedLeaves(leader) : null;
+    this.agentWatch = new AgentWatch(leader, async (row) => (await verify(this.#livenessContext, row, () => {})).outcome === 'reached');
     this.autopilot = new Autopilot(
       {
         ...leader,
         identity,
+        ensureNode: (node) => this.liveness().ensureNode(node),
+        isConnected: options.isConnected,
         raftNode,
         servers: () => fsm.state.servers,
         catalogName: (id) => fsm.state.catalog.nodeById(id)?.name,
@@ -183,7 +195,10 @@ export class LeaderTasks {
     this.sizeLimit = { rowsMax: nodeLimits.rowsMax, bytesMax: nodeLimits.bytesMax };
     this.rateLimits = new RateLimits(leader, nodeLimits);
     this.cursors = new CursorLeases(leader);
-    this.lostHistory = new LostHistory(leader);
+    this.lostHistory = new LostHistory({
+      ...leader,
+      reportUnsignedIndex: (node) => this.agentWatch.reportUnsignedIndex(node),
+    });
     this.notify = new NotifyTask(
       {
         ...leader,

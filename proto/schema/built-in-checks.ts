@@ -84,6 +84,14 @@ export const builtInChecks = {
     type: 'disk',
     writers: ['agent'],
   },
+  index: {
+    id: '_agent_index',
+    name: 'Agent index',
+    notes:
+      'The data directory of this agent is from another cluster, or somebody sends false requests with its token.',
+    type: '',
+    writers: ['leader'],
+  },
   nameConflict: {
     id: '_agent_name_conflict',
     name: 'Agent name conflict',
@@ -96,6 +104,14 @@ export const builtInChecks = {
     name: 'Rate limit',
     notes:
       'The servers delay or refuse writes for this node, because there are too many. Ends a minute after the last one.',
+    type: '',
+    writers: ['leader'],
+  },
+  serviceRefused: {
+    id: '_agent_service_refused',
+    name: 'Service refused',
+    notes:
+      'The agent has a service that its host may not register. See `rollcall allowed-services list` on a server.',
     type: '',
     writers: ['leader'],
   },

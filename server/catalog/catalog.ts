@@ -13,6 +13,7 @@ import { Indexes, statusTopic, topicOf } from './indexes.ts';
 import { Lookups } from './lookups.ts';
 import { NodeHealth } from './node-health.ts';
 import { NodeRows } from './node-rows.ts';
+import { RowGroups } from './row-groups.ts';
 import { ServiceNames } from './service-names.ts';
 
 /** The nodes and services that have changed in the catalog, as sorted names. */
@@ -43,6 +44,10 @@ export class Catalog {
   readonly #nameOfId = new Map<string, string>();
   readonly #services = new NodeRows<ServiceRow>();
   readonly #checks = new NodeRows<CheckRow>();
+  readonly #serviceChecks = new RowGroups(this.#checks, ({ serviceId }) => serviceId);
+  readonly #instances = new RowGroups(this.#services, ({ name }) => name);
+  /** The node and the index of the last change of a check that belongs to no service. */
+  #lastNodeCheck = { node: '', index: 0 };
   readonly nodeHealth = new NodeHealth();
   readonly lookups = new Lookups();
   readonly #serviceNames = new ServiceNames((name) => this.#tagsOf(name));
@@ -96,12 +101,24 @@ export class Catalog {
     return this.#checks.of(node);
   }
 
+  /** Returns the checks of one service instance, sorted by id. */
+  checksOfService(node: string, serviceId: string): CheckRow[] {
+    return this.#serviceChecks.of(node, serviceId);
+  }
+
   /**
-   * Returns the checks of one node unsorted, which is faster than `checksOf` after a check was added or removed. The
-   * order differs between servers.
+   * Returns the checks of one node, or only those of one of its service instances. It is faster than `checksOf` after a
+   * check was added or removed, but the order differs between servers.
    */
-  unsortedChecksOf(node: string): Iterable<CheckRow> {
-    return this.#checks.unsorted(node);
+  unsortedChecksOf(node: string, serviceId?: string): Iterable<CheckRow> {
+    return serviceId === undefined
+      ? this.#checks.unsorted(node)
+      : this.#serviceChecks.unsorted(node, serviceId);
+  }
+
+  /** The number of rows that decide the health of a node: its services, and its checks that are not passing. */
+  healthRowCount(node: string): number {
+    return this.#services.count(node) + this.nodeHealth.notPassingCount(node);
   }
 
   /** Returns all services, sorted by node and id, for a snapshot. Later changes do not affect the result. */
@@ -225,6 +242,7 @@ export class Catalog {
   putService(row: ServiceRow): void {
     const before = this.#services.put(row);
     this.lookups.updateService(row.node, before, row);
+    this.#instances.replace(row.node, before, row);
     if (before !== undefined && before.name !== row.name) this.#removeInstance(before, row.modifyIndex);
     if (before?.name !== row.name || !hasSameTags(before, row)) this.#serviceNames.update(row.name, true);
     this.#serviceChanged(row, row.modifyIndex);
@@ -233,6 +251,7 @@ export class Catalog {
   removeService(node: string, id: string, index: number): void {
     const row = this.#services.remove(node, id);
     this.lookups.updateService(node, row, undefined);
+    this.#instances.replace(node, row, undefined);
     if (row !== undefined) this.#removeInstance(row, index);
   }
 
@@ -240,6 +259,7 @@ export class Catalog {
     const { node, modifyIndex } = row;
     const before = this.#checks.put(row);
     this.lookups.updateCheck(node, before, row);
+    this.#serviceChecks.replace(node, before, row);
     if (before !== undefined && before.serviceName !== row.serviceName)
       this.#checkChanged(before, modifyIndex);
     else if (before !== undefined && before.status !== row.status)
@@ -252,6 +272,7 @@ export class Catalog {
     const row = this.#checks.remove(node, id);
     if (row === undefined) return;
     this.lookups.updateCheck(node, row, undefined);
+    this.#serviceChecks.replace(node, row, undefined);
     this.#checkChanged(row, index);
     this.nodeHealth.replace(node, row, undefined);
     this.#healthChanged(row);
@@ -304,7 +325,9 @@ export class Catalog {
       const exists = this.#hasService(serviceName);
       this.indexes.change(topicOf('serviceChecks', serviceName), index, exists, node);
       this.indexes.change(topicOf('health', serviceName), index, exists, node);
-    } else {
+    } else if (this.#lastNodeCheck.index !== index || this.#lastNodeCheck.node !== node) {
+      // Once for each command is enough, however many checks of the node it writes.
+      this.#lastNodeCheck = { node, index };
       for (const name of this.#serviceNamesOf(node))
         this.indexes.change(topicOf('health', name), index, true, node);
     }
@@ -321,8 +344,8 @@ export class Catalog {
   #tagsOf(serviceName: string): string[] {
     const found = new Set<string>();
     for (const node of this.nodesWithService(serviceName)) {
-      for (const { name, tags } of this.servicesOf(node)) {
-        if (name === serviceName) for (const tag of tags) found.add(tag);
+      for (const { tags } of this.#instances.of(node, serviceName)) {
+        for (const tag of tags) found.add(tag);
       }
     }
     return [...found];

@@ -19,6 +19,7 @@ import { forEachSliced } from '../../proto/slices/lists.ts';
 import { runSliced, type Work } from '../../proto/slices/scheduler.ts';
 import { compareIntervalMs, scaleFactor } from '../../proto/sync-interval.ts';
 import { every, onAbort } from '../../proto/tasks.ts';
+import { isEnrolledAgent } from '../enrollment/verified-address.ts';
 import type { CheckHint, GossipMember } from '../gossip-view.ts';
 import type { LeaderContext } from './context.ts';
 
@@ -39,6 +40,7 @@ const serverTimeoutMs = 1_500;
 
 export class AgentWatch {
   readonly #leader: LeaderContext;
+  readonly #answersPing: (row: NodeRow) => Promise<boolean>;
   /** Agents cannot sync while this server is paused, so that time does not count against them. */
   readonly #running: RunningClock;
   /** Time that each agent has left to sync before it is reported, by node name. */
@@ -53,8 +55,13 @@ export class AgentWatch {
   readonly #verifying = new Set<string>();
   /** The nodes whose agents have compared all their checks with the catalog in this term. */
   readonly #compared = new Set<string>();
+  /** The nodes that get `_agent_sync` if they answer a ping. They are pinged one at a time, because all agents can stop syncing together. */
+  readonly #queued = new Set<string>();
+  #lastPing = Promise.resolve(false);
 
-  constructor(leader: LeaderContext) {
+  /** `answersPing` resolves with whether the agent of a node answers the ping of any server. */
+  constructor(leader: LeaderContext, answersPing: (row: NodeRow) => Promise<boolean>) {
+    this.#answersPing = answersPing;
     this.#leader = leader;
     this.#running = new RunningClock(leader.clock, tickMs);
   }
@@ -64,6 +71,7 @@ export class AgentWatch {
     const { clock, gossip } = this.#leader;
     this.#remainingMs.clear();
     this.#hints.clear();
+    this.#queued.clear();
     this.#compared.clear();
     void every({ clock, signal, intervalMs: tickMs }, () => runSliced(clock, this.#findUnsynced(signal)));
     const unsubscribe = gossip.onStallHint((node) => void this.#verifyStall(node, signal));
@@ -76,6 +84,7 @@ export class AgentWatch {
    */
   synced(node: string): void {
     this.#remainingMs.delete(node);
+    this.#queued.delete(node);
     const missing = this.#hints.get(node);
     if (missing !== undefined) missing.waitedMs = null;
   }
@@ -91,21 +100,35 @@ export class AgentWatch {
     return this.#compared.has(node);
   }
 
+  /** Puts the warning `_agent_index` on a node whose agent has sent an index without a valid signature; see `lost-history.ts`. */
+  async reportUnsignedIndex(node: string): Promise<void> {
+    const row = this.#leader.state().catalog.node(node);
+    if (row?.state !== 'alive' || row.external) return;
+    const problem = 'has reported an index that these servers have not signed';
+    const output = `The agent of ${node} ${problem}. The servers have ignored the index.`;
+    await this.#write(row, builtInRow(builtInChecks.index, 'warning', output), problem);
+  }
+
   *#findUnsynced(signal: AbortSignal): Work<void> {
-    const members = this.#leader.gossip.members();
+    const { gossip, state, enrollment } = this.#leader;
+    const members = new Map<string, GossipMember>();
+    yield* forEachSliced(gossip.members(), (member) => members.set(member.name, member));
+    const names = enrollment ? state().catalog.names() : [...members.keys()];
     // Agents sync less often in larger clusters. Compute the timeout for twice the cluster size, because an agent may
     // know more gossip members than this server does.
-    const timeoutMs = 2 * compareIntervalMs * scaleFactor(2 * members.length) + graceMs;
+    const timeoutMs = 2 * compareIntervalMs * scaleFactor(2 * names.length) + graceMs;
     const passedMs = this.#running.lapMs();
     const watched = new Set<string>();
-    yield* forEachSliced(members, (member) => {
-      const row = this.#aliveRow(member);
+    yield* forEachSliced(names, (name) => {
+      const member = members.get(name);
+      const row = this.#aliveRow(name, member);
       if (row === undefined || signal.aborted) return;
       const remainingMs = (this.#remainingMs.get(row.name) ?? timeoutMs) - passedMs;
       this.#remainingMs.set(row.name, remainingMs);
       watched.add(row.name);
       if (remainingMs < 0) void this.#writeUnsynced(row);
-      else if (this.#countMissingChange(member, passedMs) >= hintMs) void this.#verifyUnsynced(row.name);
+      else if (member && this.#countMissingChange(member, passedMs) >= hintMs)
+        void this.#verifyUnsynced(row.name);
     });
     for (const byNode of [this.#remainingMs, this.#hints, this.#compared])
       yield* forEachSliced(byNode.keys(), (node) => watched.has(node) || byNode.delete(node));
@@ -128,18 +151,33 @@ export class AgentWatch {
   }
 
   async #verifyUnsynced(node: string): Promise<void> {
-    const { gossip, pingAgent } = this.#leader;
+    const { pingAgent } = this.#leader;
     try {
       await pingAgent(node);
     } catch (error) {
       if (!isExpected(error)) throw error;
-      const row = this.#aliveRow(gossip.member(node));
+      const row = this.#aliveRow(node);
       if (row !== undefined && (this.#hints.get(node)?.waitedMs ?? 0) >= hintMs)
         await this.#writeUnsynced(row);
     }
   }
 
-  #writeUnsynced(row: NodeRow): Promise<void> {
+  /**
+   * Whether the leader may say that an agent is alive. Forged gossip can keep a dead enrolled host alive in the catalog for two minutes,
+   * so that host must answer a ping.
+   */
+  async #isRunning(row: NodeRow): Promise<boolean> {
+    return !isEnrolledAgent(row) || (await this.#answersPing(row));
+  }
+
+  async #writeUnsynced(row: NodeRow): Promise<void> {
+    if (this.#leader.state().catalog.check(row.name, builtInChecks.sync.id)?.status === 'warning') return;
+    if (this.#queued.has(row.name)) return;
+    this.#queued.add(row.name);
+    this.#lastPing = this.#lastPing.then(() => this.#aliveRow(row.name) !== undefined && this.#isRunning(row));
+    const isRunning = await this.#lastPing;
+    // `synced` removes an agent that has synced in the meantime.
+    if (!this.#queued.delete(row.name) || !isRunning) return;
     const output = `The agent of ${row.name} is alive but does not sync with the servers, so its checks may be out of date. Run \`rollcall doctor\` on that host.`;
     // Use `warning`, because with `critical` a single expired token that all agents share would make all their
     // nodes critical.
@@ -151,13 +189,12 @@ export class AgentWatch {
   }
 
   async #verifyStall(node: string, signal: AbortSignal): Promise<void> {
-    const { gossip } = this.#leader;
-    const suspected = this.#aliveRow(gossip.member(node));
+    const suspected = this.#aliveRow(node);
     if (suspected === undefined || this.#verifying.has(node)) return;
     this.#verifying.add(node);
-    const isStalled = await this.#isStalled(suspected);
+    const isStalled = (await this.#isStalled(suspected)) && (await this.#isRunning(suspected));
     this.#verifying.delete(node);
-    const row = this.#aliveRow(gossip.member(node));
+    const row = this.#aliveRow(node);
     if (!isStalled || row === undefined || signal.aborted) return;
     const output = `The agent of ${node} is alive in gossip but does not answer the servers. Its main thread seems to be blocked, so it runs no checks.`;
     await this.#write(row, builtInRow(builtInChecks.stalled, 'critical', output), 'does not answer');
@@ -179,10 +216,10 @@ export class AgentWatch {
     return true;
   }
 
-  /** Returns the member's catalog row if it is a rollcall agent that is alive both in gossip and in the catalog. */
-  #aliveRow(member: GossipMember | undefined): NodeRow | undefined {
-    if (!member?.isRollcall || !isReachable(member)) return undefined;
-    const row = this.#leader.state().catalog.node(member.name);
+  /** Returns the node's row if it is a rollcall agent that is alive in the catalog and, unless it is enrolled, in gossip. */
+  #aliveRow(node: string, member = this.#leader.gossip.member(node)): NodeRow | undefined {
+    const row = this.#leader.state().catalog.node(node);
+    if (!isEnrolledAgent(row) && !(member?.isRollcall && isReachable(member))) return undefined;
     return row?.state === 'alive' && !row.external ? row : undefined;
   }
 

@@ -13,10 +13,12 @@ export interface LivenessLimits {
 export interface LivenessContext
   extends Pick<
     LeaderContext,
-    'datacenter' | 'clock' | 'logger' | 'gossip' | 'state' | 'clusterMs' | 'propose'
+    'enrollment' | 'datacenter' | 'clock' | 'logger' | 'gossip' | 'state' | 'clusterMs' | 'propose'
   > {
   /** The node name of this server. */
   readonly name: string;
+  /** Whether this server has known another leader, or has led in another term, since its process started. */
+  hadEarlierLeader(): boolean;
   /**
    * Whether access control is on. Any member can announce any name, id and address in gossip, so with access control the leader
    * changes these only when the node's own agent asks.

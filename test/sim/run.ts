@@ -17,6 +17,7 @@ npm run sim -- [OPTIONS]            servers with simplified agents, clients and 
 npm run sim -- --gossip [OPTIONS]   the gossip of many members
 npm run sim -- --system [OPTIONS]   whole agents and servers
 npm run sim -- --targets [OPTIONS]  the same, checking targets without an agent
+npm run sim -- --liar [OPTIONS]     an enrolled cluster in which one client host lies
 npm run sim -- --locks [OPTIONS]    keys, transactions, sessions and locks
 npm run sim -- --notify [OPTIONS]   notifications of three servers
 npm run sim -- --history [OPTIONS]  who is notified of what, compared with a model
@@ -49,13 +50,14 @@ async function main(): Promise<void> {
     console.log(usage);
     return;
   }
-  const { gossip, targets, notify, history, locks, 'early-batch': earlyBatch } = values;
+  const { gossip, targets, notify, history, locks, liar, 'early-batch': earlyBatch } = values;
   const system = values.system || targets;
   const count = integer('seeds', values.seeds, 1);
   const options: SeedOptions = {
     gossip,
     notify,
     history,
+    ...(liar && { liar }),
     ...(locks && { locks }),
     ...(targets && { targets }),
     nodes: integer('nodes', values.nodes ?? (gossip ? '50' : '5'), 1),
@@ -76,7 +78,7 @@ async function main(): Promise<void> {
     }),
   };
   const servers = notify || history ? 'notifications' : locks ? 'keys and locks' : 'servers';
-  const simulated = system ? 'whole agents and servers' : gossip ? 'gossip' : servers;
+  const simulated = system || liar ? 'whole agents and servers' : gossip ? 'gossip' : servers;
   console.log(`Simulating ${simulated} for ${options.minutes} virtual minutes, with random faults.`);
   if (count === 1) {
     const result = await runSeed(values.seed, options);
@@ -112,6 +114,7 @@ function parseOptions() {
         notify: flag,
         history: flag,
         locks: flag,
+        liar: flag,
         seed: { type: 'string', default: String(Date.now() % 1_000_000) },
         seeds: { type: 'string', default: '1' },
         workers: { type: 'string', default: String(availableParallelism()) },

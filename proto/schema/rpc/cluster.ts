@@ -1,5 +1,6 @@
 /** Status of a server, and what servers ask of each other. */
 
+import type { Endpoint } from '../../host.ts';
 import { z } from 'zod';
 import type { HistorySummary, SnapshotMeta } from '../../raft.ts';
 import type { PackedMessage } from '../../raft-encoding.ts';
@@ -28,6 +29,8 @@ export interface ServerStatus {
   readonly level?: number;
   /** Milliseconds until an upgrade is finalized automatically. Missing unless all servers are upgraded. */
   readonly finalizesInMs?: number;
+  /** Set if this server has found no credentials of the caller. The term, indexes and offsets are then those of an empty log. */
+  readonly isRestricted?: true;
 }
 
 /** Exchanged by servers before they have a leader, to bootstrap a cluster. */
@@ -106,6 +109,8 @@ const raftMessages = z.object({ messages: z.custom<readonly PackedMessage[]>(Arr
 
 export const clusterRpc = {
   status: call(noParams).returns<ServerStatus>(),
+  /** Like `status`, but never restricted: it waits for a new token, and refuses a caller without credentials. */
+  'status.full': call(noParams).returns<ServerStatus>(),
   'bootstrap.status': call(noParams).returns<BootstrapStatus>(),
   /** Bootstraps a server with an empty data directory. Returns its cluster id. */
   'bootstrap.take': call(clusterIdentity).returns<{ clusterId: string }>(),
@@ -129,6 +134,14 @@ export const clusterRpc = {
    * cluster would lose its quorum.
    */
   'server.leave': call(z.object({ nodeId: z.string().min(1) })).returns<Nothing>(),
+  /**
+   * Tells an enrolled agent what it must not take from gossip: the servers of the Raft configuration, and the number of nodes in the
+   * catalog. Rejects with NO_LEADER, because a server without a leader may be outdated.
+   */
+  'cluster.directory': call(noParams).returns<{
+    servers: ReadonlyArray<{ nodeId: string; name: string; address: Endpoint }>;
+    nodeCount: number;
+  }>(),
   'server.clock': call(noParams).returns<ClockReport>(),
   /** The wall clock on which the servers agree, in Unix milliseconds. */
   'leader.time': call(noParams).returns<{ wallMs: number }>(),

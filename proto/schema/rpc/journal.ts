@@ -2,25 +2,26 @@
  * RPC methods with which an agent syncs its services and checks to the catalog. The agent delivers its journal (its
  * list of unacknowledged changes), and anti-entropy compares its rows with the catalog.
  */
+
 import { z } from 'zod';
 import { ownCheck, ownService } from '../catalog.ts';
-import { agentIdentity, journalRecord } from '../journal.ts';
+import { agentIdentity, comparisonPart, journalRecord } from '../journal.ts';
+import { batchRecordsMax } from '../limits.ts';
 import { call } from './wire.ts';
-
-/** Maximum number of records per request; agents send fewer. */
-const recordsMax = 1_000;
 
 const journal = { identity: agentIdentity, journalId: z.string().min(1).max(128) };
 const revision = z.number().int().nonnegative();
+/** An index of the cluster, and the signature that proves that a leader has issued the index. */
+export type SignedIndex = [index: number, signature: string];
 /**
  * The newest `index` that the leader has sent to this agent in an answer. It shows the leader whether the servers have
  * lost entries since.
  */
-const seenIndex = z.int().nonnegative().optional();
+const seenIndex = z.tuple([z.int().nonnegative(), z.string().max(64)]).nullish();
 const deliverParams = z.object({
   ...journal,
   seenIndex,
-  records: z.array(journalRecord).max(recordsMax),
+  records: z.array(journalRecord).max(batchRecordsMax),
   /**
    * The agent's estimate of the leader's wall clock at the moment when the agent measured the ages of the records.
    *
@@ -37,6 +38,7 @@ const compareParams = z.object({
   revision,
   services: z.array(ownService),
   checks: z.array(ownCheck),
+  part: comparisonPart.optional(),
 });
 
 export interface CatalogStatus {
@@ -46,6 +48,11 @@ export interface CatalogStatus {
   readonly output: string;
 }
 
+export interface ServiceRefusal {
+  /** The output of the node's check `_agent_service_refused`, while the node has that check. */
+  readonly serviceRefusal?: string;
+}
+
 export const journalRpc = {
   /**
    * Delivers an agent's recorded changes (journal records) to the leader. Returns the revision, that is, the sequence
@@ -53,7 +60,9 @@ export const journalRpc = {
    * record of the run that wrote them. If the leader returns `lateMs` (see `sentAtWallMs`), it has applied nothing and
    * `revision` is 0. Otherwise `index` is the leader's newest index.
    */
-  'journal.deliver': call(deliverParams).returns<{ revision: number; index?: number; lateMs?: number }>(),
+  'journal.deliver': call(deliverParams).returns<
+    { revision: number; index?: SignedIndex | null; lateMs?: number } & ServiceRefusal
+  >(),
   /**
    * Asks whether the catalog matches the agent's own services and checks. The agent sends only a digest of its rows
    * (`rows-digest.ts`) and the revision of its journal.
@@ -61,7 +70,7 @@ export const journalRpc = {
   'journal.digest': call(digestParams).returns<{
     same: boolean;
     /** The leader's newest index; see `seenIndex`. */
-    index?: number;
+    index?: SignedIndex | null;
     /**
      * The catalog's status and shortened output for each check of the node. Only set if there is a difference although the catalog
      * has applied the journal up to this revision, which means that the catalog may be newer than the agent's disk.
@@ -70,12 +79,16 @@ export const journalRpc = {
   }>(),
   /**
    * Sends all of the agent's services and checks, after `journal.digest` has found a difference. The leader corrects
-   * the catalog with one Raft entry.
+   * the catalog. A node with more than `comparedRowsMax` rows sends them in several requests; see `comparisonPart`.
    */
-  'journal.compare': call(compareParams).returns<{
-    /** Number of corrected rows. */
-    repairs: number;
-    /** Sequence number of the last record of the agent's journal that the catalog has applied. */
-    revision: number;
-  }>(),
+  'journal.compare': call(compareParams).returns<
+    {
+      /** Number of corrected rows. */
+      repairs: number;
+      /** For a part: the value of `part.warnings` in the next request. */
+      warnings?: string[];
+      /** Sequence number of the last record of the agent's journal that the catalog has applied. */
+      revision: number;
+    } & ServiceRefusal
+  >(),
 };

@@ -89,6 +89,8 @@ export interface NodeProbe {
   readonly observation: Observation | null;
   /** The time since the server last received data from the node over RPC; not set if the server does not know that time. */
   readonly contactAgoMs?: number | undefined;
+  /** Set if the enrolled agent has answered an earlier ping of this server that it leaves. */
+  readonly hasAnsweredLeave?: true;
 }
 
 const port = z.int().min(1).max(65_535);
@@ -136,6 +138,11 @@ export const livenessRpc = {
       nodeId,
       /** The gossip address according to the catalog. The port is 0 if the leader does not know the port. */
       ping: z.object({ host: z.string().max(512), port: count.max(65_535) }),
+      /**
+       * Set for an enrolled agent, about which the server's member list proves nothing. `address`: ping exactly `ping`. `connection`: only
+       * call the agent, because another agent with its name answers at that address.
+       */
+      only: z.enum(['address', 'connection']).optional(),
     }),
   ).returns<NodeProbe>(),
 };

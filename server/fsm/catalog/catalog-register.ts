@@ -11,9 +11,10 @@ import { withKeys } from '../../../proto/with-keys.ts';
 import type { Change } from '../change.ts';
 import type { ApplyResult, CommandError } from '../outcome.ts';
 import { reject } from '../outcome.ts';
+import { type AllowedServices, mayRegister, refusalText } from './allowed-services.ts';
 import type { CheckInput, EventMeta } from './checks.ts';
 import { putCheck } from './checks.ts';
-import { deleteNode, fleetNodeError, sameTexts } from './nodes.ts';
+import { deleteNode, fleetNodeError, type RevokedNames, sameTexts } from './nodes.ts';
 import { hasService, putService } from './services.ts';
 import {
   checkGrowth,
@@ -23,6 +24,7 @@ import {
   type SizeLimit,
   serviceGrowth,
   setWarning,
+  sizeWarning,
   statusOnly,
   warnOfSize,
 } from './size-limit.ts';
@@ -30,16 +32,46 @@ import {
 type Register = WireBody<'catalog.register'>;
 type ExternalNode = Register['node'] & Pick<NodeRow, 'appliedAs'>;
 
+type RegisterState = Change<AllowedServices & RevokedNames>['state'];
+
 const meta: EventMeta = { Cause: 'operator' };
 
 /**
  * Applies a catalog registration. `limit` is omitted in registrations that the leader makes itself, which have no size
  * limit.
  */
-export function applyRegister(change: Change, body: Register & { readonly limit?: SizeLimit }): ApplyResult {
-  const refusal = registrationError(change, body);
+export function applyRegister(
+  change: Change<AllowedServices & RevokedNames>,
+  body: Register & { readonly limit?: SizeLimit },
+): ApplyResult {
+  const refusal = registrationError(change.state, body);
   if (refusal !== null) return refusal;
-  const { node, service, limit = noSizeLimit } = body;
+  const { node, limit = noSizeLimit } = body;
+  const { newService, checks, growth } = rowsToWrite(change, body, limit);
+  if (checks === null) return reject('NODE_FULL', warnOfSize(change, node.name, limit, growth.rows));
+  registerNode(change, node);
+  if (newService !== null) putService(change, node.name, newService, meta);
+  for (const check of checks) putCheck(change, check, meta, 'newest');
+  if (growth.rows > 0) endSizeWarning(change, node.name);
+  return {};
+}
+
+/**
+ * Returns why a registration would be rejected, or null. The first registration that does not fit is not refused here,
+ * because its command writes the warning that the node is full.
+ */
+export function registerRefusal(state: RegisterState, body: Register & { readonly limit?: SizeLimit }) {
+  const { node, limit = noSizeLimit } = body;
+  const refusal = registrationError(state, body);
+  if (refusal !== null || state.catalog.check(node.name, builtInChecks.sizeLimit.id) === undefined)
+    return refusal;
+  const { checks, growth } = rowsToWrite(state, body, limit);
+  return checks === null ? reject('NODE_FULL', sizeWarning(state, node.name, limit, growth.rows)) : null;
+}
+
+/** Returns what a registration writes within the node's size limit. `checks` is null if the registration does not fit. */
+function rowsToWrite(change: Pick<Change, 'catalog'>, body: Register, limit: SizeLimit) {
+  const { node, service } = body;
   let checks = body.checks.map((check): CheckInput => {
     const owner =
       check.serviceId === service?.id ? service : change.catalog.service(node.name, check.serviceId);
@@ -55,21 +87,17 @@ export function applyRegister(change: Change, body: Register & { readonly limit?
       return { ...check, status, output };
     });
     if (!fits(change, node.name, growthOf(change, node.name, newService, withOldResults), limit))
-      return reject('NODE_FULL', warnOfSize(change, node.name, limit, growth.rows));
+      return { newService, checks: null, growth };
     checks = checks.map((check) => {
       const { status, output } = statusOnly(change, check) ?? check;
       return { ...check, status, output };
     });
   }
-  registerNode(change, node);
-  if (newService !== null) putService(change, node.name, newService, meta);
-  for (const check of checks) putCheck(change, check, meta, 'newest');
-  if (growth.rows > 0) endSizeWarning(change, node.name);
-  return {};
+  return { newService, checks, growth };
 }
 
 function growthOf(
-  change: Change,
+  change: Pick<Change, 'catalog'>,
   node: string,
   service: Register['service'],
   checks: readonly CheckInput[],
@@ -94,11 +122,13 @@ export function endSizeWarning(change: Change, node: string): void {
   if (change.catalog.node(node)?.external) setWarning(change, node, builtInChecks.sizeLimit, '');
 }
 
-function registrationError(change: Change, body: Register): { error: CommandError } | null {
-  const { catalog } = change;
+function registrationError(state: RegisterState, body: Register): { error: CommandError } | null {
+  const { catalog } = state;
   const { name, id } = body.node;
   const row = catalog.node(name);
   if (row?.appliedAs !== undefined) return fleetNodeError(row);
+  const denial = enrolledHostError(state, body, row);
+  if (denial !== null) return reject('PERMISSION_DENIED', `Permission denied: ${denial}`);
   if (row !== undefined && id !== '' && row.id !== '' && row.id !== id && row.state === 'alive') {
     return reject(
       'NAME_TAKEN',
@@ -124,6 +154,23 @@ function registrationError(change: Change, body: Register): { error: CommandErro
     }
   }
   return null;
+}
+
+/** Returns why the catalog API may not make this registration for a host that is or was enrolled, or null. */
+function enrolledHostError(
+  state: AllowedServices & RevokedNames,
+  { node: { name, skipUpdate }, service }: Register,
+  row: NodeRow | undefined,
+): string | null {
+  // As an external node, the host would never count as failed, and its revocation would not remove its checks.
+  if (row === undefined && state.enrolledNodes.has(name))
+    return `${name} is an enrolled host, so only its agent can add it to the catalog`;
+  // A write that was authorized just before the revocation can be applied after it. Such a write has `skipUpdate`.
+  if (skipUpdate && !row?.external && state.revokedNames.has(name))
+    return `${name} was removed from the cluster`;
+  return service === null || mayRegister(state, name, service.name)
+    ? null
+    : refusalText(name, [service.name]);
 }
 
 /** Creates or updates the row of an external node. */

@@ -1,10 +1,13 @@
 /** Status of a server, and changes of leadership and membership. */
 import { unpackMessage } from '../../../proto/raft-encoding.ts';
+import { ExpectedError, isExpected } from '../../../proto/errors.ts';
 import type { RpcCalls } from '../../../proto/rpc.ts';
 import { clusterRpc } from '../../../proto/schema/rpc/cluster.ts';
 import type { State } from '../../fsm/state.ts';
 import { msUntilFinalized } from '../../leader/finalize-upgrade.ts';
+import { type Caller, requireAgent } from '../caller.ts';
 import { defineMethods } from '../method.ts';
+import { configuredAddresses } from '../peer-addresses.ts';
 import { leaderTasksOf, type MethodContext } from './context.ts';
 
 export const clusterMethods = defineMethods(clusterRpc, {
@@ -12,6 +15,13 @@ export const clusterMethods = defineMethods(clusterRpc, {
   // no token can be resolved.
   status: {
     access: 'anyone',
+    runsOn: 'any',
+    idempotency: 'read',
+    handle: (_, { context, caller }) =>
+      hasCredentials(caller) ? status(context) : restricted(status(context)),
+  },
+  'status.full': {
+    access: (_, { caller }) => caller.access().requireCredentials(),
     runsOn: 'any',
     idempotency: 'read',
     handle: (_, { context }) => status(context),
@@ -52,6 +62,21 @@ export const clusterMethods = defineMethods(clusterRpc, {
     idempotency: 'read',
     handle: (params, { consensus, caller }) => consensus.snapshotter.serve(params, caller.nodeId),
   },
+  'cluster.directory': {
+    access: (_, { caller }) => requireAgent(caller),
+    runsOn: 'any',
+    idempotency: 'read',
+    handle: (_, { consensus: { fsm, raftNode } }) => {
+      if (raftNode.softState.leader === null) throw new ExpectedError('NO_LEADER');
+      const { catalog } = fsm.state;
+      const servers = [...configuredAddresses(raftNode.status().membership)].map(([nodeId, address]) => ({
+        nodeId,
+        name: catalog.nodeById(nodeId)?.name ?? nodeId,
+        address,
+      }));
+      return { servers, nodeCount: catalog.nodeCount };
+    },
+  },
   'server.clock': {
     access: 'servers',
     runsOn: 'any',
@@ -83,6 +108,20 @@ export const clusterMethods = defineMethods(clusterRpc, {
     },
   },
 });
+
+function hasCredentials(caller: Caller): boolean {
+  try {
+    return caller.access().hasCredentials;
+  } catch (error) {
+    if (!isExpected(error)) throw error;
+    return false;
+  }
+}
+
+/** Leaves out the numbers that would show a stranger when something fails. */
+function restricted({ gaps: _, ...full }: RpcCalls['status']['answer']): RpcCalls['status']['answer'] {
+  return { ...full, term: 0, commit: 0, applied: 0, firstOffset: 1, lastOffset: 0, isRestricted: true };
+}
 
 /** Status of this server, without asking others. */
 function status(context: MethodContext): RpcCalls['status']['answer'] {

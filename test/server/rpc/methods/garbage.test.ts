@@ -24,6 +24,7 @@ test('invalid parameters of any method give an expected error', async () => {
   // These methods have no parameters.
   const careless = [
     'status',
+    'status.full',
     'bootstrap.status',
     'fleet.list',
     'cron.secrets',
@@ -32,6 +33,7 @@ test('invalid parameters of any method give an expected error', async () => {
     'autopilot.config',
     'leader.time',
     'server.clock',
+    'cluster.directory',
     'server.list',
     'silence.list',
     'outage.list',
