@@ -68,6 +68,7 @@ const serverOrder = [
 const folderOf: Readonly<Record<string, RegExp>> = {
   msgpackr: /^proto\/codec\.ts$/,
   yaml: /^agent\/config\//,
+  'age-encryption': /^agent\/cli\/backup\//,
   commander: /^agent\/cli\//,
   'terminal-kit': /^agent\/cli\/top\//,
   'dns-packet': /^agent\/dns\//,

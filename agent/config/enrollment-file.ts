@@ -20,7 +20,7 @@ import { mergeLayers } from './sources/merge.ts';
 import { formatPlace, fromPlain, type SourceObject, toPlain, valueAt } from './sources/source-tree.ts';
 
 const ttlPath = ['enrollment', 'certificate_ttl'];
-const defaultDataDir = '/var/lib/rollcall';
+export const defaultDataDir = '/var/lib/rollcall';
 
 const heading = `# Written by \`rollcall init\` or \`rollcall enroll\`. Put checks and other settings into other files of this folder.
 # If the files that it names are lost, run \`rollcall force-leave NODE\` and \`rollcall join-token create\` on a server, and enroll again.

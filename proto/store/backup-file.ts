@@ -5,10 +5,10 @@
  *     snapshot.snap    the same file that `rollcall snapshot save` writes
  *     files/PATH       the server's configuration and the files that it refers to, each under its absolute path
  *
- * The checksum of gzip covers all of it.
+ * The checksum of gzip covers all of it. It detects damage, but not a deliberate change.
  */
 
-import { isAbsolute, normalize } from 'node:path';
+import { isAbsolute, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { gunzip, gzip } from 'node:zlib';
 import { packTar, unpackTar } from 'modern-tar';
@@ -27,7 +27,8 @@ const manifestName = 'backup.json';
 const snapshotName = 'snapshot.snap';
 const filesFolder = 'files';
 
-const absolutePath = z.string().refine((path) => isAbsolute(path) && normalize(path) === path);
+/** Without `..` and without a final slash, so that comparing two paths as text tells whether one is inside the other. */
+const absolutePath = z.string().refine((path) => isAbsolute(path) && resolve(path) === path);
 
 /** The content of `backup.json`. */
 export const backupManifest = z.object({
@@ -111,6 +112,8 @@ export async function unpackBackup(bytes: Uint8Array): Promise<Backup | null> {
     const path = header.name.slice(filesFolder.length).replace(/\/$/, '');
     if (!header.name.startsWith(`${filesFolder}/`) || !absolutePath.safeParse(path).success)
       throw damaged(`unexpected file ${JSON.stringify(header.name)}`);
+    if (header.type !== 'file' && header.type !== 'directory')
+      throw damaged(`${JSON.stringify(header.name)} is neither a regular file nor a folder`);
     const { mode = 0o600, uname: user = '', gname: group = '' } = header;
     return { path, content: header.type === 'directory' ? null : data, mode: mode & 0o777, user, group };
   });

@@ -37,8 +37,8 @@ export async function positionOf(server: EnrolledHost) {
   return { index: Number(headers.get('x-consul-index')), offset: Number(offset) };
 }
 
-export async function restoreOn(host: EnrolledHost, file: string): Promise<string> {
-  const output = await host.run('restore', file, ...host.flags);
+export async function restoreOn(host: EnrolledHost, file: string, ...options: string[]): Promise<string> {
+  const output = await host.run('restore', file, ...host.flags, ...options);
   expect(output).toMatch(/^0 /);
   host.start();
   return output;

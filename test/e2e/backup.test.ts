@@ -1,5 +1,7 @@
 /** `rollcall backup` and `rollcall restore` with real processes, in clusters made by `init` and `enroll`. */
 
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import {
   chmodSync,
   chownSync,
@@ -24,7 +26,7 @@ import type { EnrolledHost } from './enrolled-hosts.ts';
 
 const guide = 'docs/how-to/back-up-and-restore.md';
 
-describeWithPeers('the guide to backups', ['curl'], () => {
+describeWithPeers('the guide to backups', ['curl', 'age-keygen'], () => {
   test('its commands write a watched backup, restore it into the cluster, and restore it on a new host', async () => {
     const { hosts, s1, addClient } = await startCluster();
     const web = await addClient('web-1');
@@ -34,6 +36,8 @@ describeWithPeers('the guide to backups', ['curl'], () => {
       return walkthrough;
     };
     const old = await follower(s1);
+    await old.follow(guide, 'Create a key');
+    await old.run('mv rollcall-backup.pub /etc/; mv rollcall-backup.key /root/');
     for (const step of [
       'Write a backup',
       'Write one every night',
@@ -41,11 +45,15 @@ describeWithPeers('the guide to backups', ['curl'], () => {
     ])
       await old.follow(guide, step);
     expect(await s1.runInProcess('cron-jobs')).not.toContain('rollcall-backup');
-    const nightly = readdirSync(`${s1.home}/backups/rollcall`).find((name) => name !== 'first.backup');
+    const names = readdirSync(`${s1.home}/backups/rollcall`);
+    for (const name of names)
+      expect(s1.read(`backups/rollcall/${name}`)).toMatch(/^age-encryption\.org\/v1\n/);
+    const nightly = names.find((name) => name !== 'first.backup');
     await s1.agent!.kill();
     const s9 = await hosts.add('s9');
     const restored = await follower(s9, {
       'restore /root/rollcall.backup': `restore ${s1.home}/backups/rollcall/${nightly} ${s9.flags.join(' ')}`,
+      '/root/': `${s1.home}/root/`,
       'enable --now': 'start',
     });
     await restored.follow(guide, 'Restore after the loss of all servers');
@@ -97,7 +105,7 @@ test('a new host replaces the lost server: clients return with a newer gossip ke
   // The package has made the folder, and an interrupted restore has written the file.
   mkdirSync(`${s9.home}/etc`, { recursive: true, mode: 0o755 });
   writeFileSync(`${s9.home}/etc/empty.yaml`, '{}', { mode: 0o600 });
-  expect(await restoreOn(s9, file)).toContain('advertise_addr: 192.0.2.7');
+  expect(await restoreOn(s9, file, '--allow-outside-writes')).toContain('advertise_addr: 192.0.2.7');
   const paths = [`${s1.home}/secrets`, secret, `${s9.home}/etc`, `${s9.home}/etc/empty.yaml`];
   expect(paths.map((path) => statSync(path).mode & 0o777)).toEqual([0o750, 0o640, 0o750, 0o640]);
   await Promise.all([expectWorking(web, s9), expectWorking(db, s9)]);
@@ -108,6 +116,38 @@ test('a new host replaces the lost server: clients return with a newer gossip ke
   expect(s9.log()).not.toContain('Start the servers');
   const after = await positionOf(s9);
   expect([after.index > before.index, after.offset > before.offset]).toEqual([true, true]);
+});
+
+describeWithPeers('in a terminal', ['script'], () => {
+  test('restore asks before it writes outside of its folders, and writes only after a yes', async () => {
+    const { hosts, s1, file } = await startCluster();
+    const secret = `${s1.home}/rack`;
+    writeFileSync(secret, 'rack-7');
+    writeFileSync(`${s1.home}/etc/meta.yaml`, `node_meta: {rack: "\${file:${secret}}"}`);
+    await s1.runInProcess('backup', file);
+    await s1.agent!.kill();
+    rmSync(secret);
+    const s9 = await hosts.add('s9');
+    const answer = async (text: string) => {
+      const command = [process.execPath, program, 'restore', file, ...s9.flags]
+        .map((word) => `'${word}'`)
+        .join(' ');
+      const terminal = spawn('script', ['--quiet', '--return', '--command', command, '/dev/null'], {
+        env: { PATH: process.env.PATH, HOME: s9.home },
+      });
+      onTestFinished(() => void terminal.kill());
+      let screen = '';
+      terminal.stdout.on('data', (chunk) => {
+        screen += chunk;
+      });
+      await expect.poll(() => screen).toMatch(/create \S+rack .*Make these changes\? \[y\/N\]/s);
+      terminal.stdin.write(`${text}\r`);
+      const [code] = await once(terminal, 'exit');
+      return [code, existsSync(secret), existsSync(s9.home)];
+    };
+    expect(await answer('')).toEqual([1, false, false]);
+    expect(await answer('y')).toEqual([0, true, true]);
+  });
 });
 
 test.runIf(process.geteuid?.() === 0)(

@@ -1,7 +1,7 @@
 /**
  * Sets up this host as the only server of the cluster in a backup, like `rollcall init` does for a new cluster.
  *
- *     check the host ──▶ write the configuration, and test it ──▶ note "restoring" in meta.json ──▶ write keys and state ──▶ done
+ *     check the host, and ask ──▶ write the configuration, and test it ──▶ note "restoring" in meta.json ──▶ write keys and state ──▶ done
  *
  * An error before the note leaves the host as it was. After the note, the server refuses to start until the restore has been repeated.
  */
@@ -37,6 +37,8 @@ import { addressAdvice, startAdvice, tokenAdvice } from '../enrollment/host-opti
 import { shortDuration } from '../output/age.ts';
 import { Exit, exitFailed, type Io } from '../terminal.ts';
 import { hostForFiles } from '../validate/as-service.ts';
+import { FilePlan } from './file-plan.ts';
+import { confirmOutsideWrites, outsideWrites, outsideWritesText } from './outside-writes.ts';
 import { RestoredFiles } from './restored-files.ts';
 import { restoredSilences, silencesText } from './restored-silences.ts';
 
@@ -48,21 +50,29 @@ export interface NewHostRestore extends Pick<SharedOptions, 'format'> {
   readonly configDir: string;
   /** The flags of the command, with the absolute data directory. */
   readonly flags: AgentFlags & { readonly dataDir: string };
+  /** `--data-dir` or the usual data directory, whatever the backup says. */
+  readonly ownDataDir: string;
+  readonly allowsOutsideWrites: boolean;
   readonly dryRun: boolean;
   readonly keepsConfig: boolean;
 }
 
 export async function restoreOnNewHost(request: NewHostRestore, io: Io): Promise<void> {
-  const { backup, saved, configDir, flags } = request;
+  const { saved, configDir, ownDataDir, flags } = request;
   const files = await HostFiles.open(configDir, flags.dataDir);
   await requireNewHost(files);
   await requireServersDown(request);
-  const summary = summaryOf(request);
+  const filePlan = await FilePlan.of(request).catch((error: unknown) => {
+    throw refusal(messageOf(error));
+  });
+  const outside = await outsideWrites(filePlan, { configDir, ownDataDir, dataDir: flags.dataDir });
+  const summary = summaryOf(request, outside);
   if (request.dryRun) return printDryRun(request, summary, io);
+  if (!request.allowsOutsideWrites) await confirmOutsideWrites(outside, request.format, io);
   const restored = new RestoredFiles();
   let plan: EnrollmentPlan;
   try {
-    await restored.write(backup, configDir, flags, request.keepsConfig);
+    await restored.write(filePlan);
     plan = await planServer(request, io);
     requireFreeName(saved.state, plan.config.nodeName);
   } catch (error) {
@@ -105,7 +115,7 @@ async function requireServersDown({ backup, saved }: NewHostRestore): Promise<vo
 async function planServer({ configDir, flags }: NewHostRestore, io: Io): Promise<EnrollmentPlan> {
   const host = await hostForFiles([configDir], io);
   return planEnrollment({ configDir, flags: { ...flags, server: true }, host }).catch((error: unknown) => {
-    const advice = `If the files must be changed, take them out of the backup with \`tar -xf\`, put the corrected files into ${configDir}, and repeat this command with --keep-config`;
+    const advice = `If the files must be changed, take them out of the backup with \`tar -xf\` (after \`age --decrypt\` if it is encrypted), put the corrected files into ${configDir}, and repeat this command with --keep-config`;
     throw new Exit(
       exitFailed,
       `the configuration does not work on this host:\n${messageOf(error)}\n${advice}`,
@@ -164,7 +174,7 @@ function clientsOf({ backup, saved: { state } }: NewHostRestore): InvitationList
   });
 }
 
-function summaryOf({ backup, saved: { state } }: NewHostRestore) {
+function summaryOf({ backup, saved: { state } }: NewHostRestore, OutsideWrites: readonly string[]) {
   const LostServers = serverNamesOf(state);
   const Created = `${new Date(backup.createdWallMs).toISOString().slice(0, 19)}Z`;
   return {
@@ -173,6 +183,7 @@ function summaryOf({ backup, saved: { state } }: NewHostRestore) {
     LostServers,
     Clients: state.enrolledNodes.size - LostServers.length,
     Silences: restoredSilences(state, Date.now()),
+    OutsideWrites,
   };
 }
 
@@ -186,7 +197,7 @@ function printDryRun({ backup, format }: NewHostRestore, summary: Summary, io: I
   const Files = backup.files.flatMap(({ path, content }) => (content === null ? [] : path));
   if (format === 'json') return printJson(io, { ...summary, Restored: false, Files });
   return io.print(
-    `This host would become the only server of the cluster, in place of ${summary.LostServers.join(', ')}, from ${backupText(summary)}.\nThe backup is intact. Client agents: ${summary.Clients}. Files:\n\n${Files.map((path) => `  ${path}\n`).join('')}\n${silencesText(summary.Silences)}Nothing was changed.\n`,
+    `This host would become the only server of the cluster, in place of ${summary.LostServers.join(', ')}, from ${backupText(summary)}.\nThe file is complete, but rollcall cannot tell who wrote or changed it.\nClient agents: ${summary.Clients}. Files:\n\n${Files.map((path) => `  ${path}\n`).join('')}\n${outsideWritesText(summary.OutsideWrites)}${silencesText(summary.Silences)}Nothing was changed.\n`,
   );
 }
 

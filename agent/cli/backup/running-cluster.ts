@@ -1,10 +1,10 @@
 /** Restores a snapshot into a running cluster, after listing what that changes. */
-import { createInterface } from 'node:readline/promises';
 import type { Readable } from 'node:stream';
 import type { Command } from 'commander';
 import { apiOf, printJson, type SharedOptions } from '../common-options.ts';
 import { printTable } from '../output/table.ts';
-import { Exit, exitFailed, exitUsage, type Io, isTerminal } from '../terminal.ts';
+import { Exit, exitFailed, exitUsage, type Io } from '../terminal.ts';
+import { canAsk, isConfirmed } from './confirm.ts';
 import { changesOfRestore, type RestoreChange } from './restore-changes.ts';
 import { downloadSnapshot, type LoadedSnapshot, loadArchive } from './saved-snapshot.ts';
 
@@ -73,8 +73,9 @@ export async function restoreIntoCluster(
   if (!isJson) await printChanges(changes, io);
   if (isOtherCa) await io.printError(otherCaWarning);
   if (options.dryRun) return isJson ? printResult(false) : io.print('Nothing was changed.\n');
-  if (!options.yes && !isJson && isTerminal(io.display) && process.stdin.isTTY) {
-    if (!(await isConfirmed())) throw new Exit(exitFailed, 'nothing was changed');
+  if (!options.yes && canAsk(options.format, io)) {
+    if (!(await isConfirmed('Restore into the running cluster?')))
+      throw new Exit(exitFailed, 'nothing was changed');
   } else if (!options.yes && needsYes) {
     if (isJson) await printResult(false);
     throw new Exit(exitUsage, 'nothing was changed: add --yes to restore into the running cluster');
@@ -106,16 +107,4 @@ async function printChanges(changes: readonly RestoreChange[], io: Io): Promise<
   await io.print('The restore makes these changes in the running cluster:\n\n');
   await printTable(io, ['Effect', 'Kind', 'Name', 'Details'], rows);
   await io.print('\n');
-}
-
-async function isConfirmed(): Promise<boolean> {
-  const terminal = createInterface({ input: process.stdin, output: process.stdout });
-  // Ctrl-C and Ctrl-D close the interface without an answer.
-  const closed = new Promise<string>((resolve) => terminal.once('close', () => resolve('')));
-  try {
-    const answer = terminal.question('Restore into the running cluster? [y/N] ').catch(() => '');
-    return /^y(es)?$/i.test((await Promise.race([answer, closed])).trim());
-  } finally {
-    terminal.close();
-  }
 }

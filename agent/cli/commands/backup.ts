@@ -14,9 +14,10 @@ import { enrollmentFileName } from '../../enrollment/files.ts';
 import { keyringPathIn, loadKeyring } from '../../gossip-runtime/keyring-file.ts';
 import { RealDisk } from '../../host/disk.ts';
 import { collectFiles, readConfiguration, type ServerConfiguration } from '../backup/collect-files.ts';
+import { encryptionTo } from '../backup/encryption.ts';
 import { factsOf } from '../backup/running-cluster.ts';
 import { downloadSnapshot, loadArchive } from '../backup/saved-snapshot.ts';
-import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
+import { apiOf, collect, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { HostFiles, isInside } from '../enrollment/host-files.ts';
 import { defaultConfigDir, findEnrolledConfig } from '../enrollment/local-tokens.ts';
 import type { Api } from '../http-api.ts';
@@ -24,20 +25,35 @@ import { Exit, exitFailed, exitUsage, type Io } from '../terminal.ts';
 
 interface Options extends SharedOptions {
   readonly config?: string;
+  readonly encryptTo?: readonly string[];
   readonly stale?: boolean;
 }
+
+const plainWarning = `Warning: this file is secret. Anybody who has it can take over the cluster, and read the passwords in its configuration.
+Encrypt it with --encrypt-to, or keep its copies where only the administrators of the servers can read them.\n`;
+const encryptedNote =
+  'The file is encrypted, and a restore needs the secret key. Keep that key and a copy of the file away from the servers.\n';
 
 export function command(io: Io): Command {
   const backup = new Command()
     .argument('<file>', 'new file; an existing one is replaced when the new one is complete')
     .option('-c, --config <folder>', `configuration directory of this server (default: ${defaultConfigDir})`)
+    .option(
+      '--encrypt-to <recipient>',
+      'encrypt with age to this public key (age1...); may be repeated',
+      collect,
+    )
     .option('--stale', 'take the state of this server, also without a leader');
   return withAgent(backup)
-    .addHelpText('after', '\nRun it on a server, with sudo. The file is secret: it has the key of the CA.')
+    .addHelpText(
+      'after',
+      '\nRun it on a server, with sudo. Without --encrypt-to, the file is secret: it has the key of the CA.',
+    )
     .action((file: string, options: Options) => run(resolve(file), options, io));
 }
 
 async function run(file: string, options: Options, io: Io): Promise<void> {
+  const encrypt = options.encryptTo && (await encryptionTo(options.encryptTo));
   const api = apiOf(options, io);
   const configDir = resolve(options.config ?? findEnrolledConfig(api.base, io) ?? defaultConfigDir);
   const { configuration, host } = await openServer(configDir, io);
@@ -59,7 +75,7 @@ async function run(file: string, options: Options, io: Io): Promise<void> {
   if (fingerprintOf(keys.ca) !== saved.state.caFingerprint)
     throw new Exit(exitFailed, `${host.paths.ca} is not the CA of the running cluster: use another server`);
   const { files, serviceFiles, leftOut } = await collectFiles(host, configuration, io);
-  await writeBackup(file, {
+  const archive = await packBackup({
     version: programVersion,
     createdWallMs,
     node,
@@ -71,17 +87,19 @@ async function run(file: string, options: Options, io: Io): Promise<void> {
     snapshot,
     files,
   });
+  // An older backup is replaced only with an archive that can be read again. After encryption, this host could not check that.
+  await unpackBackup(archive);
+  await writeBackup(file, encrypt ? await encrypt(archive) : archive);
   const facts = factsOf(saved);
   const Files = files.flatMap(({ path, content }) => (content === null ? [] : path));
-  if (options.format === 'json') await printJson(io, { File: file, ...facts, Files, LeftOut: leftOut });
+  if (options.format === 'json')
+    await printJson(io, { File: file, Encrypted: encrypt !== undefined, ...facts, Files, LeftOut: leftOut });
   else {
     await io.print(
       `Wrote ${file}: the snapshot (nodes: ${facts.Nodes}, checks: ${facts.Checks}, keys: ${facts.Keys}), the CA, the gossip key, and these files:\n\n${Files.map((path) => `  ${path}\n`).join('')}\n`,
     );
   }
-  await io.printError(
-    'Warning: this file is secret. Whoever has it can take over the cluster, and read the passwords in its configuration.\nKeep a copy away from the servers, where only their administrators can read it.\n',
-  );
+  await io.printError(encrypt ? encryptedNote : plainWarning);
   // Fail, so that a nightly job reports this now, and not the operator who needs the backup.
   const faults = [...configuration.errors, ...leftOut.map((text) => `left out ${text}`)];
   if (faults.length > 0)
@@ -137,10 +155,8 @@ function readKeys(host: HostFiles): Promise<Pick<Backup, 'ca' | 'caKey' | 'gossi
   });
 }
 
-/** Replaces the file atomically, and only with bytes from which a backup could be read again. */
-async function writeBackup(file: string, backup: Backup): Promise<void> {
-  const bytes = await packBackup(backup);
-  await unpackBackup(bytes);
+/** Replaces the file atomically. */
+async function writeBackup(file: string, bytes: Uint8Array): Promise<void> {
   const disk = new RealDisk();
   try {
     await writeFileAtomically(disk, file, bytes, { mode: 0o600 });

@@ -4,35 +4,46 @@ import { resolve } from 'node:path';
 import { Command } from 'commander';
 import { messageOf } from '../../../proto/errors.ts';
 import { unpackBackup } from '../../../proto/store/backup-file.ts';
+import { defaultDataDir } from '../../config/enrollment-file.ts';
 import { lockOwner } from '../../host/folder-lock.ts';
+import { decrypt, isEncrypted } from '../backup/encryption.ts';
 import { restoreOnNewHost } from '../backup/new-host.ts';
 import { type ConfirmOptions, restoreIntoCluster, withConfirmation } from '../backup/running-cluster.ts';
 import { loadArchive } from '../backup/saved-snapshot.ts';
-import { apiOf, withAgent } from '../common-options.ts';
+import { apiOf, collect, withAgent } from '../common-options.ts';
 import { type HostOptions, hostFlagsOf, withHostOptions } from '../enrollment/host-options.ts';
 import { findEnrolledConfig } from '../enrollment/local-tokens.ts';
 import { Exit, exitFailed, type Io } from '../terminal.ts';
 
 interface Options extends HostOptions, ConfirmOptions {
+  readonly identity?: readonly string[];
+  readonly allowOutsideWrites?: boolean;
   readonly keepConfig?: boolean;
 }
 
 const help = `
 On a host that belongs to no cluster, it sets up the only server of the cluster in the backup. Use this after the loss of all servers, in
 place of \`rollcall init\`, and then start the agent. The data directory is by default that of the old server.
+The command asks before it writes outside of --config and --data-dir (or ${defaultDataDir}).
 
 If the agent of this host has a leader, it lists the tokens, cron jobs, silences and other things that would return or disappear in that
 cluster, and asks before it restores them. The keys and the configuration of the running servers stay as they are.`;
 
 export function command(io: Io): Command {
-  const restore = withConfirmation(new Command().argument('<file>', 'a file of `rollcall backup`')).option(
-    '--keep-config',
-    'use the configuration files that this host has, and not those in the backup',
-  );
+  const restore = withConfirmation(new Command().argument('<file>', 'a file of `rollcall backup`'))
+    .option('--keep-config', 'use the configuration files that this host has, and not those in the backup')
+    .option(
+      '--identity <file>',
+      'file of age-keygen with the secret key of an encrypted backup; may be repeated',
+      collect,
+    )
+    .option('--allow-outside-writes', "write outside of rollcall's own folders without asking");
   return withAgent(withHostOptions(restore))
     .addHelpText('after', help)
     .action(async (file: string, options: Options) => {
-      const { bytes, backup } = await io.progress(`Verifying ${file}`, () => readBackup(file));
+      const { bytes, backup } = await io.progress(`Verifying ${file}`, () =>
+        readBackup(file, options.identity ?? [], io),
+      );
       const snapshot = backup?.snapshot ?? bytes;
       const saved = await loadArchive(file, snapshot);
       const namesConfig = restore.getOptionValueSource('config') === 'cli';
@@ -46,13 +57,21 @@ export function command(io: Io): Command {
       }
       const { config: configDir, format, dryRun = false, keepConfig: keepsConfig = false } = options;
       const flags = { ...hostFlagsOf(options), dataDir: resolve(options.dataDir ?? backup.dataDir) };
-      await restoreOnNewHost({ backup, saved, configDir, flags, format, dryRun, keepsConfig }, io);
+      const ownDataDir = resolve(options.dataDir ?? defaultDataDir);
+      const allowsOutsideWrites = options.allowOutsideWrites ?? false;
+      await restoreOnNewHost(
+        { backup, saved, configDir, ownDataDir, allowsOutsideWrites, flags, format, dryRun, keepsConfig },
+        io,
+      );
     });
 }
 
-async function readBackup(file: string) {
+async function readBackup(file: string, identityFiles: readonly string[], io: Io) {
   try {
-    const bytes = await readFile(file);
+    const stored = await readFile(file);
+    const bytes = isEncrypted(stored) ? await decrypt(stored, identityFiles) : stored;
+    if (bytes === stored && identityFiles.length > 0)
+      await io.printError(`Warning: ${file} is not encrypted, so --identity is not used.\n`);
     return { bytes, backup: await unpackBackup(bytes) };
   } catch (error) {
     const advice = (error as NodeJS.ErrnoException).code === 'EACCES' ? ': use sudo' : '';

@@ -12,6 +12,7 @@ import { messageOf } from '../../../proto/errors.ts';
 import { type ArchiveHandler, writeArchive } from '../../../proto/store/snapshot-archive.ts';
 import { SnapshotReader } from '../../../proto/store/snapshot-file.ts';
 import { RealDisk } from '../../host/disk.ts';
+import { encryptionMarkBytes, isEncrypted } from '../backup/encryption.ts';
 import {
   type ConfirmOptions,
   factsOf,
@@ -131,13 +132,17 @@ async function archiveOf(file: string): Promise<Readable> {
 
 /**
  * Whether the file is a saved archive rather than a snapshot from a data directory. Archives begin with gzip's magic
- * bytes.
+ * bytes. Throws `Exit` for an encrypted file, which would otherwise be called damaged.
  */
 async function isArchive(file: string): Promise<boolean> {
   try {
     const handle = await open(file);
     try {
-      const { buffer } = await handle.read(Buffer.alloc(2), 0, 2, 0);
+      const { buffer } = await handle.read(Buffer.alloc(encryptionMarkBytes), 0, encryptionMarkBytes, 0);
+      if (isEncrypted(buffer))
+        throw new Error(
+          'the file is encrypted: use `rollcall restore --identity KEY_FILE`, with --dry-run to change nothing',
+        );
       return buffer[0] === 0x1f && buffer[1] === 0x8b;
     } finally {
       await handle.close();

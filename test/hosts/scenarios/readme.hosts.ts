@@ -3,6 +3,7 @@
  * power, and a webhook and a subscriber hear of each exactly once. Each host that returns says why it was gone. At the end, all servers
  * are lost, and a backup brings the cluster back on a new host.
  */
+import { generateX25519Identity, identityToRecipient } from 'age-encryption';
 import { expect } from 'vitest';
 import { serveBlog } from '../blog.ts';
 import {
@@ -211,12 +212,15 @@ step(
     const guide = 'docs/how-to/back-up-and-restore.md';
     await waitUntilHealthy(servers, clients);
     await expect.poll(() => webhook.heard.at(-1)).toMatch(/^resolved/);
+    const identity = await generateX25519Identity();
+    await server1.write('/etc/rollcall-backup.pub', await identityToRecipient(identity), '644');
     await follow(server1, guide, 'Write a backup');
     const backup = await server1.run('base64 /var/backups/rollcall/first.backup');
     await Promise.all(servers.map((server) => server.powerOff()));
     const heardBefore = webhook.heard.length;
 
     await install(newServer);
+    await newServer.write('/root/rollcall-backup.key', identity, '600');
     await newServer.write('/root/backup.base64', backup);
     await newServer.run('base64 --decode /root/backup.base64 >/root/rollcall.backup');
     await follow(newServer, guide, 'Restore after the loss of all servers');

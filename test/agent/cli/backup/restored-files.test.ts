@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { Accounts } from '../../../../agent/cli/backup/accounts.ts';
+import { FilePlan } from '../../../../agent/cli/backup/file-plan.ts';
 import { RestoredFiles } from '../../../../agent/cli/backup/restored-files.ts';
 import type { Backup } from '../../../../proto/store/backup-file.ts';
 
@@ -30,7 +31,7 @@ async function restoreOverExisting(owner: { user: string; group: string }) {
     ],
   };
   const files = new RestoredFiles();
-  await files.write(backup as Backup, configDir, {}, false);
+  await files.write(await FilePlan.of({ backup, configDir, flags: {}, keepsConfig: false }));
   const paths = [configDir, path];
   return { files, paths, modes: () => paths.map((each) => statSync(each).mode & 0o777) };
 }
