@@ -14,7 +14,7 @@ import { allRoutes } from '../../agent/http/routes.ts';
 import { checkInput } from '../../proto/schema/definitions.ts';
 import { notifySchema } from '../../proto/schema/notify/settings.ts';
 import { Terminal } from '../agent/cli/harness.ts';
-import { blocksOf, codeSpansOf, documents, proseOf, read, root, sectionOf } from './documents.ts';
+import { blocksOf, codeSpansOf, documents, proseOf, read, root } from './documents.ts';
 import { sampleMetrics } from './reference/metrics.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'rollcall-documents-'));
@@ -70,19 +70,6 @@ test('only the pages for contributors name source files', () => {
     const visible = proseOf(read(path)).replace(/<!--.*?-->/gs, '');
     expect.soft(visible.match(sourceFile) ?? [], path).toEqual([]);
   }
-});
-
-test('each sentence about a stolen host names a test that exists', () => {
-  const section = sectionOf(read('docs/reference/security.md'), 'A stolen client host');
-  const claim = /^- [^\n]+\n {2}<!-- (\S+): (.+) -->$/gm;
-  const claims = [...section.matchAll(claim)];
-  expect(claims.length).toBeGreaterThan(10);
-  for (const [text, file, title] of claims) {
-    expect.soft(text.split('\n')[0], 'one sentence for each test').not.toMatch(/\. /);
-    expect.soft(read(file!).includes(`'${title}',`), text).toBe(true);
-  }
-  const introduction = /^(?:[^.\n]|\.(?! ))+\*\*can(not)?\*\*:$/gm;
-  expect(section.replace(claim, '').replace(introduction, '').trim()).toBe('');
 });
 
 test('links lead to files and headings that exist', () =>

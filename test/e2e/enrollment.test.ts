@@ -1,13 +1,16 @@
 /** A server and a client agent that are set up with `rollcall init` and `rollcall enroll`. The tests build on each other. */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { Resolver } from 'node:dns/promises';
-import { writeFileSync } from 'node:fs';
+import { readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import type { ConnectionOptions } from 'node:tls';
 import { gunzipSync } from 'node:zlib';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { publicKeyOf } from '../../agent/daemon/own-certificate.ts';
+import { withServer } from '../../agent/enrollment/connect.ts';
 import { issueNodeCertificate } from '../../agent/enrollment/x509.ts';
 import type { ManagedProcess } from '../../examples/demo/process.ts';
+import { programVersion } from '../../proto/version.ts';
 import { until } from './agents.ts';
 import { EnrolledHosts } from './enrolled-hosts.ts';
 
@@ -19,6 +22,11 @@ let clientAgent: ManagedProcess;
 let token = '';
 
 const logOf = (agent: ManagedProcess) => () => agent.lines.join('\n');
+async function statusOf(route: string, secret: string): Promise<number> {
+  const [method = '', path] = route.split(' ');
+  const headers = { 'X-Consul-Token': secret };
+  return (await fetch(`http://127.0.0.1:${server.ports.http}${path}`, { method, headers })).status;
+}
 const get = (path: string, secret: string) =>
   fetch(`http://127.0.0.1:${server.ports.http}${path}`, { headers: { 'X-Consul-Token': secret } });
 
@@ -60,6 +68,83 @@ test('commands and DNS work without flags, and anonymous requests do not', async
   resolver.setServers([`127.0.0.1:${client.ports.dns}`]);
   expect(await resolver.resolve4('s1.node.consul')).toEqual(['127.0.0.1']);
   expect(await (await get('/v1/catalog/nodes', '')).json()).toEqual([]);
+});
+
+test('a stranger on the RPC port learns the CA, the datacenter, the time and the name of the server', async () => {
+  let subject: unknown;
+  // The stranger has the certificate of the CA from an earlier greeting, and no certificate of its own.
+  const options: ConnectionOptions = {
+    ca: server.read('data/enrollment/ca.pem'),
+    checkServerIdentity: (_, certificate) => {
+      subject = certificate.subject;
+      return undefined;
+    },
+  };
+  await withServer(`127.0.0.1:${server.ports.server}`, options, async (_, greeting) => {
+    expect(greeting).toEqual({
+      ca: expect.stringContaining('BEGIN CERTIFICATE'),
+      datacenter: 'dc1',
+      nowWallMs: expect.any(Number),
+      seenAddress: '127.0.0.1',
+    });
+    expect(subject).toMatchObject({ CN: 's1' });
+  });
+});
+
+test('a stranger on the HTTP port learns the version, the servers, the term and the newest offset', async () => {
+  const positive = expect.toSatisfy((value: number) => value > 0);
+  const text = expect.any(String);
+  expect(await (await get('/v1/status/cluster', '')).json()).toEqual({
+    ...{ Time: text, Agent: 's1', Datacenter: 'dc1', Version: programVersion, Error: '', ConnectedTo: text },
+    ...{ Leader: 's1', Term: positive, LastOffset: positive, Log: text },
+    Servers: [
+      { Name: 's1', Address: `127.0.0.1:${server.ports.server}`, State: 'alive', Since: text, Page: text },
+    ],
+  });
+});
+
+test('a stranger on the HTTP port reads no client host, check, event or key, and writes none', async () => {
+  const operator = server.read('etc/operator.token');
+  expect(await statusOf('PUT /v1/kv/web-1', operator)).toBe(200);
+  for (const path of ['agent/members', 'catalog/nodes', 'health/state/any', 'events?after=0', 'kv/?keys']) {
+    const read = async (secret: string) => (await get(`/v1/${path}`, secret)).text();
+    await expect.poll(() => read(operator), { message: path }).toContain('web-1');
+    expect(await read(''), path).not.toContain('web-1');
+  }
+  for (const path of ['kv/web-1', 'agent/force-leave/web-1', 'silences', 'event/fire/deploy'])
+    expect(await statusOf(`PUT /v1/${path}`, ''), path).toBe(403);
+});
+
+test('a stranger on the DNS port learns the addresses of nodes, and the ports of services', async () => {
+  const body = JSON.stringify({ Name: 'shop', Port: 8080 });
+  const headers = { 'X-Consul-Token': server.read('etc/operator.token') };
+  await fetch(`http://127.0.0.1:${server.ports.http}/v1/agent/service/register`, {
+    method: 'PUT',
+    headers,
+    body,
+  });
+  await expect
+    .poll(async () => (await get('/v1/catalog/services', headers['X-Consul-Token'])).text())
+    .toContain('shop');
+  const resolver = new Resolver();
+  resolver.setServers([`127.0.0.1:${server.ports.dns}`]);
+  expect(await resolver.resolve4('web-1.node.consul')).toEqual(['127.0.0.1']);
+  expect(await resolver.resolveSrv('shop.service.consul')).toMatchObject([{ port: 8080 }]);
+});
+
+test('no token of an enrolled client host manages the cluster or another agent', async () => {
+  const files = readdirSync(client.home, { recursive: true, encoding: 'utf8' }).filter((name) =>
+    name.endsWith('.token'),
+  );
+  expect(files).toContain('data/enrollment/agent.token');
+  for (const file of files)
+    for (const route of [
+      'GET /v1/snapshot',
+      'GET /v1/acl/tokens',
+      'PUT /v1/silences',
+      'PUT /v1/agent/reload',
+    ])
+      expect(await statusOf(route, client.read(file)), `${file}: ${route}`).toBe(403);
 });
 
 test('a snapshot has no private key and no secret', async () => {

@@ -73,6 +73,7 @@ test('new tags reach all members', () => {
   sim.runFor(2_000);
   expect(broadcasted).toBe(true);
   for (const node of sim.nodes) expect(node.view().get('n0')?.tags).toEqual({ role: 'web' });
+  expect(sim.nodes[5]!.view().get('n0')!.address).toEqual(sim.nodes[0]!.view().get('n0')!.address);
   expect(() => sim.nodes[0]!.gossip.setTags({ big: 'x'.repeat(600) }, () => {})).toThrow(
     'the maximum is 512',
   );
