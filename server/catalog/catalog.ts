@@ -10,6 +10,7 @@ import type { CheckRow, NodeRow, ServiceRow } from '../../proto/schema/catalog.t
 import { withKeys } from '../../proto/with-keys.ts';
 import { Discovery } from './discovery.ts';
 import { Indexes, statusTopic, topicOf } from './indexes.ts';
+import { InstanceLabels } from './instance-labels.ts';
 import { Lookups } from './lookups.ts';
 import { NodeHealth } from './node-health.ts';
 import { NodeRows } from './node-rows.ts';
@@ -36,6 +37,7 @@ const noChanges: CatalogChanges = { nodes: [], nodeSettings: [], services: [] };
 export class Catalog {
   /** Which instances are in service discovery, as of the last call of `takeChanges`. */
   readonly discovery = new Discovery();
+  readonly instanceLabels = new InstanceLabels();
   readonly #changedNodes = new Set<string>();
   readonly #changedSettings = new Set<string>();
   readonly indexes = new Indexes();
@@ -146,6 +148,7 @@ export class Catalog {
     const nodes = [...this.#changedNodes].sort();
     const nodeSettings = [...this.#changedSettings].sort();
     this.#changedNodes.clear();
+    this.instanceLabels.endCommand();
     if (nodeSettings.length > 0) this.#changedSettings.clear();
     const services = new Set<string>();
     for (const name of nodes)
@@ -172,7 +175,10 @@ export class Catalog {
     this.#nodes.set(row.name, row);
     this.lookups.updateNode(row.name, before, row);
     this.#nodeChanged(row.name, row.modifyIndex);
+    const affectsRoutes =
+      before?.datacenter !== row.datacenter || before.state === 'left' || row.state === 'left';
     for (const name of this.#serviceNamesOf(row.name)) {
+      if (affectsRoutes) this.instanceLabels.serviceChanged(name);
       this.indexes.change(topicOf('instances', name), row.modifyIndex, true, row.name);
       this.indexes.change(topicOf('health', name), row.modifyIndex, true, row.name);
     }
@@ -245,6 +251,7 @@ export class Catalog {
     else if (before !== undefined && before.status !== row.status)
       this.indexes.change(statusTopic(before.status), modifyIndex, true, node);
     this.#checkChanged(row, modifyIndex);
+    this.instanceLabels.checkWritten(before, row);
     if (this.nodeHealth.replace(node, before, row)) this.#healthChanged(row);
   }
 
@@ -254,6 +261,7 @@ export class Catalog {
     this.lookups.updateCheck(node, row, undefined);
     this.#checkChanged(row, index);
     this.nodeHealth.replace(node, row, undefined);
+    this.instanceLabels.checkRemoved(row);
     this.#healthChanged(row);
   }
 
@@ -279,6 +287,7 @@ export class Catalog {
 
   #serviceChanged({ node, name }: ServiceRow, index: number): void {
     const exists = this.#hasService(name);
+    this.instanceLabels.serviceChanged(name, exists);
     this.#changedNodes.add(node);
     this.#changedSettings.add(node);
     this.indexes.change('services', index, true, name);

@@ -15,6 +15,16 @@ import { groupBy } from './reconcile/multi-map.ts';
  */
 export function* instanceSubjects(
   state: Readonly<State>,
+  service: ProblemSubject,
+  states?: ReadonlyArray<Instance['state']>,
+): Generator<ProblemSubject> {
+  yield* registeredSubjects(state, service, states);
+  yield* formerSubjects(state, service);
+}
+
+/** The part of `instanceSubjects` that is in the catalog. */
+export function* registeredSubjects(
+  state: Readonly<State>,
   { serviceName, nodes }: ProblemSubject,
   states: ReadonlyArray<Instance['state']> = ['down', 'up', 'maintenance'],
 ): Generator<ProblemSubject> {
@@ -31,6 +41,13 @@ export function* instanceSubjects(
     for (const row of byNode.get(node)!.sort((a, b) => (a.id < b.id ? -1 : 1)))
       yield { ...serviceSubject(state, row, checks.get(row.id) ?? []), nodes };
   }
+}
+
+/** The part of `instanceSubjects` that is no longer in the catalog. */
+export function* formerSubjects(
+  state: Readonly<State>,
+  { serviceName, nodes }: ProblemSubject,
+): Generator<ProblemSubject> {
   const removed = state.removedInstances.get(serviceName)?.hosts ?? [];
   for (const { subject } of [...missingInstances(state, serviceName), ...removed])
     yield { ...subject, nodes };

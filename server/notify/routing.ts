@@ -60,18 +60,21 @@ export function serviceRecipientsOf(
   service: Subject,
   instances: Iterable<Subject>,
 ): Recipient[] {
-  const matchedRoutes = (subject: Subject) =>
-    routes.map(({ match }) => Number(matches(match, subject, 'critical'))).join('');
-  const recipients = recipientsOf(routes, service, 'critical');
-  const seen = new Set([matchedRoutes(service)]);
+  return differentlyRouted(routes, [service, ...instances]).flatMap((instance) =>
+    recipientsOf(routes, instance, 'critical').map((each) =>
+      instance === service ? each : { ...each, instance },
+    ),
+  );
+}
+
+/** Leaves out each instance that matches the same routes as an earlier one. */
+export function differentlyRouted(routes: readonly RouteConfig[], instances: Iterable<Subject>): Subject[] {
+  const first = new Map<string, Subject>();
   for (const instance of instances) {
-    const matched = matchedRoutes(instance);
-    if (seen.has(matched)) continue;
-    seen.add(matched);
-    for (const recipient of recipientsOf(routes, instance, 'critical'))
-      recipients.push({ ...recipient, instance });
+    const matched = routes.map(({ match }) => Number(matches(match, instance, 'critical'))).join('');
+    if (!first.has(matched)) first.set(matched, instance);
   }
-  return recipients;
+  return [...first.values()];
 }
 
 /**

@@ -2,7 +2,7 @@
 
 import { dataSize } from '../catalog/data-size.ts';
 import { inFairOrder } from '../fsm/fair-order.ts';
-import { alertBytesMax, alertsPerHost, hostOfAlert, sharedLabels } from './host-shares.ts';
+import { alertBytesMax, hostOfAlert, orderedAlerts, sharedLabels } from './host-shares.ts';
 import type { Alert } from './notification.ts';
 import { isUrgent } from './outbox.ts';
 import { shortOutput } from './reconcile/content.ts';
@@ -64,8 +64,7 @@ export function summarize(waiting: readonly Notice[]): Summary | null {
   };
   const ranked = [...states.values()].sort((a, b) => rankOf(a) - rankOf(b));
   let bytes = 0;
-  const alerts = inFairOrder(ranked, hostOfAlert, alertsPerHost)
-    .sort((a, b) => Number(a.resolvedWallMs !== null) - Number(b.resolvedWallMs !== null))
+  const alerts = orderedAlerts(ranked, (alert) => (alert.resolvedWallMs === null ? 0 : rankOf(alert)))
     .slice(0, savedAlertsMax)
     .filter((alert) => {
       bytes += dataSize(alert);

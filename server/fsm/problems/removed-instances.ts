@@ -62,11 +62,11 @@ export function onInstanceRemoved(change: ProblemChange, event: HealthEvent): vo
   );
   const oneInUse = Math.min(instances, 1 + maintenance.size);
   const hosts = state.removedInstances.get(name)?.hosts ?? [];
-  // The catalog no longer has the checks of the instance, but their problems have the labels.
-  const { labels } = (causes.find(({ subject }) => subject.service === id) ?? problem).subject;
+  // Routes have selected the instance by the labels of its first check, which need not be the failing check.
+  const check = catalog.instanceLabels.firstRemovedCheck(node, id);
   const host = {
     node,
-    subject: { ...serviceSubject(change, instance.row), labels },
+    subject: serviceSubject(change, instance.row, check && [check]),
     minPassing: instance.row.minPassing ?? null,
     count: (hosts.find((each) => each.node === node)?.count ?? 0) + 1,
   };

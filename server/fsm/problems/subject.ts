@@ -4,7 +4,7 @@
  */
 
 import { isMaintenanceId } from '../../../proto/schema/built-in-checks.ts';
-import type { ServiceRow } from '../../../proto/schema/catalog.ts';
+import type { CheckRow, ServiceRow } from '../../../proto/schema/catalog.ts';
 import { labelsOf } from '../../../proto/schema/check-labels.ts';
 import type { ProblemSubject } from '../../../proto/schema/rpc/problems.ts';
 import type { Catalog } from '../../catalog/catalog.ts';
@@ -33,6 +33,15 @@ export function fittingLabels(
   return Object.fromEntries(fitting(entries, ([name, value]) => name.length + value.length, lengthMax));
 }
 
+function checkLabels(row: CheckRow | undefined): Record<string, string> {
+  // The definition of an external check is stored as the client sent it, so its labels need not be strings.
+  const labels = Object.entries(labelsOf(row)).map(([name, value]): [string, string] => [
+    name,
+    typeof value === 'object' ? '' : String(value),
+  ]);
+  return fittingLabels(labels, textsLengthMax);
+}
+
 function fittingTags(tags: readonly string[]): readonly string[] {
   const kept = fitting(tags, (tag) => tag.length, textsLengthMax);
   return kept.length === tags.length ? tags : kept;
@@ -46,11 +55,6 @@ export function subjectOf(catalog: Catalog, node: string, check = ''): ProblemSu
   const nodeRow = catalog.node(node);
   const row = catalog.check(node, check);
   const service = catalog.service(node, row?.serviceId ?? '');
-  // The definition of an external check is stored as the client sent it, so its labels need not be strings.
-  const labels = Object.entries(labelsOf(row)).map(([name, value]): [string, string] => [
-    name,
-    typeof value === 'object' ? '' : String(value),
-  ]);
   return {
     node,
     service: row?.serviceId ?? '',
@@ -59,7 +63,7 @@ export function subjectOf(catalog: Catalog, node: string, check = ''): ProblemSu
     checkName: row?.name ?? check,
     tags: fittingTags(service?.tags ?? []),
     datacenter: nodeRow?.datacenter ?? '',
-    labels: fittingLabels(labels, textsLengthMax),
+    labels: checkLabels(row),
     meta: { ...nodeRow?.meta, ...service?.meta },
   };
 }
@@ -75,7 +79,6 @@ export function serviceSubject(
   checks = catalog.checksOf(node),
 ): ProblemSubject {
   const check = checks.find((each) => each.serviceId === id && !isMaintenanceId(each.id));
-  const { datacenter, labels } = subjectOf(catalog, node, check?.id);
   return {
     node: '',
     service: name,
@@ -83,8 +86,8 @@ export function serviceSubject(
     check: '',
     checkName: '',
     tags: fittingTags(tags),
-    datacenter,
-    labels,
+    datacenter: catalog.node(node)?.datacenter ?? '',
+    labels: checkLabels(check),
     meta,
   };
 }

@@ -22,6 +22,7 @@ import { groupBy } from './multi-map.ts';
 import type { Batch, NewsQueue } from './news-queue.ts';
 import type { Pass } from './pass.ts';
 import { collectReturned, hasReturned } from './returned-nodes.ts';
+import { isSecondHost } from './second-host.ts';
 import { recordCost, type Steps } from './steps.ts';
 import type { ReceiverInput } from './types.ts';
 
@@ -200,10 +201,9 @@ function groupReadyClusterMs(pass: Pass, { kind, incident, news }: Batch): numbe
     if (incident === undefined) return atClusterMs + route.groupWaitMs;
     if (kind !== 'group') return Math.max(atClusterMs, incident.notifiedClusterMs + simultaneousMs);
     // Do not let a receiver believe for a whole `group_interval` that a critical problem, or its group, is only a warning,
-    // or that there is no outage. One host alone must not delay the failure of another host by keeping their group open.
-    const toldHost = severity === 'critical' ? summary!.criticalHost : summary!.host;
-    const isFirstOrSecondHost = toldHost !== true && toldHost !== hostOfProblem(each.problem);
-    if (isWorse(each) || isFirstOrSecondHost || (severity === 'critical' && hasStartedOutage(pass, each)))
+    // or that there is no outage.
+    const isUrgent = severity === 'critical' && (!summary!.hasCritical || hasStartedOutage(pass, each));
+    if (isWorse(each) || isUrgent || isSecondHost(incident, summary!, each))
       return atClusterMs + Math.min(route.groupWaitMs, route.groupIntervalMs);
     // Add the problem to the open incident of its group once `group_interval` has passed. Count from the
     // incident's last notification, or from the time when the problem became due if that is earlier.

@@ -5,10 +5,16 @@
 
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import { withoutMiddle } from '../../../proto/text/shorten.ts';
-import { inFairOrder } from '../../fsm/fair-order.ts';
 import type { Incident, Member } from '../../fsm/tables/notify.ts';
 import { mayStateDurations } from '../../fsm/unconfirmed-stop.ts';
-import { alertsPerHost, hostOfAlert, hostOfProblem, sharedLabels } from '../host-shares.ts';
+import {
+  alertsPerHost,
+  hostOfAlert,
+  hostOfProblem,
+  namedAlertsMax,
+  orderedAlerts,
+  sharedLabels,
+} from '../host-shares.ts';
 import { type Alert, alertsMax, type NotificationKind } from '../notification.ts';
 import type { Notice } from '../records.ts';
 import { spansLoss } from '../suppression/lost-history.ts';
@@ -80,7 +86,7 @@ export function asListed(member: Member): Member {
  */
 function listedAlerts(all: readonly Alert[]): Alert[] {
   const isHealthy = ({ status }: Alert) => Number(status === 'passing' || status === 'alive');
-  const sorted = inFairOrder(all, hostOfAlert, alertsPerHost).sort((a, b) => isHealthy(a) - isHealthy(b));
+  const sorted = orderedAlerts(all, isHealthy);
   if (sorted.length <= alertsMax) return sorted;
   const longest = sorted.reduce((a, b) => (downMsOf(b, 0) > downMsOf(a, 0) ? b : a));
   const examples = [...groupBy(sorted, ({ name, status }) => `${status} ${name}`).values()].map(
@@ -92,6 +98,7 @@ function listedAlerts(all: readonly Alert[]): Alert[] {
     longest,
     ...examples.filter(isAboutNode),
     ...firstOfEach(({ status, node }) => `${status} ${node === ''}`, 1),
+    ...sorted.slice(0, namedAlertsMax),
     ...firstOfEach(hostOfAlert, alertsPerHost),
     ...sorted,
   ]);

@@ -1,9 +1,8 @@
 /** Adds new problems to a new or existing incident, and creates the notification about them. */
 
 import { createHash } from 'node:crypto';
-import { inFairOrder } from '../../fsm/fair-order.ts';
 import type { Incident, Member } from '../../fsm/tables/notify.ts';
-import { alertBytesMax, alertsPerHost, hostOfProblem, memberBytes } from '../host-shares.ts';
+import { alertBytesMax, hostOfProblem, inListOrder, memberBytes } from '../host-shares.ts';
 import { eventLogReceiver } from '../subscribers/alert-events.ts';
 import { lastingMs } from '../suppression/flapping.ts';
 import { outageOf } from '../suppression/outage-guard.ts';
@@ -72,9 +71,11 @@ export function fire(pass: Pass, receiver: ReceiverInput, batch: Batch): Inciden
 }
 
 function fairly(news: News[]): News[] {
-  return news.length <= alertsPerHost
-    ? news
-    : inFairOrder(news, ({ problem }) => hostOfProblem(problem), alertsPerHost);
+  return inListOrder(
+    news,
+    ({ problem }) => hostOfProblem(problem),
+    ({ severity }) => severity === 'warning',
+  );
 }
 
 /**

@@ -196,8 +196,8 @@ export function summaryOf(pass: Pass, incident: Head, member: Member): MemberSum
     repeatMs: isFailing ? repeatMsOf(pass, incident, member) : never,
     addedClusterMs: member.notifiedClusterMs,
     bytes: incident.kind === 'single' ? 0 : memberBytes(member),
-    host: hostOfAlert(alert),
-    criticalHost: hasCritical && hostOfAlert(alert),
+    host: isFailing && hostOfAlert(alert),
+    criticalHost: isFailing && hasCritical && hostOfAlert(alert),
   };
 }
 

@@ -8,8 +8,10 @@ import { listedProblem } from '../../fsm/problems/list.ts';
 import { isStarting } from '../../fsm/problems/start-period.ts';
 import type { ProblemRow } from '../../fsm/problems/state.ts';
 import type { State } from '../../fsm/state.ts';
+import { registeredSubjects } from '../instance-subjects.ts';
 import type { Now } from '../now.ts';
-import { type Recipient, recipientsOf } from '../routing.ts';
+import type { Subject } from '../route-match.ts';
+import { differentlyRouted, type Recipient, recipientsOf } from '../routing.ts';
 import { MultiMap } from './multi-map.ts';
 
 /** A problem as the state machine stores it, or a copy of a problem, whose durations do not grow. */
@@ -21,6 +23,8 @@ interface Entry extends Record<Severity, readonly Recipient[] | null> {
 
 export class KnownProblems {
   readonly #byId = new Map<string, Entry>();
+  /** The results of `routedInstances`, by problem id. */
+  readonly #instances = new Map<string, { version: string; subjects: readonly Subject[] }>();
   readonly #byKey = new Map<string, readonly StoredProblem[]>();
   /**
    * Failed starts by service name: the problems of checks that were deregistered while they were still in their start
@@ -61,6 +65,7 @@ export class KnownProblems {
 
   delete(stored: StoredProblem): void {
     this.#byId.delete(stored.id);
+    this.#instances.delete(stored.id);
     this.#unlist(stored);
   }
 
@@ -70,6 +75,26 @@ export class KnownProblems {
     if (entry === undefined) return recipientsOf(routes, problem, severity);
     entry[severity] ??= recipientsOf(routes, problem, severity);
     return entry[severity];
+  }
+
+  /**
+   * Returns the registered instances of a service that match different routes. The result is remembered, so that a change of health
+   * does not compare thousands of instances with the routes again.
+   */
+  routedInstances(
+    routes: readonly RouteConfig[],
+    state: Readonly<State>,
+    problem: Problem,
+  ): readonly Subject[] {
+    const version = JSON.stringify([
+      state.catalog.instanceLabels.version(problem.serviceName),
+      problem.nodes,
+    ]);
+    const known = this.#instances.get(problem.id);
+    if (known?.version === version) return known.subjects;
+    const subjects = differentlyRouted(routes, registeredSubjects(state, problem));
+    if (this.#byId.has(problem.id)) this.#instances.set(problem.id, { version, subjects });
+    return subjects;
   }
 
   #unlist(stored: StoredProblem): void {

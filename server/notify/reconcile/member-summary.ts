@@ -27,9 +27,9 @@ export interface MemberSummary {
   readonly addedClusterMs: number;
   /** The sum of `memberBytes`; 0 for an incident that no other problem can join. */
   readonly bytes: number;
-  /** The host of the members if they all have the same; true if they have several hosts, and false if there are no members. */
+  /** The host of the failing members if they all have the same; true if they have several hosts, and false if none is failing. */
   readonly host: string | boolean;
-  /** The same for the members that count for `hasCritical`. */
+  /** The same for the failing members that count for `hasCritical`. */
   readonly criticalHost: string | boolean;
 }
 
@@ -70,8 +70,10 @@ function combined(a: MemberSummary, b: MemberSummary): MemberSummary {
 }
 
 function commonHost(a: string | boolean, b: string | boolean): string | boolean {
-  if (a === false) return b;
-  return b === false || a === b ? a : true;
+  if (b === false) return a;
+  // '' stands for an unknown host, which may be the other one. See `hostOfProblem`.
+  if (a === false || a === '') return b;
+  return b === '' || a === b ? a : true;
 }
 
 /** A segment tree of summaries. After a change of one member among 2,000, the total takes 11 steps. */

@@ -8,7 +8,7 @@ import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import { type Inputs, inputKinds } from '../../fsm/problems/change-feed.ts';
 import { endClusterMsOf } from '../../fsm/problems/start-period.ts';
 import type { Member } from '../../fsm/tables/notify.ts';
-import { instanceSubjects } from '../instance-subjects.ts';
+import { formerSubjects } from '../instance-subjects.ts';
 import { earliest, type Now, never } from '../now.ts';
 import {
   activeRecipient,
@@ -153,7 +153,10 @@ export class Pass {
     this.inputs.add(inputOf('services', problem.serviceName));
     const recipients =
       this.#serviceRecipients.get(problem) ??
-      serviceRecipientsOf(config.routes, problem, instanceSubjects(state, problem));
+      serviceRecipientsOf(config.routes, problem, [
+        ...this.before.problems.routedInstances(config.routes, state, problem),
+        ...formerSubjects(state, problem),
+      ]);
     this.#serviceRecipients.set(problem, recipients);
     return recipients;
   }

@@ -344,9 +344,8 @@ export class Reconciler {
     }
     const before = holder.summary;
     holder.summaries.set(position, summaryOf(pass, incident, member));
-    const { criticalHost, hasAcknowledged } = holder.summary;
-    if (criticalHost !== before.criticalHost || hasAcknowledged !== before.hasAcknowledged)
-      receiver.queue.review(incident.lane);
+    const after = holder.summary;
+    if (waitFields.some((field) => after[field] !== before[field])) receiver.queue.review(incident.lane);
     return member;
   }
 
@@ -504,6 +503,9 @@ interface IncidentChange {
   readonly kind: 'fired' | 'changed' | 'deleted';
   readonly incident: Incident;
 }
+
+/** The fields of an incident's summary that decide how long further failures wait to join that incident. */
+const waitFields = ['host', 'criticalHost', 'hasCritical', 'hasAcknowledged'] as const;
 
 const noInputs: ReadonlySet<string> = new Set();
 

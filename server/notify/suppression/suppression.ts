@@ -62,6 +62,9 @@ function silenceOfService(
 ): Suppression | null {
   const silence = plannedOf(state, namedOf(problem), nowWallMs);
   if (silence === null) return null;
+  // A silence that needs no tag or label covers all instances, so thousands of them need not be read.
+  const byName = { ...namedOf(problem), tags: [], labels: {}, datacenter: '' };
+  if (plannedOf(state, byName, nowWallMs) !== null) return silence;
   inputs?.services.add(problem.serviceName);
   for (const instance of instanceSubjects(state, problem, ['down']))
     if (plannedOf(state, namedOf(instance), nowWallMs) === null) return null;

@@ -9,6 +9,7 @@ import {
   statusPhrase,
 } from '../../../proto/text/problem-sentence.ts';
 import { cronCheckId } from '../../fsm/fleet/state.ts';
+import { namedAlertsMax } from '../host-shares.ts';
 import type { Alert, Notification, NotificationKind } from '../notification.ts';
 
 /** The fields of a notification from which its title and text are rendered. */
@@ -18,8 +19,6 @@ type Headline = Pick<Content, 'kind' | 'alerts' | 'total' | 'note'>;
 
 /** Maximum number of nodes or services that the title of a group names. */
 const titleNamesMax = 3;
-/** Maximum number of alerts that the text of a group lists. */
-const membersMax = 10;
 const memberOutputCharsMax = 100;
 
 /** Returns the one-line headline, which begins with what has failed: `web-1: Disk is critical`. */
@@ -243,7 +242,7 @@ function outputLine({ check, output }: Content['alerts'][number]): string {
 
 /** Lists the first alerts of a group, one per line, followed by the number of alerts that were left out. */
 export function memberLines({ alerts, total }: Content): string {
-  const lines = alerts.slice(0, membersMax).map((alert) => {
+  const lines = alerts.slice(0, namedAlertsMax).map((alert) => {
     const output = outputLine(alert);
     return `- ${sentenceOf({ kind: 'firing', alerts: [alert], total: 1 })}${output && `. ${output}`}`;
   });

@@ -2,7 +2,9 @@
 import { expect, test } from 'vitest';
 import type { OwnCheck } from '../../../proto/schema/catalog.ts';
 import { causeOf } from '../../../server/fsm/problems/dependencies.ts';
+import { alertsOf } from '../../../server/notify/receivers/alertmanager-alert.ts';
 import type { Notice } from '../../../server/notify/records.ts';
+import { summarize } from '../../../server/notify/summary.ts';
 import { checkOf, identityOf, serviceOf } from '../fsm-harness.ts';
 import { Scenario } from './scenario.ts';
 
@@ -76,6 +78,77 @@ test('a group that one host keeps open does not delay the failure of another', (
   run.seconds(20);
   run.disk('critical', 9);
   expect(run.sent.filter(isAboutWeb)).toHaveLength(1);
+});
+
+test.each([
+  [5, 5],
+  [40, 8],
+])('of %i critical checks of one host, %i are listed before the warnings of others', (count, listed) => {
+  const run = new Scenario(grouped);
+  flood(run, count);
+  for (const at of range(25))
+    run.check(`w${at}`, { status: 'warning', definition: { StartPeriodMs: 0 } }, `n${at}`);
+  run.seconds(30);
+  const notice = run.sent[0]!;
+  const queued = { ...notice, kind: 'repeat', severity: 'warning' } as const;
+  for (const { alerts } of [notice, summarize([queued, queued])!.content])
+    expect(alerts.findIndex(({ status }) => status === 'warning')).toBe(listed);
+});
+
+test.each(['passing', 'critical'] as const)(
+  'a host does not count twice through min_passing on a %s instance',
+  (status) => {
+    const run = new Scenario(
+      { ...grouped, match: { kind: 'service' } },
+      { ...grouped, match: { check: ['disk', 'c0'] } },
+    );
+    flood(run, 1);
+    for (const node of ['aaa', 'app']) run.instance('a', 'passing', node);
+    run.seconds(70);
+    run.instance('a', status, 'app', { minPassing: 100 });
+    run.seconds(3_700);
+    expect(run.sent.at(-1)?.total).toBe(2);
+    run.disk('critical', 9);
+    expect(run.sent.filter(isAboutWeb)).toHaveLength(1);
+  },
+);
+
+test.each([
+  ['different hosts', 5, (at: number) => `n${at}`],
+  ['one host', 2, () => 'db'],
+])(
+  'short failures of %s skip group_interval %i times in a group that another host keeps open',
+  (_, count, nodeOf) => {
+    const run = new Scenario(grouped);
+    flood(run, 1);
+    run.seconds(20);
+    for (const at of range(8))
+      for (const status of ['critical', 'passing'] as const) {
+        run.check(`c${at}`, { status, definition: { StartPeriodMs: 0 } }, nodeOf(at));
+        run.seconds(20);
+      }
+    expect(run.sent).toHaveLength(1 + count);
+  },
+);
+
+test('an instance with the id of another service cannot end or replace the alerts about that service', () => {
+  const run = new Scenario({ receiver: 'ops', match: { service: 'shop', kind: ['check', 'service'] } });
+  const report = (status: OwnCheck['status']) => {
+    const definition = { Labels: { node: 'web' } };
+    run.check('check-shop', { name: 'alive', serviceId: 'shop', status, definition }, 'app');
+    run.seconds(20);
+  };
+  run.instance('shop', 'passing', 'app', { name: 'other' });
+  run.instance('shop', 'passing');
+  run.instance('shop', 'critical');
+  run.seconds(20);
+  const real = run.sent.splice(0);
+  report('critical');
+  report('passing');
+  expect(real).toHaveLength(2);
+  expect(new Set([...real, ...run.sent].map(({ incident }) => incident)).size).toBe(3);
+  const posted = run.sent.flatMap((notice) => alertsOf(run.render(notice), {}, 0));
+  expect(posted.map(({ labels }) => `${labels.service} ${labels.node}`)).toEqual(['shop app', 'shop app']);
 });
 
 const Labels = Object.fromEntries(range(128).map((at) => [`l${at}`, 'x'.repeat(4_000)]));

@@ -1,5 +1,7 @@
 /** The service `shop` has an instance with the labels of its team on `web`, and one with other labels on `app`, which sorts first. */
 import { expect, test } from 'vitest';
+import { allRows } from '../../../server/fsm/problems/state.ts';
+import { KnownProblems, problemAt } from '../../../server/notify/reconcile/known-problems.ts';
 import { silence } from './commands.ts';
 import { type Route, Scenario } from './scenario.ts';
 
@@ -38,6 +40,38 @@ test('a failed instance that was deregistered still selects its route', () => {
   run.seconds(70);
   run.record({ kind: 'service.remove', service: 'a' });
   run.seconds(60);
+  expect(run.titles()).toEqual(down);
+});
+
+test('a deregistered instance keeps the labels of its first check, although another check has failed', () => {
+  const run = failBoth({ receiver: 'ops', match: { kind, labels: { team: 'first' } }, delay: '2m' });
+  run.check('a-first', { serviceId: 'a', status: 'passing', definition: { Labels: { team: 'first' } } });
+  run.seconds(70);
+  run.record({ kind: 'service.remove', service: 'a' });
+  run.seconds(60);
+  expect(run.titles()).toEqual(down);
+});
+
+test('the instances are matched again after a change of labels, but not after a change of health', () => {
+  const run = failBoth({ receiver: 'ops', match: { kind, labels: { team: 'new' } } });
+  run.seconds(10);
+  const { fsm } = run.fsm;
+  const problems = new KnownProblems(allRows(fsm.state));
+  const problem = problemAt(fsm.state, fsm.state.problems.get('')!.get('shop')!, run.fsm);
+  const before = problems.routedInstances([], fsm.state, problem);
+  const report = (team: string) =>
+    run.check('check-a', {
+      serviceId: 'a',
+      status: 'critical',
+      output: 'new',
+      definition: { Labels: { team } },
+    });
+  report('shop');
+  run.disk('critical', 10);
+  expect(problems.routedInstances([], fsm.state, problem)).toBe(before);
+  expect(run.titles()).toEqual([]);
+  report('new');
+  run.seconds(4);
   expect(run.titles()).toEqual(down);
 });
 
