@@ -106,7 +106,8 @@ test.each(['passing', 'critical'] as const)(
     for (const node of ['aaa', 'app']) run.instance('a', 'passing', node);
     run.seconds(70);
     run.instance('a', status, 'app', { minPassing: 100 });
-    run.seconds(3_700);
+    // After this time the service has joined the group, less than one `group_interval` ago.
+    run.seconds(3_560);
     expect(run.sent.at(-1)?.total).toBe(2);
     run.disk('critical', 9);
     expect(run.sent.filter(isAboutWeb)).toHaveLength(1);
