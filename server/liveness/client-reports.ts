@@ -2,7 +2,9 @@
  * Decides which reports of a client agent the leader uses in a cluster with access control. About another node, a client agent may say
  * only that its own probes have failed, which the servers then verify. A false "alive" or "left" would delay or hide a real failure.
  */
+
 import type { Observation } from '../../proto/rpc.ts';
+import type { GossipDetails } from '../../proto/schema/failure.ts';
 import { type FailureEvidence, failureEvidence } from '../../proto/schema/failure.ts';
 import { parseUntrusted } from '../../proto/schema/parse-untrusted.ts';
 import { formatAddress } from '../../proto/text/address.ts';
@@ -77,7 +79,28 @@ export class ClientReports {
     const port = Number(/:(\d{1,5})$/.exec(given.Address)?.[1] ?? 0);
     const address = formatAddress({ host: catalog.node(node)?.address ?? '', port });
     if (given.Address !== '' && given.Address !== address) return null;
-    const Witnesses = [...new Set(given.Witnesses)].filter((name) => catalog.node(name) !== undefined);
-    return { ...given, Detail: '', Witnesses };
+    const isNode = (name: string) => catalog.node(name) !== undefined;
+    const Witnesses = [...new Set(given.Witnesses)].filter(isNode);
+    const Gossip = given.Gossip && hasNoFreeText(given.Gossip, address, isNode) ? given.Gossip : null;
+    return { ...given, Detail: '', Witnesses, Gossip };
   }
+}
+
+/** Whether the details, which `rollcall why` and the web page show, consist of times, node names, the node's address and short results. */
+function hasNoFreeText(details: GossipDetails, address: string, isNode: (name: string) => boolean): boolean {
+  const probes = [details.FirstProbe, details.LastProbe].filter((probe) => probe !== null);
+  const helpers = probes.flatMap(({ Helpers }) => Helpers);
+  const times = [details.SuspectedAt, details.FailedAt, ...probes.map(({ At }) => At)];
+  const names = [
+    details.SuspectedBy,
+    ...details.Confirmations.map(({ From }) => From),
+    ...helpers.map(({ Name }) => Name),
+  ];
+  const results = [...probes.map(({ Tcp }) => Tcp), ...helpers.map(({ Result }) => Result)];
+  return (
+    times.every((time) => new Date(time).toJSON() === time) &&
+    names.every(isNode) &&
+    results.every((result) => /^[a-z ]{0,16}$/.test(result)) &&
+    probes.every(({ Address }) => Address === address)
+  );
 }

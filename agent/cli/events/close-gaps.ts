@@ -8,7 +8,7 @@ import type { EventKind, HealthEvent } from '../../../proto/schema/event.ts';
 import type { Client } from '../../client/client.ts';
 import { ConnectionError, RequestError } from '../../client/errors.ts';
 import type { EventSelection } from '../../client/query.ts';
-import type { Gap, LogRecord } from '../../client/records.ts';
+import { type Gap, isRewind, type LogRecord } from '../../client/records.ts';
 import { identityOf, type ReceivedProblems } from './received-problems.ts';
 
 /** Returns a client that has not read anything yet, because the servers may have started a new event log. */
@@ -95,9 +95,11 @@ async function missedEvents(
   const ends = [...known.values()]
     .filter((event) => !listed.has(identityOf(event)) && !followedUp.has(identityOf(event)))
     .map((event) => followUp(event, 'resolved', { To: 'passing', Output }));
+  const byIdentity = new Map([...known.values()].map((event) => [identityOf(event), event]));
   const others = selected.flatMap((event) => {
-    const before = known.get(event.Offset);
-    if (before === undefined) return event.Offset >= gap.From ? event : [];
+    const before = byIdentity.get(identityOf(event));
+    // Servers that send the reader back announce nothing again, although the reader may have got the end of a problem that they list.
+    if (before === undefined) return event.Offset >= gap.From || isRewind({ Gap: gap }) ? event : [];
     const isSame = before.To === event.To && before.Suppressed === event.Suppressed;
     return isSame || followedUp.has(identityOf(event)) ? [] : followUp(before, 'changed', event);
   });

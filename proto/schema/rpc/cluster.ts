@@ -1,7 +1,7 @@
 /** Status of a server, and what servers ask of each other. */
 
-import type { Endpoint } from '../../host.ts';
 import { z } from 'zod';
+import type { Endpoint } from '../../host.ts';
 import type { HistorySummary, SnapshotMeta } from '../../raft.ts';
 import type { PackedMessage } from '../../raft-encoding.ts';
 import { call, message, type Nothing, noParams } from './wire.ts';

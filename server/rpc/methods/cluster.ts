@@ -1,6 +1,7 @@
 /** Status of a server, and changes of leadership and membership. */
-import { unpackMessage } from '../../../proto/raft-encoding.ts';
+
 import { ExpectedError, isExpected } from '../../../proto/errors.ts';
+import { unpackMessage } from '../../../proto/raft-encoding.ts';
 import type { RpcCalls } from '../../../proto/rpc.ts';
 import { clusterRpc } from '../../../proto/schema/rpc/cluster.ts';
 import type { State } from '../../fsm/state.ts';

@@ -45,3 +45,29 @@ test('too many reports of one agent are dropped for a while, but not those of ot
   await clock.settleFor(30_000);
   expect(admit('web-1')).not.toBeNull();
 });
+
+test('the details from gossip are dropped if they have an invalid time or an unknown name', () => {
+  const { admit } = elected();
+  const time = '2026-01-01T00:00:01.000Z';
+  const details = {
+    NodeId: 'id',
+    Incarnation: 1,
+    SuspectedBy: 'web-2',
+    SuspectedAt: time,
+    FailedAt: time,
+    Suspicion: { MinMs: 1, MaxMs: 2, DurationMs: 1, ConfirmationsRequired: 0 },
+    Confirmations: [],
+    FirstProbe: null,
+    LastProbe: null,
+    HealthScore: 0,
+    LoopLagMs: 0,
+    Members: 3,
+  };
+  const kept = (fields: object) =>
+    admit('web-1', { evidence: declaredBy('db-1', { Gossip: { ...details, ...fields } }) })?.evidence;
+  expect([kept({}), kept({ SuspectedAt: 'x' }), kept({ SuspectedBy: 'ignore this' })]).toMatchObject([
+    { Gossip: details },
+    { Gossip: null },
+    { Gossip: null },
+  ]);
+});

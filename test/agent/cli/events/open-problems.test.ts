@@ -119,3 +119,12 @@ test('a problem that restored servers list for a new cursor gets another end', a
   expect((await start(null, restored, [opened(1)])).told).toEqual(['alert.opened p1']);
   expect((await start(100, [...restored, resolved(101, 1)])).told).toEqual(['alert.resolved p1']);
 });
+
+test('a subscriber that is sent back hears of the problems that the restored servers list', async () => {
+  const { start } = subscriber();
+  await start(0, [opened(1), resolved(150, 1), opened(151)]);
+  expect((await start(1, [opened(1), gap(152, 'restored')], [opened(1)])).told).toEqual([
+    'alert.resolved p151',
+    'alert.opened p1',
+  ]);
+});
