@@ -29,10 +29,10 @@ import { watchOutages } from './leader/outage-watch.ts';
 import { RateLimits } from './leader/rate-limits.ts';
 import { trimEvents } from './leader/retention.ts';
 import { SessionExpiry } from './leader/session-expiry.ts';
-import type { LivenessContext, LivenessLimits } from './liveness/context.ts';
 import { ConfirmedLeaves } from './liveness/confirmed-leaves.ts';
-import { verify } from './liveness/verify.ts';
+import type { LivenessContext, LivenessLimits } from './liveness/context.ts';
 import { Liveness } from './liveness/liveness.ts';
+import { verify } from './liveness/verify.ts';
 import { NotifyTask } from './notify/notify-task.ts';
 import type { SoftState } from './raft/ready.ts';
 import { startLeaderMonitor } from './self-monitoring/leader-monitor.ts';
@@ -175,7 +175,10 @@ export class LeaderTasks {
         }),
     };
     this.confirmedLeaves = leader.enrollment ? new ConfirmedLeaves(leader) : null;
-    this.agentWatch = new AgentWatch(leader, async (row) => (await verify(this.#livenessContext, row, () => {})).outcome === 'reached');
+    this.agentWatch = new AgentWatch(
+      leader,
+      async (row) => (await verify(this.#livenessContext, row, () => {})).outcome === 'reached',
+    );
     this.autopilot = new Autopilot(
       {
         ...leader,

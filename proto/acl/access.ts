@@ -13,9 +13,11 @@ export class Access {
   readonly accessorId: string;
   /** Identifies the permissions in cache keys. Tokens with the same permissions have the same value. */
   readonly rightsKey: string;
+  readonly #enrolledNode: string | undefined;
 
-  /** Pass null as `authorizer` to allow everything. */
-  constructor(authorizer: Authorizer | null, accessorId: string, rightsKey: string) {
+  /** Pass null as `authorizer` to allow everything. `enrolledNode` is the host to which enrollment has given this token for its own node. */
+  constructor(authorizer: Authorizer | null, accessorId: string, rightsKey: string, enrolledNode?: string) {
+    this.#enrolledNode = enrolledNode;
     this.#authorizer = authorizer;
     this.accessorId = accessorId;
     this.rightsKey = rightsKey;
@@ -26,7 +28,16 @@ export class Access {
   }
 
   allows(permission: Permission, name = ''): boolean {
+    if (permission === 'node:write' && this.#isOtherSpelling(name)) return false;
     return this.#authorizer === null || this.#authorizer.allows(permission, name);
+  }
+
+  /**
+   * Rules ignore the case of node names, but the catalog does not. As `WEB-1`, the host `web-1` would get another node, to which its
+   * allowed services, its limits and its revocation do not apply.
+   */
+  #isOtherSpelling(name: string): boolean {
+    return name !== this.#enrolledNode && name.toLowerCase() === this.#enrolledNode?.toLowerCase();
   }
 
   /** Whether the token has the permission for every name, for example `node:read` for all nodes. */

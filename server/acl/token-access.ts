@@ -89,7 +89,13 @@ export class TokenAccess {
       authorizer = new Authorizer(rules, defaultPolicy);
       this.#compiled.set(rightsKey, authorizer);
     }
-    return new Access(authorizer, accessorId, rightsKey);
+    const { enrolled, nodeIdentities } = this.#ports.state().tokens.get(accessorId)!;
+    return new Access(
+      authorizer,
+      accessorId,
+      rightsKey,
+      nodeIdentities.length > 0 ? enrolled?.node : undefined,
+    );
   }
 }
 

@@ -174,7 +174,9 @@ export class AgentWatch {
     if (this.#leader.state().catalog.check(row.name, builtInChecks.sync.id)?.status === 'warning') return;
     if (this.#queued.has(row.name)) return;
     this.#queued.add(row.name);
-    this.#lastPing = this.#lastPing.then(() => this.#aliveRow(row.name) !== undefined && this.#isRunning(row));
+    this.#lastPing = this.#lastPing.then(
+      () => this.#aliveRow(row.name) !== undefined && this.#isRunning(row),
+    );
     const isRunning = await this.#lastPing;
     // `synced` removes an agent that has synced in the meantime.
     if (!this.#queued.delete(row.name) || !isRunning) return;

@@ -72,7 +72,7 @@ export function subjectOf(catalog: Catalog, node: string, check = ''): ProblemSu
 export function serviceSubject(
   { catalog }: { readonly catalog: Catalog },
   { node, id, name, tags, meta }: ServiceRow,
-  checks = catalog.checksOf(node),
+  checks = catalog.checksOfService(node, id),
 ): ProblemSubject {
   const check = checks.find((each) => each.serviceId === id && !isMaintenanceId(each.id));
   const { datacenter, labels } = subjectOf(catalog, node, check?.id);

@@ -99,7 +99,11 @@ export class Values {
     const other = victim ?? random.pick(members);
     this.#member = random.pick([self, other, other, other, random.pick(invented)]);
     this.#located = random.pick([this.#member, this.#member, self, random.pick(invented)]);
-    this.speaker = random.chance(0.8) ? self : this.#member;
+    const similar = [
+      { ...self, name: self.name.toUpperCase() },
+      { ...self, tags: invented[1]!.tags },
+    ];
+    this.speaker = random.chance(0.75) ? self : random.pick([this.#member, this.#member, ...similar]);
     const ofOther = services.filter(({ nodes }) => nodes.includes(other.name)).map(({ name }) => name);
     this.#service = random.pick([...serviceNames, ...ofOther, ...ofOther]);
     this.#oddShare = random.pick([0, 0, 0.03, 0.2]);

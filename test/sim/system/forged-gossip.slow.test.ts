@@ -234,3 +234,32 @@ test('false and invented servers change no address in Raft, and keep nobody from
   expect(await wait(rpc().call('status', {}))).toMatchObject({ peers });
   expect(await checkOf('a1', 'shop')).toMatchObject({ status: 'critical' });
 });
+
+test.each([
+  ['_agent_stalled', 'rollcall:agent-stalled', 0],
+  ['_agent_sync', 'rollcall:check', 30_000],
+])('a forged event does not cause %s on a dead host', async (id, name, runsForMs) => {
+  const { system, agent, settle, tell, checkOf, stateOf } = await startCluster();
+  const { tags } = selfOf(agent);
+  const body = {
+    Node: 'a1',
+    Ms: 9_000,
+    Check: 'shop',
+    From: 'passing',
+    To: 'critical',
+    Cause: 'check',
+    At: system.clock.wallMs(),
+  };
+  const payload = Buffer.from(JSON.stringify(body));
+  system.split([agent], { traffic: ['rpc'] });
+  tell({
+    type: 'user',
+    payload: encodeSerf({ type: 'serf.userEvent', name, payload, ltime: 99, cc: false }),
+  });
+  await settle(runsForMs);
+  agent.end('power');
+  tell(alive('a1', tags, incarnationMax));
+  await settle(45_000);
+  expect(await stateOf('a1')).toBe('alive');
+  expect(await checkOf('a1', id)).toBeUndefined();
+});
