@@ -88,10 +88,12 @@ function hasSameBlockers({ blockers: a }: Instance, { blockers: b }: Instance): 
 }
 
 /**
- * Number of a node's own critical checks that are listed for each of its instances, besides its liveness and its
- * maintenance. The work would otherwise be the product of the node's checks and services.
+ * Limits how often a node's own critical checks are listed for its instances, because the work would otherwise be the
+ * product of the node's checks and services. For example, each of 100 instances lists up to 100 such checks. The first
+ * `nodeBlockersMin` checks, the node's liveness and its maintenance are always listed.
  */
-const nodeBlockersMax = 100;
+const nodeBlockersMax = 10_000;
+const nodeBlockersMin = 4;
 const noBlockers: readonly CheckRow[] = [];
 
 function instancesOf(node: NodeRow, services: readonly ServiceRow[], checks: Iterable<CheckRow>): Instance[] {
@@ -105,8 +107,9 @@ function instancesOf(node: NodeRow, services: readonly ServiceRow[], checks: Ite
     if (!byService.has(check.serviceId)) byService.set(check.serviceId, []);
     byService.get(check.serviceId)!.push(check);
   }
+  const listed = Math.max(nodeBlockersMin, nodeBlockersMax / rows.length);
   const ofNode = (byService.get('') ?? noBlockers).filter(
-    ({ id }, at) => at < nodeBlockersMax || id === serfHealth || isMaintenanceId(id),
+    ({ id }, at) => at < listed || id === serfHealth || isMaintenanceId(id),
   );
   return rows.map((row) => {
     const own = byService.get(row.id);

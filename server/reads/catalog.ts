@@ -31,6 +31,8 @@ export const catalogRead: Read<CatalogQuery, CatalogRows> = {
   hidesRows: ({ catalog }, query, access) =>
     (query.select !== undefined || readsNothing(access)) && hidesRows(catalog, query, access),
   select: applySelection,
+  withoutFilter: (query) =>
+    query.select === undefined ? query : { ...query, select: { ...query.select, filter: undefined } },
   count,
   onlyService: ({ catalog }, query) =>
     'name' in query && catalog.findServiceName(query.name) === query.name ? query.name : undefined,

@@ -71,6 +71,8 @@ export interface Read<Query, Rows> {
     access: Access,
     keys: readonly string[],
   ): { rows: Rows; keys: readonly string[] } | null;
+  /** Returns the query without its filter expression, if this table's queries can have one. */
+  withoutFilter?(query: Query): Query;
 }
 
 /** Index of the last change of the result, at least 1. */

@@ -2,6 +2,7 @@
  * Builds the RPC methods `TABLE.query`, `TABLE.versions` and `TABLE.indexes` for any table. They only return what the
  * caller's token may read at that moment.
  */
+import type { Access } from '../../proto/acl/access.ts';
 import { ExpectedError } from '../../proto/errors.ts';
 import type { IndexChange, ReadAnswer, ReadOptions, ReadVersion, ReadVersions } from '../../proto/rpc.ts';
 import { runSliced, runStep, type Work } from '../../proto/slices/scheduler.ts';
@@ -42,13 +43,19 @@ export function byReadMode<Params extends ReadOptions>(): Omit<CallDefinition<Pa
   };
 }
 
+/** Drops the filter of a caller without credentials, who gets no rows anyway, because compiling it can be expensive. */
+function queryFor<Query, Rows>(read: Read<Query, Rows>, query: Query, access: Access): Query {
+  return access.hasCredentials ? query : (read.withoutFilter?.(query) ?? query);
+}
+
 export function queryMethod<Query, Rows>(
   read: Read<Query, Rows>,
 ): CallDefinition<ReadOptions & { query: Query; have?: ReadVersion | undefined }, ReadAnswer<Rows>> {
   return {
     ...byReadMode(),
     isCheap: ({ query }) => read.isCheap?.(query) === true,
-    handle: ({ query, have }, request) => {
+    handle: ({ query: given, have }, request) => {
+      const query = queryFor(read, given, request.caller.access());
       const result = resultOf(read, request.consensus.fsm.state, query, request.caller.access(), have);
       return answerOf(read, query, result, request);
     },
@@ -65,7 +72,7 @@ export function versionsMethod<Query, Rows>(
       function* work(): Work<ReadVersions['versions']> {
         const versions: Array<[number, string]> = [];
         for (const query of queries) {
-          const { index, rights } = versionOf(read, fsm.state, query, access);
+          const { index, rights } = versionOf(read, fsm.state, queryFor(read, query, access), access);
           versions.push([index, rights]);
           // Let other work run after each query, because finding a query's index may mean parsing its filter
           // expression.
@@ -89,7 +96,8 @@ export function indexesMethod<Query, Rows>(
   return {
     access: 'filtered',
     runsOn: 'any',
-    async *handle({ query, after }, request, signal) {
+    async *handle({ query: given, after }, request, signal) {
+      const query = queryFor(read, given, request.caller.access());
       const { context } = request;
       const { indexNotifier, raftNode } = request.consensus;
       // End the stream when this server has been without a leader for a while. It receives no changes then, but another

@@ -332,6 +332,14 @@ test('only an operator may send more values than a host', async () => {
   expect(await send('fleet.put', operator.valuesMax, 'operator')).toBe('TOO_LARGE');
 });
 
+test('the filter of a caller without a token is not compiled', async () => {
+  const query = { of: 'nodes', select: { filter: '(', pending: 'critical' } } as const;
+  const read = (peer: RpcPeer) =>
+    shared.leader.handlers!.calls['catalog.query']({ query, mode: 'stale', maxStaleMs: null }, peer);
+  expect(await read(peers.anonymous)).toMatchObject({ rows: { nodes: [] }, isFiltered: true });
+  await expect(read(peers.agent)).rejects.toMatchObject({ code: 'BAD_REQUEST' });
+});
+
 test('the term and the newest offset are only for callers with a token', async () => {
   const { calls } = shared.leader.handlers!;
   for (const peer of [peers.anonymous, peers.deletedToken])
