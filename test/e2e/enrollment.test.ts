@@ -10,7 +10,6 @@ import { publicKeyOf } from '../../agent/daemon/own-certificate.ts';
 import { withServer } from '../../agent/enrollment/connect.ts';
 import { issueNodeCertificate } from '../../agent/enrollment/x509.ts';
 import type { ManagedProcess } from '../../examples/demo/process.ts';
-import { programVersion } from '../../proto/version.ts';
 import { until } from './agents.ts';
 import { EnrolledHosts } from './enrolled-hosts.ts';
 
@@ -91,12 +90,11 @@ test('a stranger on the RPC port learns the CA, the datacenter, the time and the
   });
 });
 
-test('a stranger on the HTTP port learns the version, the servers, the term and the newest offset', async () => {
-  const positive = expect.toSatisfy((value: number) => value > 0);
+test('a stranger on the HTTP port learns the servers, but not the version, the term or the newest offset', async () => {
   const text = expect.any(String);
   expect(await (await get('/v1/status/cluster', '')).json()).toEqual({
-    ...{ Time: text, Agent: 's1', Datacenter: 'dc1', Version: programVersion, Error: '', ConnectedTo: text },
-    ...{ Leader: 's1', Term: positive, LastOffset: positive, Log: text },
+    ...{ Time: text, Agent: 's1', Datacenter: 'dc1', Version: '', Error: '', ConnectedTo: text },
+    ...{ Leader: 's1', Term: 0, LastOffset: 0, Log: text },
     Servers: [
       { Name: 's1', Address: `127.0.0.1:${server.ports.server}`, State: 'alive', Since: text, Page: text },
     ],
