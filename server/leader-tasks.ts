@@ -6,6 +6,7 @@
 import { setMaxListeners } from 'node:events';
 import type { DefaultPolicy } from '../proto/acl/authorizer.ts';
 import { ExpectedError, isExpected, messageOf } from '../proto/errors.ts';
+import type { Disk } from '../proto/host.ts';
 import type { Rpc } from '../proto/rpc.ts';
 import { storeBytesDefault } from '../proto/schema/kv.ts';
 import { type NodeLimits, nodeLimitsDefault } from '../proto/schema/node-limits.ts';
@@ -76,6 +77,9 @@ export interface LeaderTasksOptions
   readonly name: string;
   readonly consensus: Consensus;
   readonly localRpc: Rpc;
+  readonly disk: Disk;
+  /** The path of the data directory. */
+  readonly folder: string;
   isConnected(server: string): boolean;
   /** See `HistoryGuard.mayHaveLostEntries`. */
   mayHaveLostEntries(): boolean;
@@ -174,7 +178,10 @@ export class LeaderTasks {
           timeoutMs,
         }),
     };
-    this.confirmedLeaves = leader.enrollment ? new ConfirmedLeaves(leader) : null;
+    const hasLeader = () => this.#leaderTerm !== null;
+    this.confirmedLeaves = leader.enrollment
+      ? new ConfirmedLeaves({ ...options, ...leader, hasLeader })
+      : null;
     this.agentWatch = new AgentWatch(
       leader,
       async (row) => (await verify(this.#livenessContext, row, () => {})).outcome === 'reached',

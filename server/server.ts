@@ -477,11 +477,14 @@ export class Server {
         isConnected: (id) => peerConnections.isConnected(id),
         probeSelf: (params) => monitor.probe(params),
         localRpc: this.localRpc(),
+        disk,
+        folder: dirname(this.#folders().raft),
         mayHaveLostEntries: () => guard.mayHaveLostEntries(),
         pingAgent: (node) => this.localRpc().call('agent.output', { node, checks: [] }),
       },
       config,
     );
+    void this.#leaderTasks.confirmedLeaves?.run(this.#stopping.signal);
     this.#transport.announceCluster(identity.clusterId);
     consensus.raftNode.onSoftState((softState) => this.#onSoftState(softState));
     consensus.raftNode.start();

@@ -9,7 +9,7 @@ import type { Logger } from '../../proto/logger.ts';
 import type { JournalDraft } from '../../proto/schema/journal.ts';
 import type { ConflictingNode } from '../gossip/gossip-event.ts';
 import type { GossipThreadMessage } from '../gossip-runtime/thread-messages.ts';
-import type { AgentChecks } from '../local/agent-checks.ts';
+import { type AgentChecks, nameConflictMs } from '../local/agent-checks.ts';
 
 type EventDraft = Extract<JournalDraft, { kind: 'event' }>;
 
@@ -60,6 +60,7 @@ export interface GossipThreadMessagesPorts {
 export class GossipThreadMessages {
   readonly #ports: GossipThreadMessagesPorts;
   readonly #observedAddresses = new Map<string, ObservedAddress>();
+  #secondAgentMs = Number.NEGATIVE_INFINITY;
   #claimReportedMs = Number.NEGATIVE_INFINITY;
   #addressLoggedMs = Number.NEGATIVE_INFINITY;
 
@@ -128,6 +129,7 @@ export class GossipThreadMessages {
 
   /** Reports that a second agent runs with this node's name. */
   reportSecondAgent(other: ConflictingNode): void {
+    this.#secondAgentMs = this.#ports.clock.nowMs();
     this.#ports.logger.warn('another agent uses the name of this node', { ...other });
     this.#reportConflict(
       other,
@@ -141,15 +143,21 @@ export class GossipThreadMessages {
     this.#claimReportedMs = clock.nowMs();
     const text = `gossip says that an agent at ${other.address} also uses the node name ${other.name}. Any host with the gossip key can say that, so this agent keeps running. If that address is not a copy of this host, find the host that sends it, revoke that host, and run \`rollcall keyring rotate\``;
     logger.warn(text);
-    this.#reportConflict(other, text);
+    // Gossip must not replace the report of a real copy.
+    if (clock.nowMs() - this.#secondAgentMs >= nameConflictMs)
+      this.#reportConflict(other, text, { source: 'gossip' });
   }
 
-  #reportConflict({ name, address, id }: ConflictingNode, output: string): void {
+  #reportConflict(
+    { name, address, id }: ConflictingNode,
+    output: string,
+    labels?: Record<string, string>,
+  ): void {
     const { checks, hasAccessControl } = this.#ports;
     this.#record('security.name_conflict', `${address} uses the name ${name}`, { Address: address, Id: id });
     // With ACLs, the check for the name conflict is only a warning. Any member can claim this node's name without a
     // token, and must not be able to make a healthy node critical.
-    checks.report('nameConflict', output, hasAccessControl ? 'warning' : 'critical');
+    checks.report('nameConflict', output, hasAccessControl ? 'warning' : 'critical', labels);
   }
 
   /** Returns the addresses from which other members see this agent's packets, most recently reported last. */

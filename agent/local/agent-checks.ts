@@ -7,6 +7,8 @@ import { builtInChecks, builtInRow } from '../../proto/schema/built-in-checks.ts
 import type { LocalState } from './local-state.ts';
 import type { LocalCheck } from './types.ts';
 
+export const nameConflictMs = 10 * 60_000;
+
 /**
  * How each check recovers. `output` is its text when it passes. If `afterMs` is set, the check passes by itself that
  * long after the problem was last reported.
@@ -22,7 +24,7 @@ const recoveries = {
   stalled: { output: 'The agent runs again.', afterMs: 60_000 },
   // A name conflict counts as solved only after 10 minutes. The other agent with this node name fails to start, and may
   // only be restarted every few minutes, so a shorter quiet period would prove nothing.
-  nameConflict: { output: 'No other agent has used this node name for 10 minutes.', afterMs: 10 * 60_000 },
+  nameConflict: { output: 'No other agent has used this node name for 10 minutes.', afterMs: nameConflictMs },
 };
 
 const outputLengthMax = 4_096;
@@ -43,7 +45,12 @@ export class AgentChecks {
   }
 
   /** Reports a problem on a built-in check. Pass null as `problem` when the problem is solved. */
-  report(name: AgentCheckName, problem: string | null, severity: 'warning' | 'critical' = 'critical'): void {
+  report(
+    name: AgentCheckName,
+    problem: string | null,
+    severity: 'warning' | 'critical' = 'critical',
+    labels?: Record<string, string>,
+  ): void {
     const check = builtInChecks[name];
     const { id } = check;
     const recovery = recoveries[name];
@@ -62,7 +69,11 @@ export class AgentChecks {
     // exception is a check that the leader also writes. It is added with its real status, so that `pending` does not
     // overwrite the status that the leader has set.
     const isShared = check.writers.length > 1;
-    this.#state.putCheck(isShared ? builtInRow(check, status, output) : builtInRow(check, 'pending', ''));
+    const row = isShared ? builtInRow(check, status, output) : builtInRow(check, 'pending', '');
+    // The servers get a new output only with a new status, and the old output describes the problem that had the labels.
+    if (isSame && labels === undefined && this.#state.check(id)?.definition.Labels !== undefined)
+      this.#state.changeStatus(id, 'pending', '', 'check');
+    this.#state.putCheck({ ...row, ...(labels && { definition: { Labels: labels } }) });
     this.#state.changeStatus(id, status, output, 'check');
     this.#recoveryTimers.get(id)?.cancel();
     if (problem === null || recovery.afterMs === null) return;

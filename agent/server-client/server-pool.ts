@@ -21,6 +21,7 @@ import type {
   StreamMethod,
 } from '../../proto/rpc.ts';
 import { Backoff } from '../../proto/tasks.ts';
+import { formatAddress } from '../../proto/text/address.ts';
 import { ServerChange, type ServerConnection } from './server-change.ts';
 import { StandbyConnections } from './standby-connections.ts';
 
@@ -342,7 +343,12 @@ export class ServerPool implements Rpc {
     this.#isTryingSaved = true;
     const { signal } = this.#abort;
     const triedIds = new Set(tried.map(({ nodeId }) => nodeId));
-    const untried = this.#ports.savedServers().filter(({ nodeId }) => !triedIds.has(nodeId));
+    // Any member can announce the id of a server with a wrong address.
+    const untried = this.#ports
+      .savedServers()
+      .filter((server) =>
+        this.#ports.isEnrolled ? !hasAddress(tried, server) : !triedIds.has(server.nodeId),
+      );
     const attempts: Promise<void>[] = [];
     for (const server of this.#inOrder(untried)) {
       if (signal.aborted || this.#current !== undefined) break;
@@ -438,10 +444,13 @@ export class ServerPool implements Rpc {
   #inOrder(servers: readonly KnownServer[]): readonly KnownServer[] {
     const assigned = this.#ports.assignedServer?.();
     const keyOf = ({ name }: KnownServer) => (name === assigned ? -1 : this.#ports.random.unit());
-    return servers
+    const ordered = servers
       .map((server) => ({ server, key: server.nodeId === this.#lostId ? 1 : keyOf(server) }))
       .sort((one, other) => one.key - other.key)
       .map(({ server }) => server);
+    if (!this.#ports.isEnrolled) return ordered;
+    // Each address is tried once, because any member can invent many servers at the address of a dead one.
+    return [...new Map(ordered.map((server) => [formatAddress(server.address), server])).values()];
   }
 }
 

@@ -96,7 +96,7 @@ export function hasLeft(facts: RowFacts, exits: readonly Observation[]): boolean
   if (verification?.answers.some(({ result }) => result === 'exiting')) return false;
   if (hasConfirmedLeave(facts) || (isEnrolledAgent(row) && exits.some(isOwnLeave))) return true;
   if (exits.some(({ observer, state }) => observer === row.name && state === 'failed')) return false;
-  if (verification?.outcome === 'left') return true;
+  if (verification?.outcome === 'left' || hasConfirmedEarlier(facts)) return true;
   // A leave from before the node's last return, which a restarted server may report, says nothing about this exit.
   const sinceReturn = observations.filter(saysGone).filter(({ fromAgoMs }) => fromAgoMs <= rowAgoMs);
   const usable = exits.length > 0 || observations.some(saysUp) ? exits : sinceReturn;
@@ -145,10 +145,16 @@ function isBeforeElection(facts: RowFacts, leave: Observation): boolean {
   return leadingMs < catchUpMs && leave.fromAgoMs > leadingMs - newLeaderMs;
 }
 
+/** Whether an enrolled agent that this leader has never reached has told a server that it leaves; see `confirmed-leaves.ts`. */
+function hasConfirmedEarlier({ reachedAgoMs, verification }: RowFacts): boolean {
+  return (
+    !Number.isFinite(reachedAgoMs) && verification?.answers.some((each) => each.hasAnsweredLeave) === true
+  );
+}
+
 /** Whether the servers have their own reason to believe the leave of an enrolled agent. The leave and its age may be forged. */
-function mayHaveLeftWithoutLeader({ row, reachedAgoMs, verification, hadEarlierLeader }: RowFacts): boolean {
+function mayHaveLeftWithoutLeader({ row, reachedAgoMs, hadEarlierLeader }: RowFacts): boolean {
   if (Number.isFinite(reachedAgoMs)) return false;
-  if (verification?.answers.some(({ hasAnsweredLeave }) => hasAnsweredLeave)) return true;
   // A server that has just started could not ping the agent. A forged leave may then delay the notification until `missing_after`, so it
   // does not count for a host that would never be missed.
   return !hadEarlierLeader && row.settings?.missingAfterMs !== null;

@@ -1,46 +1,117 @@
 /**
  * Lets every server verify that an enrolled agent leaves. An agent that stops while there is no leader can tell only gossip, where any
  * member can forge that message. So each server pings the agent, which runs for one more second, and keeps the answer for the next leader.
+ *
+ * The server may restart before there is a leader, so each answer is saved as the name of an empty file, which needs no free space. Disk
+ * errors are ignored: the answer is then only known until the restart.
  */
 import { isExpected } from '../../proto/errors.ts';
+import type { Disk } from '../../proto/host.ts';
+import type { NodeRow } from '../../proto/schema/catalog.ts';
+import { every } from '../../proto/tasks.ts';
 import { isEnrolledAgent, verifiedAddress } from '../enrollment/verified-address.ts';
-import type { GossipMember } from '../gossip-view.ts';
 import type { LivenessContext } from './context.ts';
 
-type Ports = Pick<LivenessContext, 'gossip' | 'state'>;
+interface Ports extends Pick<LivenessContext, 'clock' | 'gossip' | 'state'> {
+  readonly disk: Disk;
+  readonly folder: string;
+  hasLeader(): boolean;
+}
 
 /** With more confirmed leaves, the oldest is dropped. */
 const leavesMax = 10_000;
+/** Maximum number of pings in progress. A leader needs the rest of gossip's limit for direct pings to verify failures. */
+const pingsMax = { withLeader: 15, withoutLeader: 200 };
+const recheckMs = 5_000;
 
 export class ConfirmedLeaves {
   readonly #ports: Ports;
-  /** By node name, oldest first: the `life` of the node's row when its agent answered that it leaves. */
+  /** By node id, oldest first: the `life` of the node's row when its agent answered that it leaves. */
   readonly #lives = new Map<string, number>();
+  /** Node ids. */
+  readonly #queued = new Set<string>();
   readonly #pinging = new Set<string>();
+  /** Disk operations run one after the other, so that a removal cannot overtake the creation of its file. */
+  #lastWrite: Promise<unknown> = Promise.resolve();
 
-  /** Follows gossip until gossip stops. */
   constructor(ports: Ports) {
     this.#ports = ports;
-    ports.gossip.onChange(({ member }) => void this.#onChange(member));
+  }
+
+  /** Follows gossip until gossip stops, and drops outdated answers until `signal` aborts. */
+  async run(signal: AbortSignal): Promise<void> {
+    const { clock, disk, folder, gossip } = this.#ports;
+    gossip.onChange(({ member: { name, state } }) => {
+      const row = this.#ports.state().catalog.node(name);
+      if (row === undefined || (state !== 'left' && !this.has(name))) return;
+      this.#queued.add(row.id);
+      this.#startQueued();
+    });
+    for (const name of await disk.list(folder).catch(() => [])) {
+      const match = /^confirmed-leave\.([\w-]+)\.(\d+)$/.exec(name);
+      if (match !== null) this.#add(Buffer.from(match[1]!, 'base64url').toString(), Number(match[2]));
+    }
+    await every({ clock, signal, intervalMs: recheckMs, firstMs: 0 }, () => this.#dropOutdated(signal));
   }
 
   /** Whether the agent has answered this server that it leaves, and has not returned since. */
   has(node: string): boolean {
-    return this.#lives.has(node) && this.#lives.get(node) === this.#ports.state().catalog.node(node)?.life;
+    const row = this.#ports.state().catalog.node(node);
+    return row !== undefined && this.#lives.get(row.id) === row.life;
   }
 
-  async #onChange({ name, state }: GossipMember): Promise<void> {
-    if ((state !== 'left' && !this.has(name)) || this.#pinging.has(name)) return;
-    const row = this.#ports.state().catalog.node(name);
+  /** Drops the leaves that are logged, and those of agents that run again, so that a later crash does not count as a shutdown. */
+  async #dropOutdated(signal: AbortSignal): Promise<void> {
+    for (const [id, life] of this.#lives) {
+      const row = this.#ports.state().catalog.nodeById(id);
+      // A server that has just started may not have applied its log yet.
+      if (signal.aborted || row === undefined || row.life < life) continue;
+      if (row.life > life || row.state !== 'alive') this.#remove(id);
+      else await this.#ping(row);
+    }
+  }
+
+  #startQueued(): void {
+    const { hasLeader, state } = this.#ports;
+    for (const id of this.#queued) {
+      if (this.#pinging.size >= pingsMax[hasLeader() ? 'withLeader' : 'withoutLeader']) return;
+      if (this.#pinging.has(id)) continue;
+      this.#queued.delete(id);
+      this.#pinging.add(id);
+      void this.#ping(state().catalog.nodeById(id)).then(() => {
+        this.#pinging.delete(id);
+        this.#startQueued();
+      });
+    }
+  }
+
+  async #ping(row: NodeRow | undefined): Promise<void> {
     if (!isEnrolledAgent(row) || row.state !== 'alive') return;
-    this.#pinging.add(name);
-    const result = await this.#ports.gossip.ping(name, verifiedAddress(row)).catch((error: unknown) => {
+    const result = await this.#ports.gossip.ping(row.name, verifiedAddress(row)).catch((error: unknown) => {
       if (!isExpected(error)) throw error;
     });
-    this.#pinging.delete(name);
-    if (result === 'answered' || result === 'left') this.#lives.delete(name);
-    if (result === 'left') this.#lives.set(name, row.life);
+    if (result === 'left') this.#add(row.id, row.life);
+    else if (result === 'answered' || result === 'exiting') this.#remove(row.id);
+  }
+
+  #add(id: string, life: number): void {
+    if (this.#lives.get(id) === life) return;
+    this.#remove(id);
+    this.#lives.set(id, life);
+    this.#write(id, life, async (path) => (await this.#ports.disk.open(path, { create: true })).close());
     const [oldest] = this.#lives.keys();
-    if (this.#lives.size > leavesMax) this.#lives.delete(oldest!);
+    if (this.#lives.size > leavesMax) this.#remove(oldest!);
+  }
+
+  #remove(id: string): void {
+    const life = this.#lives.get(id);
+    if (life === undefined) return;
+    this.#lives.delete(id);
+    this.#write(id, life, (path) => this.#ports.disk.remove(path));
+  }
+
+  #write(id: string, life: number, operation: (path: string) => Promise<void>): void {
+    const path = `${this.#ports.folder}/confirmed-leave.${Buffer.from(id).toString('base64url')}.${life}`;
+    this.#lastWrite = this.#lastWrite.then(() => operation(path)).catch(() => {});
   }
 }

@@ -78,7 +78,8 @@ export function needsOwnAgent({
   row,
   hasAccessControl,
 }: Pick<RowFacts, 'row' | 'hasAccessControl'>): boolean {
-  return hasAccessControl && row.journalId !== '';
+  // A row from a restored snapshot has no journal id.
+  return hasAccessControl && (row.journalId !== '' || isEnrolledAgent(row));
 }
 
 /** How long an agent may still answer pings after it has announced its exit. */

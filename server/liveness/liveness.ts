@@ -64,6 +64,7 @@ export class Liveness {
   /** The names of the nodes that wait to be pinged, because `verificationsMax` nodes are being pinged already. */
   readonly #queued = { urgent: new Set<string>(), other: new Set<string>() };
   #verifications = 0;
+  #isUrgentTurn = false;
 
   /** Runs until `signal` aborts at the end of the term. */
   constructor(context: LivenessContext, signal: AbortSignal) {
@@ -361,8 +362,11 @@ export class Liveness {
     return evidence === null ? command : { ...command, evidence: { ...evidence } };
   }
 
+  /** The two queues take turns, because false gossip can keep either queue full. */
   #startQueued(): void {
-    for (const queue of [this.#queued.urgent, this.#queued.other]) {
+    const { urgent, other } = this.#queued;
+    this.#isUrgentTurn = !this.#isUrgentTurn;
+    for (const queue of this.#isUrgentTurn ? [urgent, other] : [other, urgent]) {
       for (const node of queue) {
         if (this.#verifications >= verificationsMax) return;
         queue.delete(node);

@@ -86,7 +86,7 @@ const aliveRules: ReadonlyArray<Rule<RowFacts>> = [
   [
     'nothing is written without proof that a majority of the servers cannot reach it',
     (facts) => outcomeOf(facts) !== 'silent',
-    (facts) => verifyEvery(currentExits(facts).length > 0 ? soonMs : laterMs, facts),
+    (facts) => verifyEvery(isProbablyGone(facts) ? soonMs : laterMs, facts),
   ],
   [
     'another agent has its name',
@@ -103,6 +103,11 @@ const aliveRules: ReadonlyArray<Rule<RowFacts>> = [
     'the evidence may be on its way',
     awaitsEvidence,
     ({ changedAgoMs }) => wait(evidenceWaitMs - changedAgoMs),
+  ],
+  [
+    'a server that has just started may confirm the leave',
+    awaitsConfirmation,
+    (facts) => verifyEvery(soonMs, facts),
   ],
   ['a member saw it fail or leave', (facts) => currentExits(facts).length > 0, writeExit],
   [
@@ -192,7 +197,11 @@ function mayJoin(facts: Facts, member: GossipMember): boolean {
   if (facts.needsCallToJoin) return callerId === member.id;
   // After a rename, gossip can still list the old name as alive for some seconds. If the host stops or fails in that time, the old name
   // must not take the node id back. So an absent node gets another name only when its agent calls the leader under that name.
-  if (idOwner !== undefined && idOwner.state !== 'alive' && idOwner.journalId !== '')
+  if (
+    idOwner !== undefined &&
+    idOwner.state !== 'alive' &&
+    (idOwner.journalId !== '' || isEnrolledAgent(idOwner))
+  )
     return callerId === member.id;
   const takesOver = row !== undefined || idOwner !== undefined || isExpectedBack;
   return !takesOver || !hasAccessControl || callerId === member.id;
@@ -238,7 +247,21 @@ function outcomeOf({ verification, verifiedAgoMs }: Facts) {
 function verifyEvery(intervalMs: number, facts: RowFacts): Decision {
   const { row, hasNews, verifiedAgoMs } = facts;
   if (!hasNews && verifiedAgoMs < intervalMs) return wait(intervalMs - verifiedAgoMs);
-  return { action: 'verify', isUrgent: row.state === 'alive' ? currentExits(facts).length > 0 : hasNews };
+  return { action: 'verify', isUrgent: row.state === 'alive' ? isProbablyGone(facts) : hasNews };
+}
+
+/** Whether a member reports the node as gone. An enrolled agent that stops says so in its answer, so a normal answer disproves the report. */
+function isProbablyGone(facts: RowFacts): boolean {
+  const isDisproved = isEnrolledAgent(facts.row) && facts.verification?.outcome === 'reached';
+  return !isDisproved && currentExits(facts).length > 0;
+}
+
+/** Whether a leave was reported after the last verification began, and a server that was missing then may be able to confirm the leave. */
+function awaitsConfirmation(facts: RowFacts): boolean {
+  const { row, verification, hasNews, isVerifying, silentMs } = facts;
+  if (!isEnrolledAgent(row) || verification?.isComplete || silentMs >= unknownMs) return false;
+  const exits = currentExits(facts);
+  return (hasNews || isVerifying) && exits.some(({ state }) => state === 'left') && !hasLeft(facts, exits);
 }
 
 /**

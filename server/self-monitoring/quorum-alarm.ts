@@ -17,6 +17,7 @@ import type { ProgressAnswer } from '../../proto/schema/rpc/self-monitoring.ts';
 import { every } from '../../proto/tasks.ts';
 import type { Consensus } from '../consensus/consensus.ts';
 import type { SkippedEntries } from '../consensus/skipped-entries.ts';
+import { isEnrolledAgent, verifiedAddress } from '../enrollment/verified-address.ts';
 import { type GossipView, memberWithId } from '../gossip-view.ts';
 import type { NotifyPorts } from '../notify/notify-task.ts';
 import type { Notice } from '../notify/records.ts';
@@ -32,7 +33,7 @@ export interface QuorumAlarmOptions {
   readonly logger: Logger;
   readonly consensus: Consensus;
   readonly skipped: SkippedEntries;
-  readonly gossip: Pick<GossipView, 'members'>;
+  readonly gossip: Pick<GossipView, 'members' | 'ping'>;
   rpc(server: ServerId): Rpc;
   /**
    * Whether this server has just started and is still waiting for enough other servers to confirm its node id. Until
@@ -59,6 +60,8 @@ const turnMs = 10_000;
 const retryMs = 15_000;
 /** Maximum time to wait for the alarm to be sent while exiting. The process has only five seconds to stop. */
 const exitMsMax = 2_500;
+/** Maximum time to wait for the answer of another voter while exiting. */
+const exitPingMs = 500;
 /**
  * Maximum time that a server waits for its alarm to be delivered before it exits because it cannot apply a Raft entry.
  * After its restart, the server tries to send the alarm again.
@@ -134,7 +137,9 @@ export class QuorumAlarm {
    */
   async beforeExit(): Promise<void> {
     const { clock, notify } = this.#options;
-    if (this.#isExiting || this.#progress === null || this.#otherServers().length > 0) return;
+    if (this.#isExiting || this.#progress === null) return;
+    const running = await Promise.all(this.#otherVoters().map((voter) => this.#isRunning(voter)));
+    if (running.includes(true)) return;
     // The cluster was working a moment ago, so `#check` would conclude that the quorum is back. This flag keeps it from
     // sending `quorum_back` while the process stops.
     this.#isExiting = true;
@@ -197,9 +202,10 @@ export class QuorumAlarm {
     // Without a leader nobody else probes the disk, and the alarm must be able to name a slow disk as the cause.
     if (this.#stalledMs >= askAfterMs) void this.#disk.run();
     const names = notify.config()?.onQuorumLoss ?? [];
-    const others = this.#stalledMs >= askAfterMs && names.length > 0 ? this.#otherServers() : [];
+    const others = this.#stalledMs >= askAfterMs && names.length > 0 ? this.#votersToAsk() : [];
     const answered = await Promise.all(others.map((other) => this.#ask(other)));
     this.#answers = answered.filter(Boolean).length;
+    const earlier = others.filter((other, n) => other < id && (answered[n] || this.#isAliveInGossip(other)));
     if (this.#stalledMs < askAfterMs) {
       // A server that has just started does not know yet whether the quorum is back.
       if ((this.#progress === null && !this.#hasHeardOfProgress) || this.#isExiting) return;
@@ -211,7 +217,7 @@ export class QuorumAlarm {
       this.#partlyNotified.clear();
       for (const name of this.#notified) void this.#send(name, 'quorum_back');
       if (this.#sending.size === 0) this.#loss = null;
-    } else if (this.#stalledMs >= alarmAfterMs + turnMs * others.filter((other) => other < id).length) {
+    } else if (this.#stalledMs >= alarmAfterMs + turnMs * earlier.length) {
       for (const name of names) if (!this.#isNotified(name)) void this.#send(name, 'quorum_lost');
     }
   }
@@ -239,19 +245,34 @@ export class QuorumAlarm {
     }
   }
 
-  /**
-   * Returns the other voters that are alive in gossip. Voters are taken from the Raft configuration, because any gossip
-   * member can claim to be a server and could otherwise delay the alarm.
-   */
-  #otherServers(): ServerId[] {
-    const { id, gossip, consensus } = this.#options;
-    const alive = new Set(
-      gossip
-        .members()
-        .filter(isReachable)
-        .map((member) => member.id),
+  /** Voters are taken from the Raft configuration, because any gossip member can claim to be a server and could otherwise delay the alarm. */
+  #otherVoters(): ServerId[] {
+    const { id, consensus } = this.#options;
+    return consensus.raftNode.status().membership.voters.filter((voter) => voter !== id);
+  }
+
+  #isAliveInGossip(voter: ServerId): boolean {
+    return this.#options.gossip.members().some((member) => member.id === voter && isReachable(member));
+  }
+
+  /** An enrolled voter is always asked, because any member can say that the voter is gone. */
+  #votersToAsk(): ServerId[] {
+    const { catalog } = this.#options.consensus.fsm.state;
+    return this.#otherVoters().filter(
+      (voter) => isEnrolledAgent(catalog.nodeById(voter)) || this.#isAliveInGossip(voter),
     );
-    return consensus.raftNode.status().membership.voters.filter((voter) => voter !== id && alive.has(voter));
+  }
+
+  /** Whether a voter runs and is not stopping. An enrolled voter must say so itself. */
+  async #isRunning(voter: ServerId): Promise<boolean> {
+    const { clock, consensus, gossip } = this.#options;
+    const row = consensus.fsm.state.catalog.nodeById(voter);
+    if (!isEnrolledAgent(row)) return this.#isAliveInGossip(voter);
+    const answer = gossip.ping(row.name, verifiedAddress(row)).then(
+      (result) => result === 'answered',
+      () => this.#ask(voter),
+    );
+    return Promise.race([answer, sleep(clock, exitPingMs, this.#stopped.signal).then(() => false)]);
   }
 
   /** Describes the loss of quorum. It lists the servers that are down, since they are the usual cause. */

@@ -261,7 +261,7 @@ export function notifyConfigOf(settings: NotifySettings): NotifyConfig {
   return {
     pageUrl: (settings.page_url ?? '').replace(/\/+$/, ''),
     receivers,
-    routes: settings.routes?.map(routeOf) ?? defaultRoutesTo(all),
+    routes: settings.routes?.map(routeOf) ?? [...defaultRoutesTo(all), claimedNamesRouteTo(all)],
     templates: definedOnly(settings.templates ?? {}),
     outage: {
       share: Number.parseInt(outage.share ?? '30%', 10) / 100,
@@ -283,13 +283,22 @@ export function defaultRoutesTo(all: string[]): RouteConfig[] {
     { receiver: all, match: { check: builtInChecks.sync.id }, group: 'check' },
     // With access control, a name conflict is only a warning. It is notified anyway, because it means that a host is
     // not monitored.
-    { receiver: all, match: { check: builtInChecks.nameConflict.id } },
+    { receiver: all, match: { check: builtInChecks.nameConflict.id, labels: { source: '!gossip' } } },
     // `_agent_disagreement` means that half of the agents that check a target (a node without an agent) see a failure,
     // which may be real. Group these warnings, because one agent with a bad network causes them for many targets.
     { receiver: all, match: { check: builtInChecks.disagreement.id }, group: 'check' },
     // The checks of a refused service are not monitored. One wrong join token affects many hosts.
     { receiver: all, match: { check: builtInChecks.serviceRefused.id }, group: 'check' },
   ].map(routeOf);
+}
+
+/**
+ * Returns the default route for name conflicts that only gossip reports. Any member can claim the names of all healthy hosts, so these
+ * warnings are grouped. The event log cannot group alerts, and therefore lacks this route.
+ */
+function claimedNamesRouteTo(all: string[]): RouteConfig {
+  const match = { check: builtInChecks.nameConflict.id, labels: { source: 'gossip' } };
+  return routeOf({ receiver: all, match, group: 'check' });
 }
 
 function routeOf(given: Route): RouteConfig {

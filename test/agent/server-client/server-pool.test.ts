@@ -241,3 +241,25 @@ test('in a large cluster, an election or a new assignment does not make all agen
   await clock.settleFor(25_000);
   expect(servers.connections.get('s2')).toHaveLength(100);
 });
+
+test('an enrolled agent tries the saved addresses although gossip has all servers at the address of a dead one', async () => {
+  const clock = new VirtualClock();
+  const servers = new FakeServers();
+  const saved = servers.known('s1', 's2', 's3');
+  const tried: string[] = [];
+  servers.kill('s1');
+  const pool = new ServerPool({
+    clock,
+    random: new SeededRandom('pool'),
+    isEnrolled: true,
+    connect: (address) => {
+      tried.push(address.host);
+      return servers.connect(address);
+    },
+    servers: () => saved.map((server) => ({ ...server, address: saved[0]!.address })),
+    savedServers: () => saved,
+  });
+  pool.start();
+  await clock.settleFor(1_000);
+  expect(tried).toEqual(['s1', pool.status().used?.name]);
+});

@@ -3,7 +3,7 @@ import type { Clock } from '../../../proto/host.ts';
 import type { Observation } from '../../../proto/rpc.ts';
 import type { LivenessContext } from '../../../server/liveness/context.ts';
 import { FakeGossip, silent } from '../fakes.ts';
-import type { FsmHarness } from '../fsm-harness.ts';
+import { type FsmHarness, identityOf } from '../fsm-harness.ts';
 
 /** By default, db-1 has just seen the node fail. */
 export function observed(node: string, fields: Partial<Observation> = {}): Observation {
@@ -42,4 +42,10 @@ export function contextOf(clock: Clock, harness: FsmHarness, gossip = new FakeGo
       return { server, result, observation: null };
     },
   };
+}
+
+/** Adds an enrolled agent without a journal id, as the restore of a snapshot does. */
+export function addEnrolled(harness: FsmHarness, node: string): void {
+  const identity = { ...identityOf(node), settings: { gossipPort: 8301 } };
+  harness.commit({ kind: 'node.alive', v: 1, identity, incarnation: 1 });
 }

@@ -9,7 +9,7 @@ import { VirtualClock } from '../../sim/machine/clock.ts';
 import { applicant, joinTokenOf, tokenFields } from '../enrollment/fixtures.ts';
 import { FakeGossip } from '../fakes.ts';
 import { checkOf, FsmHarness, identityOf, put } from '../fsm-harness.ts';
-import { contextOf, observed } from './fixtures.ts';
+import { addEnrolled, contextOf, observed } from './fixtures.ts';
 
 const hourMs = 60 * 60 * 1000;
 
@@ -654,4 +654,68 @@ test('with access control, an agent of Consul joins again after its node was rea
   lead({ hasAccessControl: true });
   await clock.settleFor(1_000);
   expect(harness.fsm.state.catalog.node('web-1')?.state).toBe('alive');
+});
+
+test.each(['alive', 'left'] as const)(
+  'a dead enrolled host from a snapshot fails although gossip says %s',
+  async (state) => {
+    addEnrolled(harness, 'web-1');
+    gossip.setMember('web-1', { state, host: '10.9.9.9' });
+    results['web-1'] = ['timeout', 'timeout', 'timeout'];
+    lead({ hasAccessControl: true, hadEarlierLeader: () => true });
+    await clock.settleFor(70_000);
+    expect(proposed).toEqual(['node.failed']);
+  },
+);
+
+test('nodes that are always urgent do not keep another node from being verified', async () => {
+  for (let n = 0; n <= 400; n++) {
+    harness.alive(`web-${n}`);
+    gossip.setMember(`web-${n}`, { state: n < 400 ? 'failed' : 'suspect' });
+  }
+  const pinged = new Set<string>();
+  lead({
+    probe: async (server, { node }) => {
+      pinged.add(node);
+      await new Promise<void>((resolve) => clock.after(500, resolve));
+      return { server, result: 'answered', observation: null };
+    },
+  });
+  await clock.settleFor(3_000);
+  expect(pinged.has('web-400')).toBe(true);
+});
+
+test('an enrolled host that answers despite a forged exit is pinged only every 2 s', async () => {
+  addEnrolled(harness, 'web-1');
+  gossip.setMember('web-1', { state: 'failed', exitReason: 'forged' });
+  let pings = 0;
+  lead({
+    voters: () => ['s1'],
+    probe: async (server) => {
+      pings += 1;
+      return { server, result: 'answered', observation: null };
+    },
+  });
+  await clock.settleFor(5_000);
+  expect(pings).toBe(3);
+});
+
+test('a server that starts late is asked to confirm the leave that it reports', async () => {
+  addEnrolled(harness, 'web-1');
+  results['web-1'] = ['timeout', 'timeout', 'down'];
+  lead({
+    hasAccessControl: true,
+    hadEarlierLeader: () => true,
+    probe: async (server) => ({
+      server,
+      result: 'timeout',
+      observation: null,
+      ...(server === 's3' && { hasAnsweredLeave: true }),
+    }),
+  });
+  await clock.settleFor(10_500);
+  results['web-1'] = ['timeout', 'timeout', 'timeout'];
+  report({ node: 'web-1', state: 'left', observer: 's3', fromAgoMs: 60_000 });
+  await clock.settleFor(5_000);
+  expect(proposed).toEqual(['node.left']);
 });

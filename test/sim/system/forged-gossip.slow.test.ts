@@ -16,6 +16,7 @@ import { gossipKey, startEnrolled } from './enrollment.ts';
 import type { SystemHost } from './host.ts';
 
 const forger = { host: '10.9.9.9', port: 8301 };
+const notify = { receivers: [{ type: 'webhook', name: 'steady', url: 'https://example.com' }] };
 const options = {
   label: noLabel,
   crc: false,
@@ -46,13 +47,15 @@ const selfOf = ({ api }: SystemHost) => api!.membership.self();
 const times = <T>(length: number, make: (n: number) => T) => Array.from({ length }, (_, n) => make(n));
 
 /** The forger answers every ping that it receives, and every push/pull with `listed`. */
-async function startCluster({ servers = 1, file = {} } = {}) {
+async function startCluster({ servers = 1, file = {}, hasReceiver = false } = {}) {
   const system = await WholeSystem.create({ seed: 'forged gossip', servers, agents: 1 });
   const settle = (ms: number) => system.clock.settleFor(ms);
   const wait = <T>(promise: Promise<T>) => until({ settle }, promise);
   const ended: unknown[] = [];
   system.onEnd = (_, error) => void ended.push(error);
-  await startEnrolled(system, { fileOf: () => file });
+  await startEnrolled(system, {
+    fileOf: ({ isServer }) => ({ ...file, ...(isServer && hasReceiver && { notify }) }),
+  });
   await settle(10_000);
   const send = (host: string, messages: PacketMessage[]) =>
     system.network.send(forger, { host, port: 8301 }, encodePacket(messages.map(encodeMessage), options));
@@ -106,6 +109,7 @@ async function startCluster({ servers = 1, file = {} } = {}) {
     stateOf,
     checkOf,
     events,
+    told: () => system.receivers.arrivals.map(({ notification }) => notification.kind),
   };
 }
 
@@ -262,4 +266,72 @@ test.each([
   await settle(45_000);
   expect(await stateOf('a1')).toBe('alive');
   expect(await checkOf('a1', id)).toBeUndefined();
+});
+
+test('claimed names cause one notification and no alert event, and a real copy causes an alert', async () => {
+  const { system, agent, listed, settle, wait, tell, events, told } = await startCluster({
+    hasReceiver: true,
+  });
+  listed.push(...system.hosts.map(({ name }) => alive(name, { id: 'other' }, 9)));
+  for (const { api } of system.hosts) await wait(api!.membership.join([forger.host]));
+  tell(...listed);
+  await settle(20_000);
+  expect(told()).toEqual(['firing']);
+  expect(await events('alert.opened')).toEqual([]);
+  const claim = {
+    node: 'a1',
+    nodeId: agent.api!.facts.nodeId,
+    address: '10.8.8.8',
+    instance: 'copy',
+    atWallMs: system.clock.wallMs(),
+    runningMs: 0,
+  };
+  await wait(agent.api!.rpc.call('node.claim', { claim, isVerified: true }));
+  await settle(10_000);
+  expect(await events('alert.opened')).toMatchObject([
+    { Node: 'a1', Output: expect.stringContaining(claim.address) },
+  ]);
+});
+
+test.each([
+  ['s1 s2 a1 s3', 5_000],
+  ['s3 s2 a1 s1', 300],
+  ['s1 s2 s3 a1', 0],
+])(
+  'a shutdown in the order %s, %i ms apart, causes no failure when only the servers boot again',
+  async (order, apartMs) => {
+    const { system, settle, events } = await startCluster({ servers: 3, file: { missing_after: 'never' } });
+    for (const name of order.split(' ')) {
+      system.hosts.find((host) => host.name === name)!.shutDown();
+      await settle(apartMs);
+    }
+    await settle(15_000);
+    for (const server of system.servers) server.start();
+    await settle(20_000);
+    expect(await events('node.failed')).toEqual([]);
+    expect((await events('node.left')).map(({ Node }) => Node)).toContain('a1');
+  },
+);
+
+test('a server that only the leader cannot reach sends no quorum alarm when gossip says that the others have left', async () => {
+  const { system, settle, tell, told } = await startCluster({ servers: 3, hasReceiver: true });
+  system.cut([system.leader!], [system.servers[2]!], { traffic: ['rpc'] });
+  tell(left('s1'), left('s2'));
+  await settle(75_000);
+  expect(told()).not.toContain('quorum_lost');
+});
+
+test('the last voter sends the alarm before it exits, although gossip says that the others are alive', async () => {
+  const { system, settle, tell, told } = await startCluster({ servers: 3, hasReceiver: true });
+  const { api, host } = system.leader!;
+  for (const server of system.servers.filter(({ isLeader }) => !isLeader)) {
+    const { tags } = selfOf(server);
+    server.end('power');
+    tell(left(server.name), alive(server.name, tags, incarnationMax));
+  }
+  host.disk.isFull = true;
+  const body = { kind: 'catalog.deregister', v: 1, node: 'x', serviceId: '', checkId: '' } as const;
+  api!.rpc.call('catalog.write', { body, idempotencyKey: null }).catch(() => {});
+  await settle(15_000);
+  expect(told()).toEqual(['quorum_lost']);
 });
