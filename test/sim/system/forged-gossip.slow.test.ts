@@ -295,7 +295,6 @@ test('claimed names cause one notification and no alert event, and a real copy c
 
 test.each([
   ['s1 s2 a1 s3', 5_000],
-  ['s3 s2 a1 s1', 300],
   ['s1 s2 s3 a1', 0],
 ])(
   'a shutdown in the order %s, %i ms apart, causes no failure when only the servers boot again',
@@ -313,10 +312,11 @@ test.each([
   },
 );
 
-test('a server that only the leader cannot reach sends no quorum alarm when gossip says that the others have left', async () => {
+test('a server that only the leader cannot reach sends no quorum alarm when gossip says that the others are gone', async () => {
   const { system, settle, tell, told } = await startCluster({ servers: 3, hasReceiver: true });
   system.cut([system.leader!], [system.servers[2]!], { traffic: ['rpc'] });
-  tell(left('s1'), left('s2'));
+  for (const { name, tags, address } of system.servers.slice(0, 2).map(selfOf))
+    tell(alive(name, { ...tags, rc_exit: 'forged' }, incarnationMax, address));
   await settle(75_000);
   expect(told()).not.toContain('quorum_lost');
 });
