@@ -67,16 +67,21 @@ export interface InputLimit {
   readonly bytesMax: number;
   /** Maximum number of strings, numbers, lists, maps and keys; see `count-values.ts`. */
   readonly valuesMax: number;
+  /** Maximum number of keys in all maps together, because an unknown key costs far more than another value. Default: `valuesMax`. */
+  readonly keysMax?: number;
 }
 
 /** Whether the encoded value is within the limit. Throws PROTOCOL if it is not plain data. */
-export function isWithin(bytes: Uint8Array, { bytesMax, valuesMax }: InputLimit): boolean {
-  return bytes.length <= bytesMax && countPacked(bytes, valuesMax).values <= valuesMax;
+export function isWithin(bytes: Uint8Array, { bytesMax, valuesMax, keysMax = valuesMax }: InputLimit): boolean {
+  if (bytes.length > bytesMax) return false;
+const { values, keys } = countPacked(bytes, valuesMax);
+return values <= valuesMax && keys <= keysMax;
 }
 
 /** Returns the error TOO_LARGE for a value that is not within the limit. */
-export function beyondLimit({ bytesMax, valuesMax }: InputLimit): ExpectedError {
-  const text = `the message is too large: it may have ${bytesMax} bytes, ${valueLimitsText(valuesMax)}`;
+export function beyondLimit({ bytesMax, valuesMax, keysMax }: InputLimit): ExpectedError {
+const keys = keysMax === undefined ? '' : `${keysMax} keys, `;
+  const text = `the message is too large: it may have ${bytesMax} bytes, ${keys}${valueLimitsText(valuesMax)}`;
   return new ExpectedError('TOO_LARGE', text);
 }
 

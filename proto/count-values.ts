@@ -32,6 +32,8 @@ export function valueLimitsText(valuesMax: number): string {
 export interface Counted {
   /** The number of values. If it is above the limit, counting has stopped early and `end` has no meaning. */
   readonly values: number;
+  /** How many of the values are keys of maps. */
+  readonly keys: number;
   /** The position after the counted value. */
   readonly end: number;
 }
@@ -50,6 +52,7 @@ export function countPacked(
   let at = start;
   let values = 1;
   let depth = 0;
+  let keys = 0;
   let left = 1;
   let isMap = false;
   while (left > 0) {
@@ -62,12 +65,13 @@ export function countPacked(
     left -= 1;
     const children = length * valuesPerEntry(head);
     values += children;
-    if (values > valuesMax) return { values, end: at };
+    if (values > valuesMax) return { values, keys, end: at };
     if (children === 0) at += length;
     else if (depth === depthMax || children - length > keysMax)
-      return { values: Number.POSITIVE_INFINITY, end: at };
+      return { values: Number.POSITIVE_INFINITY, keys, end: at };
     else {
       outerLevels[depth++] = 2 * left + Number(isMap);
+      keys += children - length;
       left = children;
       isMap = children !== length;
     }
@@ -77,7 +81,7 @@ export function countPacked(
       isMap = outer % 2 === 1;
     }
   }
-  return { values, end: at };
+  return { values, keys, end: at };
 }
 
 function lengthBytesAfter(head: number): number {

@@ -195,7 +195,8 @@ export class LeaderTasks {
       limits.autopilot,
     );
     const nodeLimits = { ...nodeLimitsDefault, ...limits.nodeLimits };
-    this.sizeLimit = { rowsMax: nodeLimits.rowsMax, bytesMax: nodeLimits.bytesMax };
+    const { rowsMax, bytesMax, servicesMax } = nodeLimits;
+this.sizeLimit = { rowsMax, bytesMax, servicesMax };
     this.rateLimits = new RateLimits(leader, nodeLimits);
     this.cursors = new CursorLeases(leader);
     this.lostHistory = new LostHistory({

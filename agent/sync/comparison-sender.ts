@@ -32,7 +32,8 @@ const fullOutputsBytesMax = 8 * 1024 * 1024;
 const shortOutputLength = 200;
 /** The rows of one request stay well below the servers' limits, which leaves room for the identity of the node. */
 const partBytesMax = inputLimits.usual.bytesMax / 4;
-const partValuesMax = inputLimits.usual.valuesMax / 2;
+/** At most half of the values are keys. */
+const partValuesMax = 1.5 * inputLimits.usual.keysMax;
 /** Maximum wait for the rate limit between two requests, because a new leader may allow the request sooner. */
 const waitMsMax = 15_000;
 

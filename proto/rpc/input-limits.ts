@@ -10,8 +10,8 @@ import { agentFrameBytesMax, type Frame } from './frames.ts';
 export const inputLimits = {
   /** What is decoded before a token is checked. The largest valid request without a token is a login with a JWT of 16 KiB. */
   small: { bytesMax: 64 * 1024, valuesMax: 1_024 },
-  /** For callers with a token, and for answers. It leaves room for a registration of 2,000 checks. */
-  usual: { bytesMax: 4 * 1024 * 1024, valuesMax: 65_536 },
+  /** For callers with a token, and for answers. `keysMax` applies only to requests. */
+  usual: { bytesMax: 4 * 1024 * 1024, valuesMax: 65_536, keysMax: 12_288 },
   /** For the writes of an operator, such as `rollcall apply` with 30,000 definitions. */
   operator: { bytesMax: agentFrameBytesMax, valuesMax: 524_288 },
 } as const satisfies Record<string, InputLimit>;

@@ -2,6 +2,8 @@
 export interface NodeLimits {
   /** Maximum number of services and checks of one node, counted together. */
   readonly rowsMax: number;
+  /** Maximum number of services of one node. One change, such as a failing check of the node, can affect all of them. */
+  readonly servicesMax: number;
   /** Maximum total size of a node's services and checks in bytes, as `server/catalog/data-size.ts` counts it. */
   readonly bytesMax: number;
   /**
@@ -18,6 +20,7 @@ export interface NodeLimits {
  */
 export const nodeLimitsDefault: NodeLimits = {
   rowsMax: 10_000,
+  servicesMax: 500,
   bytesMax: 12 * 1024 * 1024,
   eventsPerSecond: 20,
   bytesPerSecond: 256 * 1024,

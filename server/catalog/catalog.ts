@@ -134,8 +134,9 @@ export class Catalog {
   }
 
   /** The number of services and checks of one node, and their size in bytes. */
-  sizeOf(node: string): { rows: number; bytes: number } {
+  sizeOf(node: string): { rows: number; services: number; bytes: number } {
     return {
+services: this.#services.count(node),
       rows: this.#services.count(node) + this.#checks.count(node),
       bytes: this.#services.bytes(node) + this.#checks.bytes(node),
     };

@@ -89,10 +89,10 @@ function hasSameBlockers({ blockers: a }: Instance, { blockers: b }: Instance): 
 
 /**
  * Limits how often a node's own critical checks are listed for its instances, because the work would otherwise be the
- * product of the node's checks and services. For example, each of 100 instances lists up to 100 such checks. The first
+ * product of the node's checks and services. For example, each of 100 instances lists up to 20 such checks. The first
  * `nodeBlockersMin` checks, the node's liveness and its maintenance are always listed.
  */
-const nodeBlockersMax = 10_000;
+const nodeBlockersMax = 2_000;
 const nodeBlockersMin = 4;
 const noBlockers: readonly CheckRow[] = [];
 

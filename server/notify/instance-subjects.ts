@@ -2,12 +2,16 @@
  * Describes a whole service once for each of its instances. The problem of a service stores the tags and labels of only one instance, and
  * that instance alone must not decide who is notified.
  */
+import { isMaintenanceId } from '../../proto/schema/built-in-checks.ts';
+import { withKeys } from '../../proto/with-keys.ts';
+import { byPlace } from '../fsm/problems/services.ts';
 import type { ProblemSubject } from '../../proto/schema/rpc/problems.ts';
 import type { Instance } from '../catalog/discovery.ts';
 import { missingInstances } from '../fsm/problems/missing-instances.ts';
 import { serviceSubject } from '../fsm/problems/subject.ts';
 import type { State } from '../fsm/state.ts';
-import { groupBy } from './reconcile/multi-map.ts';
+import { isDeepStrictEqual } from 'node:util';
+import type { ServiceRow } from '../../proto/schema/catalog.ts';
 
 /**
  * Yields the service as each instance in one of `states` describes it, and then as each instance does that counts as failed although
@@ -28,19 +32,30 @@ export function* registeredSubjects(
   { serviceName, nodes }: ProblemSubject,
   states: ReadonlyArray<Instance['state']> = ['down', 'up', 'maintenance'],
 ): Generator<ProblemSubject> {
+  const instances = state.catalog.discovery.of(serviceName);
+  for (const { row } of states.flatMap((each) => [...(instances?.[each] ?? [])]).sort(byPlace))
+    yield rememberedSubject(state, row, nodes);
+}
+
+/** The last result of `rememberedSubject` for each instance, with the definition of the check whose labels it has. */
+const remembered = new WeakMap<ServiceRow, { definition: unknown; subject: ProblemSubject }>();
+
+/** Returns the same object while the instance is unchanged, so that `differentlyRouted` need not compare it with the routes again. */
+function rememberedSubject(state: Readonly<State>, row: ServiceRow, nodes: ProblemSubject['nodes']): ProblemSubject {
   const { catalog } = state;
-  const rows = states.flatMap((each) =>
-    [...(catalog.discovery.of(serviceName)?.[each] ?? [])].map(({ row }) => row),
-  );
-  const byNode = groupBy(rows, ({ node }) => node);
-  for (const node of [...byNode.keys()].sort()) {
-    const checks = groupBy(
-      catalog.checksOf(node).filter((check) => check.serviceName === serviceName),
-      ({ serviceId }) => serviceId,
-    );
-    for (const row of byNode.get(node)!.sort((a, b) => (a.id < b.id ? -1 : 1)))
-      yield { ...serviceSubject(state, row, checks.get(row.id) ?? []), nodes };
-  }
+  const check = catalog
+    .checksOfService(row.node, row.id)
+    .find(({ id, serviceName }) => serviceName === row.name && !isMaintenanceId(id));
+  const known = remembered.get(row);
+  const isCurrent =
+    known !== undefined &&
+    known.definition === check?.definition &&
+    known.subject.datacenter === catalog.node(row.node)?.datacenter &&
+    isDeepStrictEqual(known.subject.nodes, nodes);
+  if (isCurrent) return known.subject;
+  const subject = withKeys(serviceSubject(state, row, check === undefined ? [] : [check]), { nodes });
+  remembered.set(row, { definition: check?.definition, subject });
+  return subject;
 }
 
 /** The part of `instanceSubjects` that is no longer in the catalog. */

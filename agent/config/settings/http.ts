@@ -86,6 +86,13 @@ export const httpSettings = {
         default: nodeLimitsDefault.rowsMax,
         reload: 'restart',
       }),
+      nodeServicesMax: setting({
+        key: 'limits.node_max_services',
+        description: 'On servers: maximum number of service instances of one node.',
+        schema: integer(10),
+        default: nodeLimitsDefault.servicesMax,
+        reload: 'restart',
+      }),
       nodeBytesMax: setting({
         key: 'limits.node_max_size',
         description: 'On servers: maximum size of the services and checks of one node in bytes.',

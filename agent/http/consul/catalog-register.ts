@@ -2,6 +2,7 @@
  * `/v1/catalog/register` and `deregister`: nodes without an agent, which API clients maintain. With an `Idempotency-Key` header, a client may
  * repeat a request without a second effect.
  */
+import { limitRegisteredChecks } from '../../../proto/schema/registration-limit.ts';
 import { ExpectedError } from '../../../proto/errors.ts';
 import { lazyImport } from '../../../proto/lazy-import.ts';
 import { rethrowAs500 } from '../consul-errors.ts';
@@ -34,6 +35,8 @@ async function write(
   parser: 'parseRegister' | 'parseDeregister',
 ): Promise<ApiResponse<boolean>> {
   const body = (await schemas())[parser](request, context);
+  // The leader checks this too, but would refuse a very large request with a less helpful error.
+  if (body.kind === 'catalog.register') limitRegisteredChecks(body.checks.length);
   const key = request.header('idempotency-key');
   if (key.length > idempotencyKeyLengthMax) {
     throw new ExpectedError('BAD_REQUEST', `Idempotency-Key: at most ${idempotencyKeyLengthMax} characters`);

@@ -102,7 +102,7 @@ function growthOf(
   service: Register['service'],
   checks: readonly CheckInput[],
 ): Growth {
-  let { rows, bytes } = service === null ? { rows: 0, bytes: 0 } : serviceGrowth(change, node, service);
+  let { rows, bytes, addsService = false }: Growth = service === null ? { rows: 0, bytes: 0 } : serviceGrowth(change, node, service);
   for (const check of checks) {
     const growth = checkGrowth(change, check);
     rows += growth.rows;
@@ -110,7 +110,7 @@ function growthOf(
     // room.
     bytes += Math.max(0, growth.bytes);
   }
-  return { rows, bytes };
+  return { rows, bytes, addsService };
 }
 
 /**

@@ -21,7 +21,7 @@ export function packRegister({ v, node, service, checks, limit }: Register) {
     [node.name, node.id, node.address, node.datacenter, node.taggedAddresses, node.meta, node.skipUpdate],
     service && packService(service),
     checks.map(packCheck),
-    limit === undefined ? null : ([limit.rowsMax, limit.bytesMax] as const),
+    limit === undefined ? null : ([limit.rowsMax, limit.bytesMax, limit.servicesMax] as const),
   ] as const;
 }
 
@@ -36,7 +36,7 @@ export function unpackRegister([v, node, service, checks, limit]: PackedRegister
     service: service && unpackService(service),
     checks: checks.map(unpackCheck),
   };
-  if (limit !== null) body.limit = { rowsMax: limit[0], bytesMax: limit[1] };
+  if (limit !== null) body.limit = { rowsMax: limit[0], bytesMax: limit[1], servicesMax: limit[2] };
   return body;
 }
 

@@ -29,10 +29,10 @@ import { putService, removeService } from './services.ts';
  * The limits for one node. The leader writes its own limits into each command, so that servers with different settings
  * still compute the same state.
  */
-export const sizeLimit = z.object({ rowsMax: count, bytesMax: count });
+export const sizeLimit = z.object({ rowsMax: count, bytesMax: count, servicesMax: count });
 export type SizeLimit = z.infer<typeof sizeLimit>;
 
-export const noSizeLimit: SizeLimit = { rowsMax: Infinity, bytesMax: Infinity };
+export const noSizeLimit: SizeLimit = { rowsMax: Infinity, bytesMax: Infinity, servicesMax: Infinity };
 
 /** Number of characters to which a check's output is cut when the whole output does not fit. */
 const shortOutputLength = 200;
@@ -51,6 +51,8 @@ const checkColumnsBytes = sizeChange({}, { ...serviceColumns, lastChange: '2000-
 export interface Growth {
   readonly rows: number;
   readonly bytes: number;
+  /** Whether one of the new rows is a service. */
+  readonly addsService?: boolean;
 }
 
 /**
@@ -66,6 +68,7 @@ export function fits(
   if (growth.rows <= 0 && growth.bytes <= 0) return true;
   const used = catalog.sizeOf(node);
   return (
+    (!growth.addsService || used.services < limit.servicesMax) &&
     (growth.rows <= 0 || used.rows + growth.rows <= limit.rowsMax) &&
     (growth.bytes <= 0 || used.bytes + growth.bytes <= limit.bytesMax)
   );
@@ -92,7 +95,7 @@ export function serviceGrowth(
   for (const check of catalog.unsortedChecksOf(node, service.id)) {
     bytes += copyBytes - dataSize([check.serviceName, check.serviceTags]);
   }
-  return { rows: Number(before === undefined), bytes };
+  return { rows: Number(before === undefined), bytes, addsService: before === undefined };
 }
 
 /** Returns the existing check with only its status and a shortened output updated; undefined if the check is new. */
@@ -203,8 +206,8 @@ export class LimitedRows {
   }
 
   #fits(growth: Growth, share = shares.usual): boolean {
-    const { rowsMax, bytesMax } = this.#limit;
-    return fits(this.#change, this.#node, growth, { rowsMax: rowsMax * share, bytesMax: bytesMax * share });
+    const { rowsMax, bytesMax, servicesMax } = this.#limit;
+    return fits(this.#change, this.#node, growth, { rowsMax: rowsMax * share, bytesMax: bytesMax * share, servicesMax });
   }
 }
 
@@ -225,14 +228,14 @@ export function warnOfSize(change: Change, node: string, limit: SizeLimit, newRo
 export function sizeWarning(
   change: Pick<Change, 'catalog'>,
   node: string,
-  { rowsMax, bytesMax }: SizeLimit,
+  { rowsMax, bytesMax, servicesMax }: SizeLimit,
   newRows: number,
 ): string {
   const mebibytes = Number((bytesMax / 1024 / 1024).toFixed(1));
-  const reached =
-    change.catalog.sizeOf(node).rows + newRows > rowsMax
-      ? `its limit of ${rowsMax} services and checks (limits.node_max_rows)`
-      : `its limit of ${mebibytes} MiB for services and checks (limits.node_max_size)`;
+  const { rows, services } = change.catalog.sizeOf(node);
+  let reached = `its limit of ${mebibytes} MiB for services and checks (limits.node_max_size)`;
+  if (rows + newRows > rowsMax) reached = `its limit of ${rowsMax} services and checks (limits.node_max_rows)`;
+  else if (services >= servicesMax) reached = `its limit of ${servicesMax} services (limits.node_max_services)`;
   return `${node} has reached ${reached}. New ones are not in the catalog, so their failures are not reported. Remove some, or raise the limit on all servers.`;
 }
 

@@ -182,6 +182,7 @@ function firstOf(instances: Iterable<Instance>): Instance[] {
   return first.sort(byPlace).slice(0, causesMax);
 }
 
-function byPlace({ row: a }: Instance, { row: b }: Instance): number {
+/** Orders instances by node and id. */
+export function byPlace({ row: a }: Instance, { row: b }: Instance): number {
   return (a.node === b.node ? a.id < b.id : a.node < b.node) ? -1 : 1;
 }

@@ -1,3 +1,4 @@
+import { limitRegisteredChecks } from '../../../proto/schema/registration-limit.ts';
 import { catalogRpc } from '../../../proto/schema/rpc/catalog.ts';
 import { withKeys } from '../../../proto/with-keys.ts';
 import { refuseReservedWrite } from '../../catalog/reserved-writes.ts';
@@ -30,6 +31,7 @@ export const catalogMethods = defineMethods(catalogRpc, {
     runsOn: 'leader',
     idempotency: ({ idempotencyKey }) => (idempotencyKey === null ? 'notIdempotent' : 'idempotent'),
     handle: async ({ body, idempotencyKey }, { context, consensus, caller }) => {
+      if (body.kind === 'catalog.register') limitRegisteredChecks(body.checks.length);
       refuseReservedWrite(body, consensus.fsm.state.catalog);
       const { rateLimits, sizeLimit } = leaderTasksOf(context);
       const allowed = limitedToRights(body, { caller, consensus });

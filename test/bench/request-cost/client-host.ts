@@ -1,5 +1,6 @@
 /** The most expensive requests that we know for the token of a client host: first the largest inputs, then a full node. */
 
+import { registeredChecksMax } from '../../../proto/schema/registration-limit.ts';
 import { readFileSync } from 'node:fs';
 import { sendComparison } from '../../../agent/sync/comparison-sender.ts';
 import { requestKeysMax } from '../../../proto/count-values.ts';
@@ -14,7 +15,7 @@ import { hosts, operatorHeaders } from '../floods/cluster.ts';
 import { ports } from '../floods/flood.ts';
 import { http, listOf, mapOf, printBlock, type Send } from './meter.ts';
 
-const { valuesMax, bytesMax } = inputLimits.usual;
+const { valuesMax, keysMax, bytesMax } = inputLimits.usual;
 
 class ClientHost {
   readonly token = readFileSync(`${hosts.client.home}/data/enrollment/agent.token`, 'utf8').trim();
@@ -72,22 +73,36 @@ export async function measureHost(host: ClientHost): Promise<void> {
   await host.compare([], [])();
   await measureInputs(host);
   for (const services of [500, 4_900]) await measureNode(host, services);
+  for (const checks of [2_000, 9_800]) await measureFailingChecks(host, checks);
+}
+
+/** 9,800 checks are close to the default limit of rows. */
+async function measureFailingChecks(host: ClientHost, count: number): Promise<void> {
+  const requests = {
+    registration: host.compare([], listOf(count, (at) => checkOf(`f${at}`, { status: 'critical' }))),
+    'all problems': host.get('/v1/problems'),
+    'deregistration of the node': host.put('/v1/catalog/deregister', { Node: host.identity.node }),
+  };
+  for (const [name, send] of Object.entries(requests)) await printBlock(`${count} failing checks, ${name}`, send);
 }
 
 async function measureInputs(host: ClientHost): Promise<void> {
   const most = valuesMax - 256;
   const maps = listOf(60, (at) => mapOf(requestKeysMax, 1, `m${at}-`));
+  const mostMaps = maps.slice(0, keysMax / requestKeysMax - 1);
+  const failing = (count: number) => host.put('/v1/catalog/register', { Node, SkipNodeUpdate: true, Checks: listOf(count, (at) => ({ Name: `c${at}`, Status: 'critical' })) });
   const Node = host.identity.node;
   const texts = listOf(50, (at) => checkOf(`c${at}`, { output: 'a'.repeat(8_000) }));
   const requests = {
     'values above the limit': host.call('fleet.work', { extra: listOf(valuesMax, () => ({})) }),
     'empty maps': host.call('fleet.work', { extra: listOf(most, () => ({})) }),
-    'large maps': host.call('fleet.work', { extra: maps }),
+    'keys above the limit': host.call('fleet.work', { extra: maps }),
+    'large maps': host.call('fleet.work', { extra: mostMaps }),
     'large maps of errors': host.call('journal.compare', {
-      services: maps.map((meta) => ({ ...serviceOf('s'), meta })),
+      services: mostMaps.map((meta) => ({ ...serviceOf('s'), meta })),
     }),
     'maps with different keys': host.call('fleet.work', {
-      extra: listOf(most / 17, (at) => mapOf(8, 1, `k${at}-`)),
+      extra: listOf(keysMax / 8 - 8, (at) => mapOf(8, 1, `k${at}-`)),
     }),
     'a list of errors': host.call('journal.compare', { services: listOf(most, () => ({})) }),
     'a long text': host.call('fleet.work', { extra: 'ä'.repeat(bytesMax / 2 - 1_024) }),
@@ -99,16 +114,14 @@ async function measureInputs(host: ClientHost): Promise<void> {
     'long outputs': host.compare([], texts),
     'a filter on them': host.get(`/v1/health/node/${Node}?filter=Output matches "(a|b)*[ab]{230}[cd]$"`),
     'a search in them': host.get(`/v1/lists/checks?search=${'a'.repeat(200)}b`),
-    '2,000 failing checks in one registration': host.put('/v1/catalog/register', {
-      ...{ Node, SkipNodeUpdate: true },
-      Checks: listOf(2_000, (at) => ({ Name: `c${at}`, Status: 'critical' })),
-    }),
+    '2,000 failing checks in one registration': failing(2_000),
+'the most failing checks in one registration': failing(registeredChecksMax),
     'their removal': host.compare([], []),
   };
   for (const [name, send] of Object.entries(requests)) await printBlock(name, send);
 }
 
-/** Each service has its own name and one check. 4,900 services are close to the default limit of rows. */
+/** Each service has its own name and one check. 500 services are the default limit, and the servers leave out the others. */
 async function measureNode(host: ClientHost, count: number): Promise<void> {
   const services = listOf(count, (at) => serviceOf(`s${at}`));
   const checks = [checkOf('host'), ...services.map(({ id }) => checkOf(id, { serviceId: id }))];

@@ -1,25 +1,28 @@
 /**
  * Measures what single requests cost a real server of an enrolled cluster, in about a minute:
  *
- *     npm run bench:requests [-- strangers|host]
+ *     npm run bench:requests [-- strangers|host|gossip]
  *
  * `strangers` prints the CPU time of each RPC method and HTTP route that needs no token (target: 10 ms). `host` prints
- * for how long the most expensive requests of a client host block the main thread (target: 100 ms). All times are CPU
+ * for how long the most expensive requests of a client host block the main thread (target: 100 ms), and `gossip`
+ * does the same for exchanges of member lists. All times are CPU
  * times, so other programs on the machine matter little. The exit code is 1 if a target is missed.
  */
+import { measureGossip } from './gossip.ts';
 import { enrollHosts, hosts, startCluster } from '../floods/cluster.ts';
 import { connectAsClient } from '../floods/with-credentials.ts';
 import { measureHost, takeOverHost } from './client-host.ts';
 import { misses, prepareMeter } from './meter.ts';
 import { measureStrangers } from './strangers.ts';
 
-const [only] = process.argv.slice(2);
+const parts = process.argv.length > 2 ? process.argv.slice(2) : ['strangers', 'host', 'gossip'];
 await enrollHosts();
 prepareMeter();
 await startCluster();
 const { rpc, identity } = await connectAsClient(hosts);
 const host = await takeOverHost(rpc, identity);
-if (only !== 'host') await measureStrangers(rpc);
-if (only !== 'strangers') await measureHost(host);
+if (parts.includes('strangers')) await measureStrangers(rpc);
+if (parts.includes('host')) await measureHost(host);
+if (parts.includes('gossip')) await measureGossip();
 console.log(`\n${misses.length} above their target${misses.map((name) => `\n  ${name}`).join('')}`);
 process.exit(Math.min(1, misses.length));

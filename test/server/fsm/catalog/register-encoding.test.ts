@@ -46,7 +46,7 @@ const complete = {
       definition: { TCP: 'db:5432' },
     },
   ],
-  limit: { rowsMax: 10, bytesMax: 1_000 },
+  limit: { rowsMax: 10, bytesMax: 1_000, servicesMax: 5 },
 } satisfies CommandBody;
 
 /** Lists the keys of a schema that `value` lacks. A check's definition is stored with its keys, so it may lack some. */
