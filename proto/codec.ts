@@ -72,15 +72,18 @@ export interface InputLimit {
 }
 
 /** Whether the encoded value is within the limit. Throws PROTOCOL if it is not plain data. */
-export function isWithin(bytes: Uint8Array, { bytesMax, valuesMax, keysMax = valuesMax }: InputLimit): boolean {
+export function isWithin(
+  bytes: Uint8Array,
+  { bytesMax, valuesMax, keysMax = valuesMax }: InputLimit,
+): boolean {
   if (bytes.length > bytesMax) return false;
-const { values, keys } = countPacked(bytes, valuesMax);
-return values <= valuesMax && keys <= keysMax;
+  const { values, keys } = countPacked(bytes, valuesMax);
+  return values <= valuesMax && keys <= keysMax;
 }
 
 /** Returns the error TOO_LARGE for a value that is not within the limit. */
 export function beyondLimit({ bytesMax, valuesMax, keysMax }: InputLimit): ExpectedError {
-const keys = keysMax === undefined ? '' : `${keysMax} keys, `;
+  const keys = keysMax === undefined ? '' : `${keysMax} keys, `;
   const text = `the message is too large: it may have ${bytesMax} bytes, ${keys}${valueLimitsText(valuesMax)}`;
   return new ExpectedError('TOO_LARGE', text);
 }

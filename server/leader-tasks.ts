@@ -196,7 +196,7 @@ export class LeaderTasks {
     );
     const nodeLimits = { ...nodeLimitsDefault, ...limits.nodeLimits };
     const { rowsMax, bytesMax, servicesMax } = nodeLimits;
-this.sizeLimit = { rowsMax, bytesMax, servicesMax };
+    this.sizeLimit = { rowsMax, bytesMax, servicesMax };
     this.rateLimits = new RateLimits(leader, nodeLimits);
     this.cursors = new CursorLeases(leader);
     this.lostHistory = new LostHistory({

@@ -107,7 +107,7 @@ export async function startServer(
       storeBytesMax: config.storeBytesMax,
       nodeLimits: {
         rowsMax: config.nodeRowsMax,
-servicesMax: config.nodeServicesMax,
+        servicesMax: config.nodeServicesMax,
         bytesMax: config.nodeBytesMax,
         eventsPerSecond: config.nodeEventsPerSecond,
         bytesPerSecond: config.nodeBytesPerSecond,

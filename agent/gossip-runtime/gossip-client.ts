@@ -2,11 +2,13 @@
  * The main thread's interface to the gossip thread. `members` and `self` read a local copy that the gossip thread keeps
  * up to date. The other calls send a message to the gossip thread and wait for its response.
  */
+
 import { Worker } from 'node:worker_threads';
 import { ExpectedError } from '../../proto/errors.ts';
 import type { KeyReport, KeyringOperation } from '../../proto/gossip/keyring-operations.ts';
 import type { Coordinate } from '../../proto/gossip/serf/coordinate.ts';
 import type { Endpoint } from '../../proto/host.ts';
+import { hostClock } from '../../proto/host-clock.ts';
 import { lazyImport } from '../../proto/lazy-import.ts';
 import type { PingResult } from '../../proto/schema/member-report.ts';
 import type {
@@ -20,6 +22,7 @@ import type {
 } from '../gossip/membership.ts';
 import type { GossipHostPorts } from './gossip-host.ts';
 import { startHeartbeat } from './main-thread-watchdog.ts';
+import { slicedListener } from './sliced-listener.ts';
 import {
   type CallName,
   deserializeError,
@@ -131,7 +134,7 @@ function startWorker(settings: GossipSettings): Thread {
     channel: {
       post: (message) => worker.postMessage(message),
       onMessage: (listener) => {
-        worker.on('message', listener);
+        worker.on('message', slicedListener(hostClock(), listener));
       },
     },
     end: async () => {

@@ -136,7 +136,7 @@ export class Catalog {
   /** The number of services and checks of one node, and their size in bytes. */
   sizeOf(node: string): { rows: number; services: number; bytes: number } {
     return {
-services: this.#services.count(node),
+      services: this.#services.count(node),
       rows: this.#services.count(node) + this.#checks.count(node),
       bytes: this.#services.bytes(node) + this.#checks.bytes(node),
     };

@@ -2,16 +2,17 @@
  * Describes a whole service once for each of its instances. The problem of a service stores the tags and labels of only one instance, and
  * that instance alone must not decide who is notified.
  */
+
+import { isDeepStrictEqual } from 'node:util';
 import { isMaintenanceId } from '../../proto/schema/built-in-checks.ts';
-import { withKeys } from '../../proto/with-keys.ts';
-import { byPlace } from '../fsm/problems/services.ts';
+import type { ServiceRow } from '../../proto/schema/catalog.ts';
 import type { ProblemSubject } from '../../proto/schema/rpc/problems.ts';
+import { withKeys } from '../../proto/with-keys.ts';
 import type { Instance } from '../catalog/discovery.ts';
 import { missingInstances } from '../fsm/problems/missing-instances.ts';
+import { byPlace } from '../fsm/problems/services.ts';
 import { serviceSubject } from '../fsm/problems/subject.ts';
 import type { State } from '../fsm/state.ts';
-import { isDeepStrictEqual } from 'node:util';
-import type { ServiceRow } from '../../proto/schema/catalog.ts';
 
 /**
  * Yields the service as each instance in one of `states` describes it, and then as each instance does that counts as failed although
@@ -41,7 +42,11 @@ export function* registeredSubjects(
 const remembered = new WeakMap<ServiceRow, { definition: unknown; subject: ProblemSubject }>();
 
 /** Returns the same object while the instance is unchanged, so that `differentlyRouted` need not compare it with the routes again. */
-function rememberedSubject(state: Readonly<State>, row: ServiceRow, nodes: ProblemSubject['nodes']): ProblemSubject {
+function rememberedSubject(
+  state: Readonly<State>,
+  row: ServiceRow,
+  nodes: ProblemSubject['nodes'],
+): ProblemSubject {
   const { catalog } = state;
   const check = catalog
     .checksOfService(row.node, row.id)

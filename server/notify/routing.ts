@@ -73,11 +73,12 @@ const matchedRoutes = new WeakMap<readonly RouteConfig[], WeakMap<Subject, strin
 /** Leaves out each instance that matches the same routes as an earlier one. */
 export function differentlyRouted(routes: readonly RouteConfig[], instances: Iterable<Subject>): Subject[] {
   const known = matchedRoutes.get(routes) ?? new WeakMap<Subject, string>();
- matchedRoutes.set(routes, known);
+  matchedRoutes.set(routes, known);
   const first = new Map<string, Subject>();
   for (const instance of instances) {
-    const matched = known.get(instance) ?? routes.map(({ match }) => Number(matches(match, instance, 'critical'))).join('');
-known.set(instance, matched);
+    const matched =
+      known.get(instance) ?? routes.map(({ match }) => Number(matches(match, instance, 'critical'))).join('');
+    known.set(instance, matched);
     if (!first.has(matched)) first.set(matched, instance);
   }
   return [...first.values()];

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { decodeUntrusted, encode } from '../../proto/codec.ts';
+import { decodeUntrusted, encode, isWithin } from '../../proto/codec.ts';
 import { countJson, countPacked, depthMax, keyBytesMax, requestKeysMax } from '../../proto/count-values.ts';
 
 function count(value: unknown): number {
@@ -30,7 +30,7 @@ test('all plain data is counted exactly, and up to its end', () => {
   fc.assert(
     fc.property(fc.anything({ key: fc.string().map((key) => `k${key}`), values, maxDepth: 5 }), (value) => {
       const bytes = encode(value);
-      expect(countPacked(bytes, 1_000_000)).toEqual({ values: count(value), end: bytes.length });
+      expect(countPacked(bytes, 1_000_000)).toMatchObject({ values: count(value), end: bytes.length });
     }),
   );
 });
@@ -70,4 +70,12 @@ test('JSON is counted without the signs in its strings', () => {
   expect(json({ 'a,"[': [1, '\\', '{:,'], b: null })).toBe(8);
   expect(json(Array(500).fill(0))).toBe(101);
   expect([json(nested(depthMax)), json(nested(depthMax + 1))]).toEqual([depthMax + 1, Infinity]);
+});
+
+test('the keys of all maps count together', () => {
+  const bytes = encode([{ a: [1, 2], b: { c: 1 } }, { d: {} }]);
+  expect([3, 4].map((keysMax) => isWithin(bytes, { bytesMax: 99, valuesMax: 99, keysMax }))).toEqual([
+    false,
+    true,
+  ]);
 });

@@ -134,7 +134,9 @@ export class MemberUpdates {
    * suspect here.
    */
   mergeState(nodes: readonly PushNodeState[]): void {
-    for (const { name: node, state, incarnation, addr, port, meta, vsn } of nodes) {
+    // An honest list has each member once. Every repetition could be another change that the main thread has to handle.
+    const byName = new Map(nodes.map((node) => [node.name, node]));
+    for (const { name: node, state, incarnation, addr, port, meta, vsn } of byName.values()) {
       if (state === 'alive') this.aliveNode({ type: 'alive', incarnation, node, addr, port, meta, vsn });
       else if (state === 'left' && !this.#mayHaveRestarted(node))
         this.deadNode({ type: 'dead', incarnation, node, from: node });

@@ -5,7 +5,6 @@ import { encodeSerf } from '../../../proto/gossip/serf/serf-codec.ts';
 import { fnvMix, hashBytes, hashText } from '../../../proto/hash.ts';
 import type { GossipConfig } from '../config.ts';
 import type { Counters } from '../counters.ts';
-import { sameBytes } from '../members/addresses.ts';
 import type { UserEvent } from '../membership.ts';
 import type { LamportClock } from './lamport.ts';
 
@@ -23,6 +22,8 @@ const eventBytesHardMax = 9_216;
  * again.
  */
 const recentBytesMax = 4 * 1_024 * 1_024;
+/** Maximum number of new events that one push/pull delivers. The others arrive with later push/pulls. */
+export const mergedEventsMax = 1_024;
 
 export interface UserEventsOptions {
   readonly config: GossipConfig;
@@ -35,6 +36,8 @@ export class UserEvents {
   readonly #options: UserEventsOptions;
   /** Recently received events, for detecting duplicates. The index is the Lamport time modulo `recentMessagesMax`. */
   #recent: (Slot | undefined)[] = [];
+  /** The `eventKey` of each event in `#recent`. Thousands of events can have the same Lamport time. */
+  readonly #keys = new Set<string>();
   #recentBytes = 0;
   #hash = 0;
   #minTime = 0;
@@ -96,9 +99,12 @@ export class UserEvents {
   }
 
   receiveRecent(recent: readonly (RecentEvents | null)[]): void {
+    let delivered = 0;
     for (const slot of recent) {
       for (const { name, payload } of slot?.events ?? []) {
-        this.receive({ type: 'serf.userEvent', ltime: slot!.ltime, name, payload, cc: false });
+        if (this.receive({ type: 'serf.userEvent', ltime: slot!.ltime, name, payload, cc: false }))
+          delivered += 1;
+        if (delivered === mergedEventsMax) return;
       }
     }
   }
@@ -111,7 +117,9 @@ export class UserEvents {
       slot = { ltime, events: [] };
       this.#recent[index] = slot;
     }
-    if (slot.events.some((event) => event.name === name && sameBytes(event.payload, payload))) return false;
+    const key = eventKey(ltime, name, payload);
+    if (this.#keys.has(key)) return false;
+    this.#keys.add(key);
     slot.events.push({ name, payload });
     this.#recentBytes += eventBytes(name, payload);
     this.#hash = (this.#hash + eventHash(ltime, name, payload)) | 0;
@@ -129,6 +137,7 @@ export class UserEvents {
     const slot = this.#recent[index];
     if (slot === undefined) return;
     for (const { name, payload } of slot.events) {
+      this.#keys.delete(eventKey(slot.ltime, name, payload));
       this.#recentBytes -= eventBytes(name, payload);
       this.#hash = (this.#hash - eventHash(slot.ltime, name, payload)) | 0;
     }
@@ -143,4 +152,8 @@ function eventHash(ltime: number, name: string, payload: Uint8Array): number {
 /** Approximate memory of an event. */
 function eventBytes(name: string, payload: Uint8Array): number {
   return 64 + name.length + payload.length;
+}
+
+function eventKey(ltime: number, name: string, payload: Uint8Array): string {
+  return `${ltime} ${name.length} ${name}${Buffer.from(payload).toString('latin1')}`;
 }

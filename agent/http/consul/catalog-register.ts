@@ -2,9 +2,10 @@
  * `/v1/catalog/register` and `deregister`: nodes without an agent, which API clients maintain. With an `Idempotency-Key` header, a client may
  * repeat a request without a second effect.
  */
-import { limitRegisteredChecks } from '../../../proto/schema/registration-limit.ts';
+
 import { ExpectedError } from '../../../proto/errors.ts';
 import { lazyImport } from '../../../proto/lazy-import.ts';
+import { limitRegisteredChecks } from '../../../proto/schema/registration-limit.ts';
 import { rethrowAs500 } from '../consul-errors.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, json } from '../response.ts';

@@ -102,7 +102,11 @@ function growthOf(
   service: Register['service'],
   checks: readonly CheckInput[],
 ): Growth {
-  let { rows, bytes, addsService = false }: Growth = service === null ? { rows: 0, bytes: 0 } : serviceGrowth(change, node, service);
+  let {
+    rows,
+    bytes,
+    addsService = false,
+  }: Growth = service === null ? { rows: 0, bytes: 0 } : serviceGrowth(change, node, service);
   for (const check of checks) {
     const growth = checkGrowth(change, check);
     rows += growth.rows;

@@ -207,7 +207,11 @@ export class LimitedRows {
 
   #fits(growth: Growth, share = shares.usual): boolean {
     const { rowsMax, bytesMax, servicesMax } = this.#limit;
-    return fits(this.#change, this.#node, growth, { rowsMax: rowsMax * share, bytesMax: bytesMax * share, servicesMax });
+    return fits(this.#change, this.#node, growth, {
+      rowsMax: rowsMax * share,
+      bytesMax: bytesMax * share,
+      servicesMax,
+    });
   }
 }
 
@@ -234,8 +238,10 @@ export function sizeWarning(
   const mebibytes = Number((bytesMax / 1024 / 1024).toFixed(1));
   const { rows, services } = change.catalog.sizeOf(node);
   let reached = `its limit of ${mebibytes} MiB for services and checks (limits.node_max_size)`;
-  if (rows + newRows > rowsMax) reached = `its limit of ${rowsMax} services and checks (limits.node_max_rows)`;
-  else if (services >= servicesMax) reached = `its limit of ${servicesMax} services (limits.node_max_services)`;
+  if (rows + newRows > rowsMax)
+    reached = `its limit of ${rowsMax} services and checks (limits.node_max_rows)`;
+  else if (services >= servicesMax)
+    reached = `its limit of ${servicesMax} services (limits.node_max_services)`;
   return `${node} has reached ${reached}. New ones are not in the catalog, so their failures are not reported. Remove some, or raise the limit on all servers.`;
 }
 

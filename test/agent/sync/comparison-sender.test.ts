@@ -86,3 +86,14 @@ test('one request of a host changes a bounded number of rows', async () => {
     (await until(cluster, server.call('journal.deliver', { ...head, records }))).revision;
   expect([await deliver(), await deliver()]).toEqual([17, 21]);
 });
+
+test('a node at its limit of services gets a warning, and can still change and replace services', async () => {
+  const { register, catalog } = await start({ servicesMax: 2 });
+  expect(await register(['a', 'b', 'c'])).toBe(false);
+  expect(catalog.servicesOf('web').map(({ id }) => id)).toEqual(['a', 'b']);
+  expect(catalog.check('web', '_agent_size_limit')?.output).toContain(
+    '2 services (limits.node_max_services)',
+  );
+  expect(await register(['c', 'b'], { tags: ['new'] })).toBe(true);
+  expect(catalog.check('web', '_agent_size_limit')).toBeUndefined();
+});

@@ -1,6 +1,5 @@
 /** The most expensive requests that we know for the token of a client host: first the largest inputs, then a full node. */
 
-import { registeredChecksMax } from '../../../proto/schema/registration-limit.ts';
 import { readFileSync } from 'node:fs';
 import { sendComparison } from '../../../agent/sync/comparison-sender.ts';
 import { requestKeysMax } from '../../../proto/count-values.ts';
@@ -10,6 +9,7 @@ import type { CallMethod, Rpc } from '../../../proto/rpc.ts';
 import type { OwnCheck, OwnService } from '../../../proto/schema/catalog.ts';
 import type { AgentIdentity } from '../../../proto/schema/journal.ts';
 import { batchRecordsMax } from '../../../proto/schema/limits.ts';
+import { registeredChecksMax } from '../../../proto/schema/registration-limit.ts';
 import { checkOf, serviceOf } from '../../server/fsm-harness.ts';
 import { hosts, operatorHeaders } from '../floods/cluster.ts';
 import { ports } from '../floods/flood.ts';
@@ -79,18 +79,27 @@ export async function measureHost(host: ClientHost): Promise<void> {
 /** 9,800 checks are close to the default limit of rows. */
 async function measureFailingChecks(host: ClientHost, count: number): Promise<void> {
   const requests = {
-    registration: host.compare([], listOf(count, (at) => checkOf(`f${at}`, { status: 'critical' }))),
+    registration: host.compare(
+      [],
+      listOf(count, (at) => checkOf(`f${at}`, { status: 'critical' })),
+    ),
     'all problems': host.get('/v1/problems'),
     'deregistration of the node': host.put('/v1/catalog/deregister', { Node: host.identity.node }),
   };
-  for (const [name, send] of Object.entries(requests)) await printBlock(`${count} failing checks, ${name}`, send);
+  for (const [name, send] of Object.entries(requests))
+    await printBlock(`${count} failing checks, ${name}`, send);
 }
 
 async function measureInputs(host: ClientHost): Promise<void> {
   const most = valuesMax - 256;
   const maps = listOf(60, (at) => mapOf(requestKeysMax, 1, `m${at}-`));
   const mostMaps = maps.slice(0, keysMax / requestKeysMax - 1);
-  const failing = (count: number) => host.put('/v1/catalog/register', { Node, SkipNodeUpdate: true, Checks: listOf(count, (at) => ({ Name: `c${at}`, Status: 'critical' })) });
+  const failing = (count: number) =>
+    host.put('/v1/catalog/register', {
+      Node,
+      SkipNodeUpdate: true,
+      Checks: listOf(count, (at) => ({ Name: `c${at}`, Status: 'critical' })),
+    });
   const Node = host.identity.node;
   const texts = listOf(50, (at) => checkOf(`c${at}`, { output: 'a'.repeat(8_000) }));
   const requests = {
@@ -115,7 +124,7 @@ async function measureInputs(host: ClientHost): Promise<void> {
     'a filter on them': host.get(`/v1/health/node/${Node}?filter=Output matches "(a|b)*[ab]{230}[cd]$"`),
     'a search in them': host.get(`/v1/lists/checks?search=${'a'.repeat(200)}b`),
     '2,000 failing checks in one registration': failing(2_000),
-'the most failing checks in one registration': failing(registeredChecksMax),
+    'the most failing checks in one registration': failing(registeredChecksMax),
     'their removal': host.compare([], []),
   };
   for (const [name, send] of Object.entries(requests)) await printBlock(name, send);

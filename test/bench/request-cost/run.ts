@@ -8,10 +8,11 @@
  * does the same for exchanges of member lists. All times are CPU
  * times, so other programs on the machine matter little. The exit code is 1 if a target is missed.
  */
-import { measureGossip } from './gossip.ts';
+
 import { enrollHosts, hosts, startCluster } from '../floods/cluster.ts';
 import { connectAsClient } from '../floods/with-credentials.ts';
 import { measureHost, takeOverHost } from './client-host.ts';
+import { measureGossip } from './gossip.ts';
 import { misses, prepareMeter } from './meter.ts';
 import { measureStrangers } from './strangers.ts';
 

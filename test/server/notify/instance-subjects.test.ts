@@ -1,6 +1,8 @@
 /** The service `shop` has an instance with the labels of its team on `web`, and one with other labels on `app`, which sorts first. */
+
 import { expect, test } from 'vitest';
 import { allRows } from '../../../server/fsm/problems/state.ts';
+import { registeredSubjects } from '../../../server/notify/instance-subjects.ts';
 import { KnownProblems, problemAt } from '../../../server/notify/reconcile/known-problems.ts';
 import { silence } from './commands.ts';
 import { type Route, Scenario } from './scenario.ts';
@@ -89,4 +91,15 @@ test('the tag of one instance does not put its service under a silence', () => {
   run.write(silence('s', { tag: 'other' }));
   run.seconds(4);
   expect(run.titles()).toEqual(down);
+});
+
+test('after a change of one instance, the others are not described again', () => {
+  const run = failBoth({ receiver: 'ops', match: { kind } });
+  const { state } = run.fsm.fsm;
+  const subjects = () => [...registeredSubjects(state, state.problems.get('')!.get('shop')!.subject)];
+  const before = subjects();
+  run.check('check-a', { serviceId: 'a', status: 'critical', definition: { Labels: { team: 'new' } } });
+  expect(subjects().filter((subject) => !before.includes(subject))).toMatchObject([
+    { labels: { team: 'new' } },
+  ]);
 });

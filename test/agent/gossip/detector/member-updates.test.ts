@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { MemberUpdates } from '../../../../agent/gossip/detector/member-updates.ts';
 import { LocalNodeUpdates } from '../../../../agent/gossip/detector/refute.ts';
 import type { Suspicion } from '../../../../agent/gossip/detector/suspicion.ts';
@@ -203,4 +203,13 @@ test('a member that restarted with a low incarnation gets a dead message, so tha
   memberUpdates.aliveNode(aliveOf('web'));
   memberUpdates.aliveNode(aliveOf('web'));
   expect(takeSent('web')).toEqual([deadOf('web', 'web', 3)]);
+});
+
+test('one push/pull changes a member only once', () => {
+  const { memberUpdates } = make();
+  const aliveNode = vi.spyOn(memberUpdates, 'aliveNode');
+  memberUpdates.mergeState(
+    [1, 2].map((incarnation) => ({ ...aliveOf('a'), name: 'a', incarnation, state: 'alive' })),
+  );
+  expect(aliveNode.mock.calls).toMatchObject([[{ incarnation: 2 }]]);
 });

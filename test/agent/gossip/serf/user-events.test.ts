@@ -3,7 +3,7 @@ import { gossipProfiles } from '../../../../agent/gossip/config.ts';
 import { Counters } from '../../../../agent/gossip/counters.ts';
 import type { UserEvent } from '../../../../agent/gossip/membership.ts';
 import { LamportClock } from '../../../../agent/gossip/serf/lamport.ts';
-import { UserEvents } from '../../../../agent/gossip/serf/user-events.ts';
+import { mergedEventsMax, UserEvents } from '../../../../agent/gossip/serf/user-events.ts';
 import { decodeSerf } from '../../../../proto/gossip/serf/serf-codec.ts';
 
 function make() {
@@ -83,4 +83,13 @@ test('large events do not fill the memory, and dropped ones are not delivered ag
   expect(kept.length * 9_000).toBeLessThan(4.5 * 1_024 * 1_024);
   expect(receive('event 0', 500, large)).toBe(false);
   expect(receive('monster', 502, 'x'.repeat(10_000))).toBe(false);
+});
+
+test('one push/pull delivers a limited number of events, and the next delivers the others', () => {
+  const { events, delivered } = make();
+  const many = Array.from({ length: mergedEventsMax + 1 }, (_, at) => ({ name: `e${at}`, payload: null }));
+  events.receiveRecent([{ ltime: 1, events: many }]);
+  expect(delivered).toHaveLength(mergedEventsMax);
+  events.receiveRecent([{ ltime: 1, events: many }]);
+  expect(delivered).toHaveLength(many.length);
 });

@@ -1,5 +1,6 @@
 import { expect, test, vi } from 'vitest';
 import type { CallMethod, ParamsOf } from '../../../../proto/rpc.ts';
+import { registeredChecksMax } from '../../../../proto/schema/registration-limit.ts';
 import { localRpc } from '../../../../server/rpc/in-process.ts';
 import { TestCluster, until } from '../../cluster.ts';
 import { cronReport } from '../../fleet/cron-report.ts';
@@ -22,7 +23,7 @@ const [[, secret]] = (await call('cron.secrets', {})).secrets as [[string, strin
 const journal = { identity: identityOf('job'), journalId: 'j', revision: 0 };
 let serial = 0;
 
-function register(serviceId: string) {
+function register(serviceId: string, length = 1) {
   const node = {
     name: 'db',
     id: '',
@@ -32,7 +33,13 @@ function register(serviceId: string) {
     meta: null,
     skipUpdate: false,
   };
-  const checks = [{ ...checkOf(`c${serial++}`), serviceId, node: 'db', serviceName: '', serviceTags: [] }];
+  const checks = Array.from({ length }, () => ({
+    ...checkOf(`c${serial++}`),
+    serviceId,
+    node: 'db',
+    serviceName: '',
+    serviceTags: [],
+  }));
   return call('catalog.write', {
     body: { kind: 'catalog.register', v: 1, node, service: null, checks },
     idempotencyKey: null,
@@ -49,6 +56,7 @@ test.each<[string, string, () => Promise<unknown>]>([
     () => call('journal.compare', { ...journal, services: [], checks: [] }),
   ],
   ['a check of an unknown service', 'Missing service', () => register('unknown')],
+  ['too many checks', 'in several requests', () => register('', registeredChecksMax + 1)],
   ['a check on a full node', 'has reached', () => register('')],
   [
     'the removal of a cron job',
