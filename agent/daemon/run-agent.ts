@@ -149,6 +149,7 @@ async function runOnce({
     end = resolve;
   });
   try {
+    if (config.server) await (await import('./preload-server.ts')).preloadServer(config);
     const agent = await startAgent({
       config,
       host,
