@@ -16,10 +16,10 @@ export interface NodeLimits {
 
 /**
  * The default limits. For scale, a host with 2,000 checks that each have 4 KiB of output uses about three quarters of
- * `bytesMax`.
+ * `bytesMax`. `npm run bench:requests` measures for how long a node at these limits can block a server.
  */
 export const nodeLimitsDefault: NodeLimits = {
-  rowsMax: 10_000,
+  rowsMax: 5_000,
   servicesMax: 500,
   bytesMax: 12 * 1024 * 1024,
   eventsPerSecond: 20,

@@ -95,7 +95,7 @@ export function compareIds(a: { readonly id: string }, b: { readonly id: string 
 }
 
 /**
- * Replaces the row with the same id in the sorted list. One command can replace all 10,000 checks of a node, so only
+ * Replaces the row with the same id in the sorted list. One command can replace thousands of checks of a node, so only
  * the first replacement copies the list, and the row is found by binary search.
  */
 function replaceSorted<Row extends { readonly id: string }>(rows: OfNode<Row>, row: Row): void {

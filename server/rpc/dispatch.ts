@@ -214,5 +214,5 @@ export function paramsSchemaOf({ name, params }: Pick<Named, 'name' | 'params'>)
     schema = z.compile(params);
     compiled.set(name, schema);
   }
-return schema;
+  return schema;
 }

@@ -53,7 +53,7 @@ class ClientHost {
   }
 }
 
-/** Acts as the client host from now on, and registers 9,800 rows, so that reads do not meet an empty catalog. */
+/** Acts as the client host from now on, and fills its node with checks, so that reads do not meet an empty catalog. */
 export async function takeOverHost(rpc: Rpc, identity: AgentIdentity): Promise<ClientHost> {
   // Take the token from the real agent, which would otherwise undo the changes.
   const url = `http://${hosts.client.address}:${ports.http}/v1/agent/token/agent`;
@@ -76,7 +76,7 @@ export async function measureHost(host: ClientHost): Promise<void> {
   for (const checks of [2_000, 9_800]) await measureFailingChecks(host, checks);
 }
 
-/** 9,800 checks are close to the default limit of rows. */
+/** 9,800 checks fill the node, and the servers leave out those beyond its limit of rows. */
 async function measureFailingChecks(host: ClientHost, count: number): Promise<void> {
   const requests = {
     registration: host.compare(
