@@ -26,7 +26,8 @@ export class Load {
       const { exitCode } = await (count % 10 === 0
         ? put(host, '/v1/agent/service/register', { ...service, Name: 'of-agents' })
         : put(host, '/v1/catalog/register', {
-            Node: 'load',
+            // Stay below `limits.node_max_services` in a long scenario.
+            Node: `load-${Math.floor(count / 400)}`,
             Address: '192.0.2.1',
             Service: { ...service, Service: 'external' },
           }));
