@@ -3,7 +3,8 @@
  * processes, devices and mounts, when the program or its parent ends, also after SIGKILL.
  */
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
-import { networkInterfaces } from 'node:os';
+import { writeFileSync } from 'node:fs';
+import { networkInterfaces, setPriority } from 'node:os';
 
 const namespaceFlags = ['--net', '--mount', '--pid', '--fork', '--kill-child', '--mount-proc'];
 const packageOf = {
@@ -43,9 +44,27 @@ export function isInNewNamespaces(): boolean {
   return process.pid === 1 && Object.keys(networkInterfaces()).length === 0;
 }
 
-/** Mounts a private `/run`, for the names of `ip netns` and the data of the agents. */
+/** Mounts a private `/run`, for the names of `ip netns` and the data of the agents, and raises the priority of the test. */
 export function prepareNamespaces(): void {
   if (!isInNewNamespaces()) throw new Error('refusing to change the network of the host');
   execFileSync('mount', ['-n', '-t', 'tmpfs', 'tmpfs', '/run']);
   execFileSync('ip', ['link', 'set', 'lo', 'up']);
+  raisePriority();
+}
+
+/**
+ * Lets this process and its children run before the other programs of a busy machine. The tests check times, and an agent that waits
+ * 5 s for the CPU rightly reports itself as stalled.
+ *
+ * With autogrouping (see sched(7)), a whole session counts as much as one thread of a program that belongs to no group, such as a
+ * build in CI. The session's own nice value corrects that. Without autogrouping, the nice value of each process counts.
+ */
+function raisePriority(): void {
+  const nice = -15;
+  try {
+    setPriority(nice);
+    writeFileSync('/proc/self/autogroup', String(nice));
+  } catch (error) {
+    console.error(`This test may fail on a busy machine, because it cannot raise its priority: ${error}`);
+  }
 }
