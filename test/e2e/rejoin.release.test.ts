@@ -1,6 +1,4 @@
-/** Variants of `rejoin.test.ts` in which the servers change too, and which need many starts of agents. */
-
-import { writeFileSync } from 'node:fs';
+import { existsSync, writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { addHost, expectState, keysOf, rotate, s1, useNewClusters } from './rejoin-cluster.ts';
 
@@ -59,4 +57,23 @@ test('after the only server got new addresses while a host was off, `retry_join`
   expect(await web.runInProcess('reload')).toMatch(/^0 /);
   await expect.poll(web.log).toContain('connected to server');
   expect(await web.run('doctor')).not.toContain('join address (');
+});
+
+test('a server without a leader gives the key to an enrolled host, but not to a removed one', async () => {
+  const [s2, web, stolen] = [await addHost('s2', 'server'), await addHost('web-1'), await addHost('web-2')];
+  await web.agent!.stop();
+  stolen.agent!.signal('SIGSTOP');
+  await expectState(s1, 'web-2', 'failed');
+  await s1.runInProcess('force-leave', '--revoke', 'web-2');
+  await rotate();
+  await s2.agent!.kill();
+  await expect.poll(() => s1.run('doctor')).toMatch(/^1 critical +servers/);
+  web.start();
+  stolen.agent!.signal('SIGCONT');
+  await expectState(s1, 'web-1', 'alive');
+  const advice = /web-2 was removed from the cluster.*`rollcall enroll TOKEN`/s;
+  await expect.poll(stolen.log).toMatch(advice);
+  expect(await stolen.run('doctor')).toMatch(advice);
+  expect(existsSync(`${stolen.home}/data/local/gossip.keyring`)).toBe(false);
+  expect(stolen.log()).not.toContain('got the current gossip key');
 });

@@ -41,25 +41,6 @@ test('hosts that were shut down, killed or not started yet during two rotations 
   }
 });
 
-test('a server without a leader gives the key to an enrolled host, but not to a removed one', async () => {
-  const [s2, web, stolen] = [await addHost('s2', 'server'), await addHost('web-1'), await addHost('web-2')];
-  await web.agent!.stop();
-  stolen.agent!.signal('SIGSTOP');
-  await expectState(s1, 'web-2', 'failed');
-  await s1.runInProcess('force-leave', '--revoke', 'web-2');
-  await rotate();
-  await s2.agent!.kill();
-  await expect.poll(() => s1.run('doctor')).toMatch(/^1 critical +servers/);
-  web.start();
-  stolen.agent!.signal('SIGCONT');
-  await expectState(s1, 'web-1', 'alive');
-  const advice = /web-2 was removed from the cluster.*`rollcall enroll TOKEN`/s;
-  await expect.poll(stolen.log).toMatch(advice);
-  expect(await stolen.run('doctor')).toMatch(advice);
-  expect(existsSync(`${stolen.home}/data/local/gossip.keyring`)).toBe(false);
-  expect(stolen.log()).not.toContain('got the current gossip key');
-});
-
 test('a host that was removed while it runs can neither change the gossip key nor learn the next one', async () => {
   const [web, stolen] = [await addHost('web-1'), await addHost('web-2')];
   await s1.runInProcess('force-leave', '--revoke', 'web-2');

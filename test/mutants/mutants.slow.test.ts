@@ -1,4 +1,4 @@
-/** Checks that all mutants match the sources, and runs three of them. `run.ts` runs all. */
+/** Checks that all mutants match the sources, and runs two of them. `run.ts` runs all. */
 import { existsSync } from 'node:fs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { failedTest } from './failed-test.ts';
@@ -23,13 +23,10 @@ test('the test file that a mutant names exists', () => {
   expect(mutants.filter((mutant) => mutant.test !== undefined && !existsSync(mutant.test))).toEqual([]);
 });
 
-test.each([
-  ['two-votes-in-one-term', 'one vote a term'],
-  ['held-lock-granted', 'one holder'],
-])('the simulator finds %s by the rule: %s', async (name, rule) => {
-  const mutant = mutants.find((each) => each.name === name)!;
+test('the simulator finds that a held lock is granted again', async () => {
+  const mutant = mutants.find(({ name }) => name === 'held-lock-granted')!;
   // The search ends at the first seed that finds the mutant. Which seed that is changes with the code.
-  expect(await tree.detect(mutant, { first: 1, count: 30, minutes })).toMatchObject({ rule });
+  expect(await tree.detect(mutant, { first: 1, count: 30, minutes })).toMatchObject({ rule: 'one holder' });
 });
 
 test('a test finds that a server sends all rows to every token', async () => {

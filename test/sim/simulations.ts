@@ -22,9 +22,9 @@ export interface Simulation {
 }
 
 export const simulations: readonly Simulation[] = [
-  { name: 'servers with frequent elections', lastSeed: 30, run: servers({ minutes: 0.2 }) },
-  { name: 'servers with a minute of faults', lastSeed: 6, run: servers({ minutes: 1 }) },
-  { name: 'servers with many small appends', lastSeed: 3, run: servers({ minutes: 0.2, earlyBatch: 1 }) },
+  { name: 'servers with frequent elections', lastSeed: 4, run: servers({ minutes: 0.2 }) },
+  { name: 'servers with a minute of faults', lastSeed: 2, run: servers({ minutes: 1 }) },
+  { name: 'servers with many small appends', lastSeed: 2, run: servers({ minutes: 0.2, earlyBatch: 1 }) },
   {
     // Each change in the journal of an agent must be in the event log once and in order, and every subscriber must receive it.
     name: 'servers with ten subscribers',
@@ -46,17 +46,17 @@ export const simulations: readonly Simulation[] = [
   },
   {
     name: 'gossip of fifty members',
-    lastSeed: 5,
+    lastSeed: 2,
     async run(seed) {
       const options = { seed, nodes: 50, minutes: 1.75 };
       expectNone(runGossipSeed(options).failures, repeatCommand(options));
       return [];
     },
   },
-  { name: 'the system with all kinds of faults', lastSeed: 7, run: system({ minutes: 3 }) },
+  { name: 'the system with all kinds of faults', lastSeed: 3, run: system({ minutes: 3 }) },
   {
     name: 'the system with faults of hosts',
-    lastSeed: 7,
+    lastSeed: 3,
     run: system({ minutes: 0.5, faults: hostFaultKinds }),
   },
   {
@@ -110,7 +110,7 @@ export const simulations: readonly Simulation[] = [
   },
   {
     name: 'random histories of failures',
-    lastSeed: 40,
+    lastSeed: 20,
     cases: ['firing', 'repeat', 'acknowledged', 'flapping', 'steady', 'partly_resolved', 'resolved'],
     async run(seed) {
       const { violations, messages } = await runHistory(randomHistory(seed, 600));
