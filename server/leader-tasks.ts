@@ -30,6 +30,7 @@ import { watchOutages } from './leader/outage-watch.ts';
 import { RateLimits } from './leader/rate-limits.ts';
 import { trimEvents } from './leader/retention.ts';
 import { SessionExpiry } from './leader/session-expiry.ts';
+import { catchUpMs } from './liveness/commands.ts';
 import { ConfirmedLeaves } from './liveness/confirmed-leaves.ts';
 import type { LivenessContext, LivenessLimits } from './liveness/context.ts';
 import { Liveness } from './liveness/liveness.ts';
@@ -140,6 +141,7 @@ export class LeaderTasks {
    * on disk.
    */
   readonly #savedLeaderWallMs: number;
+  readonly #startedMs: number;
 
   constructor(options: LeaderTasksOptions, limits: LeaderTasksLimits) {
     const { raftNode, fsm, identity, events } = options.consensus;
@@ -161,6 +163,7 @@ export class LeaderTasks {
     };
     this.#options = options;
     this.#savedLeaderWallMs = options.consensus.lastLeader.moment.wallMs;
+    this.#startedMs = options.clock.nowMs();
     this.#leader = leader;
     this.#livenessContext = {
       ...leader,
@@ -168,7 +171,7 @@ export class LeaderTasks {
       hasAccessControl: Boolean(limits.acl),
       limits: limits.liveness ?? {},
       isElectionLogged: () => fsm.state.electedTerm === this.#leading?.term,
-      hadEarlierLeader: () => this.#leaderLostWallMs !== null,
+      isAfterRestart: () => this.#isAfterRestart(),
       runHistory: (node, nodeId) => options.localRpc.call('agent.runHistory', { node, nodeId }),
       reportToLeader: (observations) =>
         options.localRpc.call('liveness.observe', { observations: [...observations] }),
@@ -265,6 +268,17 @@ export class LeaderTasks {
     this.#liveness = null;
     this.targets = null;
     this.sessions = null;
+  }
+
+  #isAfterRestart(): boolean {
+    if (this.#leaderLostWallMs === null) return true;
+    // The first leader after a restart of the cluster may have been replaced before it had heard of all shutdowns.
+    const { clock, state } = this.#leader;
+    const wallMs = clock.wallMs();
+    const startedWallMs = wallMs - (clock.nowMs() - this.#startedMs);
+    return state().leaderless.some(
+      ([from, until]) => from <= startedWallMs && startedWallMs <= until && wallMs - until < catchUpMs,
+    );
   }
 
   /**

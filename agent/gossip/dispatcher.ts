@@ -4,7 +4,7 @@ import type { AckResp, PacketMessage, Ping, StreamMessage } from '../../proto/go
 import { decodePacket } from '../../proto/gossip/packet.ts';
 import type { Endpoint } from '../../proto/host.ts';
 import { formatAddress } from '../../proto/text/address.ts';
-import { exitingPayload, ownPingResult } from './detector/direct-pings.ts';
+import { ownPingResult, stopPayload } from './detector/direct-pings.ts';
 import { type IndirectPings, replyTo } from './detector/indirect-ping.ts';
 import type { MemberUpdates } from './detector/member-updates.ts';
 import type { GossipCore } from './gossip-core.ts';
@@ -107,7 +107,7 @@ export class Dispatcher {
       return;
     }
     const result = ownPingResult(this.#options);
-    const payload = result === 'exiting' ? exitingPayload : coordinates.payload();
+    const payload = stopPayload(this.#options) ?? coordinates.payload();
     const ack: AckResp = { type: 'ackResp', seqNo: ping.seqNo, payload };
     peers.checkSource(ping.sourceNode, from);
     const refutation = missedRefutation && localNode.status === 'present' ? [localNode.aliveMessage()] : [];
@@ -125,7 +125,7 @@ export class Dispatcher {
         return pushPulls.serve(message);
       case 'ping':
         return this.#isForLocalNode(message)
-          ? { type: 'ackResp', seqNo: message.seqNo, payload: null }
+          ? { type: 'ackResp', seqNo: message.seqNo, payload: stopPayload(this.#options) }
           : null;
       case 'user': {
         const ours = peers.decode(message.payload);

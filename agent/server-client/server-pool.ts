@@ -482,6 +482,7 @@ function isRepeatable<M extends CallMethod>(method: M, params: RpcCalls[M]['para
     'status.full',
     'leader.time',
     'journal.deliver',
+    'liveness.confirmLeave',
     'liveness.observe',
     'liveness.reportGaps',
     'journal.digest',

@@ -64,6 +64,12 @@ export function connectToServers(context: AgentContext, parts: LocalParts & Clus
   const reportLeave = () => {
     void parts.runHistory.end('left');
     reporter.reportLeave(gossip.self());
+    if (config.enrollment === null) return;
+    pool
+      ?.call('liveness.confirmLeave', { node: nodeName, nodeId: identity.nodeId })
+      .catch((error: unknown) => {
+        if (!isExpected(error)) throw error;
+      });
   };
   const sync = new AntiEntropy({
     clock,

@@ -64,6 +64,8 @@ export const catalogCommand = z.discriminatedUnion('kind', [
     node: boundedName,
     life: count,
     cause: z.enum(['leave', 'operator']),
+    /** Set if only gossip says that an enrolled agent has left. */
+    isUnconfirmed: z.boolean().optional(),
     /** When the node was seen to leave, in Unix milliseconds. */
     observedWallMs: unixMs.optional(),
   }),

@@ -60,6 +60,8 @@ export function exitCommand(facts: RowFacts): CommandBody {
   // Take the latest of the observed times, because a member that was cut off itself has seen the node as failed for too long.
   const agoMs = Math.min(...exits.map(({ fromAgoMs }) => fromAgoMs).filter((ms) => ms > leadingMs + 1));
   const late = Number.isFinite(agoMs) ? { observedWallMs: wallMsOf(agoMs, wallMs) } : {};
+  if (isLeaveUnconfirmed(facts, exits))
+    return { ...leaveCommand(row, 'leave'), ...late, isUnconfirmed: true };
   if (hasLeft(facts, exits)) return { ...leaveCommand(row, 'leave'), ...late };
   return {
     ...failCommand(row, bestEvidence(facts, exits)?.evidence ?? serversEvidence(facts)),
@@ -94,9 +96,9 @@ export function lastContact({
 export function hasLeft(facts: RowFacts, exits: readonly Observation[]): boolean {
   const { row, observations, verification, rowAgoMs } = facts;
   if (verification?.answers.some(({ result }) => result === 'exiting')) return false;
-  if (hasConfirmedLeave(facts) || (isEnrolledAgent(row) && exits.some(isOwnLeave))) return true;
+  if (hasProofOfLeave(facts, exits)) return true;
   if (exits.some(({ observer, state }) => observer === row.name && state === 'failed')) return false;
-  if (verification?.outcome === 'left' || hasConfirmedEarlier(facts)) return true;
+  if (verification?.outcome === 'left') return true;
   // A leave from before the node's last return, which a restarted server may report, says nothing about this exit.
   const sinceReturn = observations.filter(saysGone).filter(({ fromAgoMs }) => fromAgoMs <= rowAgoMs);
   const usable = exits.length > 0 || observations.some(saysUp) ? exits : sinceReturn;
@@ -104,6 +106,19 @@ export function hasLeft(facts: RowFacts, exits: readonly Observation[]): boolean
     usable.some((exit) => exit.state === 'left' && isLeaveBelieved(facts, exit)) ||
     wasLeavingBeforeElection(facts)
   );
+}
+
+/** Whether an enrolled agent has itself told the leader or another server that it leaves. */
+export function hasProofOfLeave(facts: RowFacts, exits: readonly Observation[]): boolean {
+  return (
+    isEnrolledAgent(facts.row) &&
+    (exits.some(isOwnLeave) || hasConfirmedLeave(facts) || hasConfirmedEarlier(facts))
+  );
+}
+
+/** Whether the leave of an enrolled agent counts only because the servers were down, and could not ask the agent. */
+function isLeaveUnconfirmed(facts: RowFacts, exits: readonly Observation[]): boolean {
+  return hasLeft(facts, exits) && !hasLeft({ ...facts, isAfterRestart: false }, exits);
 }
 
 /** Whether an enrolled agent has answered a server that it leaves. No other member can forge that answer. */
@@ -127,7 +142,7 @@ function wasLeavingBeforeElection(facts: RowFacts): boolean {
 /** The time that agents need to find a new leader and send it their reports. */
 const newLeaderMs = 2_000;
 /** The time after an election within which the leader has decided about all nodes that went away before the election. */
-const catchUpMs = 120_000;
+export const catchUpMs = 120_000;
 
 /**
  * Whether a reported leave can be trusted. A forged leave would turn the failure of a host into a shutdown, for which nobody is paged.
@@ -152,12 +167,12 @@ function hasConfirmedEarlier({ reachedAgoMs, verification }: RowFacts): boolean 
   );
 }
 
-/** Whether the servers have their own reason to believe the leave of an enrolled agent. The leave and its age may be forged. */
-function mayHaveLeftWithoutLeader({ row, reachedAgoMs, hadEarlierLeader }: RowFacts): boolean {
-  if (Number.isFinite(reachedAgoMs)) return false;
-  // A server that has just started could not ping the agent. A forged leave may then delay the notification until `missing_after`, so it
-  // does not count for a host that would never be missed.
-  return !hadEarlierLeader && row.settings?.missingAfterMs !== null;
+/**
+ * Whether an enrolled agent may have left while no server could confirm that. The leave and its age may be forged, so the node is then
+ * always expected back; see `expectBack`.
+ */
+function mayHaveLeftWithoutLeader({ reachedAgoMs, isAfterRestart }: RowFacts): boolean {
+  return isAfterRestart && !Number.isFinite(reachedAgoMs);
 }
 
 /** The evidence from the pings of the servers, for a failure about which no agent has sent evidence. */

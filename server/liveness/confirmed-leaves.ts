@@ -1,6 +1,7 @@
 /**
- * Lets every server verify that an enrolled agent leaves. An agent that stops while there is no leader can tell only gossip, where any
- * member can forge that message. So each server pings the agent, which runs for one more second, and keeps the answer for the next leader.
+ * Lets every server keep proof for the next leader that an enrolled agent has left, because any member can forge a leave in gossip. A client
+ * agent tells the server to which it is connected. In addition, each server that hears of a leave pings the agent, which runs for one more
+ * second.
  *
  * The server may restart before there is a leader, so each answer is saved as the name of an empty file, which needs no free space. Disk
  * errors are ignored: the answer is then only known until the restart.
@@ -54,7 +55,13 @@ export class ConfirmedLeaves {
     await every({ clock, signal, intervalMs: recheckMs, firstMs: 0 }, () => this.#dropOutdated(signal));
   }
 
-  /** Whether the agent has answered this server that it leaves, and has not returned since. */
+  /** Notes that an agent leaves. The caller has verified that the agent itself says so. */
+  confirm(node: string, nodeId: string): void {
+    const row = this.#ports.state().catalog.node(node);
+    if (isEnrolledAgent(row) && row.id === nodeId && row.state === 'alive') this.#add(row.id, row.life);
+  }
+
+  /** Whether the agent has told this server that it leaves, and has not returned since. */
   has(node: string): boolean {
     const row = this.#ports.state().catalog.node(node);
     return row !== undefined && this.#lives.get(row.id) === row.life;
@@ -87,11 +94,13 @@ export class ConfirmedLeaves {
 
   async #ping(row: NodeRow | undefined): Promise<void> {
     if (!isEnrolledAgent(row) || row.state !== 'alive') return;
+    // An answer that was sent just before the leave must not remove the confirmation that has overtaken it.
+    const wasConfirmed = this.#lives.has(row.id);
     const result = await this.#ports.gossip.ping(row.name, verifiedAddress(row)).catch((error: unknown) => {
       if (!isExpected(error)) throw error;
     });
     if (result === 'left') this.#add(row.id, row.life);
-    else if (result === 'answered' || result === 'exiting') this.#remove(row.id);
+    else if (wasConfirmed && (result === 'answered' || result === 'exiting')) this.#remove(row.id);
   }
 
   #add(id: string, life: number): void {

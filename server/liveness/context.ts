@@ -17,8 +17,8 @@ export interface LivenessContext
   > {
   /** The node name of this server. */
   readonly name: string;
-  /** Whether this server has known another leader, or has led in another term, since its process started. */
-  hadEarlierLeader(): boolean;
+  /** Whether this server was down recently, and no leader has had the time to log what happened meanwhile. */
+  isAfterRestart(): boolean;
   /**
    * Whether access control is on. Any member can announce any name, id and address in gossip, so with access control the leader
    * changes these only when the node's own agent asks.

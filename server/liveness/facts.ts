@@ -60,8 +60,8 @@ export interface Facts extends WatchFacts {
   readonly needsCallToJoin: boolean;
   /** Whether the node is the leader itself. */
   readonly isSelf: boolean;
-  /** See `LivenessContext.hadEarlierLeader`. */
-  readonly hadEarlierLeader: boolean;
+  /** See `LivenessContext.isAfterRestart`. */
+  readonly isAfterRestart: boolean;
   readonly datacenter: string;
   readonly wallMs: number;
 }

@@ -269,7 +269,7 @@ export class Liveness {
       reachedAgoMs: Math.min(watched.reachedAgoMs, this.#pingRounds.answeredAgoMs(node)),
       needsCallToJoin:
         Boolean(enrollment) && node !== name && (!enrollment?.allowGossipMembers || enrolledNodes.has(node)),
-      hadEarlierLeader: this.#context.hadEarlierLeader(),
+      isAfterRestart: this.#context.isAfterRestart(),
       isSelf: node === name,
       hasAccessControl,
       datacenter,

@@ -14,6 +14,7 @@ import {
   failCommand,
   hasConfirmedLeave,
   hasLeft,
+  hasProofOfLeave,
   type Json,
   joinCommand,
   leaveCommand,
@@ -261,7 +262,9 @@ function awaitsConfirmation(facts: RowFacts): boolean {
   const { row, verification, hasNews, isVerifying, silentMs } = facts;
   if (!isEnrolledAgent(row) || verification?.isComplete || silentMs >= unknownMs) return false;
   const exits = currentExits(facts);
-  return (hasNews || isVerifying) && exits.some(({ state }) => state === 'left') && !hasLeft(facts, exits);
+  return (
+    (hasNews || isVerifying) && exits.some(({ state }) => state === 'left') && !hasProofOfLeave(facts, exits)
+  );
 }
 
 /**

@@ -21,8 +21,20 @@ const timeoutMsMax = 6_000;
 const watchedMax = 4;
 const watchIntervalMs = 5_000;
 
-/** The payload of an ack that means `exiting`. Other acks carry network coordinates, which begin with the byte 1. */
-export const exitingPayload = Uint8Array.of(0xff);
+/** The payloads with which a stopping enrolled agent answers pings. Other acks carry network coordinates, which begin with the byte 1. */
+const stopPayloads = { left: Uint8Array.of(0xfe), exiting: Uint8Array.of(0xff) };
+
+/** Returns the payload for this node's acks over UDP and TCP; null unless this node is enrolled and stops. */
+export function stopPayload(core: Pick<GossipCore, 'config' | 'localNode'>): Uint8Array | null {
+  const result = ownPingResult(core);
+  return core.config.isEnrolled && (result === 'left' || result === 'exiting') ? stopPayloads[result] : null;
+}
+
+function resultOfAck(payload: Uint8Array | null): PingResult {
+  if (payload === null) return 'answered';
+  if (sameBytes(payload, stopPayloads.left)) return 'left';
+  return sameBytes(payload, stopPayloads.exiting) ? 'exiting' : 'answered';
+}
 
 /** Returns what this node answers to a direct ping. */
 export function ownPingResult({ config, localNode }: Pick<GossipCore, 'config' | 'localNode'>): PingResult {
@@ -62,9 +74,11 @@ export class DirectPings {
       ackHandlers.remove(seqNo);
       onDone(result);
     };
+    // Without enrollment, any member can guess the number of the ping, and forge the payload.
+    const onAck = (payload: Uint8Array | null) =>
+      finish(config.isEnrolled ? resultOfAck(payload) : 'answered');
     const handler: AckHandler = {
-      onAck: (payload) =>
-        finish(payload !== null && sameBytes(payload, exitingPayload) ? 'exiting' : 'answered'),
+      onAck,
       onNack: (from) => from.host === to.host && finish('left'),
     };
     const seqNo = config.isEnrolled
@@ -80,7 +94,7 @@ export class DirectPings {
       if (sent !== 1) return;
       streamRequests.request(to, ping, (packets - 1) * stepMs, ({ failure, message }) => {
         isRefused = failure === 'refused';
-        if (message?.type === 'ackResp' && message.seqNo === seqNo) finish('answered');
+        if (message?.type === 'ackResp' && message.seqNo === seqNo) onAck(message.payload);
       });
     };
     this.#open += 1;

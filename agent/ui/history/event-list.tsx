@@ -152,6 +152,7 @@ function sentenceOf({ Event: event, CheckName }: FoundEvent): ComponentChild[] {
     case 'node.evidence':
       return ['More became known about the failure of ', node, `. ${failureText(Evidence, output)}`];
     case 'node.left':
+      if (output !== '') return [node, ` is gone. ${output}`];
       return Cause === 'operator'
         ? ['An operator removed ', node, '.']
         : ['The agent on ', node, ' was shut down.'];

@@ -131,6 +131,8 @@ export const livenessRpc = {
    * catalog does not have the node as alive.
    */
   'liveness.reportGaps': call(z.object({ node: name, nodeId, gaps: runGaps })).returns<Nothing>(),
+  /** An enrolled client agent tells its server that it leaves. This needs no leader: the server keeps the fact for the next leader. */
+  'liveness.confirmLeave': call(z.object({ node: name, nodeId })).returns<Nothing>(),
   /** The leader asks a server to ping a node. Rejects with BUSY while too many pings are waiting for an answer. */
   'liveness.probe': call(
     z.object({

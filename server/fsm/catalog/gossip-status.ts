@@ -10,7 +10,7 @@ import type { WireBody } from '../../../proto/schema/command.ts';
 import { agentIdentity } from '../../../proto/schema/journal.ts';
 import type { Change } from '../change.ts';
 import { type ApplyResult, unchanged } from '../outcome.ts';
-import { expectBack } from '../problems/nodes.ts';
+import { expectBack, unconfirmedLeaveText } from '../problems/nodes.ts';
 import type { ProblemsState } from '../problems/state.ts';
 import { count, eventEvidence } from '../table.ts';
 import { failureFields } from './node-event-fields.ts';
@@ -109,7 +109,7 @@ export function applyNodeLeft(
 ): ApplyResult {
   const row = rowInLife(change, body);
   if (row === undefined || row.state === 'left') return unchanged;
-  if (body.cause === 'leave') expectBack(change, row);
+  if (body.cause === 'leave') expectBack(change, row, body.isUnconfirmed);
   change.catalog.putNode({ ...row, state: 'left', modifyIndex: change.index });
   if (change.state.servers.has(row.id)) updateSerfHealth(change, row.name, 'critical', leftOutput);
   else change.catalog.clearNode(row.name, change.index);
@@ -120,6 +120,7 @@ export function applyNodeLeft(
     Node: row.name,
     From: row.state,
     To: 'left',
+    ...(body.isUnconfirmed && { Output: unconfirmedLeaveText(row.name) }),
     Cause: observedWallMs === undefined ? body.cause : 'late',
     Life: row.life,
   });

@@ -275,7 +275,12 @@ function onNodeEvent(change: TableChange, { Kind, Node, Cause }: HealthEvent): b
     return revokeNode(change, Node);
   if (Kind === 'node.retired' && Cause === 'operator') return revokeNode(change, Node);
   if (!hasLeft && node?.state !== 'alive') return false;
-  const isReplaceable = hasLeft && row.role === 'client' && node?.settings?.missingAfterMs === null;
+  // A host whose leave is unconfirmed is expected back, and keeps its name.
+  const isReplaceable =
+    hasLeft &&
+    row.role === 'client' &&
+    node?.settings?.missingAfterMs === null &&
+    !state.absentNodes.has(Node);
   if (isReplaceable === row.isReplaceable) return false;
   state.enrolledNodes.set(Node, { ...row, isReplaceable });
   return true;

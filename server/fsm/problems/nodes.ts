@@ -20,19 +20,22 @@ const absentMax = 10_000;
 /**
  * Remembers a node that is leaving, or a failed node that is being reaped, together with its services and maintenance. Call this function
  * before the catalog removes the services and checks of the node. Does nothing after `rollcall leave` or with `missing_after: never`.
+ * If the leave `isUnconfirmed`, `never` counts as the default time, because a forged leave would otherwise hide a failure for ever.
  */
 export function expectBack(
   change: ProblemChange,
   { name, settings, journalId, state: nodeState }: NodeRow,
+  isUnconfirmed = false,
 ): void {
   const { state, catalog } = change;
-  const { missingAfterMs = missingAfterDefaultMs } = settings ?? {};
-  if (missingAfterMs === null || state.retiringNodes.has(name)) return;
+  if ((settings?.missingAfterMs === null && !isUnconfirmed) || state.retiringNodes.has(name)) return;
+  const missingAfterMs = settings?.missingAfterMs ?? missingAfterDefaultMs;
   const maintenance = catalog.checksOf(name).filter(({ id }) => isMaintenanceId(id));
   state.absentNodes.set(name, {
     subject: subjectOf(catalog, name),
     missingClusterMs: nodeState === 'failed' ? null : state.clusterMs + missingAfterMs,
     missingAfterMs,
+    ...(isUnconfirmed && { isUnconfirmed }),
     hadJournal: journalId !== '',
     services: catalog.servicesOf(name).map((service) => service.name),
     instances: catalog
@@ -64,14 +67,21 @@ export function retireAbsent(change: ProblemChange, node: string, cause: HealthE
   return true;
 }
 
+export function unconfirmedLeaveText(node: string): string {
+  return `Gossip says that ${node} was shut down, which no server could confirm.`;
+}
+
 /** Emits `node.missing` for a node that has not returned from a shutdown in time. That event begins the problem of the node. */
 export function reportMissing(change: ProblemChange, absent: AbsentNode): void {
   const { node } = absent.subject;
   change.state.absentNodes.set(node, { ...absent, missingClusterMs: null });
+  const notBack = `has not returned within ${formatDuration(absent.missingAfterMs)}. To retire it, run \`rollcall force-leave ${node}\`.`;
   change.emit({
     Kind: 'node.missing',
     Node: node,
-    Output: `${node} was shut down and has not returned within ${formatDuration(absent.missingAfterMs)}. To retire it, run \`rollcall force-leave ${node}\`. Hosts that stop with \`rollcall leave\`, or have \`missing_after: never\`, are retired at once.`,
+    Output: absent.isUnconfirmed
+      ? `${unconfirmedLeaveText(node)} The host ${notBack}`
+      : `${node} was shut down and ${notBack} Hosts that stop with \`rollcall leave\`, or have \`missing_after: never\`, are retired at once.`,
     Cause: 'leave',
     Life: change.catalog.node(node)?.life ?? 0,
   });

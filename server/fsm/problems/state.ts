@@ -102,6 +102,8 @@ export const absentNode = z.object({
   missingClusterMs: z.number().nullable(),
   /** The `missing_after` of the node's agent. */
   missingAfterMs: z.number(),
+  /** Set if only gossip says that the enrolled agent was shut down. */
+  isUnconfirmed: z.boolean().optional(),
   /** Whether the node ran a rollcall agent, which sends its changes as a journal. The agents of Consul and Serf send none. */
   hadJournal: z.boolean().optional(),
   /** The service name of each instance that ran on the node. A name occurs twice if the node had two instances of that service. */

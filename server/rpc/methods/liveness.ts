@@ -53,6 +53,15 @@ export const livenessMethods = defineMethods(livenessRpc, {
       return {};
     },
   },
+  'liveness.confirmLeave': {
+    access: (params, { context, caller }) => requireOwnNode(context, caller, params),
+    runsOn: 'any',
+    idempotency: 'idempotent',
+    handle: ({ node, nodeId }, { context }) => {
+      context.leaderTasks()?.confirmedLeaves?.confirm(node, nodeId);
+      return {};
+    },
+  },
   'liveness.probe': {
     access: 'servers',
     runsOn: 'any',

@@ -662,7 +662,7 @@ test.each(['alive', 'left'] as const)(
     addEnrolled(harness, 'web-1');
     gossip.setMember('web-1', { state, host: '10.9.9.9' });
     results['web-1'] = ['timeout', 'timeout', 'timeout'];
-    lead({ hasAccessControl: true, hadEarlierLeader: () => true });
+    lead({ hasAccessControl: true, isAfterRestart: () => false });
     await clock.settleFor(70_000);
     expect(proposed).toEqual(['node.failed']);
   },
@@ -705,7 +705,7 @@ test('a server that starts late is asked to confirm the leave that it reports', 
   results['web-1'] = ['timeout', 'timeout', 'down'];
   lead({
     hasAccessControl: true,
-    hadEarlierLeader: () => true,
+    isAfterRestart: () => false,
     probe: async (server) => ({
       server,
       result: 'timeout',

@@ -47,8 +47,8 @@ const selfOf = ({ api }: SystemHost) => api!.membership.self();
 const times = <T>(length: number, make: (n: number) => T) => Array.from({ length }, (_, n) => make(n));
 
 /** The forger answers every ping that it receives, and every push/pull with `listed`. */
-async function startCluster({ servers = 1, file = {}, hasReceiver = false } = {}) {
-  const system = await WholeSystem.create({ seed: 'forged gossip', servers, agents: 1 });
+async function startCluster({ servers = 1, agents = 1, file = {}, hasReceiver = false } = {}) {
+  const system = await WholeSystem.create({ seed: 'forged gossip', servers, agents });
   const settle = (ms: number) => system.clock.settleFor(ms);
   const wait = <T>(promise: Promise<T>) => until({ settle }, promise);
   const ended: unknown[] = [];
@@ -308,9 +308,95 @@ test.each([
     for (const server of system.servers) server.start();
     await settle(20_000);
     expect(await events('node.failed')).toEqual([]);
-    expect((await events('node.left')).map(({ Node }) => Node)).toContain('a1');
+    expect(await events('node.left')).toContainEqual(expect.objectContaining({ Node: 'a1', Output: '' }));
   },
 );
+
+const unconfirmed = { Node: 'a1', Output: expect.stringContaining('no server could confirm') };
+
+test.each(['first', 'second'])(
+  'a host that was shut down after all servers has not failed when the %s leader hears of it',
+  async (leader) => {
+    const { system, agent, settle, events } = await startCluster({
+      servers: 3,
+      agents: 2,
+      file: { missing_after: 'never' },
+    });
+    for (const server of system.servers) server.shutDown();
+    await settle(5_000);
+    agent.shutDown();
+    await settle(5_000);
+    const repair = system.split([system.clients[1]!]);
+    for (const server of system.servers) server.start();
+    await settle(10_000);
+    if (leader === 'second') system.leader!.stop();
+    await settle(5_000);
+    repair();
+    await settle(40_000);
+    expect(await events('node.failed')).toEqual([]);
+    expect(await events('node.left')).toContainEqual(expect.objectContaining(unconfirmed));
+  },
+);
+
+test.each([
+  ['1m', 60_000],
+  ['never', 600_000],
+])(
+  'after a restart of the servers, a forged leave for good delays the alert about a host with missing_after %s by %i ms',
+  async (missingAfter, delayMs) => {
+    const { system, agent, settle, tell, events, told } = await startCluster({
+      file: { missing_after: missingAfter },
+      hasReceiver: true,
+    });
+    const { tags, address } = selfOf(agent);
+    const server = system.leader!;
+    server.stop();
+    await settle(5_000);
+    agent.end('power');
+    server.start();
+    await settle(500);
+    tell(alive('a1', tags, 9, address), left('a1'));
+    await settle(5_000);
+    tell({ type: 'user', payload: encodeSerf({ type: 'serf.leave', node: 'a1', ltime: 99, prune: true }) });
+    await settle(delayMs);
+    expect(await events('node.left')).toContainEqual(expect.objectContaining(unconfirmed));
+    await settle(20_000);
+    expect(await events('node.missing')).toMatchObject([unconfirmed]);
+    expect(told()).toEqual(['firing']);
+  },
+);
+
+test.each<[string, Lie]>([
+  ['that it has left', ({ name }) => [left(name)]],
+  [
+    'that it exits with an error',
+    ({ name, tags, address }) => [alive(name, { ...tags, rc_exit: 'forged' }, incarnationMax, address)],
+  ],
+])(
+  'the shutdown of a client without a leader is confirmed although gossip has said before %s',
+  async (_, lie) => {
+    const { system, agent, settle, tell, events } = await startCluster({ servers: 3 });
+    const repair = system.cut(system.servers, system.servers, { traffic: ['rpc'] });
+    tell(...lie(selfOf(agent), 0));
+    await settle(5_000);
+    agent.stop();
+    await settle(15_000);
+    repair();
+    await settle(20_000);
+    expect(await events('node.failed')).toEqual([]);
+    expect(await events('node.left')).toMatchObject([{ Node: 'a1', Output: '' }]);
+  },
+);
+
+test('a shutdown is confirmed if only the TCP port of gossip can be reached', async () => {
+  const { system, agent, settle, tell, events } = await startCluster();
+  system.split([agent], { traffic: ['rpc', 'gossip-udp'] });
+  agent.stop();
+  await settle(100);
+  tell(left('a1'));
+  await settle(15_000);
+  expect(await events('node.left')).toMatchObject([{ Node: 'a1', Output: '' }]);
+});
 
 test('a server that only the leader cannot reach sends no quorum alarm when gossip says that the others are gone', async () => {
   const { system, settle, tell, told } = await startCluster({ servers: 3, hasReceiver: true });

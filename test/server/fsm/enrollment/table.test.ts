@@ -255,6 +255,17 @@ test('with missing_after: never a host can reboot, and its name is free only whi
   expect(cluster.working('web-1')).toEqual([]);
 });
 
+test('an unconfirmed leave does not free the name of a host with missing_after: never', () => {
+  const cluster = new Cluster();
+  cluster.enroll('web-1');
+  const identity = { ...identityOf('web-1'), settings: { missingAfterMs: null } };
+  cluster.commit({ kind: 'node.alive', v: 1, identity, incarnation: 1 });
+  cluster.commit({ kind: 'node.left', v: 1, node: 'web-1', life: 1, cause: 'leave', isUnconfirmed: true });
+  expect(cluster.fsm.state.catalog.node('web-1')?.state).toBe('left');
+  expect(cluster.enroll('web-1', { key: 'new' })).toContain('is taken');
+  expect(cluster.working('web-1')).toEqual(everything);
+});
+
 test('a restore locks out no newer host, and lets no removed host or revoked token back in', () => {
   const cluster = new Cluster('old');
   const snapshot = cluster.save();
