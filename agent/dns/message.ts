@@ -187,7 +187,7 @@ export class ResponseWriter {
 
   /**
    * Adds an answer together with its additional records. If they do not all fit, it adds nothing and returns false. An
-   * answer is skipped if the name that it points to, such as an SRV target, is not a valid DNS name.
+   * answer is skipped if the name that it points to, such as an SRV target, is not a valid DNS name, or if its port is out of range.
    */
   addAnswer(answer: DnsRecord, additionals: readonly DnsRecord[] = []): boolean {
     // API clients can register names that are invalid in DNS. A record that points to such a name would make the whole
@@ -286,6 +286,7 @@ function targetOf(record: DnsRecord): string | undefined {
 }
 
 function hasValidTarget(record: DnsRecord): boolean {
+  if (record.type === 'SRV' && (record.data.port < 0 || record.data.port > 65_535)) return false;
   const target = record.type === 'PTR' ? record.data : targetOf(record);
   return target === undefined || isDomainName(target);
 }

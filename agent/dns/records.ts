@@ -69,7 +69,7 @@ export function srvRecords(instance: Instance, options: SrvOptions): AnswerRecor
   const hasNodeName = instance.address === '' && isDomainName(node);
   const ownName = () => (hasNodeName ? node : `${addressToHex(address)}.addr.${suffix}`);
   const target = isName ? address.replace(/\.$/, '') : ownName();
-  const weight = Math.min(weightMax, instance.weight * weightFactor);
+  const weight = Math.min(weightMax, Math.max(0, instance.weight) * weightFactor);
   return {
     answer: { name, type: 'SRV', ttl, data: { priority: 1, weight, port: instance.port, target } },
     additionals: isName ? [] : addressRecords(address, { name: target, type: 'ANY', ttl }),

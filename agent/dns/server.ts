@@ -13,6 +13,7 @@ import {
   reportTo,
 } from '../../proto/listeners/connection-budget.ts';
 import { loadSafely } from '../../proto/open-files.ts';
+import { sendTo } from '../../proto/sockets.ts';
 import { udpSocketFor } from '../gossip-runtime/udp-socket.ts';
 import type { Transport } from './message.ts';
 import type { DnsContext, Responder } from './responder.ts';
@@ -97,7 +98,7 @@ async function listenUdp({ host, port }: Endpoint, answer: Answer): Promise<UdpS
   socket.on('message', async (packet, from) => {
     const response = await answer(packet, 'udp').catch(() => null);
     if (response !== null && isOpen && socket.getSendQueueSize() < unsentBytesMax)
-      socket.send(response, from.port, from.address, () => {});
+      sendTo(socket, { host: from.address, port: from.port }, response);
   });
   return socket;
 }

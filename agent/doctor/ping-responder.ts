@@ -6,6 +6,7 @@ import { memberlistStructs, type StreamMessage } from '../../proto/gossip/messag
 import { decodePacket, encodePacket } from '../../proto/gossip/packet.ts';
 import { encodeStream, StreamDecoder } from '../../proto/gossip/stream.ts';
 import { ConnectionBudget } from '../../proto/listeners/connection-budget.ts';
+import { sendTo } from '../../proto/sockets.ts';
 import type { AgentConfig } from '../config/agent-config.ts';
 import { udpSocketFor } from '../gossip-runtime/udp-socket.ts';
 import { type PingOptions, sealOf } from './ping.ts';
@@ -32,7 +33,7 @@ export async function whileAnsweringPings<T>(
     const ack = decodePacket(packet, options).messages.map(ackFor).find(Boolean);
     if (!ack) return;
     const reply = encodePacket([encodeMessage(ack)], { ...framing(), crc: false });
-    udp.send(reply, from.port, from.address, () => {});
+    sendTo(udp, { host: from.address, port: from.port }, reply);
   });
   const budget = new ConnectionBudget(
     () => limits,

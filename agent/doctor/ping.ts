@@ -4,13 +4,14 @@
  */
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { connect, isIPv6, type Socket } from 'node:net';
+import { isIPv6, type Socket } from 'node:net';
 import { nonceBytes, type Seal } from '../../proto/gossip/encryption.ts';
 import { encodeMessage } from '../../proto/gossip/memberlist-codec.ts';
 import { memberlistStructs } from '../../proto/gossip/messages.ts';
 import { type DecryptOptions, decodePacket, encodePacket } from '../../proto/gossip/packet.ts';
 import { encodeStream, StreamDecoder } from '../../proto/gossip/stream.ts';
 import type { Endpoint } from '../../proto/host.ts';
+import { connectTo, sendTo } from '../../proto/sockets.ts';
 import { udpSocketFor } from '../gossip-runtime/udp-socket.ts';
 import { codeOf } from './finding.ts';
 
@@ -57,7 +58,7 @@ export async function pingUdp(to: Endpoint, options: PingOptions, bytes = 0): Pr
   const timers: NodeJS.Timeout[] = [];
   try {
     return await new Promise((resolve, reject) => {
-      const send = () => socket.send(packet, to.port, to.host, () => {});
+      const send = () => sendTo(socket, to, packet);
       socket.on('error', reject).on('message', (reply) => {
         if (decodePacket(reply, options).messages.some(({ type }) => type === 'ackResp')) resolve(true);
       });
@@ -102,7 +103,7 @@ export async function connectTcp(
   to: Endpoint,
   exchange: (socket: Socket) => Promise<TcpResult> = async () => 'ok',
 ): Promise<TcpResult> {
-  const socket = connect(to).on('error', () => {});
+  const socket = connectTo(to).on('error', () => {});
   const timer = setTimeout(() => socket.destroy(new Error('timeout')), timeoutMs);
   try {
     await once(socket, 'connect');

@@ -10,6 +10,7 @@ import { sign, verify } from 'node:crypto';
 import type { Clock, Disk, Endpoint } from '../../proto/host.ts';
 import type { Logger } from '../../proto/logger.ts';
 import { sleep } from '../../proto/notifier.ts';
+import { sendTo } from '../../proto/sockets.ts';
 import { readJson } from '../../proto/store/atomic-file.ts';
 import { Backoff } from '../../proto/tasks.ts';
 import { invitationPrefix } from '../gossip-runtime/thread-messages.ts';
@@ -81,7 +82,7 @@ export async function inviteClients(ports: InvitationPorts, signal: AbortSignal)
       const hasLeader = ports.hasLeader();
       for (const { name, host, port } of hasLeader ? list.clients : []) {
         const target = reachableFrom(bindHost, host);
-        if (target !== undefined && !ports.isAlive(name)) socket.send(invitation, port, target, () => {});
+        if (target !== undefined && !ports.isAlive(name)) sendTo(socket, { host: target, port }, invitation);
       }
       await sleep(clock, hasLeader ? backoff.nextMs() : firstIntervalMs, signal);
     }

@@ -3,11 +3,12 @@
  * duration of connections.
  */
 import type { RemoteInfo, Socket as UdpSocket } from 'node:dgram';
-import { connect, createServer, type Server, type Socket } from 'node:net';
+import { createServer, type Server, type Socket } from 'node:net';
 import { streamLimits } from '../../proto/gossip/stream-body.ts';
 import type { Endpoint } from '../../proto/host.ts';
 import { ConnectionBudget, type OnRefused, reportTo } from '../../proto/listeners/connection-budget.ts';
 import { freeBuffer } from '../../proto/listeners/free-buffer.ts';
+import { connectTo, sendTo } from '../../proto/sockets.ts';
 import { formatAddress } from '../../proto/text/address.ts';
 import { unmapIPv4 } from '../gossip/members/addresses.ts';
 import type { StreamFailure, StreamReader, Streams } from '../gossip/stream-transport.ts';
@@ -114,14 +115,8 @@ export class Transport implements Streams {
 
   readonly send = (to: Endpoint, packet: Uint8Array): void => {
     const host = reachableFrom(this.local.host, to.host);
-    // A query or a relay message of another member can name port 0, for which Node.js throws.
-    if (this.#closed || host === undefined || to.port === 0) {
-      this.#countUnsendable();
-      return;
-    }
-    this.#udp.send(packet, to.port, host, (error) => {
-      if (error !== null) this.#countUnsendable();
-    });
+    if (this.#closed || host === undefined) this.#countUnsendable();
+    else sendTo(this.#udp, { host, port: to.port }, packet, () => this.#countUnsendable());
   };
 
   exchange(to: Endpoint, request: Uint8Array, timeoutMs: number, reader: StreamReader | null): void {
@@ -131,7 +126,7 @@ export class Transport implements Streams {
       return;
     }
     this.#outgoingStreams += 1;
-    const socket = connect({ host: to.host, port: to.port });
+    const socket = connectTo(to);
     this.#open.add(socket);
     const finish = (failure: StreamFailure | null) => {
       if (isFinished) return;

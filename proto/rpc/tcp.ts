@@ -4,6 +4,7 @@ import { ExpectedError } from '../errors.ts';
 import type { Endpoint } from '../host.ts';
 import { type BudgetedConnection, ConnectionBudget } from '../listeners/connection-budget.ts';
 import { openFilesMax } from '../open-files.ts';
+import { connectTo } from '../sockets.ts';
 import type {
   ByteStream,
   ByteStreamEvents,
@@ -29,7 +30,7 @@ export const tcp: StreamNetwork = {
 /** Opens a TCP connection. On failure, rejects with CONNECTION_LOST and the system's error message. */
 export function dialTcp(to: Endpoint, signal?: AbortSignal): Promise<net.Socket> {
   return new Promise((resolve, reject) => {
-    const socket = net.connect({ host: to.host, port: to.port, noDelay: true });
+    const socket = connectTo(to).setNoDelay();
     const giveUp = () => socket.destroy(new Error('cancelled'));
     const onFailure = (error: Error) => {
       signal?.removeEventListener('abort', giveUp);

@@ -24,11 +24,11 @@ export function inFairOrder<Item>(
 
 /** Returns the keys to delete so that `keptCount` entries remain: the oldest entries of the nodes that have the most. */
 export function excessKeys(
-  oldestFirst: ReadonlyMap<string, { readonly node: string }>,
+  oldestFirst: ReadonlyMap<string, { readonly node?: string | undefined }>,
   keptCount: number,
 ): string[] {
   if (oldestFirst.size <= keptCount) return [];
-  return inFairOrder([...oldestFirst].reverse(), ([, { node }]) => node)
+  return inFairOrder([...oldestFirst].reverse(), ([, { node = '' }]) => node)
     .slice(keptCount)
     .map(([key]) => key);
 }

@@ -51,17 +51,18 @@ async function runCall(
   const receivedMs = clock.nowMs();
   const params = validate(method, raw);
   const caller = knownCaller(context, method, peer) ?? (await waitForToken(context, method, peer));
-  const request = new MethodRequest(context, caller);
-  authorize(method, params, request);
+  const request = authorizedRequest(context, method, params, caller);
   const parsed = method.parse?.(params);
   // Reads that list data for API clients can be expensive, so they are queued and share limited time slices of the
   // event loop. Calls that agents and servers need to report a failure never wait in that queue.
   const isList = method.access === 'filtered' && method.idempotency === 'read' && !method.isCheap?.(params);
   const relay = isList && !peer.inProcess;
-  const handle = (given: unknown) =>
-    isList
+  const handle = (given: unknown) => {
+    request.authorize();
+    return isList
       ? startRead(clock, () => method.handle(parsed ?? given, request))
       : method.handle(parsed ?? given, request);
+  };
   if (evaluate(method.runsOn, params, request) === 'any') return handle(params);
   const paramsNow = () => method.paramsForLeader?.(params, Math.round(clock.nowMs() - receivedMs)) ?? params;
   const run = () =>
@@ -87,8 +88,7 @@ async function runCall(
 function runMessage(context: MethodContext, method: Named<'messages'>, raw: unknown, peer: RpcPeer): void {
   try {
     const params = validate(method, raw);
-    const request = new MethodRequest(context, callerOf(context, peer));
-    authorize(method, params, request);
+    const request = authorizedRequest(context, method, params, callerOf(context, peer));
     method.handle(params, request);
   } catch (error) {
     // Ignore expected errors, because a message has no response that could report them.
@@ -105,8 +105,7 @@ async function* runStream(
 ): AsyncGenerator<unknown, void, undefined> {
   const params = validate(method, raw);
   const caller = knownCaller(context, method, peer) ?? (await waitForToken(context, method, peer));
-  const request = new MethodRequest(context, caller);
-  authorize(method, params, request);
+  const request = authorizedRequest(context, method, params, caller);
   for await (const item of await openStream(method, params, request, signal)) {
     // Check the permission again for each item, because the token may have been deleted or changed since the
     // stream began.
@@ -154,6 +153,17 @@ function validate(method: Named, value: unknown): unknown {
     .slice(0, 5)
     .map(({ path, message }) => `${path.join('.') || 'request'}: ${message}`);
   throw new ExpectedError('BAD_REQUEST', errors.join('; ').slice(0, 1_000));
+}
+
+function authorizedRequest(
+  context: MethodContext,
+  method: Named,
+  params: unknown,
+  caller: Caller,
+): MethodRequest {
+  const request = new MethodRequest(context, caller, (own) => authorize(method, params, own));
+  request.authorize();
+  return request;
 }
 
 /** Enforces the method's access rule. Throws PERMISSION_DENIED or TOKEN_UNKNOWN. */

@@ -12,10 +12,25 @@ import { consensusOf, type MethodContext } from './methods/context.ts';
 export class MethodRequest {
   readonly context: MethodContext;
   readonly caller: Caller;
+  readonly #requireAccess: (request: MethodRequest) => void;
+  /** The index of the ACL table when the request was last authorized. */
+  #aclIndex: number | undefined;
 
-  constructor(context: MethodContext, caller: Caller) {
+  constructor(context: MethodContext, caller: Caller, requireAccess: (request: MethodRequest) => void) {
     this.context = context;
     this.caller = caller;
+    this.#requireAccess = requireAccess;
+  }
+
+  /**
+   * Enforces the method's access rule. Call it again after a wait and before a write, because the token may have been revoked meanwhile.
+   * The rule runs again only if the ACL table has changed. Throws PERMISSION_DENIED or TOKEN_UNKNOWN.
+   */
+  authorize(): void {
+    const index =
+      this.caller.credentials.token === undefined ? 0 : this.context.consensus()?.fsm.state.acl.index;
+    if (index === undefined || index !== this.#aclIndex) this.#requireAccess(this);
+    this.#aclIndex = index;
   }
 
   /** This server's Raft node and state machine. Throws NO_LEADER while the server is in no cluster. */

@@ -3,13 +3,16 @@
  * list of unacknowledged changes), and anti-entropy compares its rows with the catalog.
  */
 
+import { isIP } from 'node:net';
 import { z } from 'zod';
 import { ownCheck, ownService } from '../catalog.ts';
 import { agentIdentity, comparisonPart, journalRecord } from '../journal.ts';
 import { batchRecordsMax } from '../limits.ts';
 import { call } from './wire.ts';
 
-const journal = { identity: agentIdentity, journalId: z.string().min(1).max(128) };
+/** The servers connect to this address. A host name would make them wait for a name server that the agent has chosen. */
+const address = agentIdentity.shape.address.refine((text) => isIP(text) !== 0, 'must be an IP address');
+const journal = { identity: agentIdentity.extend({ address }), journalId: z.string().min(1).max(128) };
 const revision = z.number().int().nonnegative();
 /** An index of the cluster, and the signature that proves that a leader has issued the index. */
 export type SignedIndex = [index: number, signature: string];

@@ -241,7 +241,11 @@ function move(change: RecordChange, node: string, service: string, moved: Move):
   const known = trackOf(tracks, name) ?? emptyTrack(moved.fromRecordedMs);
   const { appliedAs } = (kind === 'node' && change.catalog.node(node)) || known;
   const { past, recent, missed } = withMove(known, moved, time);
-  putTrack(tracks, name, { past, recent, missed, ...(appliedAs && { appliedAs }) }, time);
+  const row =
+    kind === 'service'
+      ? { past, recent, missed, node: known.node ?? node }
+      : { past, recent, missed, ...(appliedAs && { appliedAs }) };
+  putTrack(tracks, name, row, time);
 }
 
 function isSame({ parts }: CountedNode, found: readonly PartHealth[]): boolean {

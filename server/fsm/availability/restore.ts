@@ -67,11 +67,17 @@ function addEarlier(
       }));
       const periods = withEarlier(own, earlier, untilMs);
       const past = isPastTaken ? withPeriods(row.past, periods, time) : pastOf(periods, time);
-      const { appliedAs } = trackOf(tracks, name) ?? row;
+      const { appliedAs, node } = trackOf(tracks, name) ?? row;
       putTrack(
         tracks,
         name,
-        { past, recent: own.recent, missed: own.missed ?? missed, ...(appliedAs && { appliedAs }) },
+        {
+          past,
+          recent: own.recent,
+          missed: own.missed ?? missed,
+          ...(appliedAs && { appliedAs }),
+          ...(node !== undefined && { node }),
+        },
         time,
       );
     }

@@ -4,6 +4,7 @@
  */
 import { z } from 'zod';
 import type { SubjectKind } from '../../../proto/schema/rpc/availability.ts';
+import { excessKeys } from '../fair-order.ts';
 import { healths } from './health.ts';
 import { keptFromRecordedMs, type RecordTime } from './time.ts';
 import { statusNow, type Track } from './track.ts';
@@ -70,8 +71,8 @@ export interface AvailabilityState {
 
 export const subjectKinds = ['service', 'node'] as const;
 /**
- * Maximum number of removed services, and separately of removed nodes, whose history is kept. Beyond that, the history
- * that was removed first is deleted.
+ * Maximum number of removed services, and separately of removed nodes, whose history is kept. Beyond that, the histories
+ * that were removed first are deleted; for services, those of the hosts that have the most.
  */
 export const removedMax = 10_000;
 
@@ -100,10 +101,15 @@ export function putTrack(tracks: Tracks, name: string, row: Track, time: RecordT
   removed.set(name, row);
   const keptRecordedMs = keptFromRecordedMs(time);
   for (const [oldest, { recent }] of removed) {
-    const [removedRecordedMs] = recent.at(-1)!;
-    if (removedRecordedMs >= keptRecordedMs && removed.size <= removedMax) break;
-    if (removedRecordedMs >= keptRecordedMs)
-      tracks.forgottenRecordedMs = Math.max(tracks.forgottenRecordedMs, removedRecordedMs);
+    if (recent.at(-1)![0] >= keptRecordedMs) break;
     removed.delete(oldest);
+  }
+  if (removed.size <= removedMax) return;
+  // Finding the hosts with the most services reads all histories, so 500 are deleted at once.
+  const excess =
+    row.node === undefined ? [removed.keys().next().value!] : excessKeys(removed, removedMax - 500);
+  for (const key of excess) {
+    tracks.forgottenRecordedMs = Math.max(tracks.forgottenRecordedMs, removed.get(key)!.recent.at(-1)![0]);
+    removed.delete(key);
   }
 }

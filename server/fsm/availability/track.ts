@@ -35,6 +35,8 @@ export const track = z
     missed: z.tuple([z.int(), z.int()]).readonly().nullable(),
     /** Copied from the catalog row of a target or cron job, so that reports still know its kind after its removal. */
     appliedAs: nodeRow.shape.appliedAs,
+    /** For a service, the host of its first instance. After its removal, the history counts toward that host's share of `removedMax`. */
+    node: z.string().optional(),
   })
   .readonly();
 export type Track = z.infer<typeof track>;
@@ -90,9 +92,10 @@ export function withMinimum(known: Track, minimum: number, time: RecordTime): Tr
   const last = known.recent.at(-1)!;
   if (last[minimumColumn] === minimum) return known;
   const fromRecordedMs = time.nowRecordedMs - last[0] < 1_000 ? last[0] : time.nowRecordedMs;
-  return changed(known, fromRecordedMs, Number.POSITIVE_INFINITY, time, (row) => {
+  const history = changed(known, fromRecordedMs, Number.POSITIVE_INFINITY, time, (row) => {
     row[minimumColumn] = minimum;
   });
+  return { ...known, ...history };
 }
 
 export function statusNow({ recent }: Track): Status {

@@ -44,9 +44,10 @@ export function applyRetire(
   }
   change.markChanged('problems');
   const isRevoked = (row?.state !== 'alive' || evenIfAlive === true) && revokeNode(change, node);
+  let hadInstances = false;
   // The host may have left by itself in order to keep what it has registered, so its state does not matter here.
   if (evenIfAlive && state.revokedNames.has(node)) {
-    forgetInstances(change, node, () => true);
+    hadInstances = forgetInstances(change, node, () => true);
     if (row?.state === 'left' && !state.servers.has(row.id)) catalog.clearNode(node, change.index);
     change.markChanged('catalog');
   }
@@ -57,5 +58,5 @@ export function applyRetire(
     return { isRetired: true, isRevoked };
   }
   if (row?.state === 'alive' && isLeaving) state.retiringNodes.set(node, state.clusterMs + retiringMs);
-  return { isRetired: retireAbsent(change, node, 'operator'), isRevoked };
+  return { isRetired: retireAbsent(change, node, 'operator') || hadInstances, isRevoked };
 }

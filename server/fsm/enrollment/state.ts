@@ -19,9 +19,10 @@ export interface EnrollmentState {
   revokedKeys: Map<string, string>;
   /**
    * Names of removed nodes, oldest first. Their hosts still have the gossip key, so this list keeps gossip from adding
-   * them to the catalog again. A name is dropped when an agent calls the servers with a token for that name.
+   * them to the catalog again. A name is dropped when an agent calls the servers with a token for that name. The value is
+   * the id of the join token with which the node had enrolled.
    */
-  revokedNames: Set<string>;
+  revokedNames: Map<string, string>;
 }
 
 export type EnrollmentChange = Change<EnrollmentState & { acl: AclState }>;
@@ -100,7 +101,7 @@ export function revokeNode(change: EnrollmentChange, node: string): boolean {
   enrolledNodes.delete(node);
   removeTokens(change, row);
   revokedKeys.set(row.publicKey, node);
-  revokedNames.add(node);
+  revokedNames.set(node, row.joinTokenId);
   for (const revoked of [revokedKeys, revokedNames])
     if (revoked.size > revokedKeysMax) revoked.delete(revoked.keys().next().value!);
   change.markChanged('enrollment');

@@ -21,6 +21,7 @@ import type { NodeExitsState } from '../catalog/node-exits.ts';
 import type { Change } from '../change.ts';
 import { withMovedTimes } from '../move-times.ts';
 import { type ApplyResult, reject, unchanged } from '../outcome.ts';
+import { forgetInstances, hostsOfRemovedInstances } from '../problems/forget-instances.ts';
 import type { ProblemsState } from '../problems/state.ts';
 import { sharedLimits, tooMany } from '../shared-limits.ts';
 import { commandList, defineTable, type RestoreContext } from '../table.ts';
@@ -41,7 +42,11 @@ const initBody = tokenFields.extend({
 });
 const enrollBody = tokenFields.extend({ host: enrollingHost, joinSecretHash: boundedName });
 const readmitBody = tokenFields.extend({ host: enrollingHost, services: enrolledNode.shape.services });
-const admitBody = z.object({ node: boundedName });
+const admitBody = z.object({
+  node: boundedName,
+  /** The token with which the agent has called, or '' for a caller that needs none, such as a server. */
+  accessorId: boundedName,
+});
 const tokenCreateBody = z.object({ token: joinTokenDraft });
 const tokenRevokeBody = z.object({ id: boundedName, withHosts: z.boolean().optional() });
 
@@ -52,7 +57,7 @@ export const enrollmentTable = defineTable({
     joinTokens: new Map(),
     enrolledNodes: new Map(),
     revokedKeys: new Map(),
-    revokedNames: new Set(),
+    revokedNames: new Map(),
   }),
   records: {
     caFingerprint: {
@@ -78,9 +83,9 @@ export const enrollmentTable = defineTable({
       load: ({ revokedKeys }, row) => revokedKeys.set(...row),
     },
     revokedName: {
-      schema: z.string(),
+      schema: z.tuple([z.string(), z.string()]),
       save: ({ revokedNames }) => revokedNames,
-      load: ({ revokedNames }, name) => revokedNames.add(name),
+      load: ({ revokedNames }, row) => revokedNames.set(...row),
     },
   },
   restore: restoreEnrollment,
@@ -121,9 +126,9 @@ function restoreEnrollment(
     state.revokedKeys = new Map([...saved.revokedKeys, ...state.revokedKeys]);
     const rows = [...saved.enrolledNodes, ...state.enrolledNodes];
     state.enrolledNodes = new Map(rows.filter(([, row]) => !state.revokedKeys.has(row.publicKey)));
-    for (const name of saved.revokedNames)
+    for (const [name, tokenId] of saved.revokedNames)
       if (!state.enrolledNodes.has(name) && catalogBefore.node(name) === undefined)
-        state.revokedNames.add(name);
+        state.revokedNames.set(name, tokenId);
   }
   for (const token of [...acl.tokens.values()]) {
     if (token.enrolled === undefined) continue;
@@ -247,11 +252,18 @@ function applyTokenRevoke(
     if (!isServer) applyRetire(change, { node, isLeaving: false, evenIfAlive: true });
     (isServer ? servers : revoked).push(node);
   }
+  // A host that has left for good is no longer enrolled, but its deregistered instances still count as failed.
+  for (const node of withHosts ? hostsOfRemovedInstances(state) : [])
+    if (state.revokedNames.get(node) === id && !state.enrolledNodes.has(node))
+      forgetInstances(change, node, () => true);
   return { revoked: revoked.slice(0, listedHostsMax), revokedCount: revoked.length, servers };
 }
 
 /** Allows the name of a removed node again, after an agent with a valid token for that name has called the servers. */
-function applyAdmit({ state }: TableChange, { node }: z.infer<typeof admitBody>): ApplyResult {
+function applyAdmit({ state }: TableChange, { node, accessorId }: z.infer<typeof admitBody>): ApplyResult {
+  // A call that was authorized before the revocation must not undo the revocation.
+  if (accessorId !== '' && !state.acl.tokens.has(accessorId))
+    return reject('PERMISSION_DENIED', `Permission denied: ${node} was removed from the cluster`);
   return state.revokedNames.delete(node) ? {} : unchanged;
 }
 

@@ -6,10 +6,17 @@ import { end, momentOf } from './lifecycle.ts';
 import { registeredCount } from './removed-instances.ts';
 import { instancesOf } from './service-instances.ts';
 import { retireService, updateService } from './services.ts';
-import { type ProblemChange, rowWithKey } from './state.ts';
+import { type ProblemChange, type ProblemsState, type RemovedInstances, rowWithKey } from './state.ts';
 
-/** Forgets the stopped and the deregistered instances that the node had of the services for whose names `fits` is true. */
-export function forgetInstances(change: ProblemChange, node: string, fits: (name: string) => boolean): void {
+/**
+ * Forgets the stopped and the deregistered instances that the node had of the services for whose names `fits` is true.
+ * Returns false if there were none.
+ */
+export function forgetInstances(
+  change: ProblemChange,
+  node: string,
+  fits: (name: string) => boolean,
+): boolean {
   const { state } = change;
   // Take in the instances that this command has deregistered.
   change.informTables();
@@ -24,25 +31,9 @@ export function forgetInstances(change: ProblemChange, node: string, fits: (name
     });
   }
   for (const [name, removed] of [...state.removedInstances]) {
-    const hosts = removed.hosts.filter((host) => host.node !== node);
-    const hadInstance = hosts.length < removed.hosts.length || removed.subject.nodes?.includes(node);
-    if (!hadInstance || !fits(name)) continue;
+    if (!hostsOf(removed).includes(node) || !fits(name)) continue;
     names.add(name);
-    const last = hosts.at(-1);
-    if (last === undefined) {
-      retireService(change, name, 'operator');
-      continue;
-    }
-    const own = change.catalog.servicesOf(node).filter((row) => row.name === name).length;
-    const others = hosts.reduce((sum, { count }) => sum + count, registeredCount(state, name) - own);
-    state.removedInstances.set(name, {
-      subject: last.subject,
-      node: last.node,
-      minPassing: last.minPassing,
-      expected: Math.min(removed.expected, others),
-      causes: removed.causes.filter((key) => rowWithKey(state, key)?.subject.node !== node),
-      hosts,
-    });
+    forgetRemovals(change, name, node, 'operator');
   }
   for (const name of names) {
     const isGone =
@@ -51,4 +42,41 @@ export function forgetInstances(change: ProblemChange, node: string, fits: (name
     if (isGone) end(change, state.problems.get('')?.get(name), momentOf(change), '');
     else updateService(change, name);
   }
+  return names.size > 0;
+}
+
+/** Stops counting the deregistered instances that one node had of the service `name`. Call `updateService` afterwards. */
+export function forgetRemovals(
+  change: ProblemChange,
+  name: string,
+  node: string,
+  cause: 'operator' | 'overflow',
+): void {
+  const { state } = change;
+  const removed = state.removedInstances.get(name)!;
+  const hosts = removed.hosts.filter((host) => host.node !== node);
+  const last = hosts.at(-1);
+  if (last === undefined) {
+    retireService(change, name, cause);
+    return;
+  }
+  const own = change.catalog.servicesOf(node).filter((row) => row.name === name).length;
+  const others = hosts.reduce((sum, { count }) => sum + count, registeredCount(state, name) - own);
+  state.removedInstances.set(name, {
+    subject: last.subject,
+    node: last.node,
+    minPassing: last.minPassing,
+    expected: Math.min(removed.expected, others),
+    causes: removed.causes.filter((key) => rowWithKey(state, key)?.subject.node !== node),
+    hosts,
+  });
+}
+
+/** Returns the hosts that had instances of a service whose deregistered instances count as failed. */
+export function hostsOfRemovedInstances({ removedInstances }: ProblemsState): Set<string> {
+  return new Set([...removedInstances.values()].flatMap(hostsOf));
+}
+
+function hostsOf({ hosts, subject }: RemovedInstances): string[] {
+  return [...hosts.map(({ node }) => node), ...(subject.nodes ?? [])];
 }

@@ -12,6 +12,8 @@ import type { HealthEvent } from '../../../proto/schema/event.ts';
 import { withoutMiddle } from '../../../proto/text/shorten.ts';
 import { withKeys } from '../../../proto/with-keys.ts';
 import type { Change } from '../change.ts';
+import { excessKeys } from '../fair-order.ts';
+import { hostOf } from './problem-index.ts';
 import { afterSlowRestart, endClusterMsOf, isStarting } from './start-period.ts';
 import {
   counted,
@@ -44,7 +46,7 @@ const deregisteredMs = 30_000;
 const keepEndedMs = 10 * 60_000;
 /**
  * Maximum number of ended problems that are kept after a newer problem has replaced them
- * (`ProblemsState.earlierProblems`). Beyond this number, the oldest is dropped.
+ * (`ProblemsState.earlierProblems`). Beyond this number, the oldest of the hosts that have the most are dropped.
  */
 const earlierMax = 10_000;
 /** Maximum number of characters of a check's output that a problem stores. */
@@ -246,6 +248,6 @@ export function put(change: ProblemChange, row: ProblemRow): ProblemRow {
 function keepEarlier({ state }: ProblemChange, row: ProblemRow): void {
   storeEarlierRow(state, row);
   if (state.earlierProblems.size <= earlierMax) return;
-  const [oldest] = state.earlierProblems.values();
-  deleteRow(state, oldest!);
+  const hosts = new Map(Array.from(state.earlierProblems, ([id, each]) => [id, { node: hostOf(each) }]));
+  for (const id of excessKeys(hosts, 0.9 * earlierMax)) deleteRow(state, state.earlierProblems.get(id)!);
 }

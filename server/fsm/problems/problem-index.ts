@@ -5,14 +5,19 @@
  * The indexes are not saved in snapshots. Their order therefore differs between servers: sort with `byBeginning` wherever it matters.
  */
 
+import type { ProblemSubject } from '../../../proto/schema/rpc/problems.ts';
+import { subjectLength } from './subject.ts';
+
 /** The fields of a `ProblemRow` that decide its place in the indexes. */
 interface Indexed {
-  readonly subject: Readonly<Record<'node' | 'check' | 'checkName' | 'serviceName', string>>;
+  readonly subject: ProblemSubject;
+  readonly output: string;
+  readonly causes: readonly string[];
   readonly id: string;
   readonly key: string;
   readonly offset: number;
   readonly paused: string;
-  readonly ended: { readonly status: string } | null;
+  readonly ended: { readonly status: string; readonly output: string } | null;
   readonly expiresClusterMs: number | null;
 }
 
@@ -63,6 +68,50 @@ class Groups<Row> {
   }
 }
 
+/** The least number of characters that a problem counts, so that a limit for the size also limits the number of problems. */
+const rowLengthMin = 1_024;
+
+/** The ended and paused problems of each host, with their sizes in characters. */
+class InactiveProblems<Row extends Indexed> {
+  readonly #byHost = new Map<string, { length: number; readonly rows: Map<Row, number> }>();
+
+  lengthOf(host: string): number {
+    return this.#byHost.get(host)?.length ?? 0;
+  }
+
+  rowsOf(host: string): Row[] {
+    return [...(this.#byHost.get(host)?.rows.keys() ?? [])];
+  }
+
+  add(row: Row): void {
+    if (!isInactive(row)) return;
+    const host = hostOf(row);
+    const own = this.#byHost.get(host) ?? { length: 0, rows: new Map<Row, number>() };
+    let length =
+      subjectLength(row.subject) + row.key.length + row.output.length + (row.ended?.output.length ?? 0);
+    for (const key of row.causes) length += key.length;
+    length = Math.max(length, rowLengthMin);
+    own.length += length - (own.rows.get(row) ?? 0);
+    own.rows.set(row, length);
+    this.#byHost.set(host, own);
+  }
+
+  delete(row: Row): void {
+    const own = isInactive(row) ? this.#byHost.get(hostOf(row)) : undefined;
+    if (own === undefined) return;
+    own.length -= own.rows.get(row) ?? 0;
+    if (own.rows.delete(row) && own.rows.size === 0) this.#byHost.delete(hostOf(row));
+  }
+}
+
+/** The host that alone has caused a problem, or '' for a service with instances on several hosts. */
+export function hostOf({ subject: { node, nodes } }: Indexed): string {
+  return nodes?.length === 1 ? nodes[0]! : node;
+}
+
+/** The paused problem of a service that still has instances stays active, because the catalog limits the number of such services. */
+const isInactive = ({ subject, paused, ended }: Indexed) =>
+  ended !== null || (subject.node === '' ? paused === 'deregistered' : paused !== '');
 const isMoved = ({ key, subject }: Indexed) =>
   key.slice(key.indexOf('/') + 1) !== (subject.node === '' ? subject.serviceName : subject.check);
 const isDeregistered = ({ paused, ended }: Indexed) => paused === 'deregistered' || ended?.status === '';
@@ -79,6 +128,8 @@ export class ProblemIndex<Row extends Indexed> {
   readonly ended = new Deadlines<Row>();
   /** The paused problems, by the time at which they end. */
   readonly paused = new Deadlines<Row>();
+  /** The problems that `host-limits.ts` limits. */
+  readonly inactive = new InactiveProblems<Row>();
   /** The problems whose key does not end with the present id of their check, by key. */
   readonly #moved = new Groups<Row>();
   /** The problems of deregistered checks, by `namesOf`. */
@@ -97,6 +148,7 @@ export class ProblemIndex<Row extends Indexed> {
   add(row: Row): void {
     this.#deadlinesOf(row)?.add(row);
     this.#setOf(row)?.add(row);
+    this.inactive.add(row);
     if (isMoved(row)) this.#moved.add(row.key, row);
     if (isDeregistered(row)) this.#deregistered.add(namesOf(row.subject), row);
   }
@@ -105,6 +157,7 @@ export class ProblemIndex<Row extends Indexed> {
     if (row === undefined) return;
     this.#deadlinesOf(row)?.delete(row);
     this.#setOf(row)?.delete(row);
+    this.inactive.delete(row);
     if (isMoved(row)) this.#moved.delete(row.key, row);
     if (isDeregistered(row)) this.#deregistered.delete(namesOf(row.subject), row);
   }

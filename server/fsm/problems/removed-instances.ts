@@ -6,6 +6,7 @@
 
 import { startPeriodDefaultMs, stoppingMs } from '../../../proto/schema/constants.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
+import { dataSize } from '../../catalog/data-size.ts';
 import { momentOf } from './lifecycle.ts';
 import { isCrashLoop, isStarting } from './start-period.ts';
 import { counted, type ProblemChange, type ProblemRow, rowsOf } from './state.ts';
@@ -67,9 +68,11 @@ export function onInstanceRemoved(change: ProblemChange, event: HealthEvent): vo
   const hosts = state.removedInstances.get(name)?.hosts ?? [];
   // Routes have selected the instance by the labels of its first check, which need not be the failing check.
   const check = catalog.instanceLabels.firstRemovedCheck(node, id);
+  const subject = serviceSubject(change, instance.row, check && [check]);
   const host = {
     node,
-    subject: serviceSubject(change, instance.row, check && [check]),
+    subject,
+    bytes: dataSize([subject, problem.subject, causes.map(({ key }) => key)]),
     minPassing: instance.row.minPassing ?? null,
     count: (hosts.find((each) => each.node === node)?.count ?? 0) + 1,
   };

@@ -136,8 +136,8 @@ export const removedInstances = z.object({
   expected: count,
   /** The keys of the problems that kept the last removed instance out of service discovery. */
   causes: names,
-  /** For each host, the instance that it removed last, and how many it has removed. The newest removal comes last. */
-  hosts: z.array(formerInstance.extend({ count })),
+  /** For each host, the instance that it removed last, how many it has removed, and the size that `host-limits.ts` counts. The newest comes last. */
+  hosts: z.array(formerInstance.extend({ count, bytes: count })),
 });
 export type RemovedInstances = Readonly<z.infer<typeof removedInstances>>;
 

@@ -14,6 +14,7 @@ import type { ApplyResult } from '../outcome.ts';
 import { defineTable } from '../table.ts';
 import { endRemovedFleetChecks, onCheckStatus, onChecksRemoved, refreshChecks } from './checks.ts';
 import { applyExpire } from './deadlines.ts';
+import { limitHosts } from './host-limits.ts';
 import { servicesOfMissingNodes } from './missing-instances.ts';
 import { onNodeEvent } from './nodes.ts';
 import { ProblemIndex } from './problem-index.ts';
@@ -129,6 +130,7 @@ export const problemsTable = defineTable({
     const ofMissingNodes = servicesOfMissingNodes(change);
     const names = ofMissingNodes.length === 0 ? services : new Set([...services, ...ofMissingNodes]);
     for (const name of names) updateService(change, name);
+    limitHosts(change, changed);
     for (const name of excessKeys(change.state.removedInstances, removedServicesMax))
       retireService(change, name, 'overflow');
   },

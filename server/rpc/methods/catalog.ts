@@ -30,7 +30,8 @@ export const catalogMethods = defineMethods(catalogRpc, {
     access: requireWrite,
     runsOn: 'leader',
     idempotency: ({ idempotencyKey }) => (idempotencyKey === null ? 'notIdempotent' : 'idempotent'),
-    handle: async ({ body, idempotencyKey }, { context, consensus, caller }) => {
+    handle: async ({ body, idempotencyKey }, request) => {
+      const { context, consensus, caller } = request;
       if (body.kind === 'catalog.register') limitRegisteredChecks(body.checks.length);
       refuseReservedWrite(body, consensus.fsm.state.catalog);
       const { rateLimits, sizeLimit } = leaderTasksOf(context);
@@ -44,9 +45,10 @@ export const catalogMethods = defineMethods(catalogRpc, {
       const writer: Writer = access.allows('node:write', node)
         ? { kind: 'node', node }
         : { kind: 'token', node, accessorId: access.accessorId };
-      const { index, offset } = await rateLimits.write(writer, costOf(body, events), () =>
-        proposeUnlessRefused(consensus, command, idempotencyKey, writeBytesMax),
-      );
+      const { index, offset } = await rateLimits.write(writer, costOf(body, events), () => {
+        request.authorize();
+        return proposeUnlessRefused(consensus, command, idempotencyKey, writeBytesMax);
+      });
       return { index, offset };
     },
   },

@@ -56,7 +56,7 @@ export const journalMethods = defineMethods(journalRpc, {
         throw new ExpectedError('TOO_LARGE', `journal records have more than ${deliveryBytesMax} bytes`);
       const { lostHistory, sizeLimit } = leaderTasksOf(context);
       await lostHistory.checkAgent(params.identity.node, params.seenIndex);
-      await leaderTasksOf(context).liveness().ensureNode(params.identity);
+      await ensureNode(request, params.identity);
       const current = () => {
         const { identity, journalId, records } = afterWait(params, Math.round(clock.nowMs() - receivedMs));
         return { kind: 'journal', v: 1, identity, journalId, records, limit: sizeLimit } as const;
@@ -96,7 +96,7 @@ export const journalMethods = defineMethods(journalRpc, {
     idempotency: 'idempotent',
     readBarrier: 'default',
     handle: async (params, request) => {
-      const { context, consensus, caller } = request;
+      const { context, consensus } = request;
       const { identity } = params;
       const sentRows = params.services.length + params.checks.length;
       if (sentRows > comparedRowsMax)
@@ -104,10 +104,7 @@ export const journalMethods = defineMethods(journalRpc, {
           'TOO_LARGE',
           `one request may compare ${comparedRowsMax} services and checks`,
         );
-      // Check the permission again. The node may have been revoked during the read barrier, and `ensureNode` would let
-      // it back in.
-      requireOwnNode(context, caller, identity);
-      await leaderTasksOf(context).liveness().ensureNode(identity);
+      await ensureNode(request, identity);
       // The services and checks of a node that has left were removed from the catalog. Comparing them only makes sense
       // once gossip reports the node as alive again.
       if (consensus.fsm.state.catalog.node(identity.node)?.state === 'left') {
@@ -124,6 +121,11 @@ export const journalMethods = defineMethods(journalRpc, {
     },
   },
 });
+
+function ensureNode(request: MethodRequest, identity: AgentIdentity): Promise<void> {
+  request.authorize();
+  return leaderTasksOf(request.context).liveness().ensureNode(identity, request.caller.access().accessorId);
+}
 
 /** Proposes a comparison, and repeats it until all obsolete rows are removed. Other writes can run in between. */
 async function proposeComparison(

@@ -13,13 +13,15 @@ import { proposeUnlessRefused } from './propose-unless-refused.ts';
  * `RaftNode.propose`.
  */
 export function proposeForNode<Body extends CommandBody>(
-  { context, consensus }: MethodRequest,
+  request: MethodRequest,
   node: string,
   command: Body,
   events: number,
   current: () => Body = () => command,
 ): Promise<CommandResultOf<Body['kind']>> {
-  return leaderTasksOf(context).rateLimits.write({ kind: 'node', node }, costOf(command, events), () =>
-    proposeUnlessRefused(consensus, current()),
-  );
+  const { context, consensus } = request;
+  return leaderTasksOf(context).rateLimits.write({ kind: 'node', node }, costOf(command, events), () => {
+    request.authorize();
+    return proposeUnlessRefused(consensus, current());
+  });
 }

@@ -353,3 +353,12 @@ test.each([
   };
   expect((await dns.ask('web.service.consul')).answers).toHaveLength(count);
 });
+
+test('an instance with an impossible port or weight does not spoil the answer about the others', async () => {
+  const dns = await DnsHarness.create();
+  dns.node('a', '10.0.0.1', { name: 'web', port: 65_536 });
+  dns.node('b', '10.0.0.2', { name: 'web', port: 80, weights: { passing: -1, warning: 1 } });
+  expect((await dns.ask('web.service.consul', 'SRV')).answers).toEqual([
+    'web.service.consul 0 SRV 1 0 80 b.node.dc1.consul',
+  ]);
+});

@@ -219,3 +219,11 @@ test('a packet to port 0 is counted and dropped', async () => {
   transport.send({ host: '127.0.0.1', port: 0 }, Uint8Array.of(1));
   expect(transport.counters.packetsUnsendable).toBe(1);
 });
+
+test('an address that Node.js refuses is a failed exchange or an unsendable packet', async () => {
+  const transport = await open();
+  const to = { host: '127.0.0.1', port: 65_536 };
+  expect(await ask(transport, to, 'hello.')).toBe('failed: error');
+  transport.send(to, Buffer.from('hello'));
+  expect(transport.counters.packetsUnsendable).toBe(1);
+});

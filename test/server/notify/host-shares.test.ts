@@ -1,5 +1,5 @@
 /** The host `app` reports many or large failures, and the check `disk` on `web` really fails. */
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import type { OwnCheck } from '../../../proto/schema/catalog.ts';
 import { causeOf } from '../../../server/fsm/problems/dependencies.ts';
 import { alertsOf } from '../../../server/notify/receivers/alertmanager-alert.ts';
@@ -176,4 +176,16 @@ test('the search for a cause gives up on a host with hundreds of dependencies am
   }));
   expect(causeOf(run.fsm.fsm.state, { node: 'app', check: 'c20' })?.check).toBe('c29');
   expect(causeOf(run.fsm.fsm.state, { node: 'app', check: 'c0' })).toBeNull();
+});
+
+test('the incident of a problem that is deleted for the limit of its host is resolved', () => {
+  const run = new Scenario();
+  flood(run, 1);
+  run.disk('passing', 4);
+  expect(run.take()).toEqual(['ops firing 1: app (1)']);
+  const lengthOf = vi.spyOn(run.fsm.fsm.state.problemIndex.inactive, 'lengthOf').mockReturnValue(Infinity);
+  flood(run, 0);
+  lengthOf.mockRestore();
+  run.disk('passing', 120);
+  expect(run.take()).toEqual([expect.stringMatching(/^ops (resolved|closed) /)]);
 });

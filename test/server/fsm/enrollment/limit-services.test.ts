@@ -201,3 +201,48 @@ test.each<[string, CommandBody]>([
   expect(run.fsm.state.catalog.checksOf('app')).toEqual([]);
   expect(run.open()).toEqual([]);
 });
+
+test('only a token that still exists allows the name of a revoked host again', () => {
+  const run = new Cluster('any');
+  const { enrolledNodes, revokedNames } = run.fsm.state;
+  const admit = () =>
+    ({
+      kind: 'enrollment.admit',
+      v: 1,
+      node: 'app',
+      accessorId: enrolledNodes.get('app')!.accessorIds.agent,
+    }) as const;
+  const delayed = admit();
+  run.revoke();
+  run.apply(delayed);
+  expect(revokedNames.has('app')).toBe(true);
+  run.apply({
+    kind: 'enrollment.enroll',
+    v: 1,
+    ...applicant('app', 'any', 'client', 'new'),
+    ...tokenFields(),
+  });
+  run.apply(admit());
+  expect(revokedNames.has('app')).toBe(false);
+});
+
+test.each(['host', 'join token'])(
+  'the failed instances of a host that has left for good count until the %s is revoked',
+  (revoked) => {
+    const run = new Cluster('any');
+    const [own, other] = run.fsm.state.joinTokens.keys();
+    run.register('web', 'a', 'passing', { minPassing: '100%' });
+    run.register('app', 'b', 'critical');
+    run.wait(70);
+    run.deregister('app', 'b');
+    run.apply({ kind: 'node.retire', v: 1, node: 'app', isLeaving: true });
+    run.shutDown('app');
+    run.loadOwnSnapshot();
+    run.apply({ kind: 'joinToken.revoke', v: 1, id: other!, withHosts: true });
+    run.apply({ kind: 'joinToken.revoke', v: 1, id: own! });
+    expect(run.down).toEqual(['shop']);
+    if (revoked === 'host') run.revoke();
+    else run.apply({ kind: 'joinToken.revoke', v: 1, id: own!, withHosts: true });
+    expect(run.down).toEqual([]);
+  },
+);

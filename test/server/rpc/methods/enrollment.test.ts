@@ -1,11 +1,12 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { encode } from '../../../../proto/codec.ts';
 import type { RpcPeer } from '../../../../proto/rpc.ts';
 import { viewState } from '../../../../server/fsm/snapshot.ts';
+import { LostHistory } from '../../../../server/leader/lost-history.ts';
 import { startApi } from '../../../agent/http/harness.ts';
 import { TestCluster, until } from '../../cluster.ts';
 import { applicant, hostOf, joinTokenOf } from '../../enrollment/fixtures.ts';
-import { FsmHarness } from '../../fsm-harness.ts';
+import { FsmHarness, identityOf } from '../../fsm-harness.ts';
 import { forwarded } from '../forwarded.ts';
 
 async function start() {
@@ -117,4 +118,41 @@ test('a host that is enrolled again after a restore keeps the allowed services o
   );
   const hosts = await until(cluster, follower.rpc.call('GET /v1/enrollment/services', forwarded()));
   expect(hosts).toEqual([{ Node: 'web-1', Services: ['shop'] }]);
+});
+
+async function startWithHost() {
+  const { cluster, leader, enroll } = await start();
+  await enroll(applicant('web-1'));
+  const peer: RpcPeer = {
+    kind: 'agent',
+    node: 'web-1',
+    nodeId: 'id-web-1',
+    clusterId: '',
+    token: 'web-1-agent',
+  };
+  const deliver = (address = '10.0.0.1') =>
+    until(
+      cluster,
+      leader.handlers!.calls['journal.deliver'](
+        { identity: { ...identityOf('web-1'), address }, journalId: 'j', records: [] },
+        peer,
+      ),
+    );
+  return { leader, deliver };
+}
+
+test('a host must state an IP address', async () => {
+  const { deliver } = await startWithHost();
+  for (const address of ['', 'web.example', '10.0.0.256'])
+    await expect(deliver(address)).rejects.toThrow('must be an IP address');
+  await deliver('fe80::1%eth0');
+});
+
+test('a call that waits while its host is revoked does not bring the host back', async () => {
+  const { leader, deliver } = await startWithHost();
+  vi.spyOn(LostHistory.prototype, 'checkAgent').mockImplementationOnce(async () => {
+    await leader.rpc.call('node.retire', { node: 'web-1', evenIfAlive: true });
+  });
+  await expect(deliver()).rejects.toMatchObject({ code: 'TOKEN_UNKNOWN' });
+  expect(leader.consensus.fsm.state.revokedNames.has('web-1')).toBe(true);
 });
