@@ -31,6 +31,8 @@ const sourceLengthMax = 200;
 const observedAddressLogMs = 60_000;
 /** Minimum time between two reports that gossip has this node's name at another address. Each report writes an event. */
 const nameClaimReportMs = 60_000;
+/** Minimum time between two log lines about messages that were dropped for the same reason. */
+const droppedLogMs = 60_000;
 
 /**
  * An address from which another member receives this agent's packets, although this agent advertises a different
@@ -60,6 +62,7 @@ export interface GossipThreadMessagesPorts {
 export class GossipThreadMessages {
   readonly #ports: GossipThreadMessagesPorts;
   readonly #observedAddresses = new Map<string, ObservedAddress>();
+  readonly #droppedLoggedMs = { error: Number.NEGATIVE_INFINITY, overload: Number.NEGATIVE_INFINITY };
   #secondAgentMs = Number.NEGATIVE_INFINITY;
   #claimReportedMs = Number.NEGATIVE_INFINITY;
   #addressLoggedMs = Number.NEGATIVE_INFINITY;
@@ -118,6 +121,18 @@ export class GossipThreadMessages {
         checks.report('stalled', text);
         return;
       }
+      case 'error':
+        if (this.#mayLogDropped('error'))
+          logger.error('dropped a gossip message because of a bug in rollcall; please report it', {
+            stack: message.stack,
+          });
+        return;
+      case 'overload':
+        if (this.#mayLogDropped('overload'))
+          logger.warn(
+            'dropped gossip events, queries or reports that arrived faster than this agent can handle them',
+          );
+        return;
       case 'refused':
         logger.warn(message.message);
         return;
@@ -135,6 +150,13 @@ export class GossipThreadMessages {
       other,
       `an agent at ${other.address} also uses the node name ${other.name}, so its host is not monitored: ${this.#ports.nameAdvice}`,
     );
+  }
+
+  #mayLogDropped(reason: 'error' | 'overload'): boolean {
+    const nowMs = this.#ports.clock.nowMs();
+    if (nowMs - this.#droppedLoggedMs[reason] < droppedLogMs) return false;
+    this.#droppedLoggedMs[reason] = nowMs;
+    return true;
   }
 
   #onNameClaim(other: ConflictingNode): void {

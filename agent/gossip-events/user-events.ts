@@ -4,7 +4,7 @@
  */
 import { createHash } from 'node:crypto';
 import { isExpected } from '../../proto/errors.ts';
-import { compileRegex } from '../../proto/filter/regex.ts';
+import { compileRegex, RegexEffort } from '../../proto/filter/regex.ts';
 import {
   type ConsulEvent,
   consulEventPrefix,
@@ -83,14 +83,23 @@ export class RecentUserEvents {
     return inner !== undefined && this.#matches(inner) ? shape(inner, ltime) : undefined;
   }
 
+  /** Whether the filters select this node. Filters that are invalid, or together too costly, select no node. */
   #matches({ nodeFilter, serviceFilter, tagFilter }: ConsulEvent): boolean {
-    if (nodeFilter !== '' && !matches(nodeFilter, [this.#ports.node])) return false;
-    if (serviceFilter === '') return true;
-    return this.#ports
-      .services()
-      .some(
-        ({ name, tags }) => matches(serviceFilter, [name]) && (tagFilter === '' || matches(tagFilter, tags)),
-      );
+    const effort = new RegexEffort();
+    try {
+      if (nodeFilter !== '' && !compileRegex(nodeFilter, effort).test(this.#ports.node)) return false;
+      if (serviceFilter === '') return true;
+      const service = compileRegex(serviceFilter, effort);
+      const tag = tagFilter === '' ? null : compileRegex(tagFilter, effort);
+      return this.#ports
+        .services()
+        .some(
+          ({ name, tags }) => service.test(name) && (tag === null || tags.some((text) => tag.test(text))),
+        );
+    } catch (error) {
+      if (isExpected(error)) return false;
+      throw error;
+    }
   }
 }
 
@@ -133,15 +142,4 @@ function idOf({ name, payload, ltime }: UserEvent): string {
     hash.slice(16, 20),
     hash.slice(20, 32),
   ].join('-');
-}
-
-/** Whether any of the texts matches the regular expression. An invalid expression matches nothing. */
-function matches(expression: string, texts: readonly string[]): boolean {
-  try {
-    const regex = compileRegex(expression);
-    return texts.some((text) => regex.test(text));
-  } catch (error) {
-    if (isExpected(error)) return false;
-    throw error;
-  }
 }

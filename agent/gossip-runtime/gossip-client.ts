@@ -20,9 +20,9 @@ import type {
   QueryResult,
   UserEvent,
 } from '../gossip/membership.ts';
+import { acknowledgingListener } from './flow-control.ts';
 import type { GossipHostPorts } from './gossip-host.ts';
 import { startHeartbeat } from './main-thread-watchdog.ts';
-import { slicedListener } from './sliced-listener.ts';
 import {
   type CallName,
   deserializeError,
@@ -32,11 +32,14 @@ import {
   type GossipThreadMessage,
   type KeyringChange,
   type KeyringCopy,
+  reportingGuard,
   type ThreadChannel,
   type ToThread,
 } from './thread-messages.ts';
 
 export type { GossipThreadMessage } from './thread-messages.ts';
+
+import type { ErrorGuard } from '../gossip/error-guard.ts';
 
 export interface GossipStart extends Partial<GossipSettings> {
   readonly name: string;
@@ -93,6 +96,7 @@ export interface InProcess {
 
 /** Starts gossip, normally in its own thread. Rejects with a `ListenError` or an `ExpectedError`. */
 export async function startGossip(options: GossipStart, inProcess?: InProcess): Promise<GossipMembership> {
+  const isInProcess = options.inProcess || inProcess !== undefined || !canRunWorker;
   const settings: GossipSettings = {
     name: options.name,
     bind: options.bind,
@@ -102,15 +106,15 @@ export async function startGossip(options: GossipStart, inProcess?: InProcess): 
     config: options.config ?? {},
     keys: options.keys ?? [],
     isEnrolled: options.isEnrolled ?? false,
+    catchesErrors: options.catchesErrors ?? !isInProcess,
     label: options.label ?? '',
     // As in Consul, addresses without a port use the port of this agent.
     defaultPort: options.defaultPort ?? (options.bind.port || 8301),
     snapshotPath: options.snapshotPath ?? null,
     keyringPath: options.keyringPath ?? null,
   };
-  const isInProcess = options.inProcess || inProcess !== undefined || !canRunWorker;
   const thread = isInProcess ? startInProcess(settings, inProcess) : startWorker(settings);
-  return await GossipClient.connect(thread);
+  return await GossipClient.connect(thread, settings);
 }
 
 interface Thread {
@@ -125,7 +129,7 @@ function startWorker(settings: GossipSettings): Thread {
     // Limit V8's young generation to save memory. By default it grows to 48 MiB, but gossip creates little garbage.
     resourceLimits: { maxYoungGenerationSizeMb: 3 },
   });
-  // Crash the agent: an error in the gossip thread is a bug, and the agent cannot run without gossip.
+  // Crash the agent: an error that no guard has caught has ended the gossip thread, and the agent cannot run without gossip.
   worker.on('error', (error) => {
     throw error;
   });
@@ -134,7 +138,10 @@ function startWorker(settings: GossipSettings): Thread {
     channel: {
       post: (message) => worker.postMessage(message),
       onMessage: (listener) => {
-        worker.on('message', slicedListener(hostClock(), listener));
+        worker.on(
+          'message',
+          acknowledgingListener(hostClock(), listener, (ack) => worker.postMessage(ack)),
+        );
       },
     },
     end: async () => {
@@ -178,6 +185,7 @@ class GossipClient implements GossipMembership {
   readonly #thread: Thread;
   readonly #members = new Map<string, Member>();
   #list: readonly Member[] | null = null;
+  readonly #guard: ErrorGuard;
   readonly #selfName: string;
   readonly #pendingCalls = new Map<number, PendingCall>();
   readonly #changeListeners = new Set<(change: MembershipChange) => void>();
@@ -190,20 +198,25 @@ class GossipClient implements GossipMembership {
   #calls = 0;
   #stopping: Promise<void> | null = null;
 
-  constructor(thread: Thread, { local, self, ring }: Extract<FromThread, { ready: unknown }>['ready']) {
+  constructor(
+    thread: Thread,
+    settings: GossipSettings,
+    { local, self, ring }: Extract<FromThread, { ready: unknown }>['ready'],
+  ) {
     this.#thread = thread;
+    this.#guard = reportingGuard(settings, (message) => this.#receive({ message }));
     this.local = local;
     this.#selfName = self.name;
     this.#ring = ring;
     this.#members.set(self.name, self);
   }
 
-  static connect(thread: Thread): Promise<GossipClient> {
+  static connect(thread: Thread, settings: GossipSettings): Promise<GossipClient> {
     return new Promise((resolve, reject) => {
       let client: GossipClient | null = null;
       thread.channel.onMessage((message) => {
         if ('ready' in message) {
-          client = new GossipClient(thread, message.ready);
+          client = new GossipClient(thread, settings, message.ready);
           resolve(client);
         } else if ('failed' in message) {
           void thread.end();
@@ -336,29 +349,40 @@ class GossipClient implements GossipMembership {
   #receive(message: FromThread): void {
     if ('change' in message) this.#onChange(message.change);
     else if ('member' in message) this.#onMember(message.member);
-    else if ('userEvent' in message) for (const listener of this.#eventListeners) listener(message.userEvent);
+    else if ('userEvent' in message) this.#notify(this.#eventListeners, message.userEvent);
     else if ('ring' in message) this.#ring = message.ring;
-    else if ('message' in message) for (const listener of this.#messageListeners) listener(message.message);
+    else if ('message' in message) this.#onReport(message.message);
     else if ('query' in message) this.#respond(message);
     else if ('id' in message) this.#settle(message);
+  }
+
+  #notify<Value>(listeners: ReadonlySet<(value: Value) => void>, value: Value): void {
+    for (const listener of listeners) this.#guard(() => listener(value));
+  }
+
+  #onReport(report: GossipThreadMessage): void {
+    // The guard would report an exception to the same listener again, without end.
+    if (report.kind === 'error') for (const listener of this.#messageListeners) listener(report);
+    else this.#notify(this.#messageListeners, report);
   }
 
   #onMember(member: Member): void {
     this.#members.set(member.name, member);
     this.#list = null;
-    if (member.state === 'suspect') for (const listener of this.#suspectListeners) listener(member);
+    if (member.state === 'suspect') this.#notify(this.#suspectListeners, member);
   }
 
   #onChange(change: MembershipChange): void {
     if (change.kind === 'reaped') this.#members.delete(change.member.name);
     else this.#members.set(change.member.name, change.member);
     this.#list = null;
-    for (const listener of this.#changeListeners) listener(change);
+    this.#notify(this.#changeListeners, change);
   }
 
   #respond({ query, name, payload, from }: Extract<FromThread, { query: number }>): void {
     let response: Uint8Array | null = null;
-    for (const listener of this.#queryListeners) response ??= listener({ name, payload, from });
+    for (const listener of this.#queryListeners)
+      response ??= this.#guard(() => listener({ name, payload, from })) ?? null;
     this.#thread.channel.post({ responseTo: query, payload: response });
   }
 

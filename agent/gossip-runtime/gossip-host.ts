@@ -10,6 +10,7 @@ import { hostRandom } from '../../proto/host-random.ts';
 import { RefusalLog } from '../../proto/listeners/refusal-log.ts';
 import { parseAddress } from '../../proto/text/address.ts';
 import { type GossipConfig, gossipProfiles } from '../gossip/config.ts';
+import type { ErrorGuard } from '../gossip/error-guard.ts';
 import { Gossip } from '../gossip/gossip.ts';
 import type { GossipEvent } from '../gossip/gossip-event.ts';
 import type { Keyring } from '../gossip/keyring.ts';
@@ -27,6 +28,7 @@ import {
   type GossipSettings,
   invitationPrefix,
   type KeyringCopy,
+  reportingGuard,
   serializeError,
   type ThreadChannel,
   type ToThread,
@@ -75,6 +77,7 @@ export class GossipHost {
   readonly #parts: HostParts;
   readonly #gossip: Gossip;
   readonly #openQueries = new Map<number, (payload: Uint8Array) => void>();
+  readonly #guard: ErrorGuard;
   #queries = 0;
   #postedKeys: GossipKeys;
   #saving: Promise<void> = Promise.resolve();
@@ -85,13 +88,15 @@ export class GossipHost {
     const { name, tags, label, advertise } = settings;
     this.#parts = parts;
     this.#postedKeys = [...keyring.keys];
+    this.#guard = reportingGuard(settings, (message) => parts.channel.post({ message }));
     this.#gossip = new Gossip({
       name,
       tags,
       label,
       config,
       keyring,
-      afterKeysSaved: (onSaved) => void this.#keysSaved().then(onSaved),
+      guard: this.#guard,
+      afterKeysSaved: (onSaved) => void this.#keysSaved().then(() => this.#guard(onSaved)),
       clock: ports.clock,
       random: ports.random,
       advertise: { host: advertise.host, port: advertise.port || transport.local.port },
@@ -232,13 +237,14 @@ export class GossipHost {
     if ('responseTo' in message) {
       const respond = this.#openQueries.get(message.responseTo);
       this.#openQueries.delete(message.responseTo);
-      if (message.payload !== null) respond?.(message.payload);
+      const { payload } = message;
+      if (payload !== null) this.#guard(() => respond?.(payload));
       return;
     }
     const { id, call, params } = message;
     const handle = this.#handlers[call] as (params: unknown) => Promise<unknown>;
     handle(params).then(
-      (result) => this.#parts.channel.post({ id, result }),
+      (result) => this.#parts.channel.post({ id, result, isUrgent: call === 'ping' }),
       (error: unknown) => this.#parts.channel.post({ id, error: serializeError(error) }),
     );
   }
@@ -273,7 +279,7 @@ export class GossipHost {
 
   #onQuery({ query, respond }: GossipEvent & { kind: 'query' }): void {
     this.#queries += 1;
-    if (this.#openQueries.size >= openQueriesMax) this.#openQueries.delete(this.#queries - openQueriesMax);
+    this.#openQueries.delete(this.#queries - openQueriesMax);
     this.#openQueries.set(this.#queries, respond);
     const payload = query.payload?.slice() ?? new Uint8Array(0);
     this.#parts.channel.post({ query: this.#queries, name: query.name, payload, from: query.sourceNode });

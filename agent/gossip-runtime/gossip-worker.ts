@@ -1,6 +1,7 @@
 /** The gossip thread. Only gossip runs in it, so the rest of the agent cannot delay the response to a probe. */
 import { parentPort, workerData } from 'node:worker_threads';
 import { assert } from '../../proto/assert.ts';
+import { type Acknowledgement, Outbox } from './flow-control.ts';
 import { GossipHost } from './gossip-host.ts';
 import { watchMainThread } from './main-thread-watchdog.ts';
 import type { FromThread, GossipSettings, ThreadChannel, ToThread } from './thread-messages.ts';
@@ -9,10 +10,14 @@ const { settings, heartbeats } = workerData as { settings: GossipSettings; heart
 assert(parentPort !== null, 'this file runs in a worker thread');
 const port = parentPort;
 
+const outbox = new Outbox((message) => port.postMessage(message));
 const channel: ThreadChannel<FromThread, ToThread> = {
-  post: (message) => port.postMessage(message),
+  post: (message) => outbox.post(message),
   onMessage: (listener) => {
-    port.on('message', listener);
+    port.on('message', (message: ToThread | Acknowledgement) => {
+      if ('handled' in message) outbox.acknowledge(message);
+      else listener(message);
+    });
   },
 };
 

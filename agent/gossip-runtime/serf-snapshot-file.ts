@@ -23,6 +23,8 @@ const gatherMs = 500;
  * write.
  */
 const intervalMs = 5_000;
+/** Maximum number of members in the file, which also has members of earlier runs. The oldest entry is dropped first. */
+export const snapshotMembersMax = 16_384;
 
 export interface SnapshotOptions {
   readonly disk: Disk;
@@ -65,10 +67,13 @@ export class SerfSnapshotFile {
   }
 
   note({ kind, member: { name, address } }: MembershipChange): void {
+    // Such a name would add lines of the sender's choice to the file.
+    if (name.includes('\n')) return;
     if (kind === 'joined' || kind === 'recovered' || kind === 'updated') {
       const known = this.#alive.get(name);
       if (known?.host === address.host && known.port === address.port) return;
       this.#alive.set(name, address);
+      if (this.#alive.size > snapshotMembersMax) this.#alive.delete(this.#alive.keys().next().value!);
     } else if (!this.#alive.delete(name)) return;
     this.noteTime();
   }

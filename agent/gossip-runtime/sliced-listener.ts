@@ -1,6 +1,6 @@
 /**
  * Handles the messages of the gossip thread in time slices. One push/pull can change thousands of members, and Node.js would
- * deliver all these messages before it runs a timer or reads a socket.
+ * deliver all these messages before it runs a timer or reads a socket. `flow-control.ts` limits how many messages can wait.
  */
 import type { Clock } from '../../proto/host.ts';
 

@@ -5,6 +5,7 @@ import type { Coordinate } from '../../proto/gossip/serf/coordinate.ts';
 import type { Endpoint } from '../../proto/host.ts';
 import type { PingResult } from '../../proto/schema/member-report.ts';
 import type { GossipConfig, GossipProfileName } from '../gossip/config.ts';
+import { type ErrorGuard, errorGuard } from '../gossip/error-guard.ts';
 import type { GossipEvent } from '../gossip/gossip-event.ts';
 import type {
   JoinResult,
@@ -34,6 +35,8 @@ export interface GossipSettings {
    * refuses Serf's keyring queries, and its error messages must not suggest setting `encrypt`.
    */
   readonly isEnrolled: boolean;
+  /** Whether an exception in the code for a gossip message is only reported. Default: true if gossip has its own thread. */
+  readonly catchesErrors: boolean;
   /** memberlist's label, which separates clusters; '' for none. */
   readonly label: string;
   /** Port to use for addresses that have no port. */
@@ -120,6 +123,10 @@ export type GossipThreadMessage =
   | { readonly kind: 'invitation'; readonly text: string }
   /** Incoming TCP streams were closed because a limit was reached. */
   | { readonly kind: 'refused'; readonly message: string }
+  /** An exception was caught, see `GossipSettings.catchesErrors`. */
+  | { readonly kind: 'error'; readonly stack: string }
+  /** Messages for the main thread were dropped, because too many were waiting. */
+  | { readonly kind: 'overload' }
   /** The snapshot or the keyring could not be written. */
   | { readonly kind: 'disk'; readonly message: string };
 
@@ -135,7 +142,8 @@ export interface KeyringCopy {
 export type FromThread =
   | { readonly ready: { readonly local: Endpoint; readonly self: Member; readonly ring: KeyringCopy } }
   | { readonly failed: WireError }
-  | { readonly id: number; readonly result: unknown }
+  /** An urgent result may overtake earlier changes of members. */
+  | { readonly id: number; readonly result: unknown; readonly isUrgent: boolean }
   | { readonly id: number; readonly error: WireError }
   | { readonly change: MembershipChange }
   | { readonly member: Member }
@@ -170,4 +178,18 @@ export function serializeError(error: unknown): WireError {
 export function deserializeError({ code, message }: WireError): Error {
   if (errorCodes.includes(code as ErrorCode)) return new ExpectedError(code as ErrorCode, message);
   return Object.assign(new Error(message), { name: 'ListenError', code });
+}
+
+const stackLengthMax = 2_000;
+
+/** Returns the guard of either thread, which passes caught exceptions to `report`. */
+export function reportingGuard(
+  { catchesErrors }: GossipSettings,
+  report: (message: GossipThreadMessage) => void,
+): ErrorGuard {
+  if (!catchesErrors) return errorGuard();
+  return errorGuard((error) => {
+    const stack = String(error instanceof Error ? error.stack : error);
+    report({ kind: 'error', stack: stack.slice(0, stackLengthMax) });
+  });
 }

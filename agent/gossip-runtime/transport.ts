@@ -21,6 +21,10 @@ const receiveBufferBytes = 2 * 1024 * 1024;
  * so the byte limit must leave room for the largest valid stream.
  */
 const incomingLimits = { connectionsMax: 512, bytesMax: streamLimits.bytesMax + 4 * 1024 * 1024 };
+/** Maximum total size of the replies on open streams. A small request can ask for the whole member list and never read it. */
+const replyBytesMax = 128 * 1024 * 1024;
+/** Replies up to this size, such as acks, are sent even beyond `replyBytesMax`. */
+const smallReplyBytes = 4_096;
 /** Maximum number of concurrent outgoing streams. Further streams fail at once. */
 const outgoingStreamsMax = 256;
 /** Attempts to find a port that is free for both TCP and UDP. */
@@ -74,6 +78,7 @@ export class Transport implements Streams {
   readonly #open = new Set<Socket>();
   readonly #budget: ConnectionBudget;
   #outgoingStreams = 0;
+  #replyBytes = 0;
   #closed = false;
 
   constructor(options: TransportOptions, local: Endpoint, udp: UdpSocket, tcp: Server) {
@@ -198,7 +203,7 @@ export class Transport implements Streams {
       clearTimeout(limit);
       limit = setTimeout(() => socket.destroy(), this.#options.streamTimeoutMs);
       if (step.reply === null) socket.end();
-      else socket.end(step.reply);
+      else this.#reply(socket, from, step.reply);
     });
     socket.on('end', () => {
       fail('closed');
@@ -210,6 +215,24 @@ export class Transport implements Streams {
       this.#open.delete(socket);
       fail('closed');
     });
+  }
+
+  #reply(socket: Socket, from: Endpoint, reply: Uint8Array): void {
+    const { length } = reply;
+    if (length > smallReplyBytes && this.#replyBytes + length > replyBytesMax) {
+      this.counters.streamsTooMany += 1;
+      this.#options.onRefused?.(
+        from.host,
+        `closed a gossip connection from ${from.host}: too many replies are still being sent`,
+      );
+      socket.destroy();
+      return;
+    }
+    this.#replyBytes += length;
+    socket.once('close', () => {
+      this.#replyBytes -= length;
+    });
+    socket.end(reply);
   }
 
   #countUnsendable(): void {

@@ -5,6 +5,7 @@ import type { AckHandlers } from './ack-handlers.ts';
 import type { GossipConfig } from './config.ts';
 import type { Counters } from './counters.ts';
 import type { Awareness } from './detector/awareness.ts';
+import type { ErrorGuard } from './error-guard.ts';
 import type { GossipEvent } from './gossip-event.ts';
 import type { Keyring } from './keyring.ts';
 import type { LocalNode } from './members/local-node.ts';
@@ -20,6 +21,7 @@ export interface GossipCore {
   readonly config: GossipConfig;
   readonly keyring: Keyring;
   readonly afterKeysSaved: (onSaved: () => void) => void;
+  readonly guard: ErrorGuard;
   readonly timers: Timers;
   readonly random: Random;
   readonly counters: Counters;

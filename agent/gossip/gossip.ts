@@ -60,7 +60,7 @@ export class Gossip {
   }
 
   receivePacket(from: Endpoint, packet: Uint8Array): void {
-    if (!this.#stopped) this.#parts.dispatcher.receivePacket(from, packet);
+    if (!this.#stopped) this.#parts.guard(() => this.#parts.dispatcher.receivePacket(from, packet));
   }
 
   acceptStream(from: Endpoint): StreamReader {

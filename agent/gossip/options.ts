@@ -1,6 +1,7 @@
 /** The settings, clock and network access with which a `Gossip` instance is created. */
 import type { Clock, Endpoint, Random, Send } from '../../proto/host.ts';
 import type { GossipConfig } from './config.ts';
+import type { ErrorGuard } from './error-guard.ts';
 import type { GossipEvent } from './gossip-event.ts';
 import type { Keyring } from './keyring.ts';
 import type { MemberRecord, MemberRecords } from './members/node-records.ts';
@@ -26,6 +27,8 @@ export interface GossipOptions {
    * is not saved and the call is immediate.
    */
   readonly afterKeysSaved?: (onSaved: () => void) => void;
+  /** Runs the code for each packet, stream and timer. By default, exceptions are not caught. */
+  readonly guard?: ErrorGuard;
   /** Lamport times from before the restart; older events and queries are not delivered again. */
   readonly lastClocks?: ClockTimes;
   /**

@@ -7,10 +7,13 @@
  */
 import { assert } from '../../proto/assert.ts';
 import type { Clock, Timer } from '../../proto/host.ts';
+import { type ErrorGuard, errorGuard } from './error-guard.ts';
 import { type HeapEntry, TimerHeap } from './timer-heap.ts';
 
 /** How late a timer may normally fire. If it is later, pending packets are read before the timer runs. */
 const toleranceMs = 5;
+/** Minimum number of new timers between two removals of all cancelled timers. */
+const cleanupIntervalMin = 4_096;
 
 class PendingTimer implements Timer, HeapEntry {
   readonly dueMs: number;
@@ -37,6 +40,9 @@ export class Timers {
   readonly #stallMs: number;
   readonly #onStall: (stallMs: number) => void;
   readonly #heap = new TimerHeap<PendingTimer>();
+  readonly #guard: ErrorGuard;
+  /** Number of timers that can be added before the cancelled ones are removed from the heap. */
+  #untilCleanup = cleanupIntervalMin;
   #order = 0;
   #skippedMs = 0;
   /**
@@ -51,7 +57,13 @@ export class Timers {
   #running = false;
   #stopped = false;
 
-  constructor(options: { clock: Clock; stallMs: number; onStall: (stallMs: number) => void }) {
+  constructor(options: {
+    clock: Clock;
+    stallMs: number;
+    onStall: (stallMs: number) => void;
+    guard?: ErrorGuard;
+  }) {
+    this.#guard = options.guard ?? errorGuard();
     this.#clock = options.clock;
     this.#stallMs = options.stallMs;
     this.#onStall = options.onStall;
@@ -77,6 +89,8 @@ export class Timers {
     this.#order += 1;
     const entry = new PendingTimer(this.nowMs() + delayMs, this.#order, run, this.#onCancelled);
     this.#heap.push(entry);
+    this.#untilCleanup -= 1;
+    if (this.#untilCleanup === 0) this.#dropCancelled();
     this.#arm();
     return entry;
   }
@@ -114,6 +128,17 @@ export class Timers {
     while (this.#heap.first?.run === null) this.#heap.pop();
     this.#arm();
   };
+
+  /** Limits the heap while a member starts and refutes suspicions in a loop. Each cancelled timer would otherwise stay until it is due. */
+  #dropCancelled(): void {
+    const pending: PendingTimer[] = [];
+    for (let head = this.#heap.first; head !== undefined; head = this.#heap.first) {
+      if (head.run !== null) pending.push(head);
+      this.#heap.pop();
+    }
+    for (const timer of pending) this.#heap.push(timer);
+    this.#untilCleanup = Math.max(cleanupIntervalMin, pending.length);
+  }
 
   #arm(): void {
     const head = this.#heap.first;
@@ -156,7 +181,7 @@ export class Timers {
       this.#heap.pop();
       const { run } = head;
       head.run = null;
-      run?.();
+      if (run !== null) this.#guard(run);
     }
   }
 }

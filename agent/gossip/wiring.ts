@@ -13,6 +13,7 @@ import { MemberUpdates } from './detector/member-updates.ts';
 import { ProbeLoop } from './detector/probe-loop.ts';
 import { LocalNodeUpdates } from './detector/refute.ts';
 import { Dispatcher } from './dispatcher.ts';
+import { errorGuard } from './error-guard.ts';
 import type { GossipCore } from './gossip-core.ts';
 import { GossipLoop } from './gossip-loop.ts';
 import { encodeMeta, LocalNode } from './members/local-node.ts';
@@ -45,10 +46,12 @@ export function makeCore(options: GossipOptions, onQueued: () => void): GossipCo
   const { advertise, config, clock, random, keyring, name, onEvent, send, streams } = options;
   const { packetBytesMax, queueMax, retransmitMultiplier } = config;
   const label = labelOf(options.label);
+  const guard = options.guard ?? errorGuard();
   const counters = new Counters();
   const awareness = new Awareness(config.awarenessMaxMultiplier);
   const timers: Timers = new Timers({
     clock,
+    guard,
     stallMs: config.stallMs,
     onStall: (stallMs) => {
       awareness.onStall(stallMs, config.probeTimeoutMs, timers.nowMs());
@@ -72,7 +75,7 @@ export function makeCore(options: GossipOptions, onQueued: () => void): GossipCo
   const sendOverTcp = (to: Endpoint, payload: Uint8Array): void =>
     streamRequests.send(to, { type: 'user', payload }, 2 * config.probeIntervalMs);
   const sender = new PacketSender({
-    send,
+    send: (to, packet) => guard(() => send(to, packet)),
     sendOverTcp,
     random,
     keyring,
@@ -87,10 +90,18 @@ export function makeCore(options: GossipOptions, onQueued: () => void): GossipCo
     onReport: (report) => onEvent({ kind: 'rejected-packets', report }),
   });
   const decryptOptions = () => ({ label, keys: keyring.keys });
-  const streamRequests = new StreamRequests({ streams, sender, decryptOptions, rejectedPackets });
+  const streamRequests = new StreamRequests({
+    streams,
+    sender,
+    decryptOptions,
+    rejectedPackets,
+    guard,
+    timers,
+  });
   const ackHandlers = new AckHandlers(ackHandlersMax);
   return {
     config,
+    guard,
     keyring,
     afterKeysSaved: options.afterKeysSaved ?? ((onSaved) => onSaved()),
     timers,

@@ -8,6 +8,7 @@ import { nameConflictAdvice } from '../enrollment/advice.ts';
 import { serversAtEnrollment } from '../enrollment/server-list.ts';
 import { GossipEvents } from '../gossip-events/gossip-events.ts';
 import { GossipThreadMessages } from '../gossip-events/gossip-messages.ts';
+import { logMemberChanges } from '../gossip-events/member-log.ts';
 import type { GossipMembership } from '../gossip-runtime/gossip-client.ts';
 import { keyringPathIn, loadKeyring } from '../gossip-runtime/keyring-file.ts';
 import { localTags } from '../gossip-runtime/member-tags.ts';
@@ -138,7 +139,7 @@ export async function startCluster(
   running.onFailure((failure) => announceFailure(context, gossip, failure));
   rpcKeys.follow(gossip);
   gossip.onMessage((message) => messages.receive(message));
-  gossip.onChange(({ kind, member }) => logger.info(`member ${member.name} ${kind}`));
+  running.onStop(logMemberChanges(gossip, clock, logger));
   // An enrolled agent learns from the servers who the servers are (`cluster-directory.ts`), and who owns its name.
   if (isEnrolled) gossip.onMessage(({ kind }) => kind === 'name-conflict' && nodeId.check.askSoon());
   else savedServers.follow(gossip);

@@ -32,7 +32,7 @@ type StructOf<F extends Fields> = { readonly [K in keyof F as F[K][0]]: ValueOf<
  * Largest value that is accepted in a 64-bit field. A message with a larger Lamport time is rejected, because
  * JavaScript could not increment such a number exactly.
  */
-export const wideIntegerMax = Number.MAX_SAFE_INTEGER;
+const wideIntegerMax = Number.MAX_SAFE_INTEGER;
 
 const nothing = new Uint8Array(0);
 

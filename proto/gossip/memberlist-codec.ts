@@ -5,6 +5,7 @@
 import { assert } from '../assert.ts';
 import { type Decoded, DecodeError, decodeOrError } from './decode-error.ts';
 import { bool, bytes, type Codec, integer, readOrZero, struct, u64 } from './go-struct.ts';
+import { checkMessageSize } from './message-limits.ts';
 import {
   memberlistStructs,
   type PacketMessage,
@@ -102,6 +103,7 @@ export function readMessage(encoded: Uint8Array): PacketMessage {
 export function decodeStruct(type: number, reader: MsgpackReader): StructMessage {
   const codec = structByType.get(type);
   if (codec === undefined) throw new DecodeError('unknown-type');
+  checkMessageSize(codec.zero.type, reader.length);
   return readOrZero(reader, codec);
 }
 

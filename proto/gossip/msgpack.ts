@@ -169,6 +169,11 @@ export class MsgpackReader {
     this.#position = position;
   }
 
+  /** Size of the whole input in bytes. */
+  get length(): number {
+    return this.#bytes.length;
+  }
+
   get position(): number {
     return this.#position;
   }

@@ -17,6 +17,7 @@ import {
   u64,
   type ValueOf,
 } from './go-struct.ts';
+import { bucketCount, checkMessageSize } from './message-limits.ts';
 import { MsgpackReader, MsgpackWriter } from './msgpack.ts';
 
 /** First byte of the payload. Serf's message types are 0 to 9. */
@@ -89,6 +90,10 @@ export function decodeRollcallMessage(payload: Uint8Array): Decoded<RollcallMess
     if (payload[0] !== rollcallMark) throw new DecodeError('unknown-type');
     const body = structByNumber.get(payload[1] ?? 0);
     if (body === undefined) throw new DecodeError('unknown-type');
-    return readOrZero(new MsgpackReader(payload, 2), body);
+    checkMessageSize(body.zero.type, payload.length);
+    const decoded = readOrZero(new MsgpackReader(payload, 2), body);
+    if (decoded.type === 'rollcall.nodeStates' && decoded.buckets.length > bucketCount / 8)
+      throw new DecodeError('too-large');
+    return decoded;
   });
 }

@@ -10,6 +10,8 @@ const periodMs = 60_000;
 export interface RefusalLogOptions {
   /** Plural noun for the refused requests in the summary line, for example `enrollments`. */
   readonly what: string;
+  /** The verb with which the summary line begins. Default: `refused`. */
+  readonly verb?: string;
   /** Maximum number of log lines per minute for one source. Default: 1. */
   readonly linesPerSourceMax?: number;
   /**
@@ -34,7 +36,7 @@ export class RefusalLog {
   constructor(clock: Clock, logger: Pick<Logger, 'warn'>, options: RefusalLogOptions) {
     this.#clock = clock;
     this.#logger = logger;
-    this.#options = { linesPerSourceMax: 1, linesMax: 10, ...options };
+    this.#options = { verb: 'refused', linesPerSourceMax: 1, linesMax: 10, ...options };
   }
 
   isOverLimit(source: string): boolean {
@@ -67,7 +69,7 @@ export class RefusalLog {
   endPeriod(): void {
     if (this.#omitted > 0)
       this.#logger.warn(
-        `refused ${this.#omitted} more ${this.#options.what} in the last minute; the last one: ${this.#lastOmitted}`,
+        `${this.#options.verb} ${this.#omitted} more ${this.#options.what} in the last minute; the last one: ${this.#lastOmitted}`,
       );
     this.#period?.cancel();
     this.#period = null;

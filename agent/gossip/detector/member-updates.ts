@@ -2,6 +2,8 @@
  * Applies alive, suspect and dead messages about other members to the member table and passes them on (memberlist: `state.go`).
  * The rules are in `merge-rules.ts`. Messages about this node are handled in `refute.ts`.
  */
+
+import { nameLengthMax } from '../../../proto/gossip/message-limits.ts';
 import type { Alive, Dead, PushNodeState, Suspect } from '../../../proto/gossip/messages.ts';
 import { metaBytesMax } from '../../../proto/gossip/serf/tags.ts';
 import { confirmationsRequired, suspicionMinMs } from '../formulas.ts';
@@ -37,7 +39,6 @@ export interface MemberUpdatesOptions extends GossipCore {
 /** How long outdated messages about a member may still arrive after it has left or died. */
 export const lateMessagesMs = 10_000;
 const notifiedMax = 256;
-const nameLengthMax = 255;
 
 export class MemberUpdates {
   membersMax: number;

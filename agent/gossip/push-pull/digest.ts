@@ -2,13 +2,14 @@
  * Hashes that two rollcall agents compare to find out where their member lists differ. Members are assigned to 256 buckets by
  * name. The hash of a bucket is the sum of its members' hashes, so their order does not matter.
  */
+
+import { bucketCount } from '../../../proto/gossip/message-limits.ts';
 import { fnvMix } from '../../../proto/hash.ts';
 import type { Members } from '../members/member-table.ts';
 import type { MemberRecord } from '../members/node-records.ts';
 import type { SerfMembers } from '../serf/member-list.ts';
 import type { UserEvents } from '../serf/user-events.ts';
 
-export const bucketCount = 256;
 /** Number of hashes: one per bucket, plus one for the recent user events. */
 const hashCount = bucketCount + 1;
 export const digestBytes = 8;

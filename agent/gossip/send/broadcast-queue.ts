@@ -7,6 +7,9 @@
 import { partOverhead, partsMax } from '../../../proto/gossip/packet.ts';
 import { transmitLimit } from '../formulas.ts';
 
+/** Maximum number of queued broadcasts that do not fit into a packet. Together they have at most 5 MiB. */
+const oversizedMax = 512;
+
 interface Broadcast {
   readonly bytes: Uint8Array;
   readonly order: number;
@@ -146,7 +149,7 @@ export class Broadcasts {
     this.intents = new BroadcastQueue(serf);
     this.queries = new BroadcastQueue(serf);
     this.events = new BroadcastQueue(serf);
-    this.oversized = new BroadcastQueue(serf);
+    this.oversized = new BroadcastQueue({ ...serf, entriesMax: Math.min(serf.entriesMax, oversizedMax) });
     const serfs = [this.intents, this.queries, this.events];
     this.#orders = [
       [this.memberlist, ...serfs],

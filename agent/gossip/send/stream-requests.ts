@@ -3,7 +3,9 @@ import type { DecodeErrorReason } from '../../../proto/gossip/decode-error.ts';
 import type { StreamMessage } from '../../../proto/gossip/messages.ts';
 import type { DecryptOptions } from '../../../proto/gossip/packet.ts';
 import { encodeStream, errorReply, StreamDecoder } from '../../../proto/gossip/stream.ts';
+import { streamLimits } from '../../../proto/gossip/stream-body.ts';
 import type { Endpoint } from '../../../proto/host.ts';
+import type { ErrorGuard } from '../error-guard.ts';
 import type { RejectedPackets } from '../rejected-packets.ts';
 import {
   type StreamFailure,
@@ -12,6 +14,7 @@ import {
   streamDone,
   streamMore,
 } from '../stream-transport.ts';
+import type { Timers } from '../timers.ts';
 import type { PacketSender } from './packet-sender.ts';
 
 export type StreamResult =
@@ -25,10 +28,15 @@ export type StreamResult =
 
 export interface StreamRequestsOptions {
   readonly streams: Streams;
+  readonly guard: ErrorGuard;
+  readonly timers: Timers;
   readonly sender: PacketSender;
   readonly decryptOptions: () => DecryptOptions;
   readonly rejectedPackets: RejectedPackets;
 }
+
+/** Limits for the response to a ping. With indirect pings, another member can make this agent open many such streams. */
+const ackLimits = { ...streamLimits, bytesMax: 4_096 };
 
 export class StreamRequests {
   readonly #options: StreamRequestsOptions;
@@ -39,7 +47,7 @@ export class StreamRequests {
 
   /**
    * Sends a request over TCP. Calls `onConnected` when the connection is established, and `onDone` once with the
-   * response or the failure.
+   * response or the failure. If `onDone` throws for a response and the guard catches that, `onDone` is called again with a failure.
    */
   request(
     to: Endpoint,
@@ -48,9 +56,14 @@ export class StreamRequests {
     onDone: (result: StreamResult) => void,
     onConnected?: () => void,
   ): void {
-    const { decryptOptions, rejectedPackets, streams } = this.#options;
-    const decoder = new StreamDecoder('server', decryptOptions());
-    streams.exchange(to, this.#encode(message, 'client'), timeoutMs, {
+    const { decryptOptions, guard, rejectedPackets, timers } = this.#options;
+    const decoder = new StreamDecoder(
+      'server',
+      decryptOptions(),
+      message.type === 'ping' ? ackLimits : streamLimits,
+    );
+    const onError = () => onDone({ failure: 'error', detail: 'internal error, see the log of this agent' });
+    const reader: StreamReader = {
       ...(onConnected === undefined ? {} : { open: onConnected }),
       receive: (bytes) => {
         const progress = decoder.push(bytes);
@@ -64,19 +77,21 @@ export class StreamRequests {
         return streamDone;
       },
       fail: (failure) => onDone({ failure, detail: failureTexts[failure] }),
-    });
+    };
+    if (!this.#exchange(to, message, timeoutMs, guardedReader(reader, guard, onError)))
+      timers.after(0, onError);
   }
 
   /** Sends a message that has no response. Like a UDP packet, it may be lost. */
   send(to: Endpoint, message: StreamMessage, timeoutMs: number): void {
-    this.#options.streams.exchange(to, this.#encode(message, 'client'), timeoutMs, null);
+    this.#exchange(to, message, timeoutMs, null);
   }
 
   /** Reads one request from an accepted connection and replies with what `serve` returns. */
   accept(from: Endpoint, serve: (message: StreamMessage) => StreamMessage | null): StreamReader {
-    const { decryptOptions, rejectedPackets } = this.#options;
+    const { decryptOptions, guard, rejectedPackets } = this.#options;
     const decoder = new StreamDecoder('client', decryptOptions());
-    return {
+    const reader: StreamReader = {
       receive: (bytes) => {
         const progress = decoder.push(bytes);
         if (progress.state === 'incomplete') return streamMore;
@@ -89,6 +104,17 @@ export class StreamRequests {
         if (reason !== undefined) rejectedPackets.count(from, reason);
       },
     };
+    return guardedReader(reader, guard, () => {});
+  }
+
+  /** Returns false if the message was dropped because of an exception. */
+  #exchange(to: Endpoint, message: StreamMessage, timeoutMs: number, reader: StreamReader | null): boolean {
+    const { guard, streams } = this.#options;
+    const isSent = guard(() => {
+      streams.exchange(to, this.#encode(message, 'client'), timeoutMs, reader);
+      return true;
+    });
+    return isSent ?? false;
   }
 
   #reply(message: StreamMessage | null) {
@@ -100,6 +126,19 @@ export class StreamRequests {
     const { label } = decryptOptions();
     return encodeStream(message, { sender: side, label, compress: false, seal: sender.nextSeal() });
   }
+}
+
+/** Returns a reader that calls `onError` and ends the stream if the guard catches an exception for received data. */
+function guardedReader(reader: StreamReader, guard: ErrorGuard, onError: () => void): StreamReader {
+  return {
+    open: () => guard(() => reader.open?.()),
+    receive: (bytes) => {
+      const step = guard(() => reader.receive(bytes));
+      if (step === undefined) guard(onError);
+      return step ?? streamDone;
+    },
+    fail: (failure) => guard(() => reader.fail(failure)),
+  };
 }
 
 const failureTexts: { readonly [failure in StreamFailure]: string } = {

@@ -3,10 +3,12 @@
  * sees that a member is gone; the intent tells whether it left or failed. The intent with the highest Lamport time
  * wins.
  */
+
+import { nameLengthMax } from '../../../proto/gossip/message-limits.ts';
 import type { SerfJoin, SerfLeave } from '../../../proto/gossip/messages.ts';
 import { lateMessagesMs } from '../detector/member-updates.ts';
 import type { GossipCore } from '../gossip-core.ts';
-import { type LamportClock, timeAfter } from './lamport.ts';
+import type { LamportClock } from './lamport.ts';
 
 type Intent = SerfJoin | SerfLeave;
 
@@ -38,6 +40,8 @@ export class Intents {
   readonly #options: IntentsOptions;
   /** Intents that arrived before the alive message of their member. */
   readonly #early = new Map<string, EarlyIntent>();
+  /** Names of the leaving members whose removal is scheduled. */
+  readonly #pruning = new Set<string>();
 
   constructor(options: IntentsOptions) {
     this.#options = options;
@@ -46,7 +50,7 @@ export class Intents {
   /** Applies an intent. Returns true if the intent is new and must be gossiped on. */
   receive(intent: Intent): boolean {
     const { callbacks, clock, localNode, serfMembers } = this.#options;
-    clock.witness(intent.ltime);
+    if (!clock.witness(intent.ltime)) return false;
     const number = serfMembers.numberOf(intent.node);
     if (number === undefined) return this.#keepEarly(intent);
     if (intent.ltime <= serfMembers.ltime(number)) return false;
@@ -69,12 +73,13 @@ export class Intents {
    * leave intent that the other side knows for that member.
    */
   receiveLeft(node: string, ltime: number): void {
-    const { localNode, members, serfMembers } = this.#options;
+    const { clock, localNode, members, serfMembers } = this.#options;
+    if (!clock.witness(ltime)) return;
     const number = serfMembers.numberOf(node);
     if (number === undefined) {
       // The member is unknown here, so store a join intent instead of a leave intent. If the member appears later, it
       // has restarted, and a stored leave intent would make its next failure look like a leave.
-      this.receive({ type: 'serf.join', ltime: timeAfter(ltime), node });
+      this.receive({ type: 'serf.join', ltime: ltime + 1, node });
       return;
     }
     if (number !== localNode.number) {
@@ -90,7 +95,7 @@ export class Intents {
     }
     // As in Serf, assume that the member left one Lamport tick after its last known intent, because the push/pull does
     // not contain the real time of the leave.
-    this.receive({ type: 'serf.leave', ltime: timeAfter(ltime), node, prune: false });
+    this.receive({ type: 'serf.leave', ltime: ltime + 1, node, prune: false });
   }
 
   /**
@@ -136,13 +141,19 @@ export class Intents {
       const current = serfMembers.numberOf(name);
       if (current !== undefined && serfMembers.status(current) === 'left') callbacks.onPruned(current);
     };
-    if (serfMembers.status(number) === 'leaving') {
-      timers.after(config.broadcastTimeoutMs + config.leavePropagateMs, prune);
-    } else prune();
+    if (serfMembers.status(number) !== 'leaving') prune();
+    else if (!this.#pruning.has(name) && this.#pruning.size < config.queueMax) {
+      this.#pruning.add(name);
+      timers.after(config.broadcastTimeoutMs + config.leavePropagateMs, () => {
+        this.#pruning.delete(name);
+        prune();
+      });
+    }
   }
 
   #keepEarly({ type, ltime, node }: Intent): boolean {
     const { config, timers } = this.#options;
+    if (node.length > nameLengthMax) return false;
     const known = this.#early.get(node);
     if (known !== undefined && known.ltime >= ltime) return false;
     if (known === undefined && this.#early.size >= config.queueMax) return false;

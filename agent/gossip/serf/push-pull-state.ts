@@ -68,8 +68,9 @@ export function mergeState(parts: StateParts, encoded: Uint8Array, skipOldEvents
     if (!left.has(node)) intents.receive({ type: 'serf.join', ltime, node });
   }
   if (skipOldEvents) {
-    events.ignoreBefore(message.eventLtime);
-    responder.ignoreBefore(message.queryLtime);
+    // A clock is behind the message only if it has refused the time.
+    events.ignoreBefore(Math.min(message.eventLtime, clocks.events.next));
+    responder.ignoreBefore(Math.min(message.queryLtime, clocks.queries.next));
   }
   events.receiveRecent(message.events);
   return true;

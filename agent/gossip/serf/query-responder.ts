@@ -1,6 +1,6 @@
 /** Receives queries of other members, checks their filters, and sends acks and responses. */
 import { isExpected } from '../../../proto/errors.ts';
-import { compileRegex } from '../../../proto/filter/regex.ts';
+import { compileRegex, RegexEffort } from '../../../proto/filter/regex.ts';
 import {
   queryFlagAck,
   responseFlagAck,
@@ -23,6 +23,8 @@ interface Slot {
 
 /** Maximum number of queries that are accepted with the same Lamport time. */
 const idsPerSlotMax = 256;
+/** Maximum number of queries per second whose tag filters are evaluated. Each can take milliseconds, in which no probe is answered. */
+export const tagQueriesPerSecondMax = 32;
 const nanosecondsPerMs = 1_000_000;
 
 export interface QueryResponderOptions extends GossipCore {
@@ -36,6 +38,7 @@ export class QueryResponder {
   /** Recently received queries, for detecting duplicates. The index is the Lamport time modulo `recentMessagesMax`. */
   readonly #recent: (Slot | undefined)[] = [];
   #minTime = 0;
+  #tagQueries = { second: 0, count: 0 };
 
   constructor(options: QueryResponderOptions) {
     this.#options = options;
@@ -49,10 +52,10 @@ export class QueryResponder {
   /** Handles a query. Returns true if the query is new and should be gossiped on. */
   receive(query: SerfQuery): boolean {
     const { clock, config, onQuery, timers } = this.#options;
-    clock.witness(query.ltime);
+    if (!clock.witness(query.ltime)) return false;
     if (query.ltime < this.#minTime || query.ltime + config.recentMessagesMax < clock.next) return false;
     if (!this.#remember(query)) return false;
-    if (!query.filters.every((filter) => this.#matches(filter))) return true;
+    if (!this.#matches(query)) return true;
     if ((query.flags & queryFlagAck) !== 0) this.#respond(query, responseFlagAck, null);
     const untilMs = timers.nowMs() + query.timeoutNs / nanosecondsPerMs;
     let responded = false;
@@ -64,12 +67,26 @@ export class QueryResponder {
     return true;
   }
 
-  #matches(encoded: Uint8Array): boolean {
+  #matches(query: SerfQuery): boolean {
     const { localNode } = this.#options;
-    const filter = decodeFilter(encoded);
-    if (filter === undefined) return false;
-    if (filter.kind === 'nodes') return filter.nodes.includes(localNode.name);
-    return matchesRegex(filter.expression, localNode.record.tags.get(filter.tag) ?? '');
+    const filters = query.filters.map(decodeFilter);
+    if (filters.some((filter) => filter?.kind === 'tag') && !this.#admitTagQuery()) return false;
+    const effort = new RegexEffort();
+    return filters.every((filter) => {
+      if (filter === undefined) return false;
+      if (filter.kind === 'nodes') return filter.nodes.includes(localNode.name);
+      return matchesRegex(filter.expression, localNode.record.tags.get(filter.tag) ?? '', effort);
+    });
+  }
+
+  #admitTagQuery(): boolean {
+    const { counters, timers } = this.#options;
+    const second = Math.floor(timers.nowMs() / 1_000);
+    if (second !== this.#tagQueries.second) this.#tagQueries = { second, count: 0 };
+    this.#tagQueries.count += 1;
+    if (this.#tagQueries.count <= tagQueriesPerSecondMax) return true;
+    counters.add('tag_queries_ignored');
+    return false;
   }
 
   #respond(query: SerfQuery, flags: number, payload: Uint8Array | null): void {
@@ -127,10 +144,10 @@ export class QueryResponder {
   }
 }
 
-/** Tests a text against a regular expression. An invalid expression matches nothing. */
-function matchesRegex(expression: string, text: string): boolean {
+/** Tests a text against a regular expression. An expression that is invalid or exceeds `effort` matches nothing. */
+function matchesRegex(expression: string, text: string, effort: RegexEffort): boolean {
   try {
-    return compileRegex(expression).test(text);
+    return compileRegex(expression, effort).test(text);
   } catch (error) {
     if (isExpected(error)) return false;
     throw error;

@@ -37,11 +37,7 @@ export interface SerfOptions extends GossipCore {
 const reapedAtOnce = 64;
 
 export class Serf {
-  readonly clocks: SerfClocks = {
-    members: new LamportClock(),
-    events: new LamportClock(),
-    queries: new LamportClock(),
-  };
+  readonly clocks: SerfClocks;
   readonly events: UserEvents;
   readonly #options: SerfOptions;
   readonly #intents: Intents;
@@ -53,7 +49,9 @@ export class Serf {
 
   constructor(options: SerfOptions) {
     this.#options = options;
-    const { onEvent, serfMembers } = options;
+    const { onEvent, serfMembers, timers } = options;
+    const newClock = () => new LamportClock(() => timers.toWallMs(timers.nowMs()));
+    this.clocks = { members: newClock(), events: newClock(), queries: newClock() };
     const { clocks } = this;
     const onLeaveCancelled = (number: number) => {
       serfMembers.setStatus(number, 'alive');
@@ -107,10 +105,8 @@ export class Serf {
   /** Restores the Lamport clocks after a restart. Events and queries up to these times are not delivered again. */
   restoreClocks(times: ClockTimes): void {
     this.clocks.members.witness(times.member);
-    this.clocks.events.witness(times.event);
-    this.clocks.queries.witness(times.query);
-    this.events.ignoreBefore(times.event + 1);
-    this.#queryResponder.ignoreBefore(times.query + 1);
+    if (this.clocks.events.witness(times.event)) this.events.ignoreBefore(times.event + 1);
+    if (this.clocks.queries.witness(times.query)) this.#queryResponder.ignoreBefore(times.query + 1);
   }
 
   onLocalNodeUpdated(): void {

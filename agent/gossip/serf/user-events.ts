@@ -1,5 +1,6 @@
 /** User events: broadcast to all members and delivered once. Recent events are remembered to detect duplicates. */
 import { ExpectedError } from '../../../proto/errors.ts';
+import { eventBytesMax } from '../../../proto/gossip/message-limits.ts';
 import type { RecentEvents, SerfUserEvent } from '../../../proto/gossip/messages.ts';
 import { encodeSerf } from '../../../proto/gossip/serf/serf-codec.ts';
 import { fnvMix, hashBytes, hashText } from '../../../proto/hash.ts';
@@ -15,8 +16,6 @@ interface Slot {
   readonly events: { readonly name: string; readonly payload: Uint8Array }[];
 }
 
-/** Serf's hard limit for the size of a user event, in bytes. */
-const eventBytesHardMax = 9_216;
 /**
  * Maximum total size of the remembered events. Beyond it, the oldest events are dropped, and are ignored if they arrive
  * again.
@@ -75,9 +74,9 @@ export class UserEvents {
   /** Delivers a received event unless it is a duplicate, too old or too large. Returns true if it was delivered. */
   receive(event: SerfUserEvent): boolean {
     const { clock, config, counters, onEvent } = this.#options;
-    clock.witness(event.ltime);
+    if (!clock.witness(event.ltime)) return false;
     if (event.ltime < this.#minTime || event.ltime + config.recentMessagesMax < clock.next) return false;
-    if (event.name.length + (event.payload?.length ?? 0) > eventBytesHardMax) {
+    if (Buffer.byteLength(event.name) + (event.payload?.length ?? 0) > eventBytesMax) {
       counters.add('user_events_rejected');
       return false;
     }
@@ -151,7 +150,7 @@ function eventHash(ltime: number, name: string, payload: Uint8Array): number {
 
 /** Approximate memory of an event. */
 function eventBytes(name: string, payload: Uint8Array): number {
-  return 64 + name.length + payload.length;
+  return 64 + Buffer.byteLength(name) + payload.length;
 }
 
 function eventKey(ltime: number, name: string, payload: Uint8Array): string {

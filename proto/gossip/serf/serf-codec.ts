@@ -5,6 +5,7 @@
 import { assert } from '../../assert.ts';
 import { type Decoded, DecodeError, decodeOrError } from '../decode-error.ts';
 import { bytes, type Codec, readOrZero, struct, text, u16 } from '../go-struct.ts';
+import { checkMessageSize } from '../message-limits.ts';
 import {
   type SerfMessage,
   type SerfQuery,
@@ -57,7 +58,7 @@ export function encodeSerf(message: SerfMessage): Uint8Array {
   return writer.bytes;
 }
 
-/** Decodes a Serf message. Extra bytes after the body are ignored. */
+/** Decodes a Serf message. Extra bytes after the body are ignored, but count toward the size limit. */
 export function decodeSerf(encoded: Uint8Array): Decoded<SerfMessage> {
   return decodeOrError(() => readSerf(encoded));
 }
@@ -69,6 +70,7 @@ function readSerf(encoded: Uint8Array): SerfMessage {
   if (type === serfType['serf.relay']) return readRelay(encoded, reader);
   const codec = structByType.get(type);
   if (codec === undefined) throw new DecodeError('unknown-type');
+  checkMessageSize(codec.zero.type, encoded.length);
   const message = readOrZero(reader, codec);
   // Reject a query that would crash stock Serf agents, so that this agent never forwards it to them.
   if (message.type === 'serf.query' && crashesStockAgents(message)) throw new DecodeError('bad-query');
@@ -76,6 +78,7 @@ function readSerf(encoded: Uint8Array): SerfMessage {
 }
 
 function readRelay(encoded: Uint8Array, reader: MsgpackReader): SerfRelay {
+  checkMessageSize('serf.relay', encoded.length);
   const { address, node } = readOrZero(reader, relayHeader);
   const inner = encoded.subarray(reader.position);
   if (inner.length === 0) throw new DecodeError('empty');

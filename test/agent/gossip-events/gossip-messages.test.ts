@@ -114,3 +114,13 @@ test('an observed address is logged once, and the last 16 are kept', () => {
   expect(messages.observedAddresses().map(({ address }) => address)).not.toContain('192.0.2.1:8301');
   expect(records).toEqual([]);
 });
+
+test('dropped messages are logged once a minute for each reason', () => {
+  const { clock, messages, lines } = harness();
+  for (let second = 0; second < 120; second++) {
+    messages.receive({ kind: 'error', stack: '' });
+    messages.receive({ kind: 'overload' });
+    clock.runFor(1_000);
+  }
+  expect(lines).toHaveLength(4);
+});

@@ -115,3 +115,16 @@ test('agents with different encryption or labels do not join', async () => {
     report: { reasons: { 'not-encrypted': 1 }, sources: [{ host: '127.0.0.1', count: 1 }] },
   });
 });
+
+test('an exception in a listener of the main thread is reported, and the other listeners still run', async () => {
+  const one = await start('one', { catchesErrors: true });
+  one.onUserEvent(() => {
+    throw new Error('a bug');
+  });
+  const [onEvent, onMessage] = [vi.fn(), vi.fn()];
+  one.onUserEvent(onEvent);
+  one.onMessage(onMessage);
+  await one.fireEvent({ name: 'deploy', payload: new Uint8Array(0), coalesce: false });
+  expect(onEvent).toHaveBeenCalledOnce();
+  expect(onMessage).toHaveBeenCalledWith({ kind: 'error', stack: expect.stringContaining('a bug') });
+});

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import type { MembershipChange } from '../../../agent/gossip/membership.ts';
-import { SerfSnapshotFile } from '../../../agent/gossip-runtime/serf-snapshot-file.ts';
+import { SerfSnapshotFile, snapshotMembersMax } from '../../../agent/gossip-runtime/serf-snapshot-file.ts';
 import { RealDisk } from '../../../agent/host/disk.ts';
 import { MemoryDisk } from '../../../agent/host/memory-disk.ts';
 import { hostClock } from '../../../proto/host-clock.ts';
@@ -133,4 +133,12 @@ test('a changed Lamport time is reported and not used', async () => {
   writeFileSync(path(), readFileSync(path(), 'utf8').replace('event-clock: 4', 'event-clock: 9'));
   expect((await open()).content.clocks.event).toBe(0);
   expect(errors).toEqual([expect.stringContaining('is damaged')]);
+});
+
+test('the number of members is limited, and a name cannot add lines', async () => {
+  const { file } = await open();
+  for (let i = 0; i <= snapshotMembersMax; i++) file.note(change('joined', `n${i}`));
+  file.note(change('joined', 'a\nleave\nb'));
+  await file.close();
+  expect((await open()).content.alive.size).toBe(snapshotMembersMax);
 });

@@ -191,7 +191,7 @@ test('gossip neither turns a shutdown into a failure nor keeps a host from retur
   await settle(8_000);
   expect(await events('node.left')).toMatchObject([{ Node: 'a1' }]);
   expect(await events('node.failed')).toEqual([]);
-  const intent = encodeSerf({ type: 'serf.leave', node: 'a1', ltime: Number.MAX_SAFE_INTEGER, prune: false });
+  const intent = encodeSerf({ type: 'serf.leave', node: 'a1', ltime: 2 ** 40, prune: false });
   tell(left('a1'), alive('a1', tags, incarnationMax), { type: 'user', payload: intent });
   agent.start();
   await settle(8_000);

@@ -116,12 +116,12 @@ test('prune does not remove a member that cancelled its leave', () => {
   expect(log).toEqual(['web is leaving']);
 });
 
-test('a member that left at the largest Lamport time can still be sent to other members', () => {
+test('a member that left at a Lamport time above the limit is ignored', () => {
   const { intents, addMember, core } = make();
   intents.receiveLeft('web', Number.MAX_SAFE_INTEGER);
   const { number } = addMember('web');
   intents.onDiscovered(number);
-  expect(core.serfMembers.ltime(number)).toBe(Number.MAX_SAFE_INTEGER);
+  expect(core.serfMembers.ltime(number)).toBe(0);
 });
 
 test('a member that appears right after a push/pull listed it as left is alive, not leaving', () => {
@@ -130,4 +130,11 @@ test('a member that appears right after a push/pull listed it as left is alive, 
   const { number } = addMember('web');
   intents.onDiscovered(number);
   expect(core.serfMembers.status(number)).toBe('alive');
+});
+
+test('an intent for a name that no member can have is neither kept nor gossiped on', () => {
+  const { intents } = make();
+  const receive = (length: number) =>
+    intents.receive({ type: 'serf.join', ltime: 1, node: 'n'.repeat(length) });
+  expect([255, 256].map(receive)).toEqual([true, false]);
 });

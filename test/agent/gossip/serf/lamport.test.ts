@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { LamportClock } from '../../../../agent/gossip/serf/lamport.ts';
+import { LamportClock, lamportTimeMax } from '../../../../agent/gossip/serf/lamport.ts';
 
 // docs/internals/gossip-protocol.md, Lamport clocks.
 test('the clock starts at 1, and follows own and received times', () => {
@@ -13,9 +13,14 @@ test('the clock starts at 1, and follows own and received times', () => {
   expect(clock.next).toBe(8);
 });
 
-test('the largest possible time does not break the clock', () => {
-  const clock = new LamportClock();
-  clock.witness(Number.MAX_SAFE_INTEGER);
-  expect(clock.next).toBe(Number.MAX_SAFE_INTEGER);
-  expect(clock.increment()).toBe(Number.MAX_SAFE_INTEGER);
+test('a time above the limit is refused until the limit has risen', () => {
+  let wallMs = Date.UTC(2030, 0);
+  const clock = new LamportClock(() => wallMs);
+  const time = lamportTimeMax(wallMs) + 1;
+  expect([clock.witness(time), clock.next]).toEqual([false, 1]);
+  wallMs += 1;
+  expect([clock.witness(time), clock.next]).toEqual([true, time + 1]);
+  // The clock keeps counting if the system clock is set back.
+  wallMs = 0;
+  expect([clock.increment(), clock.increment()]).toEqual([time + 1, time + 2]);
 });

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { RespondToQuery } from '../../../../agent/gossip/gossip-event.ts';
 import { LamportClock } from '../../../../agent/gossip/serf/lamport.ts';
-import { QueryResponder } from '../../../../agent/gossip/serf/query-responder.ts';
+import { QueryResponder, tagQueriesPerSecondMax } from '../../../../agent/gossip/serf/query-responder.ts';
 import type { SerfMessage, SerfQuery } from '../../../../proto/gossip/messages.ts';
 import { encodeFilter } from '../../../../proto/gossip/serf/query-filter.ts';
 import { decodeSerf } from '../../../../proto/gossip/serf/serf-codec.ts';
@@ -117,4 +117,23 @@ test('a query with an invalid address gets no response', () => {
   const { answers, query, sent } = make();
   answers.receive({ ...query, addr: new Uint8Array(3) });
   expect(sent).toEqual([]);
+});
+
+test('the tag filters of a query share one limit', () => {
+  const { answers, requests, query } = make();
+  const filter = encodeFilter({ kind: 'tag', tag: 'id', expression: 'my-id|x{300}' });
+  answers.receive({ ...query, id: 1, name: 'one', filters: [filter] });
+  answers.receive({ ...query, id: 2, name: 'two', filters: [filter, filter] });
+  expect(requests.map(({ name }) => name)).toEqual(['one']);
+});
+
+test('the number of queries with tag filters is limited per second', () => {
+  const { answers, clock, requests, query } = make();
+  const filters = [encodeFilter({ kind: 'tag', tag: 'id', expression: 'my' })];
+  for (let id = 0; id <= tagQueriesPerSecondMax; id++) answers.receive({ ...query, id, filters });
+  expect(requests.splice(0)).toHaveLength(tagQueriesPerSecondMax);
+  answers.receive(query);
+  clock.runFor(1_000);
+  answers.receive({ ...query, id: 100, filters });
+  expect(requests).toHaveLength(2);
 });
