@@ -44,7 +44,8 @@ test.each<[string, (gossip: Gossip) => void, string]>([
   ['a push/pull with ten million nodes in its header', stream(tenMillion), 'rejected_too-many'],
   ['a compression bomb in a packet', send(bomb), 'rejected_bomb'],
   ['a compression bomb in a stream', stream(bomb), 'rejected_bomb'],
-  ['an oversized name', send(packet(alive({ node: 'x'.repeat(40_000) }))), 'alive_rejected'],
+  ['an oversized name', send(packet(alive({ node: 'x'.repeat(256) }))), 'alive_rejected'],
+  ['an oversized message', send(packet(alive({ node: 'x'.repeat(2_048) }))), 'rejected_too-large'],
   ['tags over the limit', send(packet(alive({ meta: new Uint8Array(513) }))), 'alive_rejected'],
   ['a replayed ack', send(packet({ type: 'ackResp', seqNo: 1, payload: null })), 'acks_late'],
   ['our name at another address', send(packet(alive({ node: 'n0', incarnation: 9 }))), 'name_conflicts'],
@@ -55,7 +56,7 @@ test.each<[string, (gossip: Gossip) => void, string]>([
   ],
   [
     "an event beyond Serf's hard limit",
-    send(packet({ type: 'user', payload: largeEvent(20_000) })),
+    send(packet({ type: 'user', payload: largeEvent(9_217) })),
     'user_events_rejected',
   ],
 ])('%s', (_, act, counter) => {

@@ -131,7 +131,7 @@ export class StreamRequests {
 /** Returns a reader that calls `onError` and ends the stream if the guard catches an exception for received data. */
 function guardedReader(reader: StreamReader, guard: ErrorGuard, onError: () => void): StreamReader {
   return {
-    open: () => guard(() => reader.open?.()),
+    ...(reader.open && { open: () => guard(() => reader.open?.()) }),
     receive: (bytes) => {
       const step = guard(() => reader.receive(bytes));
       if (step === undefined) guard(onError);
