@@ -57,23 +57,29 @@ export type LabelLookup = (node: string, check: string) => Readonly<Record<strin
  * Returns a function that tests whether an event matches the filter. `kinds` may end with `.*` (`node.*`), and
  * `services` may be ids or names. Tags are compared with the service's current tags, ignoring case, and labels with the
  * check's current labels. Throws BAD_REQUEST for an unknown kind, a label that is not `NAME=VALUE`, or an invalid
- * expression.
+ * expression. By default each event has its own limit of work. With `shared`, events count together until the caller resets it.
  */
 export function compileEventFilter(
   filter: EventFilter,
   serviceOf: ServiceLookup,
   labelsOf: LabelLookup = () => ({}),
+  shared?: RegexEffort,
 ): (event: HealthEvent) => boolean {
   const hasNames = compileNameFilter(filter, serviceOf, labelsOf);
   if (filter.expression === '') return hasNames;
-  const effort = new RegexEffort();
-  const matches = passWhenTooLong(parseFilter(filter.expression, eventFields, effort).matches);
+  const effort = shared ?? new RegexEffort();
+  const expression = parseFilter(filter.expression, eventFields, effort);
+  const matches = passWhenTooLong((event) => {
+    // Plain comparisons count too, because hundreds of them can be repeated for thousands of services.
+    effort.addSteps(filter.expression.length / 4);
+    return expression.matches(event);
+  });
   // The alert of a host also stands for the services on that host.
   const matchesService = (event: HealthEvent) =>
     problemEvidenceOf(event)?.Services?.some((ServiceName) => matches({ ...event, ServiceName })) ?? false;
   return (event) => {
     // One limit covers the event with all its services, of which a host may have thousands.
-    effort.reset();
+    if (shared === undefined) effort.reset();
     return hasNames(event) && (matches(event) || matchesService(event));
   };
 }

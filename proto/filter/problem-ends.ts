@@ -14,6 +14,7 @@ import {
 } from './event-filter.ts';
 import { type Expression, parseFilter } from './filter.ts';
 import { canMatch, possibleEvents, refuse } from './possible-events.ts';
+import { RegexEffort } from './regex.ts';
 
 /**
  * Compiles the filter of a subscription as `compileEventFilter` does, but also selects the end of a problem if an earlier event of that
@@ -24,11 +25,14 @@ export function compileSubscription(
   serviceOf: ServiceLookup,
   labelsOf?: LabelLookup,
 ): (event: HealthEvent) => boolean {
-  const matches = compileEventFilter(filter, serviceOf, labelsOf);
+  const effort = new RegexEffort();
+  const matches = compileEventFilter(filter, serviceOf, labelsOf, effort);
   if (filter.statuses.length === 0 && filter.expression === '') return matches;
   const hasNames = compileEventFilter({ ...filter, statuses: [], expression: '' }, serviceOf, labelsOf);
   const expression = parseFilter(filter.expression, eventFields);
   return (event) => {
+    // One limit covers the event and its earlier states, because they are all tested without a pause.
+    effort.reset();
     if (matches(event)) return true;
     if (!isAboutProblem(event.Kind) || event.To !== 'passing' || !hasNames(event)) return false;
     const { Earlier = [] } = event.Evidence as ProblemEvidence;

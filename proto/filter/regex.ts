@@ -4,8 +4,8 @@
  * time proportional to pattern size × text length. Both are limited here, because Raft and gossip run in the same
  * process.
  */
-import { createRequire } from 'node:module';
 import { ExpectedError, messageOf } from '../errors.ts';
+import { RegexCache } from './regex-cache.ts';
 
 export interface Regex {
   /**
@@ -56,7 +56,7 @@ export class RegexEffort {
   }
 }
 
-const require = createRequire(import.meta.url);
+const programs = new RegexCache(64 * 2 ** 20);
 
 /**
  * Compiles a pattern, or throws BAD_REQUEST if it is invalid or too large. Pass the same `effort` to make several
@@ -72,21 +72,18 @@ export function compileRegex(pattern: string, effort = new RegexEffort()): Regex
   // Reject a pattern that is far too large before compiling it, because compiling takes time too.
   if (roughSize(pattern) > 2 * sizeMax) effort.addPattern(sizeMax + 1);
   effort.addPattern(unicodeSize(pattern));
-  // Load re2js on first use: it takes several MiB of memory, and most agents never need it.
-  const { RE2JS } = require('re2js') as typeof import('re2js');
-  let compiled: import('re2js').RE2JS;
+  let size: number;
   try {
-    compiled = RE2JS.compile(pattern);
+    size = programs.get(pattern).programSize();
   } catch (error) {
     // The message starts like Go's, for example "error parsing regexp: missing closing ): `a(`".
     throw new ExpectedError('BAD_REQUEST', messageOf(error), { cause: error });
   }
-  const size = compiled.programSize();
   effort.addPattern(size);
   return {
     test: (text) => {
       effort.addSteps(size * text.length);
-      return compiled.test(text);
+      return programs.test(pattern, text);
     },
   };
 }

@@ -11,8 +11,7 @@ import { countTime, isBudgetUsed } from '../slices/scheduler.ts';
 const sliceMsMax = 10;
 /**
  * Length of a computation's first time slice if other computations have already used up the time budget of this event
- * loop turn. The slice is short because hundreds of computations may start in one turn. It is still long enough to
- * filter the newest events for a subscriber.
+ * loop turn. The slice is short because hundreds of computations may start in one turn.
  */
 const firstSliceMs = 0.25;
 
@@ -28,11 +27,6 @@ export class TimeSlices {
   constructor(clock: Pick<Clock, 'nowMs'>, totalMsMax = Number.POSITIVE_INFINITY) {
     this.#clock = clock;
     this.#totalMsMax = totalMsMax;
-  }
-
-  /** Total time spent in `run` so far. */
-  get usedMs(): number {
-    return this.#totalMs + this.#sliceMs;
   }
 
   /** Runs a small part of the computation and counts its time. */

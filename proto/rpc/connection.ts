@@ -31,7 +31,7 @@ import type {
   StreamMethod,
 } from '../rpc.ts';
 import type { ByteStream } from './byte-stream.ts';
-import { Dispatcher, type Handlers } from './dispatcher.ts';
+import { Dispatcher, type DispatcherHost, type Handlers } from './dispatcher.ts';
 import { decodeError } from './error-codec.ts';
 import { answerWindowBytes, ReceiveWindow, windowBytes } from './flow-control.ts';
 import {
@@ -77,6 +77,7 @@ export interface ConnectionHost extends Pick<HandshakeHost, 'checkCertificate' |
   readonly onData?: () => void;
   /** Called for each incoming call that has failed; see `DispatcherHost`. */
   readonly onRefused?: (method: string, bytes: number) => void;
+  readonly client?: DispatcherHost['client'];
 }
 
 export class RpcConnection implements Rpc {

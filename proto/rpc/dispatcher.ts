@@ -13,6 +13,7 @@ import { answerWindowBytes, SendWindow } from './flow-control.ts';
 import { encodeFrame, type Frame, headerBytes, ownBufferBytesMin } from './frames.ts';
 import { HandshakeError } from './handshake/handshake-error.ts';
 import { inputLimits, readRequestHead } from './input-limits.ts';
+import type { RequestMemory } from './request-memory.ts';
 import { ResultSender } from './result-sender.ts';
 import type { WriteBuffer } from './write-buffer.ts';
 
@@ -41,8 +42,10 @@ export interface DispatcherHost {
   readonly clock: Clock;
   readonly handlers: Handlers;
   readonly onBug: (error: unknown, method: string) => void;
-  /** Called for each call that has failed and each request beyond its limit, with the size of its request. */
+  /** Called for each call or stream that has failed and each request beyond its limit, with the size of its request. */
   readonly onRefused?: (method: string, bytes: number) => void;
+  /** Present if the other side is a client host. All connections with the same `hostKey` share their limits. */
+  readonly client?: { readonly hostKey: string; readonly memory: RequestMemory } | undefined;
 }
 
 export class Dispatcher {
@@ -61,7 +64,7 @@ export class Dispatcher {
     this.#host = host;
     this.#writeBuffer = writeBuffer;
     this.#peer = peer;
-    this.#results = new ResultSender(host.clock, writeBuffer);
+    this.#results = new ResultSender(host.clock, writeBuffer, host.client?.hostKey);
   }
 
   /** Whether no call or stream of the other side is running. */
@@ -156,7 +159,9 @@ export class Dispatcher {
     if (this.#calls.size >= callsServedMax) return this.#fail(id, new ExpectedError('BUSY'));
     const window = new SendWindow(answerWindowBytes);
     this.#calls.set(id, window);
+    let release: (() => void) | undefined;
     try {
+      release = this.#reserve('calls', params, bytes);
       const answer = await this.#handler<Call>('calls', method)(params, this.#peerWith(token));
       const sending = this.#results.send('answer', id, answer, window);
       if (sending !== undefined) await sending;
@@ -165,6 +170,7 @@ export class Dispatcher {
       if (this.#calls.has(id)) this.#fail(id, error);
       this.#host.onRefused?.(method, bytes);
     } finally {
+      release?.();
       this.#calls.delete(id);
     }
   }
@@ -177,11 +183,15 @@ export class Dispatcher {
     }
   }
 
-  async #stream(id: number, { method, params, credit, token }: Request): Promise<void> {
+  async #stream(id: number, { method, params, credit, token, bytes }: Request): Promise<void> {
+    // If the ID is in use, end the earlier stream. Nothing could end it later, not even the end of the connection.
+    this.#stopStream(id);
     if (this.#streams.size >= streamsServedMax) return this.#fail(id, new ExpectedError('BUSY'));
     const stream = { window: new SendWindow(credit), abort: new AbortController() };
     this.#streams.set(id, stream);
+    let release: (() => void) | undefined;
     try {
+      release = this.#reserve('streams', params, bytes);
       const items = this.#handler<Stream>('streams', method)(
         params,
         this.#peerWith(token),
@@ -198,13 +208,22 @@ export class Dispatcher {
     } catch (error) {
       this.#report(error, method);
       if (this.#streams.get(id) === stream) this.#fail(id, error);
+      this.#host.onRefused?.(method, bytes);
     } finally {
+      release?.();
       if (this.#streams.get(id) === stream) this.#streams.delete(id);
     }
   }
 
+  #reserve(kind: 'calls' | 'streams', params: unknown, bytes: number): (() => void) | undefined {
+    const { client } = this.#host;
+    return client?.memory.reserve(client.hostKey, kind, params, bytes);
+  }
+
   #peerWith(token: string | undefined): RpcPeer {
-    return token === undefined ? this.#peer() : { ...this.#peer(), token };
+    const { client } = this.#host;
+    const peer = client === undefined ? this.#peer() : { ...this.#peer(), hostKey: client.hostKey };
+    return token === undefined ? peer : { ...peer, token };
   }
 
   #handler<H>(group: 'calls' | 'messages' | 'streams', method: string): H {

@@ -38,10 +38,13 @@ let answersOfThread = 0;
 export class ResultSender {
   readonly #clock: Clock;
   readonly #writeBuffer: WriteBuffer;
+  readonly #owner: string;
   #admission: Admission | undefined;
   #answers = 0;
 
-  constructor(clock: Clock, writeBuffer: WriteBuffer) {
+  /** `owner` is charged for the time slices; see `scheduler.ts`. */
+  constructor(clock: Clock, writeBuffer: WriteBuffer, owner = '') {
+    this.#owner = owner;
     this.#clock = clock;
     this.#writeBuffer = writeBuffer;
   }
@@ -65,11 +68,11 @@ export class ResultSender {
     value: unknown,
     window: SendWindow,
   ): Promise<void> {
-    const bytes = await runStep(this.#clock, () => estimateBytes(value, wholeBytesMax));
+    const bytes = await runStep(this.#clock, () => estimateBytes(value, wholeBytesMax), this.#owner);
     if (bytes <= wholeBytesMax || !isContainer(value))
       return this.#writeInSlice(kind, id, () => encode(value), window);
     if (kind === 'answer') return this.#sendLargeAnswer(id, value, window);
-    for (const piece of (await runSliced(this.#clock, splitValue(value))).pieces) {
+    for (const piece of (await runSliced(this.#clock, splitValue(value), this.#owner)).pieces) {
       if (!(await window.open())) return;
       await this.#writeInSlice('piece', id, () => encode(piece), window);
     }
@@ -86,7 +89,7 @@ export class ResultSender {
       // wait. Without this frame, the call could time out, and a follower that forwarded the call would conclude that
       // it has lost the leader.
       this.#write('large', id, undefined, window);
-      const { pieces, bytes } = await runSliced(this.#clock, splitValue(value));
+      const { pieces, bytes } = await runSliced(this.#clock, splitValue(value), this.#owner);
       await this.#admission.run(Math.min(weightMax, Math.ceil(bytes / bytesPerWeight)), async () => {
         for (const piece of pieces) {
           if (!(await this.#hasCredit(window))) return;
@@ -144,7 +147,7 @@ export class ResultSender {
       this.#writeBuffer.flush();
       return true;
     };
-    while (!(await runStep(this.#clock, tryWrite))) await this.#writeBuffer.drained();
+    while (!(await runStep(this.#clock, tryWrite, this.#owner))) await this.#writeBuffer.drained();
   }
 
   #write(kind: FrameKind, id: number, body: Uint8Array | undefined, window: SendWindow): void {

@@ -3,6 +3,9 @@
  * checks can run in between. All computations in a thread share one time budget per turn of the event loop, so a
  * hundred readers delay a heartbeat no more than one reader does. In the simulator's virtual time, a computation takes
  * no time and therefore never has to wait.
+ *
+ * Each computation has an `owner`: the host that asked for it, or '' (the default) for the process's own work. Owners get
+ * the budget in round-robin order, so the wait of one owner does not grow with the number of another's computations.
  */
 import { ExpectedError } from '../errors.ts';
 import type { Clock } from '../host.ts';
@@ -21,7 +24,10 @@ export const sliceMs = 3;
  * shorter than the time for which a follower that forwarded the read waits for the leader's answer.
  */
 export const readWaitMsMax = 3_000;
+/** Maximum number of reads of one owner that wait for their start. */
 export const readsWaitingMax = 16_384;
+/** Time per turn in which `runPromptly` runs steps without queueing them: for one owner, and for all owners together. */
+const promptMsMax = { owner: 10, all: 30 };
 
 /**
  * A function that continues one computation until the time budget is used up. It returns true when the computation has
@@ -33,10 +39,15 @@ type Job = () => boolean;
  * Computations that have not started yet. They have their own queue, so that a small read does not wait for large reads
  * to finish.
  */
-const newJobs: Job[] = [];
+const newJobs = new Map<string, Job[]>();
 /** Jobs that have started but ran out of time, oldest first. */
-const pausedJobs: Job[] = [];
-let slicesOfPaused = 0;
+const pausedJobs = new Map<string, Job[]>();
+/** The number of time slices that each owner's list of paused jobs has had. */
+const slicesOfPaused = new WeakMap<Job[], number>();
+/** The owners that are skipped after a long step, each with a function that is called once per turn and tells whether that is over. */
+const suspended = new Map<string, () => boolean>();
+/** The time that each owner has used in `runPromptly` in this turn. */
+const promptMs = new Map<string, number>();
 let usedMs = 0;
 let isTurnScheduled = false;
 
@@ -45,7 +56,7 @@ let isTurnScheduled = false;
  * immediately if this turn of the event loop has time left, and otherwise in a later turn. Other code can run at each
  * `yield`, so `work` must read mutable state without a `yield` in between.
  */
-export function runSliced<Result>(clock: SliceClock, work: Work<Result>): Promise<Result> {
+export function runSliced<Result>(clock: SliceClock, work: Work<Result>, owner = ''): Promise<Result> {
   return new Promise((resolve, reject) => {
     const job = () => {
       const beganMs = clock.nowMs();
@@ -59,34 +70,65 @@ export function runSliced<Result>(clock: SliceClock, work: Work<Result>): Promis
         reject(error);
         return true;
       } finally {
-        countTime(clock.nowMs() - beganMs);
+        charge(clock, owner, clock.nowMs() - beganMs);
       }
     };
-    if (isBudgetUsed()) newJobs.push(job);
-    else if (!job()) pause(job);
+    if (isBudgetUsed() || suspended.has(owner)) enqueue(newJobs, owner, job);
+    else if (!job()) enqueue(pausedJobs, owner, job);
   });
 }
 
 /** Runs a single synchronous function under the same time budget as `runSliced`. */
-export function runStep<Result>(clock: SliceClock, step: () => Result): Promise<Awaited<Result>> {
+export function runStep<Result>(clock: SliceClock, step: () => Result, owner = ''): Promise<Awaited<Result>> {
   // biome-ignore lint/correctness/useYield: one step has no pause
   function* work(): Work<Result> {
     return step();
   }
-  return runSliced(clock, work()) as Promise<Awaited<Result>>;
+  return runSliced(clock, work(), owner) as Promise<Awaited<Result>>;
+}
+
+/**
+ * Runs a step that is usually tiny and should not wait for reads, such as the filter of a subscriber. Returns the result
+ * at once while the owner has time left in this turn. Otherwise it queues the step like `runStep`, and returns a promise.
+ */
+export function runPromptly<Result>(
+  clock: SliceClock,
+  step: () => Result,
+  owner = '',
+): Result | Promise<Awaited<Result>> {
+  const ownMs = promptMs.get(owner) ?? 0;
+  if (ownMs >= promptMsMax.owner || usedMs >= promptMsMax.all || suspended.has(owner))
+    return runStep(clock, step, owner);
+  const beganMs = clock.nowMs();
+  try {
+    return step();
+  } finally {
+    const ms = clock.nowMs() - beganMs;
+    if (ms > 0) promptMs.set(owner, ownMs + ms);
+    charge(clock, owner, ms);
+  }
 }
 
 /**
  * Runs the first step of a read under the time budget, like `runStep`. Rejects with TOO_MANY_READS, without running it,
  * if too many reads are queued or this read has waited too long.
  */
-export function startRead<Result>(clock: SliceClock, read: () => Result): Promise<Awaited<Result>> {
-  if (newJobs.length >= readsWaitingMax) return Promise.reject(new ExpectedError('TOO_MANY_READS'));
+export function startRead<Result>(
+  clock: SliceClock,
+  read: () => Result,
+  owner = '',
+): Promise<Awaited<Result>> {
+  if ((newJobs.get(owner)?.length ?? 0) >= readsWaitingMax)
+    return Promise.reject(new ExpectedError('TOO_MANY_READS'));
   const deadlineMs = clock.nowMs() + readWaitMsMax;
-  return runStep(clock, () => {
-    if (clock.nowMs() > deadlineMs) throw new ExpectedError('TOO_MANY_READS');
-    return read();
-  });
+  return runStep(
+    clock,
+    () => {
+      if (clock.nowMs() > deadlineMs) throw new ExpectedError('TOO_MANY_READS');
+      return read();
+    },
+    owner,
+  );
 }
 
 /** Iterates over `items`, computing each item on demand under the same time budget as `runSliced`. */
@@ -117,8 +159,22 @@ export function countTime(ms: number): void {
   if (ms > 0) scheduleTurn();
 }
 
-function pause(job: Job): void {
-  pausedJobs.push(job);
+/**
+ * Charges `ms` to the budget. A step cannot be interrupted, so a host whose step took many slices is skipped for as many
+ * turns, but for no longer than the step took. Otherwise every turn of the event loop could contain such a step.
+ */
+function charge(clock: SliceClock, owner: string, ms: number): void {
+  countTime(ms);
+  if (owner === '' || ms <= promptMsMax.owner) return;
+  const untilMs = clock.nowMs() + ms;
+  let turns = ms / sliceMs;
+  suspended.set(owner, () => --turns < 0 || clock.nowMs() >= untilMs);
+}
+
+function enqueue(queues: Map<string, Job[]>, owner: string, job: Job): void {
+  const jobs = queues.get(owner);
+  if (jobs === undefined) queues.set(owner, [job]);
+  else jobs.push(job);
   scheduleTurn();
 }
 
@@ -127,28 +183,41 @@ function scheduleTurn(): void {
   isTurnScheduled = true;
   setImmediate(() => {
     isTurnScheduled = false;
-    runPausedJobs();
-    runNewJobs();
+    promptMs.clear();
+    for (const [owner, isOver] of suspended) if (isOver()) suspended.delete(owner);
+    // Decide once per turn, so that a long step of a paused job does not keep its owner's new jobs from ever starting.
+    const skipped = new Set(suspended.keys());
+    runQueues(pausedJobs, skipped, continueJob);
+    runQueues(newJobs, skipped, startJob);
+    if (suspended.size > 0) scheduleTurn();
   });
 }
 
-/**
- * Continues paused jobs until the time budget is used up. Every second time slice goes to the oldest job. If all jobs
- * got equal shares, none would finish in time under overload.
- */
-function runPausedJobs(): void {
+/** Runs jobs until the time budget is used up. An owner that still has jobs then moves to the end of the order. */
+function runQueues(
+  queues: Map<string, Job[]>,
+  skipped: ReadonlySet<string>,
+  runOne: (jobs: Job[], owner: string) => void,
+): void {
   usedMs = 0;
-  while (pausedJobs.length > 0 && !isBudgetUsed()) {
-    slicesOfPaused += 1;
-    const at = slicesOfPaused % 2 === 1 ? 0 : (slicesOfPaused / 2) % pausedJobs.length;
-    if (pausedJobs[at]!()) pausedJobs.splice(at, 1);
+  for (const [owner, jobs] of queues) {
+    if (skipped.has(owner)) continue;
+    while (jobs.length > 0 && !isBudgetUsed()) runOne(jobs, owner);
+    queues.delete(owner);
+    if (jobs.length > 0) queues.set(owner, jobs);
+    if (isBudgetUsed()) return;
   }
 }
 
-function runNewJobs(): void {
-  usedMs = 0;
-  while (newJobs.length > 0 && !isBudgetUsed()) {
-    const job = newJobs.shift()!;
-    if (!job()) pause(job);
-  }
+/** Every second time slice goes to the oldest job. If all jobs got equal shares, none would finish in time under overload. */
+function continueJob(jobs: Job[]): void {
+  const slices = (slicesOfPaused.get(jobs) ?? 0) + 1;
+  slicesOfPaused.set(jobs, slices);
+  const at = slices % 2 === 1 ? 0 : (slices / 2) % jobs.length;
+  if (jobs[at]!()) jobs.splice(at, 1);
+}
+
+function startJob(jobs: Job[], owner: string): void {
+  const job = jobs.shift()!;
+  if (!job()) enqueue(pausedJobs, owner, job);
 }

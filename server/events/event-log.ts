@@ -14,6 +14,7 @@ import type { Disk } from '../../proto/host.ts';
 import type { HealthEvent } from '../../proto/schema/event.ts';
 import type { LogCorruption } from '../../proto/store/disk-errors.ts';
 import { type Gap, gapAt, nextOffsetAfterGap } from '../fsm/offset-gaps.ts';
+import { DiskPages } from './disk-pages.ts';
 import { EventCache, type PageLimits, StoredEvent } from './event-cache.ts';
 import { LogRanges, type LogRangesOptions, type OffsetRange } from './log-ranges.ts';
 
@@ -42,6 +43,8 @@ const comparedPage: PageLimits = { limit: 500, bytesMax: 1024 * 1024 };
 const identifyingKeys = ['Time', 'Kind', 'Node', 'Service', 'Check', 'From', 'To'] as const;
 
 export class EventLog {
+  /** The pages that subscribers have read from disk. */
+  readonly diskPages = new DiskPages();
   /** Called once if the log cannot be written, or if it contains an event that differs from the committed one. */
   onFault: ((error: ExpectedError) => void) | null = null;
 

@@ -5,13 +5,12 @@
 import type { Access } from '../../proto/acl/access.ts';
 import { canReadEvent, canReadService, withReadableServices } from '../../proto/acl/event-access.ts';
 import { compileEventFilter, compileNameFilter, everyEvent } from '../../proto/filter/event-filter.ts';
-import { TimeSlices } from '../../proto/filter/time-slices.ts';
 import { compileSearch } from '../../proto/filter/word-search.ts';
 import type { Clock } from '../../proto/host.ts';
 import type { EventSearch, FoundEvents } from '../../proto/rpc.ts';
 import { labelsOf } from '../../proto/schema/check-labels.ts';
 import type { HealthEvent } from '../../proto/schema/event.ts';
-import { runSliced, type Work } from '../../proto/slices/scheduler.ts';
+import { runPromptly, runSliced, type Work } from '../../proto/slices/scheduler.ts';
 import type { Catalog } from '../catalog/catalog.ts';
 import type { EventIndex } from './event-index.ts';
 import type { IndexColumns } from './index-columns.ts';
@@ -40,11 +39,13 @@ export interface SearchPorts {
 
 /**
  * Returns the newest events that match the search and that `access` may read. Throws BAD_REQUEST for an invalid filter.
+ * `owner` is charged for the time slices.
  */
 export async function searchEvents(
   { index, clock, catalog }: SearchPorts,
   search: EventSearch,
   access: Access,
+  owner = '',
 ): Promise<Omit<FoundEvents, 'logId' | 'gaps'>> {
   const { filter, text, limit } = search;
   const hasExpression = compileEventFilter({ ...everyEvent, expression: filter.expression }, () => undefined);
@@ -53,9 +54,13 @@ export async function searchEvents(
   const { columns, last: offset } = index;
   const countMax = filter.expression === '' && text === '' ? limit : examinedMax;
   const bounded = { ...search, before: Math.min(search.before ?? offset + 1, offset + 1) };
-  const offsets = await runSliced(clock, candidates(columns, bounded, catalog(), access, countMax + 1));
+  const offsets = await runSliced(
+    clock,
+    candidates(columns, bounded, catalog(), access, countMax + 1),
+    owner,
+  );
   const events: FoundEvents['events'][number][] = [];
-  const slices = new TimeSlices(clock);
+  let usedMs = 0;
   let examined = 0;
   for await (const event of readAll(index, offsets.slice(0, countMax))) {
     examined += 1;
@@ -63,10 +68,15 @@ export async function searchEvents(
     const checkName = checkNameOf(catalog(), event, access);
     const { Node, Service, ServiceName, Check, Output, Kind } = event;
     const texts = [Node, Service, ServiceName, Check, checkName, Output, Kind];
-    if (slices.run(() => hasExpression(event) && hasWords(texts)))
+    const matches = () => {
+      const beganMs = clock.nowMs();
+      const isMatch = hasExpression(event) && hasWords(texts);
+      usedMs += clock.nowMs() - beganMs;
+      return isMatch;
+    };
+    if (await runPromptly(clock, matches, owner))
       events.push({ event: withReadableServices(access, event), checkName });
-    if (events.length === limit || slices.usedMs >= computingMsMax) break;
-    await slices.next();
+    if (events.length === limit || usedMs >= computingMsMax) break;
   }
   const before = examined < offsets.length ? offsets[examined - 1]! : 0;
   const oldest = await index.event(before || columns.first);

@@ -7,12 +7,13 @@
  */
 
 import { ExpectedError, isExpected } from '../../proto/errors.ts';
-import { TimeSlices } from '../../proto/filter/time-slices.ts';
 import type { Clock } from '../../proto/host.ts';
 import { sleep } from '../../proto/notifier.ts';
 import type { RpcCalls } from '../../proto/rpc.ts';
 import type { HealthEvent, StreamNotice } from '../../proto/schema/event.ts';
+import { runPromptly } from '../../proto/slices/scheduler.ts';
 import type { Gap } from '../fsm/offset-gaps.ts';
+import type { DiskPages } from './disk-pages.ts';
 import { type PageLimits, StoredEvent } from './event-cache.ts';
 
 /** The part of `EventLog` that subscriptions use. */
@@ -21,6 +22,7 @@ export interface EventSource {
   /** First offset from which this server has all events. */
   readonly first: number;
   readonly last: number;
+  readonly diskPages: DiskPages;
   /**
    * Returns the gap (a range of skipped offsets) that contains this offset, or undefined. Subscribers are told about
    * such gaps.
@@ -56,6 +58,8 @@ export interface SubscriptionRequest {
    * filter. Default: false.
    */
   readonly positions?: boolean;
+  /** Who is charged for the time of `matches` and for disk reads; see `scheduler.ts`. Default: this process. */
+  readonly owner?: string;
 }
 
 /**
@@ -109,8 +113,7 @@ class Cursor {
   readonly #ports: SubscriptionPorts;
   readonly #matches: (event: HealthEvent) => boolean;
   readonly #signal: AbortSignal;
-  /** Splits the filtering into time slices. Filters can be slow, and other work must be able to run in between. */
-  #slices: TimeSlices;
+  readonly #owner: string;
   /** Last offset that was delivered or skipped. */
   #at: number;
   #skipped = 0;
@@ -121,7 +124,7 @@ class Cursor {
     this.#ports = ports;
     this.#matches = request.matches;
     this.#signal = signal;
-    this.#slices = new TimeSlices(ports.clock);
+    this.#owner = request.owner ?? '';
     this.#at = request.after ?? ports.source.last;
     this.#toldMs = ports.clock.nowMs();
   }
@@ -168,7 +171,6 @@ class Cursor {
   /** Yields all events and gaps that are available now. */
   async *readOn(): AsyncGenerator<SubscriptionItem, void, undefined> {
     const { source } = this.#ports;
-    this.#slices = new TimeSlices(this.#ports.clock);
     while (this.#at < source.last && !this.#signal.aborted) {
       const firstKept = this.#ports.firstRetained();
       if (this.#at + 1 < firstKept) yield this.#trimmed(firstKept);
@@ -179,11 +181,16 @@ class Cursor {
       }
       const before = this.#at;
       if (before + 1 < source.first) yield* this.#readElsewhere();
-      for (const event of await this.#page()) {
-        yield* this.#take(event);
-        const pause = this.#slices.next();
-        if (pause !== undefined) await pause;
-        if (this.#signal.aborted) return;
+      const events = await this.#page();
+      try {
+        for (const event of events) {
+          const taken = this.#take(event);
+          const item = taken instanceof Promise ? await taken : taken;
+          if (item !== undefined) yield item;
+          if (this.#signal.aborted) return;
+        }
+      } finally {
+        source.diskPages.release(events);
       }
       // There was neither an event nor a gap to deliver. Retrying at once would block the event loop.
       if (this.#at === before && before + 1 >= this.#ports.firstRetained())
@@ -203,7 +210,8 @@ class Cursor {
   async #page(): Promise<readonly StoredEvent[]> {
     const { source } = this.#ports;
     try {
-      return source.readRecent(this.#at, page) ?? (await source.read(this.#at, page));
+      const read = async () => (this.#signal.aborted ? [] : source.read(this.#at, page));
+      return source.readRecent(this.#at, page) ?? (await source.diskPages.read(this.#owner, read));
     } catch (error) {
       // The events were trimmed in the meantime. The next iteration of `readOn` tells the subscriber that they are
       // gone.
@@ -221,7 +229,8 @@ class Cursor {
     try {
       for await (const event of this.#ports.fetchFromPeers(this.#at, this.#signal)) {
         if (event.Offset <= this.#at) continue;
-        yield* this.#take(StoredEvent.from(event));
+        const item = await this.#take(StoredEvent.from(event));
+        if (item !== undefined) yield item;
         if (this.#at + 1 >= source.first || this.#signal.aborted) return;
       }
     } catch (error) {
@@ -229,15 +238,21 @@ class Cursor {
     }
   }
 
-  *#take(stored: StoredEvent): Generator<SubscriptionItem, void, undefined> {
+  /** Runs `#filter` under the time budget, because filters can be slow and one event wakes all subscribers. */
+  #take(stored: StoredEvent): SubscriptionItem | undefined | Promise<SubscriptionItem | undefined> {
+    return runPromptly(this.#ports.clock, () => this.#filter(stored), this.#owner);
+  }
+
+  /** Moves to an event, and returns what the subscriber must be sent, if anything. */
+  #filter(stored: StoredEvent): SubscriptionItem | undefined {
+    if (this.#signal.aborted) return undefined;
     this.#at = stored.offset;
-    if (this.#slices.run(() => this.#matches(stored.event))) {
+    if (this.#matches(stored.event)) {
       this.#noteTold();
-      yield { event: stored };
-      return;
+      return { event: stored };
     }
     this.#skipped += 1;
-    if (this.#skipped >= skippedMax) yield this.position();
+    return this.#skipped >= skippedMax ? this.position() : undefined;
   }
 
   #trimmed(firstKept: number): SubscriptionItem {

@@ -5,6 +5,7 @@
 
 import type { Clock } from '../../proto/host.ts';
 import { sleep } from '../../proto/notifier.ts';
+import { runPromptly } from '../../proto/slices/scheduler.ts';
 import type { State } from '../fsm/state.ts';
 import { indexOf, type Read } from './read.ts';
 
@@ -60,22 +61,32 @@ export class IndexNotifier {
     else this.#prefixLengths.set(length, count);
   }
 
-  /** Yields the index of the query's result each time it rises, starting above `after`, until `signal` aborts. */
+  /** Yields the index of the query's result each time it rises, starting above `after`, until `signal` aborts. `owner` is charged for the time. */
   async *indexes<Query>(
     read: Pick<Read<Query, unknown>, 'topics' | 'index'>,
     query: Query,
     after: number,
     signal: AbortSignal,
+    owner = '',
   ): AsyncGenerator<{ index: number }, void, undefined> {
     let last = after;
-    while (!signal.aborted) {
+    // Reading the index and starting to wait are one step, so that no change is missed in between.
+    const look = () => {
+      if (signal.aborted) return { index: last };
       const index = indexOf(read, this.#state(), query);
+      return index > last
+        ? { index }
+        : { index, change: this.#change(read.topics(this.#state(), query), signal) };
+    };
+    while (!signal.aborted) {
+      const found = runPromptly(this.#clock, look, owner);
+      const { index, change } = found instanceof Promise ? await found : found;
       if (index > last) {
         last = index;
         yield { index };
         await sleep(this.#clock, gatherMs, signal);
       } else {
-        await this.#change(read.topics(this.#state(), query), signal);
+        await change;
       }
     }
   }

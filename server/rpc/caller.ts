@@ -22,6 +22,11 @@ export interface Caller {
   /** The caller's node id; '' for an unknown caller. */
   readonly nodeId: string;
   /**
+   * Who is charged for the time slices of this request (`proto/slices/scheduler.ts`): the client host, or else the server
+   * and the token, because a forwarded request does not name its host. It can contain a secret, so never log it.
+   */
+  readonly owner: string;
+  /**
    * The credentials to pass along when a call is forwarded for this caller, so that the next server applies the same
    * permissions.
    */
@@ -45,14 +50,21 @@ const unrestricted = () => fullAccess;
 
 export function callerOf(context: MethodContext, peer: RpcPeer): Caller {
   const { nodeId } = peer;
+  const owner = peer.hostKey ?? `${nodeId} ${peer.token ?? ''}`;
   const kind = peer.inProcess === true ? 'local' : peer.kind;
   // Everything is allowed without ACLs, and for a server or the agent in a server's process. If such a caller does send
   // a token, it is acting for an API client, and that token's permissions apply.
   if (context.tokens === null || (kind !== 'agent' && peer.token === undefined)) {
-    return { kind, nodeId, credentials: {}, access: unrestricted };
+    return { kind, nodeId, owner, credentials: {}, access: unrestricted };
   }
   const token = peer.token ?? '';
-  const caller: Caller = { kind, nodeId, credentials: { token }, access: context.tokens.follow(token) };
+  const caller: Caller = {
+    kind,
+    nodeId,
+    owner,
+    credentials: { token },
+    access: context.tokens.follow(token),
+  };
   if (kind !== 'agent' || ownsNode(context, caller, peer)) return caller;
   return { ...caller, kind: 'unknown', nodeId: '' };
 }

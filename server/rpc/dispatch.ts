@@ -60,7 +60,7 @@ async function runCall(
   const relay = isList && !peer.inProcess;
   const handle = (given: unknown) =>
     isList
-      ? startRead(clock, () => method.handle(parsed ?? given, request))
+      ? startRead(clock, () => method.handle(parsed ?? given, request), caller.owner)
       : method.handle(parsed ?? given, request);
   if (evaluate(method.runsOn, params, request) === 'any') return handle(params);
   const paramsNow = () => method.paramsForLeader?.(params, Math.round(clock.nowMs() - receivedMs)) ?? params;

@@ -15,6 +15,7 @@ import {
   type HandshakeErrorReason,
   handshakeErrorReasons,
 } from '../../proto/rpc/handshake/handshake-error.ts';
+import { RequestMemory } from '../../proto/rpc/request-memory.ts';
 import { HostConnections } from './host-connections.ts';
 
 /** Maximum number of RPC connections. It must be high enough for one connection from every agent of a large cluster. */
@@ -45,6 +46,7 @@ export class RpcListener {
   readonly #options: ListenerOptions;
   readonly #connections = new Set<RpcConnection>();
   readonly #byHost = new Map<string, HostConnections>();
+  readonly #memory = new RequestMemory();
   readonly #handshakes = new Set<ByteStream>();
   readonly #rejected = new Map<HandshakeErrorReason, number>(
     handshakeErrorReasons.map((reason) => [reason, 0]),
@@ -131,6 +133,7 @@ export class RpcListener {
     this.#byHost.set(key, ofHost);
     const connection = new RpcConnection(stream, 'listener', result, {
       ...this.#host,
+      client: { hostKey: key, memory: this.#memory },
       onData: () => ofHost.onData(),
       onRefused: (method, bytes) => ofHost.onRefused(method, bytes),
     });

@@ -81,7 +81,7 @@ export function versionsMethod<Query, Rows>(
         return versions;
       }
       return {
-        versions: await runSliced(context.clock, work()),
+        versions: await runSliced(context.clock, work(), caller.owner),
         epoch: epochOf(fsm.state),
         knownLeader: raftNode.softState.leader !== null,
         lastContactMs: Math.round(raftNode.lastContactMs),
@@ -98,7 +98,7 @@ export function indexesMethod<Query, Rows>(
     runsOn: 'any',
     async *handle({ query: given, after }, request, signal) {
       const query = queryFor(read, given, request.caller.access());
-      const { context } = request;
+      const { context, caller } = request;
       const { indexNotifier, raftNode } = request.consensus;
       // End the stream when this server has been without a leader for a while. It receives no changes then, but another
       // server might.
@@ -107,11 +107,12 @@ export function indexesMethod<Query, Rows>(
       try {
         const changes = untilStopped(context, signal, (ended) => {
           stopWatching = onLeaderLost(raftNode, context.clock, holdMs, () => ended.abort());
-          return indexNotifier.indexes(read, query, after, ended.signal);
+          return indexNotifier.indexes(read, query, after, ended.signal, caller.owner);
         });
         let last = after;
         let isResultSmall = true;
         const nextAnswer = () => {
+          if (signal.aborted) return null;
           const { state } = request.consensus.fsm;
           const access = request.caller.access();
           const result =
@@ -119,15 +120,18 @@ export function indexesMethod<Query, Rows>(
             (isResultSmall ? resultOf(read, state, query, access) : null);
           return result && answerOf(read, query, result, request);
         };
-        for await (const { index } of changes) {
-          // Skip a change that the previous answer already included, because that answer was built after this change
-          // was applied.
-          if (index <= last) continue;
-          const answer = await runStep(context.clock, nextAnswer);
+        // A separate function, because a variable of the generator would retain a large result until the next change.
+        const nextItem = async (index: number) => {
+          const answer = await runStep(context.clock, nextAnswer, caller.owner);
           const isSmall = answer !== null && read.count(answer.rows) <= streamedRowsMax;
           if (answer?.changes === undefined) isResultSmall = isSmall;
           last = answer?.index ?? index;
-          yield isSmall ? { index: last, answer } : { index: last };
+          return isSmall ? { index: last, answer } : { index: last };
+        };
+        for await (const { index } of changes) {
+          // Skip a change that the previous answer already included, because that answer was built after this change
+          // was applied.
+          if (index > last) yield nextItem(index);
         }
       } finally {
         stopWatching();
@@ -158,7 +162,7 @@ async function answerOf<Query, Rows>(
   };
   if (read.isCheap?.(query)) return answer;
   const filtering = read.filterInSlices?.(caller.access(), query, answer.rows);
-  if (filtering !== undefined) Object.assign(answer, await runSliced(clock, filtering));
-  answer.rows = await runSliced(clock, selectedRows(read, query, answer.rows, clock));
+  if (filtering !== undefined) Object.assign(answer, await runSliced(clock, filtering, caller.owner));
+  answer.rows = await runSliced(clock, selectedRows(read, query, answer.rows, clock), caller.owner);
   return answer;
 }

@@ -19,8 +19,12 @@ export const availabilityMethods = defineMethods(availabilityRpc, {
     ...onLeaderIfAny,
     // `service:read` is enough for a service, because the answer names no nodes.
     access: ({ kind, name }, { caller }) => caller.access().require(`${kind}:read`, name),
-    handle: (query, { consensus, context }) =>
-      runStep(context.clock, () => readAvailability(consensus.fsm.state, query, consensus.now())),
+    handle: (query, { consensus, context, caller }) =>
+      runStep(
+        context.clock,
+        () => readAvailability(consensus.fsm.state, query, consensus.now()),
+        caller.owner,
+      ),
   },
   'availability.report': {
     ...onLeaderIfAny,
@@ -33,6 +37,7 @@ export const availabilityMethods = defineMethods(availabilityRpc, {
       return runSliced(
         context.clock,
         readReport(() => [consensus.fsm.state, consensus.now()], query, access),
+        caller.owner,
       );
     },
   },

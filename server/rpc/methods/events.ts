@@ -8,6 +8,7 @@ import { labelsOf } from '../../../proto/schema/check-labels.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import { eventRpc } from '../../../proto/schema/rpc/events.ts';
 import { positionOf } from '../../../proto/schema/stream-position.ts';
+import { runPromptly } from '../../../proto/slices/scheduler.ts';
 import type { Consensus } from '../../consensus/consensus.ts';
 import { holdMs } from '../../consensus/forward-to-leader.ts';
 import { onLeaderLost } from '../../consensus/leader-loss.ts';
@@ -61,7 +62,7 @@ export const eventMethods = defineMethods(eventRpc, {
     access: ({ node, check }, request) => requireChecksRead(node, check === '' ? [] : [check], request),
     runsOn: 'any',
     idempotency: 'read',
-    handle: (query, { consensus, caller }) => consensus.history.read(query, caller.access()),
+    handle: (query, { consensus, caller }) => consensus.history.read(query, caller.access(), caller.owner),
   },
 });
 
@@ -85,7 +86,7 @@ async function searchWholeLog(
     }
   }
   const ports = { index: history.index, clock: context.clock, catalog: () => fsm.state.catalog };
-  const found = await searchEvents(ports, search, caller.access());
+  const found = await searchEvents(ports, search, caller.access(), caller.owner);
   const reason = 'these events are missing on the server that answered';
   const lacking = missing === null ? [] : [{ from: missing.from, to: events.first - 1, reason }];
   return { ...found, gaps: [...lacking, ...fsm.state.events.gaps], logId: events.logId };
@@ -104,7 +105,7 @@ async function* readUntil(
     if (cursor === undefined && (caller.kind === 'agent' || caller.kind === 'unknown')) {
       yield* readWhileLed(context, consensus, params, caller, ended);
     } else if (cursor === undefined) {
-      for await (const item of subscribeHere(context, consensus, params, caller, ended.signal))
+      for await (const item of await subscribeHere(context, consensus, params, caller, ended.signal))
         yield recordOf(item, caller);
     } else {
       yield* readWithCursor(context, consensus, { ...params, cursor }, caller, ended.signal);
@@ -114,18 +115,22 @@ async function* readUntil(
   }
 }
 
-function subscribeHere(
+async function subscribeHere(
   context: MethodContext,
   consensus: Consensus,
   { after, logId, filter, positions = false }: ReadParams,
   caller: Caller,
   signal: AbortSignal,
   progress?: CursorProgress,
-): AsyncGenerator<SubscriptionItem, void, undefined> {
+): Promise<AsyncIterable<SubscriptionItem>> {
+  // Subscribers have their own queue, so that they do not wait for the reads of their host.
+  const owner = `${caller.owner} events`;
   const serviceOf = (node: string, id: string) => consensus.fsm.state.catalog.service(node, id);
-  const isWanted = compileSubscription(filter, serviceOf, (node, check) =>
-    labelsOf(consensus.fsm.state.catalog.check(node, check)),
-  );
+  const compile = () =>
+    compileSubscription(filter, serviceOf, (node, check) =>
+      labelsOf(consensus.fsm.state.catalog.check(node, check)),
+    );
+  const isWanted = await runPromptly(context.clock, compile, owner);
   const selects = (event: HealthEvent) => {
     const access = caller.access();
     if (canReadEvent(access, event)) return isWanted(withReadableServices(access, event));
@@ -146,7 +151,7 @@ function subscribeHere(
     fetchFromPeers: (from: number, until: AbortSignal) =>
       fetchFromPeers(context, { after: from, logId: consensus.events.logId }, until),
   };
-  return subscribe(ports, { after, logId, matches, positions }, signal);
+  return subscribe(ports, { after, logId, matches, positions, owner }, signal);
 }
 
 function recordOf(item: SubscriptionItem, caller: Caller): Read['item'] {
@@ -171,7 +176,7 @@ async function* readWhileLed(
   });
   let at = params.after;
   try {
-    for await (const item of subscribeHere(context, consensus, params, caller, ended.signal)) {
+    for await (const item of await subscribeHere(context, consensus, params, caller, ended.signal)) {
       const record = recordOf(item, caller);
       at = positionOf(record, at);
       yield record;
@@ -216,12 +221,12 @@ async function* readWithCursor(
     const { progress } = lease;
     if (confirmed < Math.min(after, last)) {
       const earlier = { ...params, after: confirmed, positions: true };
-      const items = subscribeHere(context, consensus, earlier, caller, released.signal, progress);
+      const items = await subscribeHere(context, consensus, earlier, caller, released.signal, progress);
       void examineEarlierEvents(items, Math.min(after, last), progress);
     } else progress.hasEarlierEvents = true;
     // Send the start offset, so that the subscriber can resume from it after an election, even if no event follows.
     yield { Position: after };
-    for await (const item of subscribeHere(
+    for await (const item of await subscribeHere(
       context,
       consensus,
       { ...params, after },

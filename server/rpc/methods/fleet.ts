@@ -54,18 +54,28 @@ export const fleetMethods = defineMethods(fleetRpc, {
   'fleet.indexes': {
     access: ofOwnNode,
     runsOn: 'any',
-    handle: ({ node }, { context, consensus }, signal) =>
+    handle: ({ node }, { context, consensus, caller }, signal) =>
       untilStopped(context, signal, (ended) =>
-        consensus.indexNotifier.indexes({ topics: () => workTopics(node) }, null, 0, ended.signal),
+        consensus.indexNotifier.indexes(
+          { topics: () => workTopics(node) },
+          null,
+          0,
+          ended.signal,
+          caller.owner,
+        ),
       ),
   },
   // This runs on the leader, because an outdated answer from a lagging follower could make the agent remove its checks.
   'fleet.work': {
     access: ofOwnNode,
     ...leaderRead,
-    handle: ({ node, meta, digest }, { context, consensus }) => {
+    handle: ({ node, meta, digest }, { context, consensus, caller }) => {
       context.leaderTasks()?.targets?.heardOf(node);
-      return runSliced(context.clock, workOf(consensus.fsm.state, { name: node, meta }, digest));
+      return runSliced(
+        context.clock,
+        workOf(consensus.fsm.state, { name: node, meta }, digest),
+        caller.owner,
+      );
     },
   },
   'targets.report': {
@@ -131,7 +141,7 @@ export const fleetMethods = defineMethods(fleetRpc, {
         const run = state.cronRuns.get(name);
         return run === undefined ? [] : [cronJobStatus(state, run)];
       };
-      return (await runSliced(context.clock, mapSliced(names, statusOf))).flat();
+      return (await runSliced(context.clock, mapSliced(names, statusOf), caller.owner)).flat();
     },
   },
   'cron.secrets': {
@@ -185,5 +195,5 @@ function readTargets(names: readonly string[], request: MethodRequest) {
   const rows = names.flatMap((name) => (access.allows('node:read', name) && targets.get(name)) || []);
   const monitor = monitorOf(request);
   const statuses = mapSliced(rows, (row) => monitor.statusOf(row));
-  return runSliced(request.context.clock, statuses);
+  return runSliced(request.context.clock, statuses, request.caller.owner);
 }

@@ -69,7 +69,7 @@ export const journalMethods = defineMethods(journalRpc, {
   'journal.digest': {
     access: ofOwnNode,
     ...leaderRead,
-    handle: async (params, { context, consensus }) => {
+    handle: async (params, { context, consensus, caller }) => {
       const { identity, journalId, seenIndex, revision, digest } = params;
       await leaderTasksOf(context).lostHistory.checkAgent(identity.node, seenIndex);
       const index = leaderTasksOf(context).lostHistory.signedIndex();
@@ -77,7 +77,7 @@ export const journalMethods = defineMethods(journalRpc, {
       const row = catalog.node(identity.node);
       const isCurrent =
         row?.state === 'alive' && row.journalId === journalId && row.revision === revision && !row.external;
-      const same = isCurrent && digest === (await digestOf(context, catalog, row));
+      const same = isCurrent && digest === (await digestOf(context, catalog, row, caller.owner));
       if (same) context.leaderTasks()?.agentWatch.compared(identity.node);
       const isOwnRow = row?.id === identity.nodeId && row.journalId === journalId;
       if (same || !isOwnRow || row.revision < revision) return { same, index };
@@ -191,9 +191,16 @@ function synced(context: MethodContext, { node }: AgentIdentity): void {
 /** Size of a node's rows up to which their digest is computed at once, so that the agent does not wait behind reads. */
 const quickDigestBytesMax = 128 * 1024;
 
-function digestOf({ clock }: MethodContext, catalog: Catalog, row: NodeRow): string | Promise<string> {
+function digestOf(
+  { clock }: MethodContext,
+  catalog: Catalog,
+  row: NodeRow,
+  owner: string,
+): string | Promise<string> {
   const work = digestSteps(catalog, row);
-  return catalog.sizeOf(row.name).bytes <= quickDigestBytesMax ? runAtOnce(work) : runSliced(clock, work);
+  return catalog.sizeOf(row.name).bytes <= quickDigestBytesMax
+    ? runAtOnce(work)
+    : runSliced(clock, work, owner);
 }
 
 function digestSteps(catalog: Catalog, row: NodeRow): Work<string> {

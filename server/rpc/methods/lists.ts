@@ -30,7 +30,7 @@ export const listMethods = defineMethods(listRpc, {
   'GET /v1/lists/locks': {
     ...anyServer,
     handle: (query, { consensus, caller, context }) =>
-      runSliced(context.clock, listLocks(consensus.fsm.state, caller.access(), query)),
+      runSliced(context.clock, listLocks(consensus.fsm.state, caller.access(), query), caller.owner),
   },
   'GET /v1/lists/services': {
     ...anyServer,
@@ -42,7 +42,11 @@ export const listMethods = defineMethods(listRpc, {
           ? await readProblems(request, ({ kind }) => kind === 'service')
           : { problems: [], services: [] };
       const failing = problems.filter((each) => !each.isExpected).map((each) => each.serviceName);
-      return runSliced(request.context.clock, listServices(hosts, services, new Set(failing), query));
+      return runSliced(
+        request.context.clock,
+        listServices(hosts, services, new Set(failing), query),
+        request.caller.owner,
+      );
     },
   },
   'GET /v1/lists/map': {
@@ -50,7 +54,7 @@ export const listMethods = defineMethods(listRpc, {
     handle: async ({ group }, request) => {
       const hosts = hostsOf(request.consensus.fsm.state, allHosts, request.caller.access());
       const { problems } = await readProblems(request, ({ node }) => node !== '');
-      return runSliced(request.context.clock, fleetMap(hosts, problems, group));
+      return runSliced(request.context.clock, fleetMap(hosts, problems, group), request.caller.owner);
     },
   },
   'GET /v1/lists/problems': {
@@ -68,7 +72,11 @@ export const listMethods = defineMethods(listRpc, {
           .filter((name) => access.allows('service:read', name)),
       });
       const list = await readProblems(request, (problem) => isAbout(problem, query));
-      const page = await runSliced(request.context.clock, problemPage(list, nodeOf, query));
+      const page = await runSliced(
+        request.context.clock,
+        problemPage(list, nodeOf, query),
+        request.caller.owner,
+      );
       const rows = mapSliced(page.entries, ({ problem, nodeKind, group, related, relatedCount }) => ({
         Problem: problemJson(problem, problem.causes),
         NodeKind: nodeKind,
@@ -79,7 +87,7 @@ export const listMethods = defineMethods(listRpc, {
       return {
         Counts: page.counts,
         Matching: page.matching,
-        Rows: await runSliced(request.context.clock, rows),
+        Rows: await runSliced(request.context.clock, rows, request.caller.owner),
       };
     },
   },
@@ -92,7 +100,7 @@ function catalogList<Query extends object, Answer>(
     ...anyServer,
     handle: (query: Query, { consensus, caller, context }: MethodRequest) => {
       const hosts = hostsOf(consensus.fsm.state, { ...allHosts, ...query }, caller.access());
-      return runSliced(context.clock, list(hosts, query));
+      return runSliced(context.clock, list(hosts, query), caller.owner);
     },
   };
 }

@@ -58,7 +58,7 @@ export const problemMethods = defineMethods(problemsRpc, {
       const kinds = filter.kinds.length > 0 ? filter.kinds : ['problem.*'];
       const matches = compileEventFilter({ ...filter, kinds }, () => undefined);
       const wanted = filterSliced(opened, (event) => canReadEvent(access, event) && matches(event));
-      return { events: await runSliced(context.clock, wanted), ...position };
+      return { events: await runSliced(context.clock, wanted, caller.owner), ...position };
     },
   },
   'node.retire': {
@@ -170,7 +170,10 @@ export async function readProblems(
   if (open.length === 0) return { problems: [], ...counts };
   const notifications = notificationsOf(state, all, context.notify.config(), now, access.readsAll);
   const detailsOf = (problem: Problem) => withKeys(notifications(problem), eventsOf(problem));
-  return { problems: await runSliced(context.clock, openProblems(open, access, detailsOf)), ...counts };
+  return {
+    problems: await runSliced(context.clock, openProblems(open, access, detailsOf), caller.owner),
+    ...counts,
+  };
 }
 
 /**

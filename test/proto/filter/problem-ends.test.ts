@@ -49,3 +49,14 @@ test('a filter that selects no beginning may use any field', () => {
   const expression = 'Kind == "check.changed" and Output contains "timeout"';
   expect(() => requireProblemEnds({ ...everyEvent, expression })).not.toThrow();
 });
+
+test('the earlier states of a problem share the limit of work with its end, which is delivered at that limit', () => {
+  const matches = compileSubscription(
+    { ...everyEvent, expression: 'Output matches "a{400}"' },
+    () => undefined,
+  );
+  const Evidence = { Earlier: [{ To: 'warning', Suppressed: '' }] };
+  const end = (length: number) =>
+    ({ Kind: 'problem.resolved', To: 'passing', Output: 'b'.repeat(length), Evidence }) as never;
+  expect([1_900, 2_100, 1_900].map(end).map(matches)).toEqual([false, true, false]);
+});

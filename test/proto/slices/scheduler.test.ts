@@ -71,3 +71,17 @@ test('under overload the oldest computation ends long before the others', async 
   expect(nowMs - startMs).toBeLessThan(500);
   await Promise.all(all);
 });
+
+test.each([2, 100])('many steps of %i ms for one host do not hold up the work of others', async (ms) => {
+  const startMs = nowMs;
+  const flood = Array.from({ length: 200 }, () => [
+    runStep(clock, spend(ms), 'a'),
+    runSliced(clock, compute(9), 'a'),
+  ]);
+  await Promise.all([
+    runSliced(clock, compute(20)),
+    ...Array.from({ length: 20 }, () => startRead(clock, spend(1), 'b')),
+  ]);
+  expect(nowMs - startMs).toBeLessThan(200);
+  await Promise.all(flood.flat());
+});

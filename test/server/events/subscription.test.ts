@@ -1,6 +1,8 @@
-import { beforeEach, expect, test } from 'vitest';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { beforeEach, expect, test, vi } from 'vitest';
 import type { HealthEvent, StreamRecord } from '../../../proto/schema/event.ts';
 import { draftEvent } from '../../../proto/schema/event-draft.ts';
+import { pagesHeldMax, readsPerOwnerMax } from '../../../server/events/disk-pages.ts';
 import { EventLog } from '../../../server/events/event-log.ts';
 import { type SubscriptionRequest, subscribe } from '../../../server/events/subscription.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
@@ -199,6 +201,7 @@ test('an unreadable event is retried with a delay', async () => {
     first: 1,
     last: 1,
     gapAt: () => undefined,
+    diskPages: log.diskPages,
     readRecent: () => undefined,
     read: async () => {
       asked += 1;
@@ -221,4 +224,53 @@ test('an unreadable event is retried with a delay', async () => {
   abort.abort();
   expect(await next).toEqual({ done: true, value: undefined });
   expect(asked).toBeGreaterThan(1);
+});
+
+test('slow filters of one host run in separate turns, and the subscribers of another host do not wait for them', async () => {
+  let runs = 0;
+  const nowMs = clock.nowMs.bind(clock);
+  vi.spyOn(clock, 'nowMs').mockImplementation(() => nowMs() + 100 * runs);
+  const slow = Array.from(
+    { length: 50 },
+    () => new Reader({ after: 0, owner: 'a', matches: () => ++runs > 0 }),
+  );
+  const others = Array.from({ length: 50 }, () => new Reader({ after: 0, owner: 'b' }));
+  await nextTurn();
+  append(1, 2);
+  while (others.some(({ records }) => records.length < 2)) await nextTurn();
+  expect(runs).toBe(1);
+  while (slow.some(({ records }) => records.length < 2)) {
+    const before = runs;
+    await nextTurn();
+    expect(runs - before).toBeLessThanOrEqual(1);
+  }
+});
+
+test('subscribers that stop reading retain a limited number of pages, and miss no event', async () => {
+  append(1, 3);
+  const stored = await log.read(0, { limit: 3, bytesMax: 10_000 });
+  let [running, runningMax] = [0, 0];
+  vi.spyOn(log, 'readRecent').mockReturnValue(undefined);
+  const read = vi.spyOn(log, 'read').mockImplementation(async (after) => {
+    runningMax = Math.max(runningMax, ++running);
+    await nextTurn();
+    running -= 1;
+    return stored.slice(after);
+  });
+  const ports = {
+    source: log,
+    clock,
+    firstRetained: () => 1,
+    leaderLast: async () => null,
+    async *fetchFromPeers() {},
+  };
+  const streams = Array.from({ length: pagesHeldMax + 1 }, () =>
+    subscribe(ports, { after: 0, logId: '', matches: () => true }, new AbortController().signal),
+  );
+  await Promise.all(streams.map((stream) => stream.next()));
+  expect(runningMax).toBe(readsPerOwnerMax);
+  read.mockClear();
+  for (const stream of [streams[1]!, streams[0]!])
+    expect((await stream.next()).value).toMatchObject({ event: { offset: 2 } });
+  expect(read).toHaveBeenCalledOnce();
 });

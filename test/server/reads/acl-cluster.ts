@@ -115,6 +115,7 @@ export async function startAclCluster() {
     cluster,
     clock: cluster.clock,
     leader,
+    follower,
     rpc,
     settle,
     wait,
