@@ -60,7 +60,7 @@ async function runCall(
   const handle = (given: unknown) => {
     request.authorize();
     return isList
-      ? startRead(clock, () => method.handle(parsed ?? given, request))
+      ? startRead(clock, () => method.handle(parsed ?? given, request), caller.owner)
       : method.handle(parsed ?? given, request);
   };
   if (evaluate(method.runsOn, params, request) === 'any') return handle(params);
