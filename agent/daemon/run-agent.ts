@@ -149,7 +149,6 @@ async function runOnce({
     end = resolve;
   });
   try {
-    if (config.server) await (await import('./preload-server.ts')).preloadServer(config);
     const agent = await startAgent({
       config,
       host,

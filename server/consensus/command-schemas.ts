@@ -38,7 +38,7 @@ const compiled = new Map<string, z.ZodType>();
 /** Returns the command without unknown keys and with long texts shortened, or a BAD_REQUEST error that names the field. */
 export function checkCommand(body: CommandBody): CommandBody | ExpectedError {
   const { kind, v } = body;
-  compileCommand(kind);
+  if (!compiled.has(kind)) compiled.set(kind, z.compile(commandSchemas.get(kind)!));
   const { data, error } = compiled.get(kind)!.safeParse(body);
   // Return a `notify.save` command as it was given instead of the parsed copy. Parsing reorders keys, and the next
   // leader must be able to resend a notification with exactly the same bytes. This is safe because only the leader
@@ -50,9 +50,4 @@ export function checkCommand(body: CommandBody): CommandBody | ExpectedError {
     'BAD_REQUEST',
     `invalid command ${kind}: ${path.join('.')}: ${message}`.slice(0, 1_000),
   );
-}
-
-/** Compiles the schema of a command, unless that was done before. */
-export function compileCommand(kind: string): void {
-  if (!compiled.has(kind)) compiled.set(kind, z.compile(commandSchemas.get(kind)!));
 }

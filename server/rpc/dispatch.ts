@@ -147,8 +147,13 @@ const compiled = new Map<string, z.ZodType>();
  * Validates a method's parameters and returns them without unknown keys. Throws BAD_REQUEST with the first few errors
  * in one line.
  */
-function validate(method: Named, value: unknown): unknown {
-  const parsed = parseUntrusted(paramsSchemaOf(method), value, { abortEarly: true });
+function validate({ name, params }: Named, value: unknown): unknown {
+  let schema = compiled.get(name);
+  if (schema === undefined) {
+    schema = z.compile(params);
+    compiled.set(name, schema);
+  }
+  const parsed = parseUntrusted(schema, value, { abortEarly: true });
   if (parsed.success) return parsed.data;
   const errors = parsed.error.issues
     .slice(0, 5)
@@ -205,14 +210,4 @@ function evaluate<Value extends string>(
   request: MethodRequest,
 ): Value {
   return typeof value === 'function' ? value(params, request) : value;
-}
-
-/** Returns the compiled schema of a method's parameters. The first call for a method takes up to 20 ms. */
-export function paramsSchemaOf({ name, params }: Pick<Named, 'name' | 'params'>): z.ZodType {
-  let schema = compiled.get(name);
-  if (schema === undefined) {
-    schema = z.compile(params);
-    compiled.set(name, schema);
-  }
-  return schema;
 }
