@@ -244,8 +244,6 @@ export class RequestHandler {
     const apiRequest = await authenticate(context, parts).finally(() => budgeted?.hold(-unreadBytes));
     if (hasToken(apiRequest)) budgeted?.release();
     authorize(route.access, apiRequest, context);
-    // Such a caller gets no rows anyway, and compiling a filter can be expensive.
-    if (!apiRequest.access.hasCredentials) parts.query.delete('filter');
     if (announcedBytes(request) > smallBodyBytesMax || exchange.expectsContinue)
       authorizeForAnyName(route.access, apiRequest);
     return this.#serve(route, apiRequest, forClient(context, apiRequest), exchange);

@@ -116,7 +116,10 @@ export class LocalServices {
   /** Restores what API clients registered before the restart, then applies the configuration and the fleet checks. */
   start(settings: LocalSettings, fleet: readonly CheckDefinition[] = []): void {
     const { registrations, state } = this.#ports;
-    for (const service of registrations.services()) state.putService(rowOf(service));
+    // `#runApiChecks` adds the other services, each next to its checks, so that both reach the servers in one batch.
+    const checked = new Set(registrations.apiChecks().map(({ serviceId }) => serviceId));
+    for (const service of registrations.services())
+      if (!checked.has(service.id)) state.putService(rowOf(service));
     this.apply(settings);
     this.setFleetChecks(fleet);
     this.#removeUnregistered();
@@ -422,7 +425,10 @@ export class LocalServices {
    * instead if the operator has since disabled script checks.
    */
   #runApiChecks({ enableScriptChecks }: LocalSettings): void {
-    for (const definition of this.#ports.registrations.apiChecks()) {
+    const { registrations, state } = this.#ports;
+    for (const definition of registrations.apiChecks()) {
+      const service = registrations.service(definition.serviceId);
+      if (service !== undefined) state.putService(rowOf(service));
       if (enableScriptChecks || !isRestrictedInApi(definition.spec.type)) this.#run(definition);
       else {
         this.#ports.onDropped(

@@ -17,6 +17,7 @@ import { ExpectedError, isExpected, retryAfterMsOf } from '../../proto/errors.ts
 import type { Clock, Random, Timer } from '../../proto/host.ts';
 import type { Logger } from '../../proto/logger.ts';
 import type { Rpc } from '../../proto/rpc.ts';
+import { batchLength } from '../../proto/schema/batch-ends.ts';
 import type { OwnCheck, OwnService } from '../../proto/schema/catalog.ts';
 import type { AgentIdentity, JournalRecord } from '../../proto/schema/journal.ts';
 import { revisionBefore } from '../../proto/schema/journal-revision.ts';
@@ -226,14 +227,10 @@ export class AntiEntropy {
     }
   }
 
-  /**
-   * Returns the next changes to send. A full batch ends before its last service registration, because that service's
-   * checks may not have fit into the batch, and a service without checks counts as passing.
-   */
+  /** Returns the next changes to send. It looks beyond the batch, to see whether checks of its services follow. */
   #nextBatch(): readonly JournalRecord[] {
-    const records = this.#ports.journal.pending(this.#batchRecords);
-    const lastService = records.findLastIndex(({ kind }) => kind === 'service.put');
-    return records.length === this.#batchRecords && lastService > 0 ? records.slice(0, lastService) : records;
+    const records = this.#ports.journal.pending(2 * batchRecordsMax);
+    return records.slice(0, batchLength(records, this.#batchRecords, batchRecordsMax) ?? batchRecordsMax);
   }
 
   async #deliver(records: readonly JournalRecord[]): Promise<void> {

@@ -6,6 +6,7 @@
 import { isExpected } from '../../proto/errors.ts';
 import type { Clock } from '../../proto/host.ts';
 import type { Rpc } from '../../proto/rpc.ts';
+import { batchLength } from '../../proto/schema/batch-ends.ts';
 import type { AgentIdentity, JournalRecord } from '../../proto/schema/journal.ts';
 import { withKeys } from '../../proto/with-keys.ts';
 import type { Journal } from './journal.ts';
@@ -70,7 +71,8 @@ export class BatchSender {
       } catch (error) {
         if (!isExpected(error) || !isInvalid(error)) throw error;
         if (error.code === 'TOO_LARGE' && records.length > 1) {
-          records.length = Math.ceil(records.length / 2);
+          const half = Math.ceil(records.length / 2);
+          records.length = batchLength(records, half, records.length - 1) ?? half;
           continue;
         }
         // A validation error begins with the path of the first invalid field.

@@ -9,6 +9,7 @@ import { sleep } from '../../proto/notifier.ts';
 import { inputLimits } from '../../proto/rpc/input-limits.ts';
 import type { ResultOf, Rpc, RpcCalls } from '../../proto/rpc.ts';
 import type { OwnCheck, OwnService } from '../../proto/schema/catalog.ts';
+import type { ComparisonPart, IdRange } from '../../proto/schema/journal.ts';
 import { comparedRowsMax } from '../../proto/schema/limits.ts';
 import { estimateBytes } from '../../proto/slices/size.ts';
 
@@ -48,15 +49,21 @@ export async function sendComparison(ports: ComparisonPorts, whole: Request): Pr
     : whole.checks;
   const parts = split(byService(whole.services, checks));
   if (parts.length === 1) return ports.rpc.call('journal.compare', { ...whole, checks });
-  const ids = { services: services.map(({ id }) => id), checks: checks.map(({ id }) => id) };
-  const first = { ...whole, services: [], checks: [], part: { ids, isLast: false, warnings: [] } };
-  let answer = await ports.rpc.call('journal.compare', first);
+  // Obsolete services go before obsolete checks, because a service without its checks would count as passing.
+  const [first, ...others]: Array<Partial<Rows> & Pick<ComparisonPart, 'serviceIds' | 'checkIds'>> = [
+    ...idRanges(services).map((serviceIds) => ({ serviceIds })),
+    ...idRanges(checks).map((checkIds) => ({ checkIds })),
+    ...parts,
+  ];
+  const empty = { ...whole, services: [], checks: [] };
+  let answer = await ports.rpc.call('journal.compare', { ...empty, part: { ...first, isLast: false } });
   let { repairs } = answer;
-  for (const rows of parts) {
+  for (const [at, { services = [], checks = [], ...ids }] of others.entries()) {
     // The servers ignore all parts if they have newer changes of this agent.
     if (answer.revision !== whole.revision) break;
-    const part = { isLast: rows === parts.at(-1), warnings: answer.warnings ?? [] };
-    answer = await sendWithinRateLimit(ports, { ...whole, ...rows, part });
+    const { refusals } = answer;
+    const part = { ...ids, isLast: at === others.length - 1, ...(refusals && { refusals }) };
+    answer = await sendWithinRateLimit(ports, { ...whole, services, checks, part });
     repairs += answer.repairs;
   }
   return { ...answer, repairs };
@@ -101,12 +108,28 @@ function split(groups: readonly Rows[]): Rows[] {
   return halves(checks).flatMap((half, at) => split([{ services: at === 0 ? services : [], checks: half }]));
 }
 
-function halves<Item>(items: readonly Item[]): Item[][] {
+/** Divides the ids of the rows into ranges that each fit into one request, and together cover every possible id. */
+function idRanges(rows: ReadonlyArray<{ id: string }>): IdRange[] {
+  const divide = (range: IdRange): IdRange[] => {
+    if (range.ids.length <= 1 || isSmall(range)) return [range];
+    const [low, high] = halves(range.ids);
+    return [
+      { ...range, ids: low, before: high[0] },
+      { ...range, ids: high, from: high[0] },
+    ].flatMap(divide);
+  };
+  return divide({ ids: rows.map(({ id }) => id).sort() });
+}
+
+function halves<Item>(items: readonly Item[]): [Item[], Item[]] {
   const middle = Math.ceil(items.length / 2);
   return [items.slice(0, middle), items.slice(middle)];
 }
 
 function fits(rows: Rows): boolean {
-  if (rows.services.length + rows.checks.length > comparedRowsMax) return false;
-  return isWithin(encode(rows), { bytesMax: partBytesMax, valuesMax: partValuesMax });
+  return rows.services.length + rows.checks.length <= comparedRowsMax && isSmall(rows);
+}
+
+function isSmall(content: Rows | IdRange): boolean {
+  return isWithin(encode(content), { bytesMax: partBytesMax, valuesMax: partValuesMax });
 }

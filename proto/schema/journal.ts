@@ -91,18 +91,31 @@ export type JournalDraft = JournalRecord extends infer R
     : never
   : never;
 
+/** All ids of an agent's services or checks that sort at or after `from`, and before `before`. A missing bound is open. */
+const idRange = z.object({
+  ids: z.array(boundedCheckId).max(65_536),
+  from: boundedCheckId.optional(),
+  before: boundedCheckId.optional(),
+});
+export type IdRange = z.infer<typeof idRange>;
+
+/** Number of refused services that a warning counts. */
+export const refusedServicesMax = 100;
+
 /**
- * Marks one of several requests that together carry all services and checks of a large node. The first part has no
+ * Marks one of several requests that together carry all services and checks of a large node. The first parts have no
  * rows, but the ids of all rows, so that obsolete rows are removed before new rows need their room.
  */
 export const comparisonPart = z.object({
-  ids: z
-    .object({ services: z.array(boundedName).max(65_536), checks: z.array(boundedCheckId).max(65_536) })
-    .optional(),
+  serviceIds: idRange.optional(),
+  checkIds: idRange.optional(),
   isLast: z.boolean(),
-  /** The ids of the warnings that earlier parts have caused, such as `_agent_size_limit`. The last part ends the others. */
-  warnings: z.array(boundedCheckId).max(8),
+  /** What the servers have refused in the earlier parts. The last part sets or ends the node's warnings accordingly. */
+  refusals: z
+    .object({ isFull: z.boolean(), services: z.array(boundedName).max(refusedServicesMax) })
+    .optional(),
 });
+export type ComparisonPart = z.infer<typeof comparisonPart>;
 
 /** Identity of an agent, sent with journal records and rows. */
 export const agentIdentity = z.object({

@@ -7,7 +7,8 @@ export function matchesGlob(pattern: string, text: string): boolean {
   return matchesLowerCase(pattern.toLowerCase(), text.toLowerCase());
 }
 
-function matchesLowerCase(wanted: string, given: string): boolean {
+/** Like `matchesGlob`, for a pattern and a text that are already in lower case. */
+export function matchesLowerCase(wanted: string, given: string): boolean {
   let at = 0;
   let to = 0;
   /** Position of the last `*` in the pattern. `starEnd` is where the text that this `*` currently matches ends. */

@@ -10,6 +10,8 @@ import { affectsDiscovery, startPeriodOf } from '../../proto/schema/check-labels
 import { serfHealth } from '../../proto/schema/constants.ts';
 import type { NotifyConfig } from '../../proto/schema/notify/settings.ts';
 import type { Problem, ProblemNotifications } from '../../proto/schema/rpc/problems.ts';
+import { forEachSliced } from '../../proto/slices/lists.ts';
+import type { Work } from '../../proto/slices/scheduler.ts';
 import { durationText } from '../../proto/text/duration.ts';
 import { joinNames } from '../../proto/text/join-names.ts';
 import { hasParent } from '../fsm/problems/dependencies.ts';
@@ -37,25 +39,19 @@ import { suppressedBy } from './suppression/suppression.ts';
  * Returns a function that tells, for any of the open `problems`, which receivers were notified, or why the notification
  * was held back. A receiver counts as notified once it has accepted the notification.
  */
-export function notificationsOf(
+export function* notificationsOf(
   state: Readonly<State>,
   problems: readonly Problem[],
   config: NotifyConfig | null,
   now: Now,
   namesParents = false,
-): (problem: Problem) => ProblemNotifications {
+): Work<(problem: Problem) => ProblemNotifications> {
   const previous = { atClusterMs: now.clusterMs, offset: state.events.last, sequence: 0 };
   const routing = config?.receivers.length ? config : { routes: [], outage: outageDefaults };
   const { incident, progress, flap } = notifiedOf(state.notify);
   const isConfirmed = ({ id }: Problem) => progress.get(id)?.suppressedBy !== 'unconfirmed';
   const input = { state, config: routing, receivers: [], logId: '', now, previous, isConfirmed };
   const copies = [...progress.values()].flatMap(({ ended }) => ended ?? []);
-  const pass = new Pass(input, {
-    problems: new KnownProblems([...copies, ...problems].filter(({ kind }) => kind !== 'server')),
-    incidents: new IncidentIndex(incident.values()),
-    progress,
-    flap,
-  });
   const failed = recordsOf<FailedNotice>(state.notify, 'failed').map(({ notice }) => notice);
   const undelivered = new Set(
     [...recordsOf<Notice>(state.notify, 'notice'), ...failed]
@@ -65,6 +61,16 @@ export function notificationsOf(
         ...alerts.map(({ offset }) => `${receiver} ${offset}`),
       ]),
   );
+  // The first pause comes after all records were read, so that no undelivered notification counts as delivered.
+  yield;
+  const known = new KnownProblems();
+  yield* forEachSliced([...copies, ...problems], (each) => each.kind === 'server' || known.set(each));
+  const incidents = new IncidentIndex();
+  for (const each of incident.values()) {
+    incidents.put(each, true, () => {});
+    yield;
+  }
+  const pass = new Pass(input, { problems: known, incidents, progress, flap });
   return (problem) => {
     const notified = new Set<string>();
     const waiting = new Set<string>();

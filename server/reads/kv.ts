@@ -76,7 +76,12 @@ export const sessionRead: Read<SessionQuery, readonly SessionRow[]> = {
   // A session never changes while it exists, so a query for one session uses its `createIndex`.
   index: (state, { of, name }) =>
     (of === 'id' ? state.sessions.get(name)?.createIndex : undefined) ?? tableIndex(state, 'sessions'),
-  rows(state, { of, name }) {
+  rows(state, { of, name }, access) {
+    if (of === 'all' && !access.allowsAny('session:read')) {
+      // All sessions will be hidden, and one session is enough for `filter` to say so.
+      const [first] = state.sessions.values();
+      return first === undefined ? [] : [first];
+    }
     if (of === 'all') return [...state.sessions.values()];
     if (of === 'id') return state.sessions.has(name) ? [state.sessions.get(name)!] : [];
     return sessionsOf(

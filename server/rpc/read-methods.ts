@@ -97,7 +97,6 @@ export function indexesMethod<Query, Rows>(
     access: 'filtered',
     runsOn: 'any',
     async *handle({ query: given, after }, request, signal) {
-      const query = queryFor(read, given, request.caller.access());
       const { context } = request;
       const { indexNotifier, raftNode } = request.consensus;
       // End the stream when this server has been without a leader for a while. It receives no changes then, but another
@@ -107,13 +106,20 @@ export function indexesMethod<Query, Rows>(
       try {
         const changes = untilStopped(context, signal, (ended) => {
           stopWatching = onLeaderLost(raftNode, context.clock, holdMs, () => ended.abort());
-          return indexNotifier.indexes(read, query, after, ended.signal);
+          return indexNotifier.indexes(
+            read,
+            queryFor(read, given, request.caller.access()),
+            after,
+            ended.signal,
+          );
         });
         let last = after;
         let isResultSmall = true;
         const nextAnswer = () => {
           const { state } = request.consensus.fsm;
           const access = request.caller.access();
+          // The caller's rights may have changed since the stream began.
+          const query = queryFor(read, given, access);
           const result =
             changesOf(read, state, query, access, last) ??
             (isResultSmall ? resultOf(read, state, query, access) : null);

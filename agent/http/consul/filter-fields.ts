@@ -33,6 +33,8 @@ export async function applyFilter<Row>(
 ): Promise<readonly Row[]> {
   const expression = request.get('filter');
   if (expression === '') return rows;
+  // Compiling a filter can be expensive, so only a caller with credentials has it validated for an empty list.
+  if (rows.length === 0 && !request.access.hasCredentials) return rows;
   const matches = compileFilter(expression, fields);
   const slices = new TimeSlices(clock, filterMsMax);
   const selected: Row[] = [];

@@ -1,5 +1,6 @@
 /** The parameters that all ways of reading the event log share: where to start, which log, which events. */
 
+import { requireEventRead } from '../../../proto/acl/event-access.ts';
 import { ExpectedError } from '../../../proto/errors.ts';
 import { compileEventFilter } from '../../../proto/filter/event-filter.ts';
 import { requirePossibleMatch } from '../../../proto/filter/possible-events.ts';
@@ -51,6 +52,8 @@ function warnAfterOf(request: ApiRequest): number | null | undefined {
 }
 
 export function parseEventFilter(request: ApiRequest): EventFilter {
+  // Compiling a filter can be expensive, so refuse a caller without credentials first.
+  if (!request.access.hasCredentials) requireEventRead(request.access);
   const filter: EventFilter = {
     kinds: request.all('kind'),
     nodes: request.all('node'),

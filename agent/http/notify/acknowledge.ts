@@ -49,14 +49,14 @@ async function acknowledgeByLink(request: ApiRequest, { rpc }: RouteContext): Pr
   const incident = incidentOf(request);
   const signature = request.get('signature');
   try {
-    await rpc.call('notify.acknowledge', { incident, node: '', check: '', by, signature });
+    const stored = await rpc.call('notify.acknowledge', { incident, node: '', check: '', by, signature });
+    return page(
+      `<p>Incident ${escapeHtml(incident)} is acknowledged by ${escapeHtml(stored.by)}. Reminders and escalation stop.</p>`,
+    );
   } catch (error) {
     if (isExpected(error)) return text(error.status, error.message, anyOrigin);
     throw error;
   }
-  return page(
-    `<p>Incident ${escapeHtml(incident)} is acknowledged by ${escapeHtml(by)}. Reminders and escalation stop.</p>`,
-  );
 }
 
 function showPage(request: ApiRequest): ApiResponse {

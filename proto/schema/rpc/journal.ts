@@ -5,7 +5,7 @@
 
 import { z } from 'zod';
 import { ownCheck, ownService } from '../catalog.ts';
-import { agentIdentity, comparisonPart, journalRecord } from '../journal.ts';
+import { agentIdentity, type ComparisonPart, comparisonPart, journalRecord } from '../journal.ts';
 import { batchRecordsMax } from '../limits.ts';
 import { call } from './wire.ts';
 
@@ -85,8 +85,8 @@ export const journalRpc = {
     {
       /** Number of corrected rows. */
       repairs: number;
-      /** For a part: the value of `part.warnings` in the next request. */
-      warnings?: string[];
+      /** For a part: the value of `part.refusals` in the next request. */
+      refusals?: ComparisonPart['refusals'];
       /** Sequence number of the last record of the agent's journal that the catalog has applied. */
       revision: number;
     } & ServiceRefusal

@@ -2,6 +2,7 @@
  * Decides which services an enrolled host may register. One instance can make a whole service count as healthy or as down, so an
  * operator can limit each host to its own services. The state machine applies the limit, so that it holds for every caller.
  */
+import { refusedServicesMax } from '../../../proto/schema/journal.ts';
 import type { EnrolledNode } from '../../../proto/schema/rpc/enrollment.ts';
 import { matchesPatterns } from '../../../proto/text/glob.ts';
 import { joinNames } from '../../../proto/text/join-names.ts';
@@ -28,7 +29,9 @@ export function mayRegisterCheck(
 
 /** Tells an operator which services were refused, and what to do. Returns '' if there are no `names`. */
 export function refusalText(node: string, names: Iterable<string>): string {
-  const list = joinNames([...names].sort());
+  const sorted = [...names].sort();
+  const list =
+    sorted.length < refusedServicesMax ? joinNames(sorted) : `${sorted.slice(0, 5).join(', ')} and many more`;
   if (list === '') return '';
   return `${node} may not register these services: ${list}. They are not in the catalog or in DNS, and their failures are not reported. Remove them from the host, or run \`rollcall allowed-services set ${node} SERVICE...\` on a server with all services of the host.`;
 }

@@ -13,7 +13,13 @@ import {
   isReservedServiceId,
 } from '../../../proto/schema/built-in-checks.ts';
 import { ownCheck, ownService } from '../../../proto/schema/catalog.ts';
-import { agentIdentity, comparisonPart } from '../../../proto/schema/journal.ts';
+import {
+  agentIdentity,
+  type ComparisonPart,
+  comparisonPart,
+  type IdRange,
+  refusedServicesMax,
+} from '../../../proto/schema/journal.ts';
 import { comparedRowsMax } from '../../../proto/schema/limits.ts';
 import type { Change } from '../change.ts';
 import type { FleetSelectors } from '../fleet-selection.ts';
@@ -47,8 +53,8 @@ interface Repairs {
   repairs: number;
   /** Set if more rows are obsolete than one command may remove. The leader then proposes the same command again. */
   isUnfinished?: true;
-  /** For a part that is not the last: the warnings that this part and the earlier parts have caused. */
-  warnings?: string[];
+  /** For a part that is not the last: what was refused in this part and the earlier parts. */
+  refusals?: ComparisonPart['refusals'];
 }
 
 /**
@@ -80,45 +86,49 @@ const meta: EventMeta = { Cause: 'sync' };
 function repairRows(change: Change<FleetSelectors & AllowedServices>, node: string, body: SyncBody): Repairs {
   const services = body.services.filter((service) => !isReservedServiceId(service.id));
   const checks = body.checks.filter((check) => checkRowError('agent', check) === null);
-  const { part } = body;
-  const ids = part === undefined ? { services: services.map(idOf), checks: checks.map(idOf) } : part.ids;
+  const part = body.part ?? {
+    serviceIds: { ids: services.map(idOf) },
+    checkIds: { ids: checks.map(idOf) },
+    isLast: true,
+  };
   const rows = new LimitedRows(change, node, body.limit);
-  let repairs = ids === undefined ? 0 : removeObsolete(change, node, ids);
+  let repairs = removeObsolete(change, node, part);
   if (repairs === comparedRowsMax) return { repairs, isUnfinished: true };
   // Write each service only once, because that also rewrites all its checks.
   for (const service of new Map(services.map((each) => [each.id, each])).values())
     if (rows.putService(service, meta)) repairs += 1;
   for (const check of checks) if (rows.putCheck(checkInput(change, node, check), meta)) repairs += 1;
-  const warnings = new Set(part?.warnings);
-  if (rows.refused > 0 && body.limit !== undefined) {
-    warnOfSize(change, node, body.limit);
-    warnings.add(builtInChecks.sizeLimit.id);
-  }
-  if (rows.forbidden.size > 0) {
-    warnOfServices(change, node, rows.forbidden);
-    warnings.add(builtInChecks.serviceRefused.id);
-  }
-  if (part?.isLast === false) return { repairs, warnings: [...warnings] };
-  if (!warnings.has(builtInChecks.sizeLimit.id)) setWarning(change, node, builtInChecks.sizeLimit, '');
-  if (!warnings.has(builtInChecks.serviceRefused.id)) warnOfServices(change, node, []);
+  if (rows.refused > 0 && body.limit !== undefined) warnOfSize(change, node, body.limit);
+  const forbidden = new Set([...(part.refusals?.services ?? []), ...rows.forbidden]);
+  const refusals = {
+    isFull: (rows.refused > 0 && body.limit !== undefined) || part.refusals?.isFull === true,
+    services: [...forbidden].sort().slice(0, refusedServicesMax),
+  };
+  if (!part.isLast) return { repairs, refusals };
+  if (!refusals.isFull) setWarning(change, node, builtInChecks.sizeLimit, '');
+  warnOfServices(change, node, refusals.services);
   return { repairs };
 }
 
 const idOf = ({ id }: { id: string }) => id;
 
 /** Removes up to `comparedRowsMax` services and checks that the agent does not have, and returns their number. */
-function removeObsolete(change: Change, node: string, ids: Record<'services' | 'checks', string[]>): number {
-  const serviceIds = new Set(ids.services);
-  const checkIds = new Set(ids.checks).add(builtInChecks.sizeLimit.id).add(builtInChecks.serviceRefused.id);
+function removeObsolete(change: Change, node: string, { serviceIds, checkIds }: ComparisonPart): number {
+  const { catalog } = change;
   let repairs = 0;
-  for (const { id } of change.catalog.servicesOf(node)) {
-    if (!serviceIds.has(id) && !isReservedServiceId(id) && removeService(change, node, id, meta))
-      repairs += 1;
+  for (const id of serviceIds ? obsoleteIds(catalog.servicesOf(node), serviceIds) : []) {
+    if (!isReservedServiceId(id) && removeService(change, node, id, meta)) repairs += 1;
     if (repairs === comparedRowsMax) return repairs;
   }
-  for (const { id } of change.catalog.checksOf(node)) {
-    if (!checkIds.has(id) && !isLivenessCheckId(id) && removeCheck(change, node, id, meta)) repairs += 1;
+  for (const id of checkIds ? obsoleteIds(catalog.checksOf(node), checkIds) : []) {
+    const isWarning = id === builtInChecks.sizeLimit.id || id === builtInChecks.serviceRefused.id;
+    if (!isWarning && !isLivenessCheckId(id) && removeCheck(change, node, id, meta)) repairs += 1;
     if (repairs === comparedRowsMax) break;
   }
   return repairs;
+}
+
+function obsoleteIds(rows: ReadonlyArray<{ id: string }>, { ids, from = '', before }: IdRange): string[] {
+  const kept = new Set(ids);
+  return rows.map(idOf).filter((id) => !kept.has(id) && id >= from && (before === undefined || id < before));
 }

@@ -8,6 +8,7 @@
  */
 
 import { z } from 'zod';
+import { insideRegistrations } from '../../../proto/schema/batch-ends.ts';
 import { boundedName } from '../../../proto/schema/bounded.ts';
 import {
   checkRowError,
@@ -83,13 +84,12 @@ export function applyJournal(
   const lastKnown = body.records.findLastIndex((record) => record.revision <= appliedInRun(record));
   let revision = lastKnown === -1 ? startOf(row, body) : appliedInRun(body.records[lastKnown]!);
   let hasApplied = false;
-  let rereadRows = 0;
+  const endsBefore = batchLimiter(body.records);
   for (const record of body.records.slice(lastKnown + 1)) {
     if (record.revision <= appliedInRun(record) || revisionBefore(record) > revision) continue;
     const endedWallMs = endedChangeOf(record);
     const reread = rowsReadBy(change, row.name, record, endedWallMs !== null);
-    rereadRows += reread;
-    if (hasApplied && reread > 0 && rereadRows > rereadRowsMax) break;
+    if (endsBefore(record, reread) && hasApplied) break;
     revision = record.revision;
     runs.set(runOf(record), revision);
     hasApplied = true;
@@ -121,6 +121,26 @@ export function applyJournal(
   if (hasApplied)
     change.catalog.advanceJournal(row.name, body.journalId, revision, [...runs].slice(-runsMax));
   return { revision };
+}
+
+/**
+ * Returns a function to call with each record and the number of rows that it reads again. The function tells whether the
+ * batch ends before that record. A registration that has begun gets its own `rereadRowsMax`, so that it is completed.
+ */
+function batchLimiter(records: readonly JournalRecord[]): (record: JournalRecord, rows: number) => boolean {
+  const inside = insideRegistrations(records);
+  let ofBatch = 0;
+  let ofRegistration = 0;
+  return (record, rows) => {
+    ofBatch += rows;
+    if (!inside.has(record)) {
+      ofRegistration = 0;
+      return ofBatch > rereadRowsMax && (rows > 0 || record.kind === 'service.put');
+    }
+    const isUsedUp = ofRegistration > rereadRowsMax;
+    ofRegistration += rows;
+    return isUsedUp && rows > 0;
+  };
 }
 
 /** Estimates how many other rows of the node are read for this record. `endsChange` is the result of `changeGrouper`. */

@@ -153,13 +153,13 @@ export class LimitedRows {
     if (isRemovedFleetCheck(change.state, fleetCheckOf(input), change.catalog.node(this.#node)!))
       return false;
     const before = change.catalog.check(input.node, input.id);
+    const hasSameService = before?.serviceId === input.serviceId && before.serviceName === input.serviceName;
+    if (!hasSameService && !mayRegisterCheck(change.state, input))
+      return removeCheck(change, input.node, input.id, meta);
     if (before === undefined && this.#isLeftOut(input.serviceId)) {
       this.refused += 1;
       return false;
     }
-    const hasSameService = before?.serviceId === input.serviceId && before.serviceName === input.serviceName;
-    if (!hasSameService && !mayRegisterCheck(change.state, input))
-      return removeCheck(change, input.node, input.id, meta);
     // Measure the check as it will be stored: the catalog keeps the old output while the status stays the same.
     const stored = before?.status === input.status ? { ...input, output: before.output } : input;
     const isBuiltIn = input.id.startsWith(agentPrefix) || input.id === nodeMaintenance;

@@ -75,12 +75,13 @@ export function applyTransaction(
   return result;
 }
 
-/** Runs a transaction that contains only read operations. */
+/** Runs a transaction that contains only read operations. Without `readsTrees`, `get-tree` visits and returns no keys. */
 export function readTransaction(
   state: StateHead & KvState & SkippedIndexesState,
   operations: readonly KeyOperation[],
+  readsTrees = true,
 ) {
-  return new Transaction(state, state.keys.rows, clientIndex(state)).run(operations);
+  return new Transaction(state, state.keys.rows, clientIndex(state)).run(operations, readsTrees);
 }
 
 function isSmallLockChange([before, after]: KeyChange): boolean {
@@ -107,9 +108,10 @@ class Transaction {
     this.#index = index;
   }
 
-  run(operations: readonly KeyOperation[]): TransactionResult {
+  run(operations: readonly KeyOperation[], readsTrees = true): TransactionResult {
     const errors: OperationError[] = [];
     for (const [at, operation] of operations.entries()) {
+      if (operation.verb === 'get-tree' && !readsTrees) continue;
       const failure = this.#run(operation);
       if (failure !== null) errors.push({ at, ...failure });
     }

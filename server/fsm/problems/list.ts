@@ -3,6 +3,8 @@
  * number of problems, and not on the number of checks.
  */
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
+import { mapSliced, sortSliced } from '../../../proto/slices/lists.ts';
+import { runAtOnce, type Work } from '../../../proto/slices/scheduler.ts';
 import type { State } from '../state.ts';
 import { openWarnings } from '../tables/server-warnings.ts';
 import { byBeginning } from './problem-index.ts';
@@ -29,11 +31,31 @@ export function listProblems(state: Readonly<State>, now: Now): Problem[] {
  * that problem as a cause, or the problem ended because its check or node was removed.
  */
 export function listOpenProblems(state: Readonly<State>, now: Now): Problem[] {
+  return runAtOnce(listOpenProblemsInSteps(state, now));
+}
+
+/** Like `listOpenProblems`, with pauses. The result has the problems as they were when this function was called. */
+export function listOpenProblemsInSteps(state: Readonly<State>, now: Now): Work<Problem[]> {
   const { open, removed } = state.problemIndex;
   const causes = rowsOf(state, '').flatMap((row) => (row.ended === null ? row.causes : []));
   const explaining =
     causes.length === 0 ? [] : [...removed, ...causes.flatMap((key) => rowWithKey(state, key) ?? [])];
-  return problemsOf(state, [...new Set([...open, ...explaining])].sort(byBeginning), now);
+  const rows = [...new Set([...open, ...explaining])];
+  const ofServers = problemsOf(state, [], now);
+  function* steps(): Work<Problem[]> {
+    const sorted = yield* sortSliced(rows, byBeginning);
+    return (yield* mapSliced(sorted, (row) => listedProblem(state, row, now))).concat(ofServers);
+  }
+  return steps();
+}
+
+/** Lists the open problems for which `isWanted` is true, and all warnings about the servers. */
+export function findOpenProblems(
+  state: Readonly<State>,
+  now: Now,
+  isWanted: (row: ProblemRow) => boolean,
+): Problem[] {
+  return problemsOf(state, [...state.problemIndex.open].filter(isWanted).sort(byBeginning), now);
 }
 
 function problemsOf(state: Readonly<State>, rows: readonly ProblemRow[], now: Now): Problem[] {

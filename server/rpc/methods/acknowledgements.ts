@@ -7,7 +7,8 @@ import { ExpectedError } from '../../../proto/errors.ts';
 import { serfHealth } from '../../../proto/schema/constants.ts';
 import { acknowledgementRpc } from '../../../proto/schema/rpc/acknowledgements.ts';
 import type { AckTarget } from '../../fsm/problems/acknowledgements.ts';
-import { listOpenProblems } from '../../fsm/problems/list.ts';
+import { findOpenProblems } from '../../fsm/problems/list.ts';
+import { rowWithKey } from '../../fsm/problems/state.ts';
 import type { State } from '../../fsm/state.ts';
 import { type Incident, recordsOf } from '../../fsm/tables/notify.ts';
 import { isSigned } from '../../notify/ack-links.ts';
@@ -29,7 +30,9 @@ export const acknowledgementMethods = defineMethods(acknowledgementRpc, {
       if (signature !== null && !isSigned(fsm.state.linkKey, body.incident, signature)) {
         throw new ExpectedError('BAD_REQUEST', 'This link is not valid.', { status: 403 });
       }
-      const open = listOpenProblems(fsm.state, raftNode);
+      const open = findOpenProblems(fsm.state, raftNode, ({ id, subject }) =>
+        body.incident === '' ? subject.node === body.node : id === body.incident,
+      );
       // A node that was defined with `rollcall apply` (a cron job, or a host or URL that other agents check) has no
       // agent that could fail, only checks. Acknowledging such a node therefore acknowledges all its failing checks.
       if (
@@ -47,19 +50,23 @@ export const acknowledgementMethods = defineMethods(acknowledgementRpc, {
           );
         for (const check of checks)
           await raftNode.propose({ kind: 'notify.acknowledge', v: 1, ...body, check });
-        return {};
+        return { by: body.by };
       }
-      const isProblem = open.some(
+      const problem = open.find(
         ({ id, node, check, ended }) =>
           ended === null &&
           (body.incident === ''
             ? node !== '' && node === body.node && check === body.check
             : id === body.incident),
       );
-      if (!isProblem && body.incident === '') throw noProblemError(fsm.state, body);
-      if (!isProblem) assertOpen(fsm.state, body.incident);
+      if (problem === undefined && body.incident === '') throw noProblemError(fsm.state, body);
+      const newestOffset = problem?.severityOffset ?? newestOffsetOf(fsm.state, body.incident);
+      // A link needs no token, so it writes only if there is something new to acknowledge.
+      const known = signature === null ? undefined : fsm.state.acknowledgements.get(body.incident);
+      if (known !== undefined && known.offset > Math.max(newestOffset, fsm.state.lostHistory.offset))
+        return { by: known.by };
       await raftNode.propose({ kind: 'notify.acknowledge', v: 1, ...body });
-      return {};
+      return { by: body.by };
     },
   },
 });
@@ -75,8 +82,15 @@ function noProblemError({ catalog }: Readonly<State>, { node, check }: AckTarget
   return new ExpectedError('BAD_REQUEST', `There is nothing to acknowledge: ${name} is ${status}`);
 }
 
-function assertOpen({ notify }: Readonly<State>, incident: string): void {
-  if (recordsOf<Incident>(notify, 'incident').some(({ id, hasEnded }) => id === incident && !hasEnded))
-    return;
-  throw new ExpectedError('NOT_FOUND', `No open incident ${incident}: it has ended, or the id is wrong`);
+/** Returns the offset of an incident's newest failure or notification. Throws NOT_FOUND unless the incident is open. */
+function newestOffsetOf(state: Readonly<State>, incident: string): number {
+  const open = recordsOf<Incident>(state.notify, 'incident').filter(
+    ({ id, hasEnded }) => id === incident && !hasEnded,
+  );
+  if (open.length === 0)
+    throw new ExpectedError('NOT_FOUND', `No open incident ${incident}: it has ended, or the id is wrong`);
+  let offset = 0;
+  for (const { key, notifiedOffset } of open.flatMap(({ members }) => members))
+    offset = Math.max(offset, notifiedOffset, rowWithKey(state, key)?.severityOffset ?? 0);
+  return offset;
 }

@@ -135,9 +135,9 @@ async function proposeComparison(
   for (let repairs = 0; ; ) {
     const events = sentRows + fsm.state.catalog.sizeOf(command.identity.node).rows;
     const result = await proposeForAgent(request, () => command, events);
-    const { revision, warnings } = result;
+    const { revision, refusals } = result;
     repairs += result.repairs;
-    if (!result.isUnfinished) return { repairs, revision, ...(warnings && { warnings }) };
+    if (!result.isUnfinished) return { repairs, revision, ...(refusals && { refusals }) };
   }
 }
 

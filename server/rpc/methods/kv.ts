@@ -49,7 +49,7 @@ export const kvMethods = defineMethods(kvRpc, {
         lastContactMs: Math.round(raftNode.lastContactMs),
         ...(errors.length > 0
           ? { results: [], errors }
-          : readable(access, readTransaction(fsm.state, operations))),
+          : readable(access, readTransaction(fsm.state, operations, access.allowsAny('key:read')))),
       };
     },
   },

@@ -26,7 +26,7 @@ import { runSliced, type Work } from '../../../proto/slices/scheduler.ts';
 import { withKeys } from '../../../proto/with-keys.ts';
 import type { NodeSet } from '../../catalog/value-index.ts';
 import { fleetNodeError } from '../../fsm/catalog/nodes.ts';
-import { listOpenProblems } from '../../fsm/problems/list.ts';
+import { listOpenProblemsInSteps } from '../../fsm/problems/list.ts';
 import { serviceCounts } from '../../fsm/problems/service-counts.ts';
 import { notificationsOf } from '../../notify/explain.ts';
 import { requireNode } from '../caller.ts';
@@ -145,14 +145,13 @@ export async function readProblems(
       logId: state.events.logId,
     };
   const now = { clusterMs: consensus.raftNode.clusterMs, wallMs: context.clock.wallMs() };
-  const all = listOpenProblems(state, now);
-  const open = all.filter((problem) => problem.ended === null && isWanted(problem));
   // Read these before the first pause, so that they belong to the offset in the result.
-  const opened = new Map(open.map(({ id }) => [id, state.announced.get(`problem ${id}`)]));
-  const eventsOf = ({ id }: Problem): ProblemEvents => ({
-    openedOffset: opened.get(id)?.Offset ?? 0,
-    suppressed: opened.get(id)?.Suppressed ?? '',
-  });
+  const listing = listOpenProblemsInSteps(state, now);
+  const announced = new Map(state.announced);
+  const eventsOf = ({ id }: Problem): ProblemEvents => {
+    const opened = announced.get(`problem ${id}`);
+    return { openedOffset: opened?.Offset ?? 0, suppressed: opened?.Suppressed ?? '' };
+  };
   const countReadable = (names: NodeSet) =>
     access.allowsAll('node:read')
       ? names.size
@@ -167,10 +166,16 @@ export async function readProblems(
     nodes: { alive, expected: alive + count('failed') + countReadable(state.absentNodes) },
     services: serviceCounts(state).filter(({ name }) => access.allows('service:read', name)),
   };
-  if (open.length === 0) return { problems: [], ...counts };
-  const notifications = notificationsOf(state, all, context.notify.config(), now, access.readsAll);
-  const detailsOf = (problem: Problem) => withKeys(notifications(problem), eventsOf(problem));
-  return { problems: await runSliced(context.clock, openProblems(open, access, detailsOf)), ...counts };
+  function* steps(): Work<ListedProblem[]> {
+    const all = yield* listing;
+    const open = yield* filterSliced(all, (problem) => problem.ended === null && isWanted(problem));
+    if (open.length === 0) return [];
+    const notifications = yield* notificationsOf(state, all, context.notify.config(), now, access.readsAll);
+    return yield* openProblems(open, access, (problem) =>
+      withKeys(notifications(problem), eventsOf(problem)),
+    );
+  }
+  return { problems: await runSliced(context.clock, steps()), ...counts };
 }
 
 /**

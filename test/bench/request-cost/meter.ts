@@ -45,7 +45,8 @@ const column = (ms: number) => ms.toFixed(1).padStart(8);
 
 /**
  * Prints the CPU time of the most expensive variant of a request: the median of three, which leaves out the server's
- * other work. The second column is the first request, which may load code.
+ * other work. The second column is the first request, which may load code. A caller cannot repeat that cost, so its
+ * target is 100 ms.
  */
 export async function printCpu(name: string, variants: readonly Send[]): Promise<void> {
   let [usualMs, firstMs] = [0, 0];
@@ -65,6 +66,7 @@ export async function printCpu(name: string, variants: readonly Send[]): Promise
     usualMs = Math.max(usualMs, timesMs.sort((a, b) => a - b)[1]!);
   }
   if (usualMs > 10) misses.push(name);
+  if (firstMs > 100) misses.push(`${name}, first request`);
   console.log(`${column(usualMs)}${column(firstMs)}  ${name}: ${outcomes.join(', ')}`);
 }
 

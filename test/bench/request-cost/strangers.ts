@@ -39,7 +39,9 @@ function paramsFor(method: string): object {
 }
 
 export async function measureStrangers(rpc: Rpc): Promise<void> {
-  console.log('Without a token: CPU time of the main thread in ms (target 10)\n   usual   first');
+  console.log(
+    'Without a token: CPU time of the main thread in ms (target 10; for the first request 100)\n   usual   first',
+  );
   await measureMethods(rpc);
   const bodies = [publicValuesMax / 2 - 1, publicValuesMax].map((size) => JSON.stringify(mapOf(size, 1)));
   for (const { key, method, path, body } of tokenlessRoutes) {

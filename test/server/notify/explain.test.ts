@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { notifyConfigOf } from '../../../proto/schema/notify/settings.ts';
+import { runAtOnce } from '../../../proto/slices/scheduler.ts';
 import { listProblems } from '../../../server/fsm/problems/list.ts';
 import { explain, notificationsOf } from '../../../server/notify/explain.ts';
 import { acknowledge, silenceNodes } from './commands.ts';
@@ -20,12 +21,9 @@ test('a problem says who has got it, or why not', () => {
   const why = (id = 'disk') => {
     const now = { clusterMs: run.fsm.clusterMs, wallMs: run.fsm.wallMs };
     const problems = listProblems(state, now);
-    const { notified, withheld } = notificationsOf(
-      state,
-      problems,
-      config,
-      now,
-    )(problems.find(({ check }) => check === id)!);
+    const { notified, withheld } = runAtOnce(notificationsOf(state, problems, config, now))(
+      problems.find(({ check }) => check === id)!,
+    );
     return `[${notified}] ${withheld?.text}`;
   };
   run.disk('warning');

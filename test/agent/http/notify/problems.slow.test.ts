@@ -8,6 +8,7 @@ import type { ApiProblemList } from '../../../../agent/http/notify/problems-sche
 import { problemJson } from '../../../../proto/problem-json.ts';
 import { stoppingMs } from '../../../../proto/schema/constants.ts';
 import type { StatusPage } from '../../../../proto/schema/status-page.ts';
+import { runAtOnce } from '../../../../proto/slices/scheduler.ts';
 import { notificationsOf } from '../../../../server/notify/explain.ts';
 import { until } from '../../../e2e/agents.ts';
 import { ProblemsHarness } from '../../../server/fsm/problems/harness.ts';
@@ -182,7 +183,7 @@ test.each([
   cluster.wait(seconds);
   cluster.deregister('web', 'a');
   cluster.wait(10);
-  const details = notificationsOf(cluster.fsm.state, cluster.list(), null, cluster);
+  const details = runAtOnce(notificationsOf(cluster.fsm.state, cluster.list(), null, cluster));
   expect(cluster.open().map((problem) => details(problem).isExpected)).toEqual([isExpected, isExpected]);
 });
 

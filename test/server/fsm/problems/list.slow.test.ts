@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import { expect, test } from 'vitest';
 import { notifyConfigOf } from '../../../../proto/schema/notify/settings.ts';
+import { runAtOnce } from '../../../../proto/slices/scheduler.ts';
 import { listOpenProblems, listProblems } from '../../../../server/fsm/problems/list.ts';
 import { allRows, newestRows, type ProblemRow, problemRow } from '../../../../server/fsm/problems/state.ts';
 import { notificationsOf } from '../../../../server/notify/explain.ts';
@@ -84,7 +85,7 @@ test('leaving out the ended problems does not change why an open one is not noti
     const now = { clusterMs: cluster.clusterMs, wallMs: cluster.wallMs };
     const [short, whole] = [listOpenProblems, listProblems].map((list) => {
       const problems = list(state, now);
-      const explain = notificationsOf(state, problems, config, now);
+      const explain = runAtOnce(notificationsOf(state, problems, config, now));
       return new Map(problems.filter(({ ended }) => ended === null).map((each) => [each.id, explain(each)]));
     });
     expect(short).toEqual(whole);

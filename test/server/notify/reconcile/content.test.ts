@@ -1,5 +1,6 @@
 /** What notifications claim about durations, causes and severities. */
 import { expect, test } from 'vitest';
+import { runAtOnce } from '../../../../proto/slices/scheduler.ts';
 import { listProblems } from '../../../../server/fsm/problems/list.ts';
 import { notificationsOf } from '../../../../server/notify/explain.ts';
 import { setCheck } from '../commands.ts';
@@ -182,7 +183,7 @@ test('a host that fails later is not called the cause of its critical check', ()
   run.fsm.failed('web');
   const { state } = run.fsm.fsm;
   const problems = listProblems(state, run.fsm);
-  const explain = notificationsOf(state, problems, null, run.fsm, true);
+  const explain = runAtOnce(notificationsOf(state, problems, null, run.fsm, true));
   const check = problems.find(({ kind }) => kind === 'check')!;
   expect(explain(check).withheld?.text).toBe('held back while web is down');
 });
