@@ -242,7 +242,8 @@ export class Catalog {
 
   /** Removes all services and checks of a node. */
   clearNode(name: string, index: number): void {
-    for (const check of this.#checks.of(name)) this.removeCheck(name, check.id, index);
+    for (const { id } of this.#checks.of(name))
+      this.#checkRemoved(this.#checks.remove(name, id, true)!, index);
     for (const service of this.#services.of(name)) this.removeService(name, service.id, index);
   }
 
@@ -278,7 +279,11 @@ export class Catalog {
 
   removeCheck(node: string, id: string, index: number): void {
     const row = this.#checks.remove(node, id);
-    if (row === undefined) return;
+    if (row !== undefined) this.#checkRemoved(row, index);
+  }
+
+  #checkRemoved(row: CheckRow, index: number): void {
+    const { node } = row;
     this.lookups.updateCheck(node, row, undefined);
     this.#serviceChecks.replace(node, row, undefined);
     this.#checkChanged(row, index);

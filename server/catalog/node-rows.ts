@@ -77,14 +77,17 @@ export class NodeRows<Row extends { readonly node: string; readonly id: string }
     return before;
   }
 
-  /** Removes a row and returns it; undefined if it did not exist. */
-  remove(node: string, id: string): Row | undefined {
+  /**
+   * Removes a row and returns it; undefined if it did not exist. `removesAll` saves measuring the row, if the caller
+   * removes all other rows of the node too.
+   */
+  remove(node: string, id: string, removesAll = false): Row | undefined {
     const rows = this.#byNode.get(node);
     const row = rows?.byId.get(id);
     if (rows === undefined || row === undefined) return undefined;
     rows.byId.delete(id);
     rows.sorted = null;
-    rows.bytes -= dataSize(row);
+    if (!removesAll) rows.bytes -= dataSize(row);
     if (rows.byId.size === 0) this.#byNode.delete(node);
     return row;
   }

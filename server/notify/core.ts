@@ -110,6 +110,11 @@ export class NotifyCore {
     this.#feed.close();
   }
 
+  /** Number of problems that have changed since the last step that looked at them. */
+  get changedProblems(): number {
+    return this.#feed.rowCount;
+  }
+
   /** Offset of the newest event that has been taken into account in deciding which notifications to send. */
   get offset(): number {
     return this.#offset;

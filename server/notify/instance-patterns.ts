@@ -9,13 +9,15 @@ import type { Subject } from './route-match.ts';
 /** The patterns of all routes for one field, in lower case and without `!`. */
 class FieldPatterns {
   readonly #names = new Set<string>();
-  readonly #wildcards: string[] = [];
+  /** The patterns with a wildcard, by their first character, or by '' if that is a wildcard. */
+  readonly #wildcards = new Map<string, Set<string>>();
   readonly #matched = new Map<string, string>();
 
   add(given: string): void {
     const pattern = given.replace(/^!/, '').toLowerCase();
+    const first = /^[*?]/.test(pattern) ? '' : pattern.charAt(0);
     if (!/[*?]/.test(pattern)) this.#names.add(pattern);
-    else if (!this.#wildcards.includes(pattern)) this.#wildcards.push(pattern);
+    else this.#wildcards.set(first, (this.#wildcards.get(first) ?? new Set<string>()).add(pattern));
   }
 
   /** Returns a text that lists the patterns that `value` matches, or '' if there are none. */
@@ -24,8 +26,10 @@ class FieldPatterns {
     let text = this.#matched.get(value);
     if (text === undefined) {
       const given = value.toLowerCase();
-      const matched = this.#wildcards.filter((pattern) => matchesLowerCase(pattern, given));
-      if (this.#names.has(given)) matched.push(given);
+      const matched = this.#names.has(given) ? [given] : [];
+const test = (pattern: string) => matchesLowerCase(pattern, given) && matched.push(pattern);
+this.#wildcards.get('')?.forEach(test);
+this.#wildcards.get(given.charAt(0))?.forEach(test);
       text = matched.length === 0 ? '' : JSON.stringify(matched);
       this.#matched.set(value, text);
     }

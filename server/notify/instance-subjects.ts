@@ -7,7 +7,6 @@ import { isDeepStrictEqual } from 'node:util';
 import { isMaintenanceId } from '../../proto/schema/built-in-checks.ts';
 import type { ServiceRow } from '../../proto/schema/catalog.ts';
 import type { ProblemSubject } from '../../proto/schema/rpc/problems.ts';
-import { withKeys } from '../../proto/with-keys.ts';
 import type { Instance } from '../catalog/discovery.ts';
 import { missingInstances } from '../fsm/problems/missing-instances.ts';
 import { byPlace } from '../fsm/problems/services.ts';
@@ -58,7 +57,7 @@ function rememberedSubject(
     known.subject.datacenter === catalog.node(row.node)?.datacenter &&
     isDeepStrictEqual(known.subject.nodes, nodes);
   if (isCurrent) return known.subject;
-  const subject = withKeys(serviceSubject(state, row, check === undefined ? [] : [check]), { nodes });
+  const subject = Object.assign(serviceSubject(state, row, check === undefined ? [] : [check]), { nodes });
   remembered.set(row, { definition: check?.definition, subject });
   return subject;
 }

@@ -41,8 +41,11 @@ export interface NotifyRunPorts {
 
 /** Delay before retrying a Raft write that the servers did not accept. */
 const retryMs = 1_000;
-/** After a command with more events than this, other work runs before the next pass, so that the two do not block the server together. */
-const manyEvents = 100;
+/**
+ * After a command with more events or changed problems than this, other work runs before the next pass, so that the two
+ * do not block the server together.
+ */
+const manyChanges = 100;
 /** Failures of one receiver are logged at most this often. */
 const warningIntervalMs = 600_000;
 /**
@@ -145,7 +148,8 @@ export class NotifyRun {
     let core = this.#load();
     let offset = this.#ports.state().events.last;
     while (!signal.aborted) {
-      if (this.#ports.state().events.last - offset > manyEvents) await sleep(this.#ports.clock, 1, signal);
+      const changes = Math.max(this.#ports.state().events.last - offset, core.changedProblems);
+      if (changes > manyChanges) await sleep(this.#ports.clock, 1, signal);
       if (signal.aborted) return;
       offset = this.#ports.state().events.last;
       // If the map has been replaced, a snapshot was restored. The core must then be reloaded, because it does not know

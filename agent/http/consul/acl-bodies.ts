@@ -8,12 +8,12 @@ import { anonymousId, anonymousSecret } from '../../../proto/acl/access.ts';
 import { hashSecret } from '../../../proto/acl/secret.ts';
 import { ExpectedError, messageOf } from '../../../proto/errors.ts';
 import type { Random } from '../../../proto/host.ts';
+import { lazyImport } from '../../../proto/lazy-import.ts';
 import type { Link, TokenInput } from '../../../proto/schema/acl.ts';
 import type { WireBody } from '../../../proto/schema/command.ts';
 import { duration } from '../../../proto/schema/definitions/fields.ts';
 import { makeSecret } from '../../../proto/text/own-secrets.ts';
 import { isUuid, makeUuid } from '../../../proto/text/uuid.ts';
-import { parseRules } from '../../acl/parse-rules.ts';
 import { parseJsonBody } from '../body.ts';
 import { error500 } from '../consul-errors.ts';
 import { decodeBody } from '../decode-body.ts';
@@ -190,8 +190,16 @@ export function validName(what: string, name: string | undefined, lengthMax = 12
   throw error500(`Invalid ${what}: invalid Name. Only alphanumeric characters, '-' and '_' are allowed`);
 }
 
+/** The parser needs the yaml library, which a bootstrap or a login without a token should not load. */
+const rulesParser = lazyImport(() => import('../../acl/parse-rules.ts'));
+
 /** Converts the request into a command that updates the policy `id`, or creates a policy if `id` is ''. */
-export function parsePolicy(request: ApiRequest, id: string, random: Random): WireBody<'acl.policy.put'> {
+export async function parsePolicy(
+  request: ApiRequest,
+  id: string,
+  random: Random,
+): Promise<WireBody<'acl.policy.put'>> {
+  const { parseRules } = await rulesParser();
   const body = parse(request, 'Policy', policyBody);
   const policy = {
     id: idOf('Policy', id, body.id, random),

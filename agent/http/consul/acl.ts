@@ -238,7 +238,7 @@ async function putPolicy(
   context: RouteContext,
   id: string,
 ): Promise<ApiResponse<Policy>> {
-  const command = (await bodies()).parsePolicy(request, id, context.random);
+  const command = await (await bodies()).parsePolicy(request, id, context.random);
   await write(context, command);
   const { policies } = await read(context);
   return json(shapePolicy(found(policies.find((row) => row.id === command.policy.id))));

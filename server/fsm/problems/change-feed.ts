@@ -40,6 +40,11 @@ export class ChangeFeed {
     feeds.set(state, this);
   }
 
+  /** Number of changed problems that `take` would return. */
+  get rowCount(): number {
+    return this.#changes.rows.size;
+  }
+
   addRow(id: string, row: ProblemRow | null): void {
     this.#changes.rows.set(id, row);
     this.#limit();

@@ -16,6 +16,7 @@ import { afterSlowRestart, endClusterMsOf, isStarting } from './start-period.ts'
 import {
   counted,
   deleteRow,
+  durationsOf,
   isFailing,
   type ProblemChange,
   type ProblemRow,
@@ -206,9 +207,9 @@ export function pause(
   at: Moment,
 ): void {
   if (known?.ended !== null || (known.paused === 'deregistered' && paused === 'deregistered')) return;
-  const row = counted(known, at.clusterMs);
+  const { failingMs, criticalMs, countedClusterMs } = durationsOf(known, at.clusterMs);
   const expiresClusterMs = paused === 'deregistered' ? change.state.clusterMs + deregisteredMs : null;
-  put(change, { ...row, paused, expiresClusterMs });
+  put(change, { ...known, failingMs, criticalMs, countedClusterMs, paused, expiresClusterMs });
 }
 
 /**
@@ -223,8 +224,12 @@ export function end(
   output = '',
 ): void {
   if (row?.ended !== null) return;
+  const { failingMs, criticalMs, countedClusterMs } = durationsOf(row, at.clusterMs);
   put(change, {
-    ...counted(row, at.clusterMs),
+    ...row,
+    failingMs,
+    criticalMs,
+    countedClusterMs,
     earlierMs: isFailing(row) && status === 'passing' ? 0 : row.earlierMs,
     paused: '',
     ended: { atWallMs: at.wallMs, status, output: storedOutput(output) },

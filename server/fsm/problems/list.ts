@@ -10,7 +10,7 @@ import { openWarnings } from '../tables/server-warnings.ts';
 import { byBeginning } from './problem-index.ts';
 import { serverProblem } from './servers.ts';
 import { isStarting } from './start-period.ts';
-import { allRows, counted, isFailing, type ProblemRow, rowsOf, rowWithKey } from './state.ts';
+import { allRows, counted, durationsOf, isFailing, type ProblemRow, rowsOf, rowWithKey } from './state.ts';
 
 /**
  * Caches the list entries of problems that are paused or have ended. Most problems are in these states, and
@@ -68,10 +68,10 @@ function problemsOf(state: Readonly<State>, rows: readonly ProblemRow[], now: No
 
 /** Returns the list entry of a stored problem, with its durations up to `now`. */
 export function listedProblem(state: Readonly<State>, row: ProblemRow, { clusterMs }: Now): Problem {
-  if (isFailing(row)) return problemOf(counted(row, clusterMs), toWallMsOf(state));
+  if (isFailing(row)) return problemOf(row, clusterMs, toWallMsOf(state));
   const known = unchanging.get(row);
   if (known !== undefined) return known;
-  const problem = problemOf(row, toWallMsOf(state));
+  const problem = problemOf(row, clusterMs, toWallMsOf(state));
   unchanging.set(row, problem);
   return problem;
 }
@@ -82,7 +82,8 @@ function toWallMsOf(state: Readonly<State>): number {
 }
 
 /** Converts a stored problem to a list entry. Adding `toWallMs` to a cluster time gives the wall clock time. */
-function problemOf(row: ProblemRow, toWallMs: number): Problem {
+function problemOf(row: ProblemRow, clusterMs: number, toWallMs: number): Problem {
+  const durations = durationsOf(row, clusterMs);
   const { subject, start } = row;
   const kindOnNode = subject.check === '' ? 'node' : 'check';
   // Listing every field is many times faster than spreading `subject` and `row` into one object.
@@ -105,8 +106,8 @@ function problemOf(row: ProblemRow, toWallMs: number): Problem {
     severityOffset: row.severityOffset,
     sinceWallMs: row.sinceWallMs,
     criticalSinceWallMs: row.criticalSinceWallMs,
-    failingMs: row.failingMs,
-    criticalMs: row.criticalMs,
+    failingMs: durations.failingMs,
+    criticalMs: durations.criticalMs,
     earlierMs: row.earlierMs,
     healthyMs: row.healthyMs,
     reopenedWallMs: row.reopenedWallMs,
@@ -116,7 +117,7 @@ function problemOf(row: ProblemRow, toWallMs: number): Problem {
     ended: row.ended,
     kind: subject.node === '' ? 'service' : kindOnNode,
     severity: row.status === 'warning' ? 'warning' : 'critical',
-    isStarting: isStarting(row),
+    isStarting: start !== null && isStarting(counted(row, clusterMs)),
     startPeriodUntilWallMs: start && start.clusterMs + start.periodMs + toWallMs,
   };
 }

@@ -155,5 +155,6 @@ function pauseChecks(change: ProblemChange, event: HealthEvent): void {
 function closeProblems(change: ProblemChange, event: HealthEvent, status: string): void {
   change.state.absentNodes.delete(event.Node);
   change.state.retiringNodes.delete(event.Node);
-  for (const row of rowsOf(change.state, event.Node)) end(change, row, momentOf(change, event), status);
+  const at = momentOf(change, event);
+  for (const row of rowsOf(change.state, event.Node)) end(change, row, at, status);
 }

@@ -46,20 +46,18 @@ class Deadlines<Row extends Indexed> {
 
 const expiryOf = ({ expiresClusterMs }: Indexed) => expiresClusterMs ?? Infinity;
 
-class Groups<Row> {
-  readonly #byName = new Map<string, Set<Row>>();
+/** Counts the problems that have each name. */
+class Counts {
+  readonly #byName = new Map<string, number>();
 
   has(name: string): boolean {
     return this.#byName.has(name);
   }
 
-  add(name: string, row: Row): void {
-    this.#byName.set(name, (this.#byName.get(name) ?? new Set<Row>()).add(row));
-  }
-
-  delete(name: string, row: Row): void {
-    const rows = this.#byName.get(name);
-    if (rows?.delete(row) && rows.size === 0) this.#byName.delete(name);
+  add(name: string, step: 1 | -1): void {
+    const count = (this.#byName.get(name) ?? 0) + step;
+    if (count > 0) this.#byName.set(name, count);
+    else this.#byName.delete(name);
   }
 }
 
@@ -80,9 +78,9 @@ export class ProblemIndex<Row extends Indexed> {
   /** The paused problems, by the time at which they end. */
   readonly paused = new Deadlines<Row>();
   /** The problems whose key does not end with the present id of their check, by key. */
-  readonly #moved = new Groups<Row>();
+  readonly #moved = new Counts();
   /** The problems of deregistered checks, by `namesOf`. */
-  readonly #deregistered = new Groups<Row>();
+  readonly #deregistered = new Counts();
 
   /** Whether a problem with this key belongs to a check with another id. Only then must a node's problems be searched. */
   hasMoved(key: string): boolean {
@@ -97,16 +95,16 @@ export class ProblemIndex<Row extends Indexed> {
   add(row: Row): void {
     this.#deadlinesOf(row)?.add(row);
     this.#setOf(row)?.add(row);
-    if (isMoved(row)) this.#moved.add(row.key, row);
-    if (isDeregistered(row)) this.#deregistered.add(namesOf(row.subject), row);
+    if (isMoved(row)) this.#moved.add(row.key, 1);
+    if (isDeregistered(row)) this.#deregistered.add(namesOf(row.subject), 1);
   }
 
   delete(row: Row | undefined): void {
     if (row === undefined) return;
     this.#deadlinesOf(row)?.delete(row);
     this.#setOf(row)?.delete(row);
-    if (isMoved(row)) this.#moved.delete(row.key, row);
-    if (isDeregistered(row)) this.#deregistered.delete(namesOf(row.subject), row);
+    if (isMoved(row)) this.#moved.add(row.key, -1);
+    if (isDeregistered(row)) this.#deregistered.add(namesOf(row.subject), -1);
   }
 
   #deadlinesOf({ ended, paused }: Row): Deadlines<Row> | null {

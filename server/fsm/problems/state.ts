@@ -193,10 +193,21 @@ export function isFailing(row: ProblemRow): boolean {
  * happens to it.
  */
 export function counted(row: ProblemRow, clusterMs: number): ProblemRow {
+  const { failingMs, criticalMs, countedClusterMs } = durationsOf(row, clusterMs);
+  return countedClusterMs === row.countedClusterMs
+    ? row
+    : { ...row, failingMs, criticalMs, countedClusterMs };
+}
+
+/** Returns the fields that `counted` changes. This saves a copy of the problem where thousands of them are handled at once. */
+export function durationsOf(
+  row: ProblemRow,
+  clusterMs: number,
+): Pick<ProblemRow, 'failingMs' | 'criticalMs' | 'countedClusterMs'> {
   const addedMs = clusterMs - row.countedClusterMs;
   if (!isFailing(row) || addedMs <= 0) return row;
   const criticalMs = row.criticalMs + (row.status === 'warning' ? 0 : addedMs);
-  return { ...row, failingMs: row.failingMs + addedMs, criticalMs, countedClusterMs: clusterMs };
+  return { failingMs: row.failingMs + addedMs, criticalMs, countedClusterMs: clusterMs };
 }
 
 /** The open `ChangeFeed` of each state. There is one only on the leader. See `change-feed.ts`. */

@@ -39,12 +39,13 @@ function checkLabels(row: CheckRow | undefined): Record<string, string> {
     name,
     typeof value === 'object' ? '' : String(value),
   ]);
-  return fittingLabels(labels, textsLengthMax);
+  return labels.length === 0 ? {} : fittingLabels(labels, textsLengthMax);
 }
 
 function fittingTags(tags: readonly string[]): readonly string[] {
-  const kept = fitting(tags, (tag) => tag.length, textsLengthMax);
-  return kept.length === tags.length ? tags : kept;
+  let length = 0;
+  for (const tag of tags) length += tag.length;
+  return length <= textsLengthMax ? tags : fitting(tags, (tag) => tag.length, textsLengthMax);
 }
 
 /**

@@ -59,6 +59,9 @@ interface Receiver extends ReceiverInput {
   readonly queue: NewsQueue;
 }
 
+/** The last step of a pass evaluates the keys that changed during the pass, if they are at most this many steps' worth. */
+const lateStepsMax = 3;
+
 export class Reconciler {
   readonly #receivers: ReadonlyMap<string, Receiver>;
   readonly #problems = new KnownProblems();
@@ -79,6 +82,8 @@ export class Reconciler {
   #keys = new Set<string>();
   /** The keys that have changed since the current pass began. The last step of the pass evaluates all of them. */
   readonly #lateKeys = new Set<string>();
+  /** Number of late keys that the current pass last moved to further steps. */
+  #postponedKeys = Infinity;
   /** The keys whose records the current pass has changed. These records are inputs of the next pass. */
   #nextKeys = new Set<string>();
   /** For the keys that earlier steps of the current pass have evaluated, the offset of the newest event at that time. */
@@ -166,7 +171,7 @@ export class Reconciler {
 
   /**
    * Begins or continues a pass. `changes` is what has changed since the last call. Returns the result of the pass, or
-   * null if keys are left for another call. Changes that arrive during a pass do not add calls. The caller must run all
+   * null if keys are left for another call. Changes during a pass add a bounded number of calls. The caller must run all
    * returned steps before the next call.
    */
   *advance(input: ReconcileInput, changes: ProblemChanges, costMax = costPerStep): Steps<Reconciled | null> {
@@ -216,6 +221,7 @@ export class Reconciler {
     this.#updates = noUpdates();
     this.#work = 0;
     this.#seenOffsets.clear();
+    this.#postponedKeys = Infinity;
     this.#keys = this.#nextKeys;
     this.#nextKeys = new Set();
     return result;
@@ -281,6 +287,13 @@ export class Reconciler {
       if (!this.#isFinished(key, previous.offset)) keys.push(key);
     }
     if (this.#lateKeys.size === 0) return keys;
+    // Many late keys get further steps. Their number must halve each time, so that constant changes cannot prolong the pass.
+    if (this.#lateKeys.size > lateStepsMax * keysMax && this.#lateKeys.size <= this.#postponedKeys / 2) {
+      this.#postponedKeys = this.#lateKeys.size;
+      this.#keys = new Set(this.#lateKeys);
+      this.#lateKeys.clear();
+      return keys;
+    }
     const all = [...new Set([...keys, ...this.#lateKeys])];
     this.#lateKeys.clear();
     return all;

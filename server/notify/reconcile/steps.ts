@@ -6,7 +6,7 @@
 export type Steps<Result = void> = Generator<void, Result, void>;
 
 /** The cost of one step. Evaluating one key or creating one notification costs 1, which is about 50 µs of CPU. */
-export const costPerStep = 400;
+export const costPerStep = 200;
 /** The cost of sorting, indexing or storing one problem or record. */
 export const recordCost = 0.2;
 

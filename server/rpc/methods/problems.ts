@@ -194,7 +194,8 @@ function* openProblems(
   );
   return yield* sortSliced(
     listed,
-    (a, b) => a.severity.localeCompare(b.severity) || b.sinceWallMs - a.sinceWallMs,
+    (a, b) =>
+      Number(a.severity === 'warning') - Number(b.severity === 'warning') || b.sinceWallMs - a.sinceWallMs,
   );
 }
 

@@ -9,8 +9,10 @@ import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { WebSocket } from 'ws';
 import { publicValuesMax } from '../../../agent/http/request-handler.ts';
 import type { ClusterStatus } from '../../../agent/http/ui/cluster-status-schemas.ts';
+import { anonymousId } from '../../../proto/acl/access.ts';
 import { programVersion } from '../../../proto/version.ts';
 import { RaftNode } from '../../../server/consensus/raft-node.ts';
+import { IndexNotifier } from '../../../server/reads/index-notifier.ts';
 import { until } from '../../e2e/agents.ts';
 import { freePort } from '../../ports.ts';
 import { AgentHarness } from '../agent-harness.ts';
@@ -287,4 +289,20 @@ test('an alias reads with the token that registered it, also after a restart, an
   ]);
   await harness.start();
   await untilInCatalog('serfHealth');
+});
+
+test('a blocking query keeps its filter when callers without a token get rights', async () => {
+  const path = `/v1/health/state/any?filter=${encodeURIComponent('ServiceName == "wanted"')}`;
+  const index = (await fetch(harness.url + path)).headers.get('X-Consul-Index');
+  const streams = vi.spyOn(IndexNotifier.prototype, 'indexes');
+  const blocked = get(`${path}&index=${index}`, '');
+  await until('the query waits', async () =>
+    streams.mock.calls.some(([, query]) => /"checks/.test(JSON.stringify(query))),
+  );
+  streams.mockRestore();
+  await change('/v1/acl/policy', { Name: 'public', Rules: readAll });
+  await change(`/v1/acl/token/${anonymousId}`, { Policies: [{ Name: 'public' }] });
+  await register('wanted');
+  expect((await blocked).json()).toMatchObject([{ ServiceName: 'wanted' }]);
+  await change(`/v1/acl/token/${anonymousId}`, { Policies: [] });
 });

@@ -41,7 +41,7 @@ async function start(nodeLimits: Partial<NodeLimits> = {}) {
       names.map((id) => serviceOf(id, fields)),
       names.map((id) => checkOf(id, { serviceId: id })),
     );
-  return { cluster, server, catalog, compare, register };
+  return { cluster, leader, server, catalog, compare, register };
 }
 
 test('a node with more rows or values than one request may have is registered, replaced and emptied', async () => {
@@ -96,4 +96,33 @@ test('a node at its limit of services gets a warning, and can still change and r
   );
   expect(await register(['c', 'b'], { tags: ['new'] })).toBe(true);
   expect(catalog.check('web', '_agent_size_limit')).toBeUndefined();
+});
+
+test('the warning names the refused services of all parts', async () => {
+  const { leader, register, catalog } = await start();
+  await register([]);
+  leader.consensus.fsm.state.enrolledNodes.set('web', {
+    node: 'web',
+    nodeId: 'id-web',
+    services: ['a*'],
+  } as never);
+  const warning = () => catalog.check('web', '_agent_service_refused')?.output;
+  await register(['first', ...ids('a'), 'last']);
+  expect(warning()).toContain('services: first, last.');
+  await register(ids('b'));
+  expect(warning()).toContain('services: b0, b1, b10, b100, b101 and many more.');
+  expect(await register(ids('a'))).toBe(true);
+});
+
+test('ids that do not fit into one request are sent in ranges, which remove only obsolete rows', async () => {
+  const { compare, catalog } = await start({ rowsMax: 10, bytesMax: 1e9, bytesPerSecond: 1e9 });
+  const checks = ids('b', 9_000).map((id) => checkOf(id.padEnd(500, '-'), { name: 'long' }));
+  const kept = [checks[0]!, checks[5_000]!, checks[8_999]!];
+  const obsolete = ['a', 'b5', 'c'];
+  await compare([], [...kept, ...obsolete.map((id) => checkOf(id))]);
+  const rows = () => kept.map(({ id }) => catalog.check('web', id)!.createIndex);
+  const before = rows();
+  await compare([], checks);
+  expect(rows()).toEqual(before);
+  expect(obsolete.filter((id) => catalog.check('web', id))).toEqual([]);
 });

@@ -343,6 +343,41 @@ test('the filter of a caller without a token is not compiled', async () => {
   await expect(read(peers.agent)).rejects.toMatchObject({ code: 'BAD_REQUEST' });
 });
 
+test('a registration that changes nothing needs a right too', async () => {
+  const { cluster, leader } = shared;
+  const row = {
+    name: leader.name,
+    id: '',
+    address: 'x',
+    datacenter: 'dc1',
+    taggedAddresses: null,
+    meta: null,
+    skipUpdate: true,
+  };
+  const write = leader.handlers!.calls['catalog.write'](
+    { body: { kind: 'catalog.register', v: 1, node: row, service: null, checks: [] }, idempotencyKey: null },
+    peers.anonymous,
+  );
+  await expect(until(cluster, write)).rejects.toThrow("lacks permission 'node:write'");
+});
+
+test('a transaction visits no tree for a caller that may read no key', async () => {
+  const { cluster, leader } = shared;
+  const fields = { key: 'tree/a', value: '', flags: '0', index: 0, session: '' };
+  await until(cluster, leader.rpc.call('kv.write', { operations: [{ ...fields, verb: 'set' }] }));
+  const get = vi.fn(() => '');
+  Object.defineProperty(leader.consensus.fsm.state.keys.rows.get(fields.key), 'value', { get });
+  const read = (peer: RpcPeer) =>
+    leader.handlers!.calls['kv.read'](
+      { operations: [{ ...fields, verb: 'get-tree' }], mode: 'stale', maxStaleMs: null },
+      peer,
+    );
+  for (const peer of [peers.anonymous, peers.agent])
+    expect(await read(peer)).toMatchObject({ results: [], errors: [] });
+  expect(get).not.toHaveBeenCalled();
+  expect((await read(peers.management)).results).toHaveLength(1);
+});
+
 test('the term and the newest offset are only for callers with a token', async () => {
   const { calls } = shared.leader.handlers!;
   for (const peer of [peers.anonymous, peers.deletedToken])

@@ -201,3 +201,17 @@ test.each<[string, CommandBody]>([
   expect(run.fsm.state.catalog.checksOf('app')).toEqual([]);
   expect(run.open()).toEqual([]);
 });
+
+test('a refused service does not keep the size warning', () => {
+  const run = new Cluster('limited');
+  const isWarnedAfter = (...names: string[]) => {
+    run.apply({
+      ...{ kind: 'sync', v: 1, identity: identityOf('app'), journalId: 'j', revision: 100 },
+      services: names.map((name) => serviceOf(name)),
+      checks: names.map((name) => checkOf(name, { serviceId: name })),
+      limit: { rowsMax: 100, bytesMax: 1e6, servicesMax: 1 },
+    });
+    return run.fsm.state.catalog.check('app', '_agent_size_limit') !== undefined;
+  };
+  expect([isWarnedAfter('blog-1', 'blog-2', 'shop'), isWarnedAfter('blog-1', 'shop')]).toEqual([true, false]);
+});

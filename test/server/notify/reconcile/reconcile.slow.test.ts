@@ -169,3 +169,24 @@ test('a core that is closed collects no changes, and leaves the feed of its succ
   core.close();
   expect(feeds.get(state)).toBe(next);
 });
+
+test('many changes during a pass are also evaluated in steps', () => {
+  const harness = withFailures(1.5 * costPerStep);
+  const { core, fsm } = harness;
+  const { offset } = core;
+  core.run(fsm);
+  for (let n = 0; n < 4 * costPerStep; n++) harness.write(setCheck(`new-${n}`, 'critical'));
+  const { catalog } = fsm.fsm.state;
+  const read = new Set<string>();
+  const node = catalog.node.bind(catalog);
+  catalog.node = (name) => {
+    read.add(name);
+    return node(name);
+  };
+  while (core.offset === offset) {
+    read.clear();
+    core.run(fsm);
+    expect(read.size).toBeLessThanOrEqual(costPerStep);
+  }
+  expect(core.offset).toBe(fsm.fsm.state.events.last);
+});

@@ -77,8 +77,17 @@ test('the leader creates one key for links, and accepts only links that it has s
   };
   const signature = new URL(ackUrl('http://a', keys[0]!, '1a2b3c4d-7')).searchParams.get('signature');
   await expect(send({ signature })).rejects.toThrow('No open incident 1a2b3c4d-7');
-  leader.consensus.fsm.state.notify.set('incident/ops/1a2b3c4d-7', { id: '1a2b3c4d-7' });
+  leader.consensus.fsm.state.notify.set('incident/ops/1a2b3c4d-7', { id: '1a2b3c4d-7', members: [] });
   await send({ signature });
+  // The link writes again only when the incident has a new failure. A token can always change the name.
+  const { state } = leader.consensus.fsm;
+  const { index } = state;
+  for (const by of ['ann', 'bob']) expect(await send({ signature, by })).toEqual({ by: 'ann' });
+  expect(state.index).toBe(index);
+  const members = [{ key: 'web-1/disk', notifiedOffset: state.events.last }];
+  state.notify.set('incident/ops/1a2b3c4d-7', { id: '1a2b3c4d-7', members });
+  expect(await send({ signature, by: 'bob' })).toEqual({ by: 'bob' });
+  expect(await send({ by: 'eve' })).toEqual({ by: 'eve' });
   await expect(send({ signature, incident: '1a2b3c4d-8' })).rejects.toMatchObject({ status: 403 });
   expect([...leader.consensus!.fsm.state.acknowledgements.keys()]).toEqual(['1a2b3c4d-7']);
   await expect(send({ incident: '', node: 'x' })).rejects.toThrow('No node x');
