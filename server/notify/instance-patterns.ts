@@ -27,9 +27,9 @@ class FieldPatterns {
     if (text === undefined) {
       const given = value.toLowerCase();
       const matched = this.#names.has(given) ? [given] : [];
-const test = (pattern: string) => matchesLowerCase(pattern, given) && matched.push(pattern);
-this.#wildcards.get('')?.forEach(test);
-this.#wildcards.get(given.charAt(0))?.forEach(test);
+      const test = (pattern: string) => matchesLowerCase(pattern, given) && matched.push(pattern);
+      this.#wildcards.get('')?.forEach(test);
+      this.#wildcards.get(given.charAt(0))?.forEach(test);
       text = matched.length === 0 ? '' : JSON.stringify(matched);
       this.#matched.set(value, text);
     }

@@ -397,7 +397,8 @@ test.each([
   await harness.clock.settleFor(1);
   harness.append(before + 3);
   Object.assign(harness.records[before]!, { kind: 'service.put', service: { id: 'web' } });
-  for (const record of harness.records.slice(-2)) Object.assign(record, { kind: 'check.put', check: { serviceId: 'web' } });
+  for (const record of harness.records.slice(-2))
+    Object.assign(record, { kind: 'check.put', check: { serviceId: 'web' } });
   await harness.clock.settleFor(1);
   expect(harness.batches).toEqual(batches);
 });
