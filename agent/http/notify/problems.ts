@@ -4,6 +4,8 @@
 
 import { ExpectedError } from '../../../proto/errors.ts';
 import { problemJson } from '../../../proto/problem-json.ts';
+import { mapSliced } from '../../../proto/slices/lists.ts';
+import { runSliced } from '../../../proto/slices/scheduler.ts';
 import { empty, json } from '../response.ts';
 import { defineRoutes } from '../route.ts';
 
@@ -12,16 +14,17 @@ const schemas = () => import('./problems-schemas.ts');
 export const problemRoutes = defineRoutes(schemas, {
   'GET /v1/problems': {
     access: { filtered: ['node:read', 'service:read'] },
-    handler: async (_request, { rpc }) => {
+    handler: async (_request, { rpc, clock }) => {
       const { problems, nodes, services, offset, logId } = await rpc.call('problems.list', {});
       const idsByKey = new Map(problems.map(({ key, id }) => [key, id]));
-      return json({
-        Problems: problems.map((problem) =>
-          problemJson(
-            problem,
-            problem.causes.flatMap((key) => idsByKey.get(key) ?? []),
-          ),
+      const rows = mapSliced(problems, (problem) =>
+        problemJson(
+          problem,
+          problem.causes.flatMap((key) => idsByKey.get(key) ?? []),
         ),
+      );
+      return json({
+        Problems: await runSliced(clock, rows),
         Nodes: { Alive: nodes.alive, Expected: nodes.expected },
         Services: services.map(({ name, healthy, expected }) => ({
           Name: name,

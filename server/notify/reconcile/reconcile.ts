@@ -281,8 +281,10 @@ export class Reconciler {
   /** Removes the keys for this step from `#keys`, and returns them. */
   #takeKeys({ previous }: ReconcileInput, keysMax: number): string[] {
     const keys: string[] = [];
+    let visited = 0;
     for (const key of this.#keys) {
-      if (keys.length === keysMax) return keys;
+      // Skipping a finished key is cheap, but the removal of a node can finish thousands of keys.
+      if (keys.length === keysMax || visited++ * recordCost >= keysMax) return keys;
       this.#keys.delete(key);
       if (!this.#isFinished(key, previous.offset)) keys.push(key);
     }
