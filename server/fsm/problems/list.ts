@@ -3,12 +3,14 @@
  * number of problems, and not on the number of checks.
  */
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
+import { mapSliced, sortSliced } from '../../../proto/slices/lists.ts';
+import { runAtOnce, type Work } from '../../../proto/slices/scheduler.ts';
 import type { State } from '../state.ts';
 import { openWarnings } from '../tables/server-warnings.ts';
 import { byBeginning } from './problem-index.ts';
 import { serverProblem } from './servers.ts';
 import { isStarting } from './start-period.ts';
-import { allRows, counted, isFailing, type ProblemRow, rowsOf, rowWithKey } from './state.ts';
+import { allRows, counted, durationsOf, isFailing, type ProblemRow, rowsOf, rowWithKey } from './state.ts';
 
 /**
  * Caches the list entries of problems that are paused or have ended. Most problems are in these states, and
@@ -29,11 +31,31 @@ export function listProblems(state: Readonly<State>, now: Now): Problem[] {
  * that problem as a cause, or the problem ended because its check or node was removed.
  */
 export function listOpenProblems(state: Readonly<State>, now: Now): Problem[] {
+  return runAtOnce(listOpenProblemsInSteps(state, now));
+}
+
+/** Like `listOpenProblems`, with pauses. The result has the problems as they were when this function was called. */
+export function listOpenProblemsInSteps(state: Readonly<State>, now: Now): Work<Problem[]> {
   const { open, removed } = state.problemIndex;
   const causes = rowsOf(state, '').flatMap((row) => (row.ended === null ? row.causes : []));
   const explaining =
     causes.length === 0 ? [] : [...removed, ...causes.flatMap((key) => rowWithKey(state, key) ?? [])];
-  return problemsOf(state, [...new Set([...open, ...explaining])].sort(byBeginning), now);
+  const rows = [...new Set([...open, ...explaining])];
+  const ofServers = problemsOf(state, [], now);
+  function* steps(): Work<Problem[]> {
+    const sorted = yield* sortSliced(rows, byBeginning);
+    return (yield* mapSliced(sorted, (row) => listedProblem(state, row, now))).concat(ofServers);
+  }
+  return steps();
+}
+
+/** Lists the open problems for which `isWanted` is true, and all warnings about the servers. */
+export function findOpenProblems(
+  state: Readonly<State>,
+  now: Now,
+  isWanted: (row: ProblemRow) => boolean,
+): Problem[] {
+  return problemsOf(state, [...state.problemIndex.open].filter(isWanted).sort(byBeginning), now);
 }
 
 function problemsOf(state: Readonly<State>, rows: readonly ProblemRow[], now: Now): Problem[] {
@@ -46,10 +68,10 @@ function problemsOf(state: Readonly<State>, rows: readonly ProblemRow[], now: No
 
 /** Returns the list entry of a stored problem, with its durations up to `now`. */
 export function listedProblem(state: Readonly<State>, row: ProblemRow, { clusterMs }: Now): Problem {
-  if (isFailing(row)) return problemOf(counted(row, clusterMs), toWallMsOf(state));
+  if (isFailing(row)) return problemOf(row, clusterMs, toWallMsOf(state));
   const known = unchanging.get(row);
   if (known !== undefined) return known;
-  const problem = problemOf(row, toWallMsOf(state));
+  const problem = problemOf(row, clusterMs, toWallMsOf(state));
   unchanging.set(row, problem);
   return problem;
 }
@@ -60,7 +82,8 @@ function toWallMsOf(state: Readonly<State>): number {
 }
 
 /** Converts a stored problem to a list entry. Adding `toWallMs` to a cluster time gives the wall clock time. */
-function problemOf(row: ProblemRow, toWallMs: number): Problem {
+function problemOf(row: ProblemRow, clusterMs: number, toWallMs: number): Problem {
+  const durations = durationsOf(row, clusterMs);
   const { subject, start } = row;
   const kindOnNode = subject.check === '' ? 'node' : 'check';
   // Listing every field is many times faster than spreading `subject` and `row` into one object.
@@ -83,8 +106,8 @@ function problemOf(row: ProblemRow, toWallMs: number): Problem {
     severityOffset: row.severityOffset,
     sinceWallMs: row.sinceWallMs,
     criticalSinceWallMs: row.criticalSinceWallMs,
-    failingMs: row.failingMs,
-    criticalMs: row.criticalMs,
+    failingMs: durations.failingMs,
+    criticalMs: durations.criticalMs,
     earlierMs: row.earlierMs,
     healthyMs: row.healthyMs,
     reopenedWallMs: row.reopenedWallMs,
@@ -94,7 +117,7 @@ function problemOf(row: ProblemRow, toWallMs: number): Problem {
     ended: row.ended,
     kind: subject.node === '' ? 'service' : kindOnNode,
     severity: row.status === 'warning' ? 'warning' : 'critical',
-    isStarting: isStarting(row),
+    isStarting: start !== null && isStarting(counted(row, clusterMs)),
     startPeriodUntilWallMs: start && start.clusterMs + start.periodMs + toWallMs,
   };
 }
