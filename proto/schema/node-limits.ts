@@ -19,7 +19,7 @@ export interface NodeLimits {
  * `bytesMax`. `npm run bench:requests` measures for how long a node at these limits can block a server.
  */
 export const nodeLimitsDefault: NodeLimits = {
-  rowsMax: 10_000,
+  rowsMax: 5_500,
   servicesMax: 500,
   bytesMax: 12 * 1024 * 1024,
   eventsPerSecond: 20,

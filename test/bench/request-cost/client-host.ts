@@ -76,7 +76,7 @@ export async function measureHost(host: ClientHost): Promise<void> {
   for (const checks of [2_000, 9_800]) await measureFailingChecks(host, checks);
 }
 
-/** 9,800 checks are close to the default limit of rows. */
+/** 9,800 checks fill the node, and the servers leave out those beyond its limit of rows. */
 async function measureFailingChecks(host: ClientHost, count: number): Promise<void> {
   const requests = {
     registration: host.compare(
