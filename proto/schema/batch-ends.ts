@@ -23,7 +23,8 @@ export function insideRegistrations(records: readonly JournalRecord[]): Set<Jour
 
 /**
  * Returns the length of a batch that divides no registration: the largest up to `wanted`, or else the smallest up to
- * `lengthMax`. Returns undefined if the first registration is longer than that.
+ * `lengthMax`. If registrations overlap so that there is none, the batch ends before a service, which keeps at least the
+ * checks that directly follow each service with it. Returns undefined if that is impossible too.
  */
 export function batchLength(
   records: readonly JournalRecord[],
@@ -32,9 +33,9 @@ export function batchLength(
 ): number | undefined {
   if (records.length <= wanted) return records.length;
   const inside = insideRegistrations(records);
-  const lengths = records
-    .slice(0, lengthMax)
-    .map((_, at) => at + 1)
-    .filter((length) => length === records.length || !inside.has(records[length]!));
-  return lengths.findLast((length) => length <= wanted) ?? lengths[0];
+  const lengths = records.slice(0, lengthMax).map((_, at) => at + 1);
+  const whole = lengths.filter((length) => length === records.length || !inside.has(records[length]!));
+  const usable =
+    whole.length > 0 ? whole : lengths.filter((length) => records[length]!.kind === 'service.put');
+  return usable.findLast((length) => length <= wanted) ?? usable[0];
 }

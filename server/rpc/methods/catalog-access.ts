@@ -34,8 +34,8 @@ export function requireWrite({ body }: ParamsOf<'catalog.write'>, request: Metho
         row !== undefined &&
         (node.skipUpdate || (access.allows('node:read', node.name) && isUnchanged(row, node)));
       // Every write needs some right, also one that changes nothing. Otherwise anybody could fill the Raft log.
-      const isOnlyNode = service === null && checks.length === 0;
-      if (!keepsNode || isOnlyNode) access.require('node:write', node.name);
+      const needsNoOtherRight = service === null && checks.length === 0 && !access.allowsAny('service:write');
+      if (!keepsNode || needsNoOtherRight) access.require('node:write', node.name);
       const renamed = node.id === '' ? undefined : catalog.nodeById(node.id);
       if (renamed !== undefined && renamed.name !== node.name) access.require('node:write', renamed.name);
       if (service !== null) {

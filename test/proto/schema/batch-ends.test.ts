@@ -26,6 +26,7 @@ test.each([
   ['-ABab', 1],
   ['Aa-a-', 4],
   ['ABC--', 3],
+  ['AaBbba', 2],
   ['Aaaaa', undefined],
 ])('of the records %s, a batch of about 3 and at most 4 takes %s', (text, length) => {
   expect(batchLength(recordsOf(text), 3, 4)).toBe(length);
