@@ -180,7 +180,7 @@ export class Server {
     const rpc = (id: ServerId): Rpc => this.#transport.peerConnections.rpc(id);
     const consensus = () => (this.#hasFailedEntry ? null : this.#consensus);
     this.#skipped = new SkippedEntries(ports.folder);
-    const leader = new ForwardToLeader({ id: this.id, clock, consensus, rpc }, config.holdMs);
+    const leader = new ForwardToLeader({ id: this.id, clock, consensus }, config.holdMs);
     this.#handlers = makeHandlers({
       id: this.id,
       name: config.name,

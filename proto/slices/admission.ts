@@ -50,14 +50,19 @@ export class Admission {
     this.#options = { isOrdered: false, waitingWeightMax: Number.POSITIVE_INFINITY, overload, ...options };
   }
 
+  /** Whether no task is running or waiting. */
+  get isIdle(): boolean {
+    return this.#running === 0 && this.#waiting.size === 0;
+  }
+
   /**
    * Runs `task` once there is capacity for its weight. Rejects with the `overload` error if the queue is full or the
-   * wait is too long, and otherwise passes on the task's error.
+   * wait is longer than `waitMs` (default: that of the queue), and otherwise passes on the task's error.
    */
-  async run<Result>(weight: number, task: () => Promise<Result>): Promise<Result> {
+  async run<Result>(weight: number, task: () => Promise<Result>, waitMs = this.#waitMs): Promise<Result> {
     const isNext = !this.#options.isOrdered || this.#waiting.size === 0;
     if (isNext && this.#fits(weight)) this.#running += weight;
-    else await this.#wait(weight);
+    else await this.#wait(weight, waitMs);
     try {
       return await task();
     } finally {
@@ -77,7 +82,7 @@ export class Admission {
     }
   }
 
-  #wait(weight: number): Promise<void> {
+  #wait(weight: number, waitMs: number): Promise<void> {
     const { waitingWeightMax, overload } = this.#options;
     if (this.#waiting.size >= this.#waitingMax || this.#waitingWeight + weight > waitingWeightMax)
       throw overload();
@@ -86,7 +91,7 @@ export class Admission {
         this.#waiting.delete(waiter);
         this.#waitingWeight -= weight;
       };
-      const timer = this.#clock.after(this.#waitMs, () => {
+      const timer = this.#clock.after(waitMs, () => {
         remove();
         reject(overload());
         if (this.#options.isOrdered) this.#startWaiting();

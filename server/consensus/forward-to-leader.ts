@@ -6,7 +6,6 @@
 import { type ErrorCode, ExpectedError, isExpected } from '../../proto/errors.ts';
 import type { Clock, Timer } from '../../proto/host.ts';
 import type { ServerId } from '../../proto/raft.ts';
-import type { Rpc } from '../../proto/rpc.ts';
 import type { Consensus } from './consensus.ts';
 
 export interface ForwardToLeaderPorts {
@@ -14,7 +13,6 @@ export interface ForwardToLeaderPorts {
   readonly clock: Clock;
   /** Returns this server's Raft parts; null while it does not belong to a cluster. */
   consensus(): Consensus | null;
-  rpc(server: ServerId): Rpc;
 }
 
 /** How long a request waits for a leader, the same as Consul's `rpc_hold_timeout`. */
@@ -81,7 +79,7 @@ export interface LeaderRequest<T> {
   /** Runs the request on this server, which is the leader. May still reject with NOT_LEADER. */
   local(consensus: Consensus): Promise<T>;
   /** Sends the request to the leader. */
-  remote(leader: Rpc, timeoutMs: number): Promise<T>;
+  remote(leader: ServerId, timeoutMs: number): Promise<T>;
 }
 
 export class ForwardToLeader {
@@ -131,7 +129,7 @@ export class ForwardToLeader {
     }
     if (leader === null) throw new ExpectedError('NO_LEADER');
     const timeoutMs = Math.max(retryMs, deadlineMs - this.#ports.clock.nowMs());
-    return request.remote(this.#ports.rpc(leader), timeoutMs);
+    return request.remote(leader, timeoutMs);
   }
 
   /**

@@ -12,6 +12,7 @@ import { assert } from '../../proto/assert.ts';
 import { ExpectedError, isExpected } from '../../proto/errors.ts';
 import type { Disk } from '../../proto/host.ts';
 import type { HealthEvent } from '../../proto/schema/event.ts';
+import { WakeQueue } from '../../proto/slices/wake-queue.ts';
 import type { LogCorruption } from '../../proto/store/disk-errors.ts';
 import { type Gap, gapAt, nextOffsetAfterGap } from '../fsm/offset-gaps.ts';
 import { DiskPages } from './disk-pages.ts';
@@ -48,6 +49,8 @@ export class EventLog {
   /** Called once if the log cannot be written, or if it contains an event that differs from the committed one. */
   onFault: ((error: ExpectedError) => void) | null = null;
 
+  /** The subscribers that wait for the next append. */
+  readonly subscribers = new WakeQueue();
   readonly #disk: Disk;
   readonly #folder: string;
   readonly #options: EventLogOptions;
@@ -266,6 +269,7 @@ export class EventLog {
 
   #notify(): void {
     for (const listener of this.#listeners) listener();
+    this.subscribers.wakeAll();
   }
 
   /**

@@ -12,6 +12,7 @@ import { sleep } from '../../proto/notifier.ts';
 import type { RpcCalls } from '../../proto/rpc.ts';
 import type { HealthEvent, StreamNotice } from '../../proto/schema/event.ts';
 import { runPromptly } from '../../proto/slices/scheduler.ts';
+import type { WakeQueue } from '../../proto/slices/wake-queue.ts';
 import type { Gap } from '../fsm/offset-gaps.ts';
 import type { DiskPages } from './disk-pages.ts';
 import { type PageLimits, StoredEvent } from './event-cache.ts';
@@ -30,7 +31,7 @@ export interface EventSource {
   gapAt(offset: number): Gap | undefined;
   read(after: number, limits: PageLimits): Promise<readonly StoredEvent[]>;
   readRecent(after: number, limits: PageLimits): readonly StoredEvent[] | undefined;
-  onAppend(wake: () => void): () => void;
+  readonly subscribers: WakeQueue;
 }
 
 export interface SubscriptionPorts {
@@ -276,6 +277,9 @@ class Cursor {
 
   #waitForAppend(timeoutMs: number): Promise<void> {
     const { source, clock } = this.#ports;
-    return sleep(clock, timeoutMs, this.#signal, (wake) => source.onAppend(wake));
+    return sleep(clock, timeoutMs, this.#signal, (wake) => {
+      source.subscribers.add(this.#owner, wake);
+      return () => source.subscribers.delete(this.#owner, wake);
+    });
   }
 }

@@ -6,6 +6,7 @@
 import type { Clock } from '../../proto/host.ts';
 import { sleep } from '../../proto/notifier.ts';
 import { runPromptly } from '../../proto/slices/scheduler.ts';
+import { WakeQueue } from '../../proto/slices/wake-queue.ts';
 import type { State } from '../fsm/state.ts';
 import { indexOf, type Read } from './read.ts';
 
@@ -25,7 +26,7 @@ export function prefixTopic(prefix: string): string {
 export class IndexNotifier {
   readonly #clock: Clock;
   readonly #state: () => State;
-  readonly #waiting = new Map<string, Set<() => void>>();
+  readonly #waiting = new Map<string, WakeQueue>();
   /** Number of wildcard entries (see `prefixTopic`) in `#waiting`, by the length of their prefix. */
   readonly #prefixLengths = new Map<number, number>();
 
@@ -49,8 +50,7 @@ export class IndexNotifier {
   }
 
   #wake(topic: string): void {
-    const waiting = this.#waiting.get(topic);
-    if (waiting !== undefined) for (const wake of [...waiting]) wake();
+    this.#waiting.get(topic)?.wakeAll();
   }
 
   #countPrefix(topic: string, step: 1 | -1): void {
@@ -76,7 +76,7 @@ export class IndexNotifier {
       const index = indexOf(read, this.#state(), query);
       return index > last
         ? { index }
-        : { index, change: this.#change(read.topics(this.#state(), query), signal) };
+        : { index, change: this.#change(read.topics(this.#state(), query), signal, owner) };
     };
     while (!signal.aborted) {
       const found = runPromptly(this.#clock, look, owner);
@@ -91,21 +91,22 @@ export class IndexNotifier {
     }
   }
 
-  #change(topics: readonly string[], signal: AbortSignal): Promise<void> {
+  #change(topics: readonly string[], signal: AbortSignal, owner: string): Promise<void> {
     return new Promise((resolve) => {
       const wake = () => {
         signal.removeEventListener('abort', wake);
         for (const topic of topics) {
           const waiting = this.#waiting.get(topic);
-          waiting?.delete(wake);
-          if (waiting?.size === 0 && this.#waiting.delete(topic)) this.#countPrefix(topic, -1);
+          waiting?.delete(owner, wake);
+          if (waiting?.isEmpty && this.#waiting.delete(topic)) this.#countPrefix(topic, -1);
         }
         resolve();
       };
       for (const topic of topics) {
-        const waiting = this.#waiting.get(topic) ?? new Set();
-        if (waiting.size === 0) this.#countPrefix(topic, 1);
-        this.#waiting.set(topic, waiting.add(wake));
+        const waiting = this.#waiting.get(topic) ?? new WakeQueue();
+        if (waiting.isEmpty) this.#countPrefix(topic, 1);
+        waiting.add(owner, wake);
+        this.#waiting.set(topic, waiting);
       }
       signal.addEventListener('abort', wake, { once: true });
     });

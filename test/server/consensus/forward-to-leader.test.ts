@@ -1,6 +1,5 @@
 import { beforeEach, expect, test } from 'vitest';
 import { ExpectedError } from '../../../proto/errors.ts';
-import type { Rpc } from '../../../proto/rpc.ts';
 import type { Consensus } from '../../../server/consensus/consensus.ts';
 import { ForwardToLeader, type LeaderRequest } from '../../../server/consensus/forward-to-leader.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
@@ -30,7 +29,7 @@ beforeEach(() => {
     onSoftState: () => () => {},
   };
   const consensus = () => ({ raftNode }) as unknown as Consensus;
-  forward = new ForwardToLeader({ id: 's1', clock, consensus, rpc: () => ({}) as Rpc });
+  forward = new ForwardToLeader({ id: 's1', clock, consensus });
 });
 
 function attempt(where: string): Promise<string> {

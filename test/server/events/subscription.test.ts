@@ -2,6 +2,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { beforeEach, expect, test, vi } from 'vitest';
 import type { HealthEvent, StreamRecord } from '../../../proto/schema/event.ts';
 import { draftEvent } from '../../../proto/schema/event-draft.ts';
+import { wakesAtOnceMax } from '../../../proto/slices/wake-queue.ts';
 import { pagesHeldMax, readsPerOwnerMax } from '../../../server/events/disk-pages.ts';
 import { EventLog } from '../../../server/events/event-log.ts';
 import { type SubscriptionRequest, subscribe } from '../../../server/events/subscription.ts';
@@ -208,7 +209,7 @@ test('an unreadable event is retried with a delay', async () => {
       if (asked > 100) throw new Error('too many reads');
       return [];
     },
-    onAppend: () => () => {},
+    subscribers: log.subscribers,
   };
   const abort = new AbortController();
   const ports = {
@@ -273,4 +274,19 @@ test('subscribers that stop reading retain a limited number of pages, and miss n
   for (const stream of [streams[1]!, streams[0]!])
     expect((await stream.next()).value).toMatchObject({ event: { offset: 2 } });
   expect(read).toHaveBeenCalledOnce();
+});
+
+test('an event wakes the many subscribers of one host over several turns, and none misses an event', async () => {
+  const many = Array.from({ length: 3 * wakesAtOnceMax }, () => new Reader({ after: 0, owner: 'a' }));
+  const other = new Reader({ after: 0, owner: 'b' });
+  await nextTurn();
+  const turn = nextTurn();
+  append(1, 1);
+  await turn;
+  expect(many.filter(({ records }) => records.length > 0).length).toBe(wakesAtOnceMax);
+  expect(other.records).toHaveLength(1);
+  append(2, 2);
+  many.pop()!.abort.abort();
+  for (let turns = 0; turns < 4; turns++) await nextTurn();
+  expect(many.every(({ records }) => records.length === 2)).toBe(true);
 });
