@@ -141,7 +141,8 @@ export class LeaderTasks {
    * on disk.
    */
   readonly #savedLeaderWallMs: number;
-  readonly #startedMs: number;
+  /** The monotonic time at which this process first knew a leader. */
+  #firstLeaderMs = Infinity;
 
   constructor(options: LeaderTasksOptions, limits: LeaderTasksLimits) {
     const { raftNode, fsm, identity, events } = options.consensus;
@@ -163,7 +164,6 @@ export class LeaderTasks {
     };
     this.#options = options;
     this.#savedLeaderWallMs = options.consensus.lastLeader.moment.wallMs;
-    this.#startedMs = options.clock.nowMs();
     this.#leader = leader;
     this.#livenessContext = {
       ...leader,
@@ -251,6 +251,7 @@ export class LeaderTasks {
     const hasLed = this.#leaderTerm !== null && this.#leaderTerm === this.#leader.state().electedTerm;
     if (hasLed && leader === null) this.#leaderLostWallMs = this.#options.clock.wallMs();
     this.#leaderTerm = leader === null ? null : term;
+    if (leader !== null) this.#firstLeaderMs = Math.min(this.#firstLeaderMs, this.#options.clock.nowMs());
     if (role === 'leader' && term === this.#leading?.term) return;
     this.stop();
     if (role !== 'leader') return;
@@ -273,12 +274,8 @@ export class LeaderTasks {
   #isAfterRestart(): boolean {
     if (this.#leaderLostWallMs === null) return true;
     // The first leader after a restart of the cluster may have been replaced before it had heard of all shutdowns.
-    const { clock, state } = this.#leader;
-    const wallMs = clock.wallMs();
-    const startedWallMs = wallMs - (clock.nowMs() - this.#startedMs);
-    return state().leaderless.some(
-      ([from, until]) => from <= startedWallMs && startedWallMs <= until && wallMs - until < catchUpMs,
-    );
+    const hasRestarted = this.#savedLeaderWallMs > 0;
+    return hasRestarted && this.#options.clock.nowMs() - this.#firstLeaderMs < catchUpMs;
   }
 
   /**

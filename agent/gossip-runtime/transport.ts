@@ -6,7 +6,12 @@ import type { RemoteInfo, Socket as UdpSocket } from 'node:dgram';
 import { createServer, type Server, type Socket } from 'node:net';
 import { streamLimits } from '../../proto/gossip/stream-body.ts';
 import type { Endpoint } from '../../proto/host.ts';
-import { ConnectionBudget, type OnRefused, reportTo } from '../../proto/listeners/connection-budget.ts';
+import {
+  ConnectionBudget,
+  type OnRefused,
+  reportTo,
+  sourceOf,
+} from '../../proto/listeners/connection-budget.ts';
 import { freeBuffer } from '../../proto/listeners/free-buffer.ts';
 import { connectTo, sendTo } from '../../proto/sockets.ts';
 import { formatAddress } from '../../proto/text/address.ts';
@@ -24,7 +29,9 @@ const receiveBufferBytes = 2 * 1024 * 1024;
 const incomingLimits = { connectionsMax: 512, bytesMax: streamLimits.bytesMax + 4 * 1024 * 1024 };
 /** Maximum total size of the replies on open streams. A small request can ask for the whole member list and never read it. */
 const replyBytesMax = 128 * 1024 * 1024;
-/** Replies up to this size, such as acks, are sent even beyond `replyBytesMax`. */
+/** The part of `replyBytesMax` that one address may use, so that one member cannot keep the others from joining. */
+const sourceReplyBytesMax = replyBytesMax / 2;
+/** Replies up to this size, such as acks, are sent even beyond these limits. */
 const smallReplyBytes = 4_096;
 /** Maximum number of concurrent outgoing streams. Further streams fail at once. */
 const outgoingStreamsMax = 256;
@@ -78,6 +85,7 @@ export class Transport implements Streams {
   readonly #tcp: Server;
   readonly #open = new Set<Socket>();
   readonly #budget: ConnectionBudget;
+  readonly #replyBytesBySource = new Map<string, number>();
   #outgoingStreams = 0;
   #replyBytes = 0;
   #closed = false;
@@ -214,7 +222,10 @@ export class Transport implements Streams {
 
   #reply(socket: Socket, from: Endpoint, reply: Uint8Array): void {
     const { length } = reply;
-    if (length > smallReplyBytes && this.#replyBytes + length > replyBytesMax) {
+    const source = sourceOf(from.host);
+    const sourceBytes = this.#replyBytesBySource.get(source) ?? 0;
+    const freeBytes = Math.min(replyBytesMax - this.#replyBytes, sourceReplyBytesMax - sourceBytes);
+    if (length > smallReplyBytes && length > freeBytes) {
       this.counters.streamsTooMany += 1;
       this.#options.onRefused?.(
         from.host,
@@ -223,11 +234,16 @@ export class Transport implements Streams {
       socket.destroy();
       return;
     }
-    this.#replyBytes += length;
-    socket.once('close', () => {
-      this.#replyBytes -= length;
-    });
+    this.#countReplyBytes(source, length);
+    socket.once('close', () => this.#countReplyBytes(source, -length));
     socket.end(reply);
+  }
+
+  #countReplyBytes(source: string, bytes: number): void {
+    this.#replyBytes += bytes;
+    const sourceBytes = (this.#replyBytesBySource.get(source) ?? 0) + bytes;
+    if (sourceBytes === 0) this.#replyBytesBySource.delete(source);
+    else this.#replyBytesBySource.set(source, sourceBytes);
   }
 
   #countUnsendable(): void {

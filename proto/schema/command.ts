@@ -64,7 +64,7 @@ export const catalogCommand = z.discriminatedUnion('kind', [
     node: boundedName,
     life: count,
     cause: z.enum(['leave', 'operator']),
-    /** Set if only gossip says that an enrolled agent has left. */
+    /** Set if the servers were down, so that the enrolled agent may have crashed instead. */
     isUnconfirmed: z.boolean().optional(),
     /** When the node was seen to leave, in Unix milliseconds. */
     observedWallMs: unixMs.optional(),

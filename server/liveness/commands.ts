@@ -116,9 +116,19 @@ export function hasProofOfLeave(facts: RowFacts, exits: readonly Observation[]):
   );
 }
 
-/** Whether the leave of an enrolled agent counts only because the servers were down, and could not ask the agent. */
+/**
+ * Whether the leave of an enrolled agent counts only because the servers were down, and could not ask the agent. That includes a
+ * confirmation from before a server's restart, because the agent may have started again and crashed while that server was down.
+ */
 function isLeaveUnconfirmed(facts: RowFacts, exits: readonly Observation[]): boolean {
-  return hasLeft(facts, exits) && !hasLeft({ ...facts, isAfterRestart: false }, exits);
+  const verification = facts.verification && {
+    ...facts.verification,
+    answers: facts.verification.answers.map((each) => ({
+      ...each,
+      leaveAgoMs: each.leaveAgoMs ?? undefined,
+    })),
+  };
+  return hasLeft(facts, exits) && !hasLeft({ ...facts, verification, isAfterRestart: false }, exits);
 }
 
 /** Whether an enrolled agent has answered a server that it leaves. No other member can forge that answer. */
@@ -160,10 +170,10 @@ function isBeforeElection(facts: RowFacts, leave: Observation): boolean {
   return leadingMs < catchUpMs && leave.fromAgoMs > leadingMs - newLeaderMs;
 }
 
-/** Whether an enrolled agent that this leader has never reached has told a server that it leaves; see `confirmed-leaves.ts`. */
-function hasConfirmedEarlier({ reachedAgoMs, verification }: RowFacts): boolean {
-  return (
-    !Number.isFinite(reachedAgoMs) && verification?.answers.some((each) => each.hasAnsweredLeave) === true
+/** Whether an enrolled agent has told a server that it leaves, and has not answered this leader since; see `confirmed-leaves.ts`. */
+function hasConfirmedEarlier({ reachedAgoMs, verification, verifiedAgoMs }: RowFacts): boolean {
+  return (verification?.answers ?? []).some(
+    ({ leaveAgoMs }) => leaveAgoMs !== undefined && verifiedAgoMs + (leaveAgoMs ?? Infinity) <= reachedAgoMs,
   );
 }
 

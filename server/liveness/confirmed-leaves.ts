@@ -29,6 +29,8 @@ export class ConfirmedLeaves {
   readonly #ports: Ports;
   /** By node id, oldest first: the `life` of the node's row when its agent answered that it leaves. */
   readonly #lives = new Map<string, number>();
+  /** By node id: the monotonic time of the latest answer. Answers that were loaded from disk have no entry. */
+  readonly #answeredMs = new Map<string, number>();
   /** Node ids. */
   readonly #queued = new Set<string>();
   readonly #pinging = new Set<string>();
@@ -58,13 +60,20 @@ export class ConfirmedLeaves {
   /** Notes that an agent leaves. The caller has verified that the agent itself says so. */
   confirm(node: string, nodeId: string): void {
     const row = this.#ports.state().catalog.node(node);
-    if (isEnrolledAgent(row) && row.id === nodeId && row.state === 'alive') this.#add(row.id, row.life);
+    if (isEnrolledAgent(row) && row.id === nodeId && row.state === 'alive') this.#addAnswer(row);
   }
 
   /** Whether the agent has told this server that it leaves, and has not returned since. */
   has(node: string): boolean {
     const row = this.#ports.state().catalog.node(node);
     return row !== undefined && this.#lives.get(row.id) === row.life;
+  }
+
+  /** The age of the agent's confirmation. Null if the confirmation was loaded from disk, and undefined if there is none. */
+  agoMs(node: string): number | null | undefined {
+    if (!this.has(node)) return undefined;
+    const answeredMs = this.#answeredMs.get(this.#ports.state().catalog.node(node)!.id);
+    return answeredMs === undefined ? null : this.#ports.clock.nowMs() - answeredMs;
   }
 
   /** Drops the leaves that are logged, and those of agents that run again, so that a later crash does not count as a shutdown. */
@@ -99,8 +108,13 @@ export class ConfirmedLeaves {
     const result = await this.#ports.gossip.ping(row.name, verifiedAddress(row)).catch((error: unknown) => {
       if (!isExpected(error)) throw error;
     });
-    if (result === 'left') this.#add(row.id, row.life);
+    if (result === 'left') this.#addAnswer(row);
     else if (wasConfirmed && (result === 'answered' || result === 'exiting')) this.#remove(row.id);
+  }
+
+  #addAnswer({ id, life }: NodeRow): void {
+    this.#add(id, life);
+    this.#answeredMs.set(id, this.#ports.clock.nowMs());
   }
 
   #add(id: string, life: number): void {
@@ -116,6 +130,7 @@ export class ConfirmedLeaves {
     const life = this.#lives.get(id);
     if (life === undefined) return;
     this.#lives.delete(id);
+    this.#answeredMs.delete(id);
     this.#write(id, life, (path) => this.#ports.disk.remove(path));
   }
 

@@ -28,6 +28,8 @@ export interface Verification {
 const timeoutMs = 8_000;
 /** How long the leader waits for the ping results of the remaining servers after half of the voters have replied. */
 const othersMs = 250;
+/** The same wait if gossip says that an enrolled agent has left, because the slowest server may have the only confirmation. */
+const othersAfterLeaveMs = 2_000;
 
 /** Whether the agent has answered the server, by gossip or on its RPC connection. */
 export function isAnswer({ result }: NodeProbe): boolean {
@@ -76,6 +78,8 @@ export function askServers(
     : { ping: address };
   const params = { node: row.name, nodeId: row.id, ...target };
   const answers: NodeProbe[] = [];
+  const waitMs =
+    isEnrolledAgent(row) && gossip.member(row.name)?.state === 'left' ? othersAfterLeaveMs : othersMs;
   let missing = Math.ceil(voters.length / 2);
   return new Promise((resolve) => {
     let others: Timer | undefined;
@@ -96,7 +100,7 @@ export function askServers(
       }
       waiting.delete(server);
       if (waiting.size === 0) finish();
-      else if (missing <= 0) others ??= afterRunning(clock, othersMs, finish);
+      else if (missing <= 0) others ??= afterRunning(clock, waitMs, finish);
     };
     for (const server of [...waiting]) void ask(server);
   });

@@ -89,8 +89,8 @@ export interface NodeProbe {
   readonly observation: Observation | null;
   /** The time since the server last received data from the node over RPC; not set if the server does not know that time. */
   readonly contactAgoMs?: number | undefined;
-  /** Set if the enrolled agent has answered an earlier ping of this server that it leaves. */
-  readonly hasAnsweredLeave?: true;
+  /** How long ago the enrolled agent told this server that it leaves, if it did. Null if the server has restarted since. */
+  readonly leaveAgoMs?: number | null | undefined;
 }
 
 const port = z.int().min(1).max(65_535);

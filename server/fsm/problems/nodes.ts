@@ -68,7 +68,7 @@ export function retireAbsent(change: ProblemChange, node: string, cause: HealthE
 }
 
 export function unconfirmedLeaveText(node: string): string {
-  return `Gossip says that ${node} was shut down, which no server could confirm.`;
+  return `${node} was reported as shut down, but no server could confirm that it has not crashed.`;
 }
 
 /** Emits `node.missing` for a node that has not returned from a shutdown in time. That event begins the problem of the node. */

@@ -102,7 +102,7 @@ export const absentNode = z.object({
   missingClusterMs: z.number().nullable(),
   /** The `missing_after` of the node's agent. */
   missingAfterMs: z.number(),
-  /** Set if only gossip says that the enrolled agent was shut down. */
+  /** Set if the servers were down, so that the enrolled agent may have crashed instead. */
   isUnconfirmed: z.boolean().optional(),
   /** Whether the node ran a rollcall agent, which sends its changes as a journal. The agents of Consul and Serf send none. */
   hadJournal: z.boolean().optional(),

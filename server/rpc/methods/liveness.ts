@@ -79,11 +79,12 @@ export const livenessMethods = defineMethods(livenessRpc, {
         { node, nodeId, address: ping, mayHaveMoved, only },
       );
       const member = gossip.member(node);
+      const leaveAgoMs = context.leaderTasks()?.confirmedLeaves?.agoMs(node);
       const contactAgoMs = context.contactAgoMs(node, nodeId);
       return {
         result,
         ...(contactAgoMs !== undefined && { contactAgoMs }),
-        ...(context.leaderTasks()?.confirmedLeaves?.has(node) && { hasAnsweredLeave: true as const }),
+        ...(leaveAgoMs !== undefined && { leaveAgoMs }),
         server: name,
         observation: member === undefined ? null : observationOf(member, name, clock.wallMs()),
       };

@@ -227,3 +227,28 @@ test('an address that Node.js refuses is a failed exchange or an unsendable pack
   transport.send(to, Buffer.from('hello'));
   expect(transport.counters.packetsUnsendable).toBe(1);
 });
+
+test('unread replies for one address leave room for the replies to another', async () => {
+  const reply = new Uint8Array(16 * 1024 * 1024);
+  const refused: string[] = [];
+  let onRequest = () => {};
+  const { local } = await open({
+    streamTimeoutMs: 600_000,
+    onRefused: (source) => refused.push(source),
+    onStream: () => ({
+      ...silent,
+      receive() {
+        onRequest();
+        return { done: true, reply };
+      },
+    }),
+  });
+  for (const from of [...Array<string>(8).fill('127.0.0.2'), '127.0.0.1']) {
+    const { socket } = await openClient(local.port, '', from);
+    await new Promise<void>((resolve) => {
+      onRequest = resolve;
+      socket.pause().write('?');
+    });
+  }
+  expect(refused).toEqual(Array(4).fill('127.0.0.2'));
+});

@@ -710,7 +710,7 @@ test('a server that starts late is asked to confirm the leave that it reports', 
       server,
       result: 'timeout',
       observation: null,
-      ...(server === 's3' && { hasAnsweredLeave: true }),
+      ...(server === 's3' && { leaveAgoMs: null }),
     }),
   });
   await clock.settleFor(10_500);
@@ -719,3 +719,35 @@ test('a server that starts late is asked to confirm the leave that it reports', 
   await clock.settleFor(5_000);
   expect(proposed).toEqual(['node.left']);
 });
+
+test.each([
+  ['after', 'node.left', 0, 0],
+  ['after', 'node.left', 1_000, 0],
+  ['before', 'node.failed', 0, 10_000],
+])(
+  'a leave that one server confirmed %s the last answer causes %s if that server replies in %i ms',
+  async (_, kind, replyMs, earlierMs) => {
+    addEnrolled(harness, 'web-1');
+    gossip.setMember('web-1', { state: 'suspect' });
+    const stopMs = clock.nowMs() + 3_000;
+    lead({
+      hasAccessControl: true,
+      isAfterRestart: () => false,
+      probe: async (server) => {
+        if (clock.nowMs() < stopMs) return { server, result: 'answered', observation: null };
+        if (server !== 's3') return { server, result: 'refused', observation: null };
+        await new Promise<void>((resolve) => clock.after(replyMs, resolve));
+        return {
+          server,
+          result: 'refused',
+          observation: null,
+          leaveAgoMs: clock.nowMs() - stopMs + earlierMs,
+        };
+      },
+    });
+    await clock.settleFor(3_000);
+    gossip.setMember('web-1', { state: 'left' });
+    await clock.settleFor(10_000);
+    expect(proposed).toEqual([kind]);
+  },
+);

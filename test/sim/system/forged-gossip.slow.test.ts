@@ -293,12 +293,14 @@ test('claimed names cause one notification and no alert event, and a real copy c
   ]);
 });
 
+const unconfirmed = { Node: 'a1', Output: expect.stringContaining('no server could confirm') };
+
 test.each([
-  ['s1 s2 a1 s3', 5_000],
-  ['s1 s2 s3 a1', 0],
+  ['s1 s2 a1 s3', 5_000, unconfirmed],
+  ['s1 s2 s3 a1', 0, { Node: 'a1', Output: '' }],
 ])(
   'a shutdown in the order %s, %i ms apart, causes no failure when only the servers boot again',
-  async (order, apartMs) => {
+  async (order, apartMs, event) => {
     const { system, settle, events } = await startCluster({ servers: 3, file: { missing_after: 'never' } });
     for (const name of order.split(' ')) {
       system.hosts.find((host) => host.name === name)!.shutDown();
@@ -308,11 +310,27 @@ test.each([
     for (const server of system.servers) server.start();
     await settle(20_000);
     expect(await events('node.failed')).toEqual([]);
-    expect(await events('node.left')).toContainEqual(expect.objectContaining({ Node: 'a1', Output: '' }));
+    expect(await events('node.left')).toContainEqual(expect.objectContaining(event));
   },
 );
 
-const unconfirmed = { Node: 'a1', Output: expect.stringContaining('no server could confirm') };
+test('a host that confirms a leave, and then starts and crashes while the servers are off, has an unconfirmed shutdown', async () => {
+  const { system, agent, settle, events } = await startCluster({
+    servers: 3,
+    file: { missing_after: 'never' },
+  });
+  for (const name of ['s1', 's2', 'a1', 's3']) {
+    system.hosts.find((host) => host.name === name)!.shutDown();
+    await settle(5_000);
+  }
+  await settle(15_000);
+  agent.start();
+  await settle(5_000);
+  agent.end('power');
+  for (const server of system.servers) server.start();
+  await settle(20_000);
+  expect(await events('node.left')).toContainEqual(expect.objectContaining(unconfirmed));
+});
 
 test.each(['first', 'second'])(
   'a host that was shut down after all servers has not failed when the %s leader hears of it',
@@ -326,6 +344,7 @@ test.each(['first', 'second'])(
     await settle(5_000);
     agent.shutDown();
     await settle(5_000);
+    for (const [n, { host }] of system.servers.entries()) host.shiftWallClock(n * -20_000);
     const repair = system.split([system.clients[1]!]);
     for (const server of system.servers) server.start();
     await settle(10_000);
