@@ -344,6 +344,7 @@ test.each(['first', 'second'])(
     await settle(5_000);
     agent.shutDown();
     await settle(5_000);
+    for (const [n, { host }] of system.servers.entries()) host.shiftWallClock(n * -20_000);
     const repair = system.split([system.clients[1]!]);
     for (const server of system.servers) server.start();
     await settle(10_000);
