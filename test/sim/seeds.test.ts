@@ -2,6 +2,9 @@
 import { test } from 'vitest';
 import { simulations } from './simulations.ts';
 
-test.each(simulations)('$name: the first seed violates no rule', async ({ run }) => {
-  await run(1);
-});
+test.each(simulations.filter(({ isLong }) => !isLong))(
+  '$name: the first seed violates no rule',
+  async ({ run }) => {
+    await run(1);
+  },
+);

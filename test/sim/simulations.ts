@@ -13,6 +13,8 @@ import { runTargetsSeed } from './system/run-targets.ts';
 
 export interface Simulation {
   readonly name: string;
+  /** Set for a long variant of another simulation, which `npm test` leaves out. */
+  readonly isLong?: true;
   /** CI runs the seeds up to this one, and further seeds until all `cases` have occurred. */
   readonly lastSeed: number;
   /** What must happen in at least one seed. A simulation in which nothing happens would violate no rule either. */
@@ -23,11 +25,12 @@ export interface Simulation {
 
 export const simulations: readonly Simulation[] = [
   { name: 'servers with frequent elections', lastSeed: 4, run: servers({ minutes: 0.2 }) },
-  { name: 'servers with a minute of faults', lastSeed: 2, run: servers({ minutes: 1 }) },
+  { name: 'servers with a minute of faults', isLong: true, lastSeed: 2, run: servers({ minutes: 1 }) },
   { name: 'servers with many small appends', lastSeed: 2, run: servers({ minutes: 0.2, earlyBatch: 1 }) },
   {
     // Each change in the journal of an agent must be in the event log once and in order, and every subscriber must receive it.
     name: 'servers with ten subscribers',
+    isLong: true,
     lastSeed: 2,
     async run(seed) {
       const options = {
@@ -53,7 +56,7 @@ export const simulations: readonly Simulation[] = [
       return [];
     },
   },
-  { name: 'the system with all kinds of faults', lastSeed: 3, run: system({ minutes: 3 }) },
+  { name: 'the system with all kinds of faults', isLong: true, lastSeed: 3, run: system({ minutes: 3 }) },
   {
     name: 'the system with faults of hosts',
     lastSeed: 3,
@@ -61,6 +64,7 @@ export const simulations: readonly Simulation[] = [
   },
   {
     name: 'targets',
+    isLong: true,
     lastSeed: 2,
     async run(seed) {
       const { violations, counts } = await runTargetsSeed({ seed, minutes: 3 });
