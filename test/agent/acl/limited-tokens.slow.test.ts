@@ -235,6 +235,23 @@ test('DNS on a server answers with the rights of its token, not those of the ser
   await expect(resolver.resolve4('payroll.service.consul')).rejects.toThrow('ENOTFOUND');
 });
 
+// This test must come before the aliases of the next test, whose changes would end the query early.
+test('a blocking query keeps its filter when callers without a token get rights', async () => {
+  const path = `/v1/health/state/any?filter=${encodeURIComponent('ServiceName == "wanted"')}`;
+  const index = (await fetch(harness.url + path)).headers.get('X-Consul-Index');
+  const streams = vi.spyOn(IndexNotifier.prototype, 'indexes');
+  const blocked = get(`${path}&index=${index}`, '');
+  await until('the query waits', async () =>
+    streams.mock.calls.some(([, query]) => /"checks/.test(JSON.stringify(query))),
+  );
+  streams.mockRestore();
+  await change('/v1/acl/policy', { Name: 'public', Rules: readAll });
+  await change(`/v1/acl/token/${anonymousId}`, { Policies: [{ Name: 'public' }] });
+  await register('wanted');
+  expect((await blocked).json()).toMatchObject([{ ServiceName: 'wanted' }]);
+  await change(`/v1/acl/token/${anonymousId}`, { Policies: [] });
+});
+
 test('an alias reads with the token that registered it, also after a restart, and never shows that token', async () => {
   const fail = async (Output: string) => {
     await change('/v1/agent/check/pass/service:payroll');
@@ -289,20 +306,4 @@ test('an alias reads with the token that registered it, also after a restart, an
   ]);
   await harness.start();
   await untilInCatalog('serfHealth');
-});
-
-test('a blocking query keeps its filter when callers without a token get rights', async () => {
-  const path = `/v1/health/state/any?filter=${encodeURIComponent('ServiceName == "wanted"')}`;
-  const index = (await fetch(harness.url + path)).headers.get('X-Consul-Index');
-  const streams = vi.spyOn(IndexNotifier.prototype, 'indexes');
-  const blocked = get(`${path}&index=${index}`, '');
-  await until('the query waits', async () =>
-    streams.mock.calls.some(([, query]) => /"checks/.test(JSON.stringify(query))),
-  );
-  streams.mockRestore();
-  await change('/v1/acl/policy', { Name: 'public', Rules: readAll });
-  await change(`/v1/acl/token/${anonymousId}`, { Policies: [{ Name: 'public' }] });
-  await register('wanted');
-  expect((await blocked).json()).toMatchObject([{ ServiceName: 'wanted' }]);
-  await change(`/v1/acl/token/${anonymousId}`, { Policies: [] });
 });
