@@ -5,7 +5,7 @@ export const livenessMutants: readonly Mutant[] = [
   {
     name: 'unverified-failure',
     bug: 'the leader writes a failure although a server reaches the node',
-    test: 'test/server/liveness/liveness.test.ts',
+    test: 'test/server/liveness/liveness.slow.test.ts',
     file: 'server/liveness/rules.ts',
     from: "outcomeOf(facts) !== 'silent'",
     to: 'outcomeOf(facts) === undefined',
@@ -13,7 +13,7 @@ export const livenessMutants: readonly Mutant[] = [
   {
     name: 'minority-verifies',
     bug: 'the ping of one server is enough for a failure',
-    test: 'test/server/liveness/liveness.test.ts',
+    test: 'test/server/liveness/liveness.slow.test.ts',
     file: 'server/liveness/verify.ts',
     from: 'Math.ceil(voters.length / 2)',
     to: '1',
@@ -21,7 +21,7 @@ export const livenessMutants: readonly Mutant[] = [
   {
     name: 'unverified-return',
     bug: 'a node recovers because old gossip has it as alive',
-    test: 'test/server/liveness/liveness.test.ts',
+    test: 'test/server/liveness/liveness.slow.test.ts',
     file: 'server/liveness/rules.ts',
     from: " && outcomeOf(facts) === 'reached'",
     to: " && (facts.member?.state === 'alive' || outcomeOf(facts) === 'reached')",
@@ -29,7 +29,7 @@ export const livenessMutants: readonly Mutant[] = [
   {
     name: 'failure-after-wrong-gossip-lost',
     bug: 'a node that dies after a wrong failure in gossip stays alive',
-    test: 'test/server/liveness/liveness.test.ts',
+    test: 'test/server/liveness/liveness.slow.test.ts',
     file: 'server/liveness/rules.ts',
     from: 'observations.some(saysGone) && silentMs >= suspicionMs',
     to: 'false',

@@ -58,7 +58,7 @@ const runsMax = 8;
  * the whole node, or all checks of a service, and a full batch of such records would block them on a node with
  * thousands of rows. The agent sends the remaining records again.
  */
-export const rereadRowsMax = 4_000;
+export const rereadRowsMax = 2_000;
 
 /**
  * Applies a batch of changes from an agent's journal. Returns the revision number of the last change of this journal

@@ -44,7 +44,7 @@ function mainThreadMs(): number {
 const column = (ms: number) => ms.toFixed(1).padStart(8);
 
 /**
- * Prints the CPU time of the most expensive variant of a request: the median of three, which leaves out the server's
+ * Prints the CPU time of the most expensive variant of a request: the median of nine, which leaves out the server's
  * other work. The second column is the first request, which may load code. A caller cannot repeat that cost, so its
  * target is 100 ms.
  */
@@ -54,7 +54,7 @@ export async function printCpu(name: string, variants: readonly Send[]): Promise
   for (const send of variants) {
     const timesMs = [];
     let outcome = '';
-    while (timesMs.length < 4) {
+    while (timesMs.length < 10) {
       const beforeMs = mainThreadMs();
       outcome = await outcomeOf(send);
       // The kernel updates the time when the thread sleeps.
@@ -63,7 +63,7 @@ export async function printCpu(name: string, variants: readonly Send[]): Promise
     }
     outcomes.push(outcome);
     firstMs = Math.max(firstMs, timesMs.shift()!);
-    usualMs = Math.max(usualMs, timesMs.sort((a, b) => a - b)[1]!);
+    usualMs = Math.max(usualMs, timesMs.sort((a, b) => a - b)[4]!);
   }
   if (usualMs > 10) misses.push(name);
   if (firstMs > 100) misses.push(`${name}, first request`);
