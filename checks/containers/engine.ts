@@ -1,11 +1,15 @@
 /** Reads containers and their events through Docker's HTTP API, which Podman offers too. It only sends GET requests. */
 import { type HttpClient, type HttpResponse, NetworkError } from '../../proto/check-host.ts';
 import type { Clock } from '../../proto/host.ts';
+import { formatDuration } from '../../proto/text/duration.ts';
 import { textOf } from '../output-buffer.ts';
 import type { RunContext } from '../types/check-type.ts';
+import { type DockerService, type HostState, readDockerService, readHostState, type ShowProperties } from './engine-service.ts';
 
 /** Maximum size of a response from Docker or Podman. This is enough for a list of about 5,000 containers. */
 const responseBytesMax = 16_777_216;
+/** For how long a boot excuses what does not run. One unit that hangs keeps systemd in the state `starting` for ever. */
+const bootMsMax = 180_000;
 
 /** The fields of the API's `ContainerState` that the check uses. Times are RFC 3339 texts. */
 export interface ContainerState {
@@ -19,37 +23,79 @@ export interface ContainerState {
   /** The result of the container's own health check. Without one, the field is missing or its status is ''. */
   readonly Health?: {
     readonly Status: string;
-    readonly Log: ReadonlyArray<{ readonly Output: string }> | null;
+    readonly FailingStreak?: number;
+    readonly Log: ReadonlyArray<{ readonly Output: string; readonly End?: string }> | null;
   } | null;
 }
 
 /** The result of inspecting one container. */
 export interface Container {
   readonly Id: string;
+  readonly Name?: string;
+  readonly Created: string;
   readonly State: ContainerState;
   /** Number of automatic restarts since somebody last started the container. */
   readonly RestartCount: number;
-  readonly HostConfig?: { readonly RestartPolicy?: { readonly Name?: string } | null };
+  readonly Config?: {
+    readonly AttachStdout?: boolean;
+    readonly Labels?: Labels | null;
+    /** The durations are in nanoseconds. */
+    readonly Healthcheck?: Readonly<Partial<Record<'Interval' | 'Timeout' | 'StartPeriod', number>>> | null;
+  };
+  readonly HostConfig?: {
+    readonly AutoRemove?: boolean;
+    readonly LogConfig?: { readonly Type?: string } | null;
+    readonly PortBindings?: object | null;
+    readonly RestartPolicy?: { readonly Name?: string } | null;
+  };
+}
+
+type Labels = Readonly<Record<string, string>>;
+
+/** What only Podman's own API tells about a container. */
+interface PodmanDetails {
+  /** `StoppedByUser` is also true after any signal. Podman 4.3.1 lacks the field. */
+  readonly State?: { readonly StoppedByUser?: boolean };
+  readonly Config?: {
+    readonly CreateCommand?: readonly string[];
+    readonly HealthcheckOnFailureAction?: string;
+    readonly StartupHealthCheck?: object;
+  };
 }
 
 export interface ListedContainer {
   readonly id: string;
   readonly name: string;
+  readonly labels: Labels;
+  /** As `ContainerState.Status`. */
+  readonly state: string;
+  readonly createdWallMs: number;
+}
+
+export interface SwarmService {
+  readonly name: string;
+  /** Number of replicas that run on any host. `desired` is the number that should. */
+  readonly running: number;
+  readonly desired: number;
+  readonly isUpdating: boolean;
+  readonly isJob: boolean;
 }
 
 export interface ContainerEvent {
-  /** One of `start`, `die`, `stop`, `kill` and, only with Podman, `cleanup`. */
+  /** One of `start`, `die`, `stop`, `kill`, `unpause` and, only with Podman, `cleanup`. */
   readonly action: string;
   readonly atWallMs: number;
   /** The exit code of a `die` event. It has no meaning for other events. */
   readonly exitCode: number;
+  /** The number of the signal of Docker's `kill` event. Otherwise NaN. */
+  readonly signal: number;
 }
 
 /**
  * The server at the Docker or Podman socket has responded with an error, or with something that is not
  * Docker's API.
  */
-export class EngineError extends Error {}
+class EngineError extends Error {}
 
 /**
  * A client for Docker's or Podman's API, for one run of a check. All its requests share the timeout of that
@@ -58,18 +104,23 @@ export class EngineError extends Error {}
 export class Engine {
   /** Whether the engine is Podman. This is known after the first response. */
   isPodman = false;
+  /** What systemd has last said about Docker. Null if systemd does not run Docker at this socket. */
+  dockerService: DockerService | null = null;
   readonly socketPath: string;
   readonly #http: HttpClient;
   readonly #clock: Clock;
-  readonly #signal: RunContext['signal'];
+  readonly #show: ShowProperties;
+  readonly #context: RunContext;
   readonly #endsAtMs: number;
+  #hostState: Promise<HostState | null> | undefined;
 
-  constructor(http: HttpClient, clock: Clock, socketPath: string, { signal, timeoutMs }: RunContext) {
+  constructor({ http, clock, show }: { http: HttpClient; clock: Clock; show: ShowProperties }, socketPath: string, context: RunContext) {
     this.socketPath = socketPath;
     this.#http = http;
     this.#clock = clock;
-    this.#signal = signal;
-    this.#endsAtMs = clock.nowMs() + timeoutMs;
+    this.#show = show;
+    this.#context = context;
+    this.#endsAtMs = clock.nowMs() + context.timeoutMs;
   }
 
   /** The time until the run times out. */
@@ -77,9 +128,30 @@ export class Engine {
     return this.#endsAtMs - this.#clock.nowMs();
   }
 
-  /** Lists all containers, also those that do not run. */
+  /** Returns null on a host without systemd. */
+  hostState(): Promise<HostState | null> {
+    this.#hostState ??= readHostState(this.#show, this.#remainingContext());
+    return this.#hostState;
+  }
+
+  async isHostBootingOrShuttingDown(): Promise<boolean> {
+    const host = await this.hostState();
+    if (host === null) return false;
+    return host.isShuttingDown || (host.isBooting && this.#clock.wallMs() - host.bootWallMs < bootMsMax);
+  }
+
+  /** Waits for at most half of the remaining time. */
+  async wait(delayMs: number): Promise<void> {
+    const waitMs = Math.max(0, Math.min(delayMs, this.remainingMs / 2));
+    await new Promise<void>((resolve) => this.#clock.after(waitMs, resolve));
+    await this.#readDockerService();
+  }
+
+  /** Lists all containers, also those that do not run. Call it before the other requests. */
   async list(): Promise<ListedContainer[]> {
-    const rows = jsonOf<Array<{ Id?: string; Names?: string[] } | null>>(
+    await this.#readDockerService();
+    type Row = { Id?: string; Names?: string[]; Labels?: Labels | null; State: string; Created: number };
+    const rows = jsonOf<Array<Row | null>>(
       await this.#get('/containers/json?all=1'),
     );
     if (!Array.isArray(rows)) throw notTheApi();
@@ -87,7 +159,7 @@ export class Engine {
       if (typeof row?.Id !== 'string') throw notTheApi();
       // Docker also lists the names of links, such as `/web/db` for the container `/db`.
       const name = row.Names?.find((each) => each.lastIndexOf('/') === 0);
-      return { id: row.Id, name: name?.slice(1) ?? row.Id };
+      return { id: row.Id, name: name?.slice(1) ?? row.Id, labels: row.Labels ?? {}, state: row.State, createdWallMs: row.Created * 1_000 };
     });
   }
 
@@ -103,15 +175,38 @@ export class Engine {
     return container;
   }
 
-  /**
-   * Whether Podman has recorded that somebody stopped the container or sent it a signal since its last start. Always
-   * false with Docker and with older versions of Podman, such as 4.3.1, whose APIs do not show this.
-   */
-  async isStoppedByUser(id: string): Promise<boolean> {
-    if (!this.isPodman) return false;
+  /** Returns an empty object with Docker. */
+  async podmanDetails(id: string): Promise<PodmanDetails> {
+    if (!this.isPodman) return {};
     const response = await this.#get(`/v4.0.0/libpod/containers/${encodeURIComponent(id)}/json`);
-    if (response.status !== 200) return false;
-    return jsonOf<{ State?: { StoppedByUser?: boolean } }>(response).State?.StoppedByUser === true;
+    return response.status === 200 ? jsonOf<PodmanDetails>(response) : {};
+  }
+
+  async isSwarmManager(): Promise<boolean> {
+    const info = jsonOf<{ Swarm?: { ControlAvailable?: boolean } }>(await this.#get('/info'));
+    return info.Swarm?.ControlAvailable === true;
+  }
+
+  /** Lists the services of the whole swarm. Only a manager answers. */
+  async swarmServices(): Promise<SwarmService[]> {
+    interface Row {
+      Spec?: { Name: string };
+      ServiceStatus?: { RunningTasks: number; DesiredTasks: number };
+      UpdateStatus?: { State?: string };
+      JobStatus?: object;
+    }
+    const rows = jsonOf<Array<Row | null>>(await this.#get('/services?status=true'));
+    if (!Array.isArray(rows)) throw notTheApi();
+    return rows.map((row) => {
+      if (!row?.Spec || !row.ServiceStatus) throw notTheApi();
+      return {
+        name: row.Spec.Name,
+        running: row.ServiceStatus.RunningTasks,
+        desired: row.ServiceStatus.DesiredTasks,
+        isUpdating: ['updating', 'rollback_started'].includes(row.UpdateStatus?.State ?? ''),
+        isJob: row.JobStatus !== undefined,
+      };
+    });
   }
 
   /**
@@ -121,7 +216,7 @@ export class Engine {
   async events(id: string, sinceWallMs: number): Promise<ContainerEvent[]> {
     const seconds = (wallMs: number) => (Math.max(1_000, wallMs) / 1_000).toFixed(3);
     // Podman's filter calls the event `died`, but its response calls it `die`, as Docker does.
-    const event = ['start', 'die', 'died', 'stop', 'kill', 'cleanup'];
+    const event = ['start', 'die', 'died', 'stop', 'kill', 'unpause', 'cleanup'];
     const nowWallMs = this.#clock.wallMs();
     const query = new URLSearchParams({
       filters: JSON.stringify({ type: ['container'], container: [id], event }),
@@ -136,17 +231,45 @@ export class Engine {
     return lines
       .filter((line) => line !== '')
       .map((line) =>
-        parse<{ Action: string; timeNano: number; Actor?: { Attributes?: { exitCode?: string } } }>(line),
+        parse<{ Action: string; timeNano: number; Actor?: { Attributes?: Labels } }>(line),
       )
       .map(({ Action, timeNano, Actor }) => ({
         action: Action,
         atWallMs: timeNano / 1e6,
         exitCode: Number(Actor?.Attributes?.exitCode),
+        signal: Number(Actor?.Attributes?.signal),
       }))
       .sort((a, b) => a.atWallMs - b.atWallMs);
   }
 
+  /** Describes a failed request. Any other error is a bug and is rethrown. */
+  explain(error: unknown): string {
+    const { socketPath } = this;
+    if (error instanceof EngineError) return `${socketPath}: ${error.message}`;
+    if (!(error instanceof NetworkError)) throw error;
+    switch (error.code) {
+      case 'EACCES':
+        return `permission denied for ${socketPath}. The user that runs the check needs access to the socket and its folder, for Docker through the group docker`;
+      case 'ECONNREFUSED':
+        return `nothing listens at ${socketPath}. Is Docker or the Podman service running?`;
+      case 'ETIMEDOUT':
+        return `${socketPath} did not respond within ${formatDuration(this.#context.timeoutMs)}`;
+      default:
+        return error.message;
+    }
+  }
+
+  async #readDockerService(): Promise<void> {
+    if (this.isPodman) return;
+    this.dockerService = await readDockerService(this.#show, this.socketPath, this.#remainingContext());
+  }
+
+  #remainingContext(): RunContext {
+    return { ...this.#context, timeoutMs: Math.max(1, Math.ceil(this.remainingMs)) };
+  }
+
   async #get(path: string): Promise<HttpResponse> {
+    if (this.dockerService?.startsOnConnection) throw new EngineError('Docker is not running');
     if (this.remainingMs <= 0) throw new NetworkError('ETIMEDOUT', 'the run has timed out');
     const response = await this.#http.request({
       method: 'GET',
@@ -157,7 +280,7 @@ export class Engine {
       bodyBytesMax: responseBytesMax,
       redirectsMax: 0,
       socketPath: this.socketPath,
-      signal: this.#signal,
+      signal: this.#context.signal,
     });
     if (response.bodyError) throw response.bodyError;
     if (response.body.length >= responseBytesMax) throw new EngineError('the response is larger than 16 MiB');

@@ -3,11 +3,40 @@
  * The exit code is not enough: `docker stop` results in 143, 137 or whatever the program chooses, and a
  * container that the kernel killed has 137 too.
  */
-import type { Container, ContainerEvent, Engine } from './engine.ts';
+import type { CheckMemory } from '../../proto/check-host.ts';
+import { recordsMax } from '../items/records.ts';
+import type { Container, ContainerEvent, ContainerState, Engine } from './engine.ts';
+import { isUnhealthy } from './health.ts';
+import { isEnabled, restartPolicyOf } from './purpose.ts';
 
-/** Why a container has exited. It is `unknown` if the engine no longer has the events of the exit. */
-export type ExitCause = 'stopped' | 'crashed' | 'unknown';
+export type ExitCause =
+  /** Somebody has asked the engine to stop the container. */
+  | 'stopped'
+  /** The program has ended with any exit code, and nobody had asked the engine for that. */
+  | 'exited'
+  /** Podman has ended the container because of `--health-on-failure`. */
+  | 'unhealthy'
+  /** The host or the engine has restarted since the container ran, and nothing shows a stop by a person. */
+  | 'restart'
+  /** The engine no longer has the events of the exit. */
+  | 'unknown';
 
+/** The last exit of a container, identified by the time at which its run began. */
+interface KnownExit {
+  readonly startedAt: string;
+  readonly cause: ExitCause;
+  /** Whether later events can no longer change the cause. */
+  readonly isFinal: boolean;
+}
+
+/** The events that prove a stop arrive up to this long after the exit. */
+export const stopEventsDelayMs = 2_000;
+/** For how long after an exit each run reads the events again, because they can arrive late on a busy host. */
+const lateEventsMsMax = 60_000;
+/** Docker records this exit code for the containers that it no longer finds after a power cut. */
+const lostExitCode = 255;
+/** SIGINT, SIGQUIT, SIGKILL and SIGTERM. */
+const stopSignals = [2, 3, 9, 15];
 /** The exit codes after SIGINT, SIGKILL and SIGTERM, the signals with which people stop a program. */
 const stopExitCodes = [130, 137, 143];
 /**
@@ -19,45 +48,92 @@ const betweenCleanupsMsMax = 5_000;
 /** A run that is at least this long counts as a successful start. Docker's restart policies use the same time. */
 const successfulRunMsMin = 10_000;
 
-/** Finds out why a container that is not running has exited with a code other than 0. */
-export async function findExitCause(engine: Engine, container: Container): Promise<ExitCause> {
+/**
+ * Returns why a container has exited `ageMs` ago. The cause is kept in `memory` under the id of the container, because
+ * the engine loses its events.
+ */
+export async function exitCauseOf(engine: Engine, container: Container, ageMs: number, memory: CheckMemory): Promise<ExitCause> {
+  const { Id, State } = container;
+  const stored = memory.get(Id) as KnownExit | undefined;
+  const earlier = stored?.startedAt === State.StartedAt ? stored : undefined;
+  if (earlier?.isFinal) return earlier.cause;
+  // At a shutdown, units stop their containers with the same commands as a person.
+  if ((await engine.hostState())?.isShuttingDown) return earlier?.cause ?? 'restart';
+  let logged = await loggedCause(engine, container);
+  if (logged !== 'stopped' && ageMs < stopEventsDelayMs) {
+    await engine.wait(stopEventsDelayMs - Math.max(0, ageMs));
+    logged = await loggedCause(engine, container);
+  }
+  const cause = earlier && logged !== 'stopped' && earlier.cause !== 'unknown' ? earlier.cause : await causeAfterRestarts(engine, container, logged);
+  const isFinal = cause === 'stopped' || ageMs > lateEventsMsMax;
+  if (stored !== undefined || memory.size < recordsMax)
+    memory.set(Id, { startedAt: State.StartedAt, cause, isFinal } satisfies KnownExit);
+  return cause;
+}
+
+/** Forgets the exits of removed containers. All other keys of the memory contain a colon. */
+export function forgetExitsExcept(ids: ReadonlySet<string>, memory: CheckMemory): void {
+  for (const key of memory.keys()) if (!key.includes(':') && !ids.has(key)) memory.delete(key);
+}
+
+/** Whether the exit looks like neither a success nor the usual answer to a stop. */
+export function hasErrorCode({ ExitCode, OOMKilled }: ContainerState): boolean {
+  return ExitCode !== 0 && (OOMKilled || !stopExitCodes.includes(ExitCode));
+}
+
+/** False if Podman has lost the container in a power cut or a shutdown. The exit code then has no meaning. */
+export function hasRecordedExit({ StartedAt, FinishedAt, Status }: ContainerState): boolean {
+  // The engines can record the start of a very short run later than its end.
+  return Status !== 'created' && Date.parse(FinishedAt) > Date.parse(StartedAt) - stopEventsDelayMs;
+}
+
+/** Corrects the cause that the events show, if the host or the engine has restarted since the exit. */
+async function causeAfterRestarts(engine: Engine, container: Container, logged: ExitCause): Promise<ExitCause> {
+  const { State } = container;
+  const finishedWallMs = Date.parse(State.FinishedAt);
+  const restartsAtBoot = restartPolicyOf(container) === 'always';
+  if (engine.isPodman) {
+    const bootWallMs = (await engine.hostState())?.bootWallMs;
+    const hasRebooted = bootWallMs === undefined ? !hasRecordedExit(State) : finishedWallMs < bootWallMs + 1_000;
+    if (!hasRebooted || logged === 'unhealthy') return logged;
+    // Podman keeps its events, but podman-restart.service runs `podman stop` at a shutdown.
+    return logged === 'stopped' && !restartsAtBoot ? 'stopped' : 'restart';
+  }
+  if (logged !== 'unknown') return logged;
+  const hasRestarted = finishedWallMs <= (engine.dockerService?.readyWallMs ?? 0);
+  if (hasRestarted && (restartsAtBoot || State.ExitCode === lostExitCode)) return 'restart';
+  // Docker would have started this container again unless somebody had stopped it.
+  if (isEnabled(container)) return 'stopped';
+  return hasRestarted ? 'restart' : 'unknown';
+}
+
+/** Returns the cause that the engine's own records show. */
+async function loggedCause(engine: Engine, container: Container): Promise<ExitCause> {
   const { StartedAt, FinishedAt, ExitCode, OOMKilled } = container.State;
+  const podman = await engine.podmanDetails(container.Id);
+  const action = podman.Config?.HealthcheckOnFailureAction ?? '';
+  if (isUnhealthy(container.State) && ['kill', 'stop'].includes(action)) return 'unhealthy';
   const events = await engine.events(container.Id, Date.parse(StartedAt));
   const finishedWallMs = Date.parse(FinishedAt);
   const timesOf = (wanted: string) =>
     events.filter(({ action }) => action === wanted).map(({ atWallMs }) => atWallMs);
 
   if (timesOf('stop').length > 0) return 'stopped';
-  const lastKillWallMs = timesOf('kill').at(-1);
-  if (lastKillWallMs === undefined) {
+  const kill = events.findLast(({ action }) => action === 'kill');
+  if (kill === undefined) {
     // Ask Podman whether a user has stopped the container. Podman also says yes after a harmless signal such
     // as SIGHUP, so its answer is only used if there was no `kill` event.
-    if (await engine.isStoppedByUser(container.Id)) return 'stopped';
-  } else if (
-    finishedWallMs - lastKillWallMs <= killToExitMsMax &&
-    stopExitCodes.includes(ExitCode) &&
-    !OOMKilled
-  ) {
-    return 'stopped';
+    if (podman.State?.StoppedByUser) return 'stopped';
+  } else if (Math.abs(finishedWallMs - kill.atWallMs) <= killToExitMsMax && !OOMKilled) {
+    // Podman does not log which signal it has sent.
+    const isStop = Number.isNaN(kill.signal) ? ExitCode === 0 : stopSignals.includes(kill.signal);
+    if (isStop || stopExitCodes.includes(ExitCode)) return 'stopped';
   }
   // Recognize `podman stop` by two `cleanup` events in quick succession, because Podman 4.3.1 often logs no
   // `stop` event. Every exit causes one `cleanup` event, and `podman stop` causes a second.
   const [first, second] = timesOf('cleanup').filter((atWallMs) => atWallMs >= finishedWallMs);
   if (second !== undefined && second - first! <= betweenCleanupsMsMax) return 'stopped';
-  return timesOf('die').length > 0 ? 'crashed' : 'unknown';
-}
-
-/**
- * Guesses whether a container was stopped or has crashed, when the engine no longer has the events of the
- * exit. Returns `unknown` if a stop and a crash would look the same.
- */
-export function guessExitCause(engine: Engine, { State, HostConfig }: Container): ExitCause {
-  // With these restart policies, Docker would have restarted the container after a crash, so somebody must
-  // have stopped it. The same cannot be concluded for Podman, which has no daemon that restarts containers
-  // after a reboot.
-  const policy = HostConfig?.RestartPolicy?.Name ?? '';
-  if (!engine.isPodman && ['always', 'unless-stopped'].includes(policy)) return 'stopped';
-  return stopExitCodes.includes(State.ExitCode) && !State.OOMKilled ? 'unknown' : 'crashed';
+  return timesOf('die').length > 0 ? 'exited' : 'unknown';
 }
 
 /**

@@ -1,31 +1,24 @@
-/**
- * Determines the check status of one container. Remembers the container's restarts and the cause of its last
- * exit between runs of the check, because Docker and Podman forget them.
- */
+/** Observes whether one container works. Remembers its restarts between runs, because Docker and Podman forget them. */
 import type { CheckMemory } from '../../proto/check-host.ts';
 import type { Clock } from '../../proto/host.ts';
-import { type CheckResult, critical, passing, warning } from '../types/check-type.ts';
+import type { Observation } from '../items/verdict.ts';
 import { loopWindowMs, RestartHistory, restartsInLoopMin } from '../types/restart-history.ts';
 import type { Container, ContainerState, Engine } from './engine.ts';
-import { type ExitCause, exitsOf, findExitCause, guessExitCause } from './exits.ts';
+import { type ExitCause, exitCauseOf, exitsOf, hasErrorCode, hasRecordedExit, stopEventsDelayMs } from './exits.ts';
+import { betweenProbesMsMax, isUnhealthy, lastProbeWallMs, withProbeOutput } from './health.ts';
+import { isAnonymous, isEnabled, isService, isTemporary, restartPolicyOf, waitsForDependency } from './purpose.ts';
 
-/**
- * How long to wait after a container's exit before treating the exit as a crash. If somebody stopped the
- * container, the events that prove this arrive a moment after the exit.
- */
-const stopEventsDelayMs = 2_000;
-/**
- * For how long after a container's exit each run of the check reads the engine's events again. On a busy
- * host, the events that prove a deliberate stop can arrive late.
- */
-const lateEventsMsMax = 60_000;
+/** How long a new container or a missing replica may take to start. */
+export const startMsMax = 60_000;
 
-/** The last exit of a container, identified by the time at which its run began. */
-interface KnownExit {
-  readonly startedAt: string;
-  readonly cause: ExitCause;
-  /** Whether later events can no longer change the cause. */
-  readonly isFinal: boolean;
+/** What all containers of one run of a check share. */
+export interface ContainerRun {
+  readonly engine: Engine;
+  readonly memory: CheckMemory;
+  /** When the check ran for the first time, also if the agent has restarted since. */
+  readonly firstRunWallMs: number;
+  /** Whether the check has a name, and not a pattern. */
+  readonly isNamed: boolean;
 }
 
 export class WatchedContainer {
@@ -33,7 +26,8 @@ export class WatchedContainer {
   readonly #firstSeenMs: number;
   readonly #history = new RestartHistory();
   #restarts = 0;
-  #wasSeenRunning = false;
+  /** The newest health probe, and its end on the monotonic clock, so that a step of the wall clock does not age it. */
+  #probe: { readonly endWallMs: number; readonly endMs: number } | undefined;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -41,66 +35,77 @@ export class WatchedContainer {
   }
 
   /**
-   * Returns the check result for the container. The output is the rest of a sentence that begins with
-   * "Container NAME", such as "is paused". Rejects if a request to the engine fails. The cause of an exit is
-   * stored in `memory` under the id of the container, so that it is still known after a restart of the agent
-   * or a change of the check.
+   * Returns null for a container that the check ignores. The output is the rest of a sentence that begins with
+   * "Container NAME", such as "is paused". Rejects if a request to the engine fails.
    */
-  async judge(engine: Engine, container: Container, memory?: CheckMemory): Promise<CheckResult> {
-    const { Status, Error: startError } = container.State;
+  async observe(container: Container, run: ContainerRun): Promise<Observation | null> {
+    const { Status, StartedAt, Error: error } = container.State;
     switch (Status) {
       case 'running':
-        this.#wasSeenRunning = true;
-        return this.#judgeRunning(engine, container);
+        return this.#observeRunning(run.engine, container);
       case 'restarting':
-        return this.#judgeRestarting(engine, container);
-      // Podman says `stopped` until it has cleaned up after an exit.
+        return this.#observeRestarting(run.engine, container);
+      case 'paused':
+        return { state: 'stopped', output: 'is paused' };
+      // Podman says `stopped` until it has cleaned up after an exit, and can say `created` after a reboot.
       case 'exited':
       case 'stopped':
-        // Only with Docker does `State.Error` mean that the start has failed. Podman also stores the errors
-        // of other commands in that field.
-        if (startError && !engine.isPodman) return critical(`could not be started: ${startError}`);
-        return this.#judgeExit(engine, container, memory);
+      case 'initialized':
       case 'created':
-        return startError ? critical(`could not be started: ${startError}`) : passing('has not been started');
-      case 'paused':
-        return passing('is paused');
+        if (!run.isNamed && (await isTemporary(run.engine, container))) return null;
+        return Date.parse(StartedAt) > 0 ? this.#observeExit(container, run) : this.#observeNew(container, run);
       case 'dead':
-        return critical(`is dead: the engine could not remove it. ${startError}`.trim());
+        return broken(`is dead: the engine could not remove it. ${error}`.trim());
       default:
-        return passing(`is in the state ${Status}`, { isInconclusive: true });
+        return undecided(`is in the state ${Status}`);
     }
   }
 
-  async #judgeRunning(engine: Engine, container: Container): Promise<CheckResult> {
+  async #observeRunning(engine: Engine, container: Container): Promise<Observation> {
     const { State, RestartCount } = container;
     const loop = await this.#findLoop(engine, container);
-    if (loop !== null) return critical(loop);
+    if (loop !== null) return broken(loop);
+    if (isUnhealthy(State)) return broken(withProbeOutput('is unhealthy', State));
+    if (await this.#isProbeOverdue(engine, container))
+      return broken('is running, but its health check hangs or is no longer started');
     const health = State.Health?.Status ?? '';
-    if (health === 'unhealthy') {
-      const reason = State.Health?.Log?.at(-1)?.Output.trim();
-      return critical(reason ? `is unhealthy: ${reason}` : 'is unhealthy');
-    }
-    if (health === 'starting') return passing('is running, but not healthy yet', { isInconclusive: true });
-    // If the container has restarted lately but has not been watched for long, mark the result as
-    // inconclusive, which keeps the current status. Otherwise a restart of the agent, which forgets the
-    // container's restarts, would end the problem of a crash loop.
+    if (health === 'starting') return undecided('is running, but not healthy yet');
+    if (health === 'unhealthy') return undecided('is running, and waits for its next health check');
+    // A restart of the agent forgets the container's restarts, and must not end the problem of a crash loop.
     const mayBeLoop =
       this.#hasRestartedLately(container) && this.#clock.nowMs() - this.#firstSeenMs < loopWindowMs;
     const text = health === 'healthy' ? 'is running and healthy' : 'is running';
-    return passing(RestartCount > 0 ? `${text}, restarts: ${RestartCount}` : text, {
-      isInconclusive: mayBeLoop,
-    });
+    const output = RestartCount > 0 ? `${text}, restarts: ${RestartCount}` : text;
+    return { state: mayBeLoop ? 'undecided' : 'working', output };
   }
 
-  async #judgeRestarting(engine: Engine, container: Container): Promise<CheckResult> {
+  /** Podman 4.3.1 and 5.4.2 wait without a limit for a probe that hangs, and keep the last health meanwhile. */
+  async #isProbeOverdue(engine: Engine, container: Container): Promise<boolean> {
+    if (!engine.isPodman) return false;
+    const { Id, State } = container;
+    const nowMs = this.#clock.nowMs();
+    const endWallMs = lastProbeWallMs(State);
+    if (this.#probe?.endWallMs !== endWallMs)
+      this.#probe = { endWallMs, endMs: this.#probe ? nowMs : nowMs - (this.#clock.wallMs() - endWallMs) };
+    const limitMs = betweenProbesMsMax(container);
+    if (nowMs - this.#probe.endMs <= limitMs) return false;
+    if (!State.Health?.Log?.length) {
+      // Podman runs no probes without systemd, or before the container's startup check has passed.
+      if ((await engine.hostState()) === null) return false;
+      if ((await engine.podmanDetails(Id)).Config?.StartupHealthCheck) return false;
+    }
+    const events = await engine.events(Id, this.#clock.wallMs() - limitMs);
+    return !events.some(({ action }) => action === 'unpause');
+  }
+
+  async #observeRestarting(engine: Engine, container: Container): Promise<Observation> {
     const loop = await this.#findLoop(engine, container);
-    if (loop !== null) return critical(loop);
+    if (loop !== null) return broken(loop);
     const text = `${describeExit(container.State)}, and is being restarted`;
     // Report a failure only after several restarts, because a single crash with a quick restart is no
     // problem.
     const hasFailed = container.State.ExitCode !== 0 && container.RestartCount >= restartsInLoopMin;
-    return hasFailed ? critical(text) : passing(text, { isInconclusive: true });
+    return hasFailed ? broken(text) : undecided(text);
   }
 
   /**
@@ -134,59 +139,83 @@ export class WatchedContainer {
     );
   }
 
-  async #judgeExit(engine: Engine, container: Container, memory?: CheckMemory): Promise<CheckResult> {
-    const { State } = container;
-    const text = describeExit(State);
-    // Podman has no state for a container that is about to be restarted. It shows the container as exited for a moment.
-    const policy = container.HostConfig?.RestartPolicy?.Name || 'no';
-    const mayRestart = engine.isPodman && policy !== 'no' && this.#ageMs(State) < stopEventsDelayMs;
-    if (State.ExitCode === 0 && !State.OOMKilled) {
-      return mayRestart && container.RestartCount > 0
-        ? this.#judgeRestarting(engine, container)
-        : passing(text);
-    }
-    const known = await this.#causeOfExit(engine, container, memory);
-    const cause = known === 'unknown' ? guessExitCause(engine, container) : known;
-    if (cause === 'stopped') return passing(`was stopped on purpose (exit code ${State.ExitCode})`);
-    const latest = mayRestart ? await engine.inspect(container.Id) : null;
-    if (latest !== null && latest.RestartCount > container.RestartCount)
-      return this.#judgeRestarting(engine, container);
-    if (known === 'crashed') return critical(text);
-    const doubt = `${text}. The engine no longer knows whether somebody stopped it`;
-    if (cause === 'crashed') return critical(doubt);
-    // It is unknown whether the container was stopped or has crashed. Warn only if the check has seen the
-    // container running. Many hosts have containers that were stopped long before the check began, and these
-    // are no reason to notify anybody.
-    return this.#wasSeenRunning ? warning(doubt) : passing(doubt, { isInconclusive: true });
+  /** Observes a container that has never run. */
+  #observeNew(container: Container, run: ContainerRun): Observation {
+    const { State, Created } = container;
+    if (State.Error) return failure(`could not be started: ${State.Error}`, Created, container, run);
+    const output = 'was created, but has not been started';
+    if (this.#clock.wallMs() - Date.parse(Created) < startMsMax) return undecided(output);
+    return down(output, container, run.isNamed || waitsForDependency(container));
   }
 
-  async #causeOfExit(engine: Engine, container: Container, memory?: CheckMemory): Promise<ExitCause> {
+  async #observeExit(container: Container, run: ContainerRun): Promise<Observation | null> {
+    const { engine, memory } = run;
     const { State } = container;
-    const stored = memory?.get(container.Id) as KnownExit | undefined;
-    const earlier = stored?.startedAt === State.StartedAt ? stored : undefined;
-    if (earlier?.isFinal) return earlier.cause;
-    const ageMs = this.#ageMs(State);
-    let cause = await findExitCause(engine, container);
-    if (cause !== 'stopped' && ageMs < stopEventsDelayMs) {
-      const waitMs = Math.max(0, Math.min(stopEventsDelayMs - Math.max(0, ageMs), engine.remainingMs / 2));
-      await new Promise<void>((resolve) => this.#clock.after(waitMs, resolve));
-      cause = await findExitCause(engine, container);
+    // Only with Docker does `State.Error` mean that the start has failed. Podman also stores the errors
+    // of other commands in that field.
+    if (State.Error && !engine.isPodman) return broken(`could not be started: ${State.Error}`);
+    const ageMs = this.#clock.wallMs() - Date.parse(State.FinishedAt);
+    const cause = await exitCauseOf(engine, container, ageMs, memory);
+    if (cause === 'stopped') return { state: 'stopped', output: `was stopped on purpose (exit code ${State.ExitCode})` };
+    if (ageMs < stopEventsDelayMs) {
+      // Podman shows a container as exited for a moment while it restarts or removes the container.
+      const latest = await engine.inspect(container.Id);
+      if (latest === null) return null;
+      if (latest.RestartCount > container.RestartCount || latest.State.StartedAt !== State.StartedAt)
+        return this.#observeRestarting(engine, container);
     }
-    if (cause === 'unknown' && earlier !== undefined) cause = earlier.cause;
-    memory?.set(container.Id, {
-      startedAt: State.StartedAt,
-      cause,
-      isFinal: cause === 'stopped' || ageMs > lateEventsMsMax,
-    } satisfies KnownExit);
-    return cause;
-  }
-
-  #ageMs({ FinishedAt }: ContainerState): number {
-    return this.#clock.wallMs() - Date.parse(FinishedAt);
+    if (cause === 'restart' && (await engine.isHostBootingOrShuttingDown()))
+      return undecided('is not running while the host boots or shuts down');
+    return observeUnwantedExit(container, cause, run);
   }
 }
 
+/** Observes a container that has ended, and for which no stop by a person is known. */
+function observeUnwantedExit(container: Container, cause: ExitCause, run: ContainerRun): Observation {
+  const { State } = container;
+  const { engine, isNamed } = run;
+  if (cause === 'unhealthy') return broken(withProbeOutput('was ended by Podman because it was unhealthy', State));
+  const exit = describeExit(State);
+  if (cause === 'restart') {
+    const text = 'is not running after a restart of the host or the engine';
+    if (!hasRecordedExit(State)) return down(text, container, isNamed);
+    const output = `${text}. It ${exit}`;
+    return hasErrorCode(State) ? failure(output, State.FinishedAt, container, run) : down(output, container, isNamed);
+  }
+  const output = cause === 'unknown' ? `${exit}. The engine no longer knows whether somebody stopped it` : exit;
+  if (State.ExitCode === 0) {
+    // Without systemd, the loss of Docker's events is the only sign of its restart.
+    const mayBeRestart = cause === 'unknown' && !engine.isPodman && engine.dockerService === null;
+    return isNamed || isService(container) || mayBeRestart ? down(output, container, isNamed) : { state: 'finished', output: exit };
+  }
+  const hasCrashed = cause !== 'unknown' || hasErrorCode(State);
+  return hasCrashed ? failure(output, State.FinishedAt, container, run) : down(output, container, isNamed);
+}
+
+/**
+ * Observes a container that has failed at the time `failedAt`. Many hosts have failed containers that nobody needs: anonymous
+ * ones, and those from before the check existed. These count only if the check has seen them work.
+ */
+function failure(output: string, failedAt: string, container: Container, run: ContainerRun): Observation {
+  const isNew = Date.parse(failedAt) >= run.firstRunWallMs && !isAnonymous(container);
+  return isNew || run.isNamed || restartPolicyOf(container) !== 'no' ? broken(output) : down(output, container, false);
+}
+
+function down(output: string, container: Container, isRequired: boolean): Observation {
+  // No recorded stop has this `runId`, because `exitCauseOf` remembers stops itself.
+  return { state: 'down', output, isExpected: isRequired || isEnabled(container), runId: container.Id };
+}
+
+function broken(output: string): Observation {
+  return { state: 'broken', output };
+}
+
+function undecided(output: string): Observation {
+  return { state: 'undecided', output };
+}
+
 function describeExit({ ExitCode, OOMKilled }: ContainerState): string {
+  if (OOMKilled && ExitCode === 0) return 'exited with code 0, after one of its processes ran out of memory';
   if (OOMKilled) return `ran out of memory, and exited with code ${ExitCode}`;
   // Mention lack of memory for the exit code 137, because Podman 4.3.1 does not always set `OOMKilled`.
   return `exited with code ${ExitCode}${ExitCode === 137 ? ' (SIGKILL, for example for lack of memory)' : ''}`;

@@ -6,10 +6,13 @@ import { type HttpClient, type HttpResponse, NetworkError } from '../../proto/ch
 import type { Clock } from '../../proto/host.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
 import { formatDuration } from '../../proto/text/duration.ts';
+import { readDockerService, type ShowProperties } from '../containers/engine-service.ts';
 import { OutputBuffer, textOf } from '../output-buffer.ts';
 import { parsePerfdata, perfdataBytesMax } from '../perfdata.ts';
 import { type CheckResult, type CheckType, critical } from './check-type.ts';
 import { exitStatus } from './script.ts';
+
+export { showWithSystemctl } from '../containers/engine-service.ts';
 
 /** Maximum output that is read from the program. If the program writes more, the run ends as critical. */
 const outputReadBytesMax = 8_388_608;
@@ -21,10 +24,15 @@ export function dockerCheck(
   http: HttpClient,
   clock: Pick<Clock, 'nowMs'>,
   socketPath: string,
+  show: ShowProperties,
 ): CheckType<SpecOf<'docker'>> {
   return {
-    async run({ container, args, warningExitCodes }, { timeoutMs, outputBytesMax, signal }) {
+    async run({ container, args, warningExitCodes }, context) {
+      const { timeoutMs, outputBytesMax, signal } = context;
       const endsAtMs = clock.nowMs() + timeoutMs;
+      const service = await readDockerService(show, socketPath, context);
+      if (service?.startsOnConnection)
+        return critical(`create exec failed for container ${container}: docker.service ${service.downReason}`);
       const request = async (
         method: 'GET' | 'POST',
         path: string,

@@ -76,14 +76,14 @@ export function parseUnitTable(table: string): Unit[] {
 }
 
 /** Runs systemctl. If it did not print a complete answer, `text` says why. */
-async function systemctl(
+export async function systemctl(
   args: readonly string[],
   sandbox: Sandbox,
   context: RunContext,
 ): Promise<{ readonly text: string; readonly isComplete: boolean }> {
   const failure = (text: string) => ({ text, isComplete: false });
   const run = await sandbox.run(
-    { args: ['systemctl', ...args], cwd: '/', env: { LC_ALL: 'C' }, isSystemTool: true },
+    { args: ['systemctl', ...args], cwd: '/', env: { LC_ALL: 'C', TZ: 'UTC' }, isSystemTool: true },
     { ...context, outputBytesMax },
   );
   if (!run.ok) return failure(`os_service checks need systemctl: ${run.reason}`);

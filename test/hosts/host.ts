@@ -6,6 +6,7 @@ import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { text } from 'node:stream/consumers';
 import { vi } from 'vitest';
 import { attempt, type Outcome, run, stdoutOf } from './commands.ts';
+import { engineFiles } from './engines.ts';
 import { type Interfaces, internetAddress, ip, type Router } from './router.ts';
 
 export interface HostOptions {
@@ -13,6 +14,8 @@ export interface HostOptions {
   readonly interfaces: Interfaces;
   /** Bridges that only this host reaches, as in `{ docker0: '172.17.0.1/16' }`. Default: none. */
   readonly bridges?: Readonly<Record<string, string>>;
+  /** Whether Docker and Podman are installed. Default: false. */
+  readonly hasEngines?: boolean;
 }
 
 export interface RunOptions {
@@ -39,6 +42,7 @@ export class Host {
   readonly #id: string;
   #interfaces: Interfaces;
   readonly #bridges: Record<string, string>;
+  readonly #hasEngines: boolean;
   #container: Container | null = null;
   #hasDisk = false;
 
@@ -49,6 +53,7 @@ export class Host {
     this.#router = router;
     this.#interfaces = options.interfaces;
     this.#bridges = { ...options.bridges };
+    this.#hasEngines = options.hasEngines ?? false;
   }
 
   get interfaces(): Interfaces {
@@ -58,6 +63,11 @@ export class Host {
   /** The path at which this process sees the root file system of the host, also while the host is off. */
   get disk(): string {
     return `/run/hosts/${this.#id}/root`;
+  }
+
+  /** Returns the path at which this process sees a file of the running host, also one in `/run`. */
+  pathOf(path: string): string {
+    return `/proc/${this.#running().pid}/root${path}`;
   }
 
   /** The command with which a person on this machine opens a shell on the host. */
@@ -155,11 +165,14 @@ export class Host {
     await mkdir(folder, { recursive: true });
     await run(['mount', '--types=tmpfs', '--options=size=4g', 'tmpfs', folder]);
     for (const name of ['changes', 'work', 'root']) await mkdir(`${folder}/${name}`);
-    const layers = `lowerdir=${process.env.ROLLCALL_HOSTS_SYSTEM},upperdir=${folder}/changes,workdir=${folder}/work`;
+    const engines = this.#hasEngines ? `${process.env.ROLLCALL_HOSTS_ENGINES}:` : '';
+    const layers = `lowerdir=${engines}${process.env.ROLLCALL_HOSTS_SYSTEM},upperdir=${folder}/changes,workdir=${folder}/work`;
     await run(['mount', '--types=overlay', `--options=${layers}`, 'overlay', this.disk]);
     this.#hasDisk = true;
     await writeFile(`${this.disk}/etc/hostname`, `${this.name}\n`);
     await writeFile(`${this.disk}/etc/machine-id`, `${randomBytes(16).toString('hex')}\n`);
+    if (this.#hasEngines)
+      for (const [path, content] of Object.entries(engineFiles)) await writeFile(this.disk + path, content);
     const names = [
       '127.0.0.1 localhost',
       `127.0.1.1 ${this.name}`,
@@ -192,6 +205,7 @@ export class Host {
       '--resolv-conf=off',
       '--timezone=off',
       '--console=pipe',
+      ...(this.#hasEngines ? ['--capability=CAP_NET_ADMIN', '--system-call-filter=@keyring bpf'] : []),
     ];
     const child = spawn('sh', ['-c', `echo $$ >${group}/cgroup.procs && exec "$@" 2>&1`, 'sh', ...nspawn], {
       env: { ...process.env, SYSTEMD_NSPAWN_UNIFIED_HIERARCHY: '1' },

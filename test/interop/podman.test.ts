@@ -53,7 +53,7 @@ function check(keys: object) {
   const checkType = containerCheck(hostHttp(hostLookup()), hostClock(), [
     join(folder, 'docker.sock'),
     socketPath(),
-  ]);
+  ], async () => '');
   const spec = define({ interval: '30s', ...keys }).spec as SpecOf<'container'>;
   const memory = new Map<string, unknown>();
   return () => checkType.run(spec, context({ memory }));
@@ -87,6 +87,8 @@ describeWithPeers('container checks with Podman', ['podman', 'runc', 'busybox'],
     });
 
     test('a crash is critical and a stop is not, although the exit codes are the same', async () => {
+      const run = check({ container: 'exit-*', exclude: ['*-excluded'] });
+      await run();
       await start('exit-crashed', 'exit 3');
       await start('exit-done', 'exit 0');
       await start('exit-excluded', 'exit 3');
@@ -108,7 +110,6 @@ describeWithPeers('container checks with Podman', ['podman', 'runc', 'busybox'],
         'SIGKILL',
       );
 
-      const run = check({ container: 'exit-*', exclude: ['*-excluded'] });
       await expect
         .poll(() => statuses(run), { interval: 500 })
         .toEqual({
@@ -142,7 +143,7 @@ describeWithPeers('container checks with Podman', ['podman', 'runc', 'busybox'],
       });
     });
 
-    test('the first run sees that a running container keeps restarting, and a stop ends the problem', async () => {
+    test('the first run sees that a running container keeps restarting, and a stop does not end the problem', async () => {
       // The container crashes three times and then stays up.
       await start(
         'loop',
@@ -156,7 +157,7 @@ describeWithPeers('container checks with Podman', ['podman', 'runc', 'busybox'],
         output: 'Container loop keeps restarting, restarts: 3, last exit code: 2',
       });
       await podman('stop', '--time=0', 'loop');
-      await expect.poll(async () => (await run()).status).toBe('passing');
+      await expect.poll(run).toMatchObject({ status: 'critical', output: expect.stringContaining('stopped on purpose') });
     });
   });
 });

@@ -1,6 +1,6 @@
 /**
- * The rules of the `container` check that need Docker, a failing engine or minutes of time. The states and events are
- * those that Docker 20.10.24 gave. `test/interop/podman.test.ts` runs the check against a real Podman.
+ * The rules of the `container` check that need Docker, a failing engine or minutes of time. The answers are built by hand, after
+ * those of Docker 20.10.24. `test/checks/containers/replay.test.ts` has recorded answers.
  */
 import { describe, expect, test } from 'vitest';
 import type { ContainerState } from '../../../checks/containers/engine.ts';
@@ -26,6 +26,8 @@ interface Scene {
   readonly events?: readonly Event[];
   /** The code of the network error with which inspecting the container fails. */
   readonly fails?: string;
+  readonly isRemovedOnInspect?: boolean;
+  readonly labels?: Record<string, string>;
 }
 
 /** A container that started at second 0 and exited at second 100. */
@@ -39,6 +41,11 @@ class Host implements HttpClient, Clock {
   containers: Record<string, Scene> = {};
   socketErrors: Record<string, string> = {};
   isPodman = false;
+  /** What `systemctl show` prints about Docker's units, and about the host. */
+  units = '';
+  system = '';
+  /** Null unless the host is a Swarm manager. */
+  services: object[] | null = null;
 
   nowMs = () => this.seconds * 1_000;
   wallMs = () => epochWallMs + this.nowMs();
@@ -49,7 +56,7 @@ class Host implements HttpClient, Clock {
 
   /** Returns a function that runs the same check each time. A second call with the same `memory` stands for a restart of the agent. */
   check(container = 'web', memory = new Map<string, unknown>()) {
-    const checkType = containerCheck(this, this, ['/docker.sock', '/podman.sock']);
+    const checkType = containerCheck(this, this, ['/docker.sock', '/podman.sock'], async (args) => args.includes('docker.socket') ? this.units : this.system);
     const spec = specOf({ container });
     return () => checkType.run(spec, context({ memory }));
   }
@@ -68,7 +75,9 @@ class Host implements HttpClient, Clock {
 
   #lines({ pathname, searchParams }: URL): unknown[] {
     if (pathname === '/containers/json')
-      return [Object.keys(this.containers).map((Id) => ({ Id, Names: [`/linked/${Id}`, `/${Id}`] }))];
+      return [Object.entries(this.containers).map(([Id, { labels }]) => ({ Id, Labels: labels, Names: [`/linked/${Id}`, `/${Id}`] }))];
+    if (pathname === '/info') return [{ Swarm: { ControlAvailable: this.services !== null } }];
+    if (pathname === '/services') return [this.services];
     if (pathname === '/events') {
       const { events = [] } = this.containers[JSON.parse(searchParams.get('filters')!).container[0]]!;
       const since = Number(searchParams.get('since')) - epochWallMs / 1_000;
@@ -81,7 +90,8 @@ class Host implements HttpClient, Clock {
         }));
     }
     const Id = pathname.split('/').at(-2)!;
-    const { state, restarts = 0, policy = 'no', fails } = this.containers[Id]!;
+    const { state, restarts = 0, policy = 'no', fails, isRemovedOnInspect } = this.containers[Id]!;
+    if (isRemovedOnInspect) delete this.containers[Id];
     if (fails !== undefined) throw new NetworkError(fails, fails);
     const State = {
       Status: 'running',
@@ -117,7 +127,7 @@ test.each<[string, Scene, string, string]>([
   ['an error, without events', exited(1), 'critical', 'no longer knows'],
   ['an error with a restart policy, without events', exited(1, [], { policy: 'unless-stopped' }), 'passing', 'stopped on purpose'],
   ['a failed start after a stop', exited(128, [[100, 'stop']], { state: { Error: 'port is taken' } }), 'critical', 'port is taken'],
-  ['a failed first start', { state: { Status: 'created', Error: 'no such file' } }, 'critical', 'could not be started'],
+  ['a failed first start', { state: { Status: 'created', StartedAt: '0001-01-01T00:00:00Z', Error: 'no such file' } }, 'critical', 'could not be started'],
   ['an unhealthy container', { state: { Health: unhealthy } }, 'critical', 'is unhealthy: no database'],
   ['a paused container that is marked unhealthy', { state: { Status: 'paused', Health: unhealthy } }, 'passing', 'is paused'],
   ['the first automatic restart', { state: { Status: 'restarting', ExitCode: 2 }, restarts: 1 }, 'passing', 'being restarted'],
@@ -167,16 +177,76 @@ test('a stop is remembered across a restart of the agent, until the container st
   expect((await run()).status).toBe('critical');
   host.containers = {};
   await run();
-  expect(memory.size).toBe(0);
+  expect([...memory.keys()]).toEqual(['engine:first-run', 'engine:socket']);
 });
 
-test('exit code 137 without events is a warning if the container was seen running, and otherwise changes nothing', async () => {
+test('exit code 137 without events is critical if the container was seen running or is named', async () => {
   const host = hostWith({});
-  const run = host.check();
+  const run = host.check('*');
   await run();
   host.containers.web = exited(137);
-  expect((await run()).status).toBe('warning');
-  expect(await host.check()()).toMatchObject({ status: 'passing', isInconclusive: true });
+  expect((await run()).items).toMatchObject([{ status: 'critical' }]);
+  expect((await host.check()()).status).toBe('critical');
+  expect((await host.check('*')()).items).toMatchObject([{ status: 'passing', isInconclusive: true }]);
+});
+
+const dockerUnits = (state: string, readyAt = '') =>
+  `Listen=/docker.sock (Stream)\nActiveState=active\n\nActiveState=${state}\nActiveEnterTimestamp=${readyAt}`;
+
+test.each([
+  ['a job that has lost a child for lack of memory', exited(0, [[100, 'die', 0]], outOfMemory), -10, 'passing'],
+  ['a job whose events a busy Docker has discarded', exited(0), -10, 'passing'],
+  ['a container that a restart of Docker has ended', exited(0), 110, 'critical'],
+  ['a container that Docker should have restarted', exited(0, [], { policy: 'always' }), 110, 'critical'],
+])('the exit code 0 of %s', async (_title, scene, readySeconds, status) => {
+  const host = hostWith({});
+  const run = host.check('*');
+  await run();
+  host.containers.web = scene;
+  host.units = dockerUnits('active', timeAt(readySeconds));
+  expect((await run()).items).toMatchObject([{ status }]);
+});
+
+test('a stop during a shutdown excuses a container only until the host has booted', async () => {
+  const host = hostWith(exited(0, [[100, 'stop']]));
+  const run = host.check();
+  host.system = 'SystemState=stopping';
+  expect((await run()).status).toBe('passing');
+  host.containers.web = exited(0);
+  host.units = dockerUnits('active', timeAt(190));
+  host.system = `SystemState=starting\nUserspaceTimestamp=${timeAt(180)}`;
+  expect((await run()).status).toBe('passing');
+  host.seconds = 400;
+  expect((await run()).status).toBe('critical');
+});
+
+test.each([
+  ['inactive', '', 'passing', 'critical'],
+  ['deactivating', timeAt(0), 'warning', 'warning'],
+  ['failed', timeAt(0), 'critical', 'critical'],
+])('a Docker that is %s is not asked', async (state, readyAt, withoutContainers, withContainers) => {
+  const host = hostWith({});
+  const run = host.check('*');
+  await run();
+  host.units = dockerUnits(state, readyAt);
+  host.request = () => expect.unreachable();
+  expect((await host.check('*')()).status).toBe(withoutContainers);
+  expect((await run()).status).toBe(withContainers);
+});
+
+test('only a Swarm manager reports missing replicas, after a minute', async () => {
+  const host = new Host();
+  const labels = { 'com.docker.swarm.service.name': 'api' };
+  host.containers = { 'api.1.a': exited(1, [[100, 'die', 1]], { labels }) };
+  expect(await host.check('*')()).toMatchObject({ items: [], output: expect.stringContaining('service api') });
+  expect((await host.check('api')()).status).toBe('warning');
+  const run = host.check('api');
+  const statusWith = async (RunningTasks: number) => {
+    host.seconds += 60;
+    host.services = [{ Spec: { Name: 'api' }, ServiceStatus: { RunningTasks, DesiredTasks: 2 } }];
+    return (await run()).status;
+  };
+  expect([await statusWith(1), await statusWith(1), await statusWith(2)]).toEqual(['passing', 'critical', 'passing']);
 });
 
 test('the flag StoppedByUser of Podman proves a stop, but not after a signal to reload', async () => {
@@ -248,7 +318,7 @@ describe('an engine that fails', () => {
 
   test('a container that cannot be read keeps its status, and the others are judged', async () => {
     const host = new Host();
-    host.containers = { db: { fails: 'ETIMEDOUT' }, web: exited(3) };
+    host.containers = { db: { fails: 'ETIMEDOUT' }, web: exited(3, [], { policy: 'on-failure' }) };
     expect(await host.check('*')()).toMatchObject({
       status: 'critical',
       output: expect.stringContaining('Container db cannot be read'),
@@ -259,8 +329,13 @@ describe('an engine that fails', () => {
     });
   });
 
+  test('an error about a container that is being removed is no failure', async () => {
+    const host = hostWith({ fails: 'ECONNRESET', isRemovedOnInspect: true });
+    expect(await host.check('*')()).toMatchObject({ status: 'passing', items: [] });
+  });
+
   test('the output names all sockets that were tried', async () => {
-    const checkType = containerCheck(hostHttp(hostLookup()), hostClock(), ['/none/a.sock', '/none/b.sock']);
+    const checkType = containerCheck(hostHttp(hostLookup()), hostClock(), ['/none/a.sock', '/none/b.sock'], async () => '');
     const outputOf = async (keys: object) =>
       (await checkType.run(specOf({ container: '*', ...keys }), context())).output;
     expect(await outputOf({})).toContain('there is no socket at /none/a.sock or /none/b.sock');

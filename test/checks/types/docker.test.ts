@@ -56,9 +56,9 @@ afterAll(() => {
 
 const http1 = hostHttp(hostLookup());
 
-function run(container: string, args: string[], socket = socketPath, timeoutMs = 10_000) {
+function run(container: string, args: string[], socket = socketPath, timeoutMs = 10_000, units = '') {
   const { spec } = define({ docker_container_id: container, args, interval: '10s' });
-  return dockerCheck(http1, hostClock(), socket).run(spec as SpecOf<'docker'>, context({ timeoutMs }));
+  return dockerCheck(http1, hostClock(), socket, async () => units).run(spec as SpecOf<'docker'>, context({ timeoutMs }));
 }
 
 test.each([
@@ -70,6 +70,14 @@ test.each([
     status,
     output: 'out\nerr | n=3\n',
     details: { exitCode: Number(code) },
+  });
+});
+
+test('the check does not connect to a socket that would start Docker', async () => {
+  const units = `Listen=${socketPath} (Stream)\nActiveState=active\n\nActiveState=inactive`;
+  expect(await run('web', ['exit', '0'], socketPath, 10_000, units)).toMatchObject({
+    status: 'critical',
+    output: expect.stringContaining('docker.service has not been started'),
   });
 });
 

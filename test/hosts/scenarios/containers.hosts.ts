@@ -1,0 +1,92 @@
+/** The packaged agent on a host with Debian's Docker and Podman, through a reboot and a power cut. */
+import { expect } from 'vitest';
+import { checksOf, eventLog, failuresIn, init } from '../cluster.ts';
+import { documentedBlock } from '../documents.ts';
+import { importImage } from '../engines.ts';
+import { install } from '../packages.ts';
+import { Scenario } from '../scenario.ts';
+
+const scenario = new Scenario('containers');
+const { step } = scenario;
+const host = scenario.host('single', { interfaces: { eth0: '10.20.0.11' }, hasEngines: true });
+
+const checks = `
+checks:
+  - {id: docker, container: "*", interval: 5s, start_period: 0s}
+  - {id: podman, container: "*", container_socket: /run/podman-api.sock, interval: 5s, start_period: 0s}
+`;
+const failedJob = 'host-units:backup.service';
+const lostContainers = ['docker:app', 'podman:app'];
+
+step('builds, commands, a stop and a container that is not healthy yet cause no failure', async () => {
+  await Promise.all([install(host), host.run(importImage)]);
+  const access = documentedBlock('docs/how-to/monitor-containers.md', '1. Give the agent access to the socket', 'ini');
+  await host.write('/etc/systemd/system/rollcall.service.d/docker.conf', access);
+  await host.write(
+    '/etc/systemd/system/podman.socket.d/access.conf',
+    '[Socket]\nListenStream=\nListenStream=/run/podman-api.sock\nSocketGroup=rollcall\n',
+  );
+  await host.write('/etc/systemd/system/backup.service', '[Service]\nType=oneshot\nExecStart=false\n');
+  await host.write('/etc/systemd/system/backup.timer', '[Timer]\nOnActiveSec=1d\n[Install]\nWantedBy=timers.target\n');
+  await host.run('systemctl stop podman.socket podman; systemctl enable --now podman.socket backup.timer');
+  await host.write('/etc/rollcall.d/containers.yaml', checks);
+  await init(host);
+  await withEachEngine(`
+    $E run -d --network=host --name app box serve
+    $E run -d --network=host --name stopped box serve
+    $E run -d --network=host --name slow --restart=always --health-cmd='exit 1' --health-start-period=1h box serve
+    $E run --network=host box sh -c 'exit 1' || true`);
+  await host.run(`printf 'FROM box\\nRUN exit 1' | docker build --network=host - 2>&1 | grep 'non-zero code'`);
+  await runChecks();
+  await withEachEngine('$E stop stopped');
+  await expectFailing([]);
+});
+
+step('a reboot does not end the failure of a job, and containers that stay down are critical', async () => {
+  await host.attempt('systemctl start backup');
+  await expectFailing([failedJob]);
+  await host.reboot();
+  await expectFailing([failedJob, ...lostContainers]);
+});
+
+step('the containers recover when they are started, and fail again after a power cut', async () => {
+  await withEachEngine('$E start app');
+  await expectFailing([failedJob]);
+  await host.powerOff();
+  await host.boot();
+  await expectFailing([failedJob, ...lostContainers]);
+});
+
+step('nothing else has failed at any time', async () => {
+  const events = (await eventLog(host)).filter(({ Check }) => isWatched(Check ?? ''));
+  const failed = new Set(failuresIn(events).map((line) => line.split(' ')[2]));
+  expect(failed).toEqual(new Set([failedJob, ...lostContainers]));
+});
+
+step('the check does not start a stopped Docker', async () => {
+  const output = await host.run('systemctl stop docker; rollcall check run docker || true');
+  expect(output).toContain('docker.service was stopped');
+  expect(await host.run('systemctl is-active docker.socket docker.service')).toBe('active\ninactive');
+});
+
+async function withEachEngine(script: string): Promise<void> {
+  await Promise.all(['docker', 'podman'].map((engine) => host.run(`E=${engine}\n${script}`)));
+}
+
+/** The other checks of the package measure the machine that runs the tests. */
+function isWatched(id: string): boolean {
+  return /^(docker|podman|host-units|host-disks)/.test(id);
+}
+
+async function runChecks(): Promise<void> {
+  await Promise.all(['docker', 'podman', 'host-units'].map((id) => host.attempt(`rollcall check run ${id}`)));
+}
+
+async function expectFailing(ids: readonly string[]): Promise<void> {
+  const failing = async () => {
+    await runChecks();
+    const statuses = Object.entries(await checksOf(host, host.name));
+    return Object.fromEntries(statuses.filter(([id, status]) => isWatched(id) && status !== 'passing'));
+  };
+  await expect.poll(failing).toEqual(Object.fromEntries(ids.map((id) => [id, 'critical'])));
+}
