@@ -40,9 +40,14 @@ export class ItemRecords {
     return { ...result, ...(metrics && { metrics }), ...(details && { details }) };
   }
 
+  /** Forgets an item that was removed, which ends its problem. */
+  forget(name: string): void {
+    this.#memory.delete(this.#prefix + name);
+  }
+
   /** Forgets the items that were removed, or that the check no longer selects. Call it only after a complete listing. */
   keepOnly(names: Iterable<string>): void {
     const kept = new Set(names);
-    for (const name of this.names()) if (!kept.has(name)) this.#memory.delete(this.#prefix + name);
+    for (const name of this.names()) if (!kept.has(name)) this.forget(name);
   }
 }

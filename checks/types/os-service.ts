@@ -1,6 +1,6 @@
 /**
- * Checks that a systemd unit is active and does not keep restarting. When systemctl gives no clear state, the result is
- * a warning. For a pattern such as `*`, see `os-service-pattern.ts`.
+ * Checks that a systemd unit is active and does not keep restarting, or that the job of a timer succeeds.
+ * When systemctl gives no clear state, the result is a warning. For a pattern such as `*`, see `os-service-pattern.ts`.
  */
 import type { HostFacts } from '../../proto/check-host.ts';
 import type { Clock } from '../../proto/host.ts';
@@ -8,10 +8,15 @@ import type { SpecOf } from '../../proto/schema/definitions.ts';
 import { truncateOutput } from '../output-buffer.ts';
 import type { Sandbox } from '../script/sandbox.ts';
 import type { ResultStatus } from '../status-machine.ts';
-import { type CheckType, critical, type RunContext, warning } from './check-type.ts';
+import { type CheckType, type RunContext } from './check-type.ts';
 import { osServicePatternCheck } from './os-service-pattern.ts';
-import { RestartHistory, restartsInLoopMin } from './restart-history.ts';
-import { describe, lastExitOf, restartsOf, type ShownUnit, show, waitsForRestart } from './systemctl.ts';
+import { restartsInLoopMin } from './restart-history.ts';
+import type { Observation } from '../items/verdict.ts';
+import { showWithTimers } from '../units/read-units.ts';
+import { isJob } from '../units/purpose.ts';
+import { UnitMemory } from '../units/unit-memory.ts';
+import { WatchedUnit } from '../units/watched-unit.ts';
+import { namesIn, restartsOf, type ShownUnit, show, waitsForRestart } from './systemctl.ts';
 
 /** States of units that do not run or do not exist. */
 const criticalStates = new Set(['inactive', 'failed', 'deactivating', 'maintenance']);
@@ -20,40 +25,53 @@ const passingStates = new Set(['active', 'reloading', 'refreshing']);
 export function osServiceCheck(
   sandbox: Sandbox,
   clock: Pick<Clock, 'nowMs'>,
-  facts: Pick<HostFacts, 'file'>,
+  facts: Pick<HostFacts, 'file' | 'mounts'>,
 ): CheckType<SpecOf<'os_service'>> {
-  const histories = new WeakMap<SpecOf<'os_service'>, RestartHistory>();
+  const watchedOf = new WeakMap<SpecOf<'os_service'>, Map<string, WatchedUnit>>();
   const patternCheck = osServicePatternCheck(sandbox, clock, facts);
   return {
     async run(spec, context) {
       if (spec.pattern !== undefined) return patternCheck.run(spec.pattern, context);
-      const output = (text: string) =>
-        truncateOutput(`Service ${spec.unit}: ${text}`, context.outputBytesMax);
-      const shown = await show([spec.unit], sandbox, context);
-      if (typeof shown === 'string') return warning(output(shown));
-      const unit = shown[0]!;
-      const parts = await partsOf(unit, sandbox, context);
-      if (typeof parts === 'string') return warning(output(parts));
+      const memory = new UnitMemory(context);
+      const judge = (observation: Observation) => {
+        const output = truncateOutput(`Service ${spec.unit}: ${observation.output}`, context.outputBytesMax);
+        return memory.records.judge(spec.unit, { ...observation, output, isExpected: true });
+      };
+      const units = await readUnits(spec.unit, sandbox, context);
+      if (typeof units === 'string') return judge({ state: 'unmeasurable', output: units });
 
-      const history = histories.get(spec) ?? new RestartHistory();
-      histories.set(spec, history);
-      const restarted = parts.reduce(
-        (most, part) => (restartsOf(part) > restartsOf(most) ? part : most),
-        unit,
-      );
-      const isLoop = history.isLoopAfter(restartsOf(restarted), clock.nowMs(), lastExitOf(restarted));
+      const { unit, parts, timers } = units;
+      const before = watchedOf.get(spec);
+      const watched = new Map([unit, ...parts].map(({ Id }) => [Id, before?.get(Id) ?? new WatchedUnit(true)]));
+      watchedOf.set(spec, watched);
+      memory.keepOnly([spec.unit]);
+      const host = { nowMs: clock.nowMs(), bootId: '', timers, isActive: () => false };
+      const own = watched.get(unit.Id)!.observe(unit, host, memory.of(spec.unit));
+      memory.remember(spec.unit, unit, own, host.bootId);
 
-      const down = parts.filter((part) => isMissingPart(part, unit));
-      if (down.length > 0) {
-        const states = down.map((part) => `${part.Id} is ${describe(part)}`);
-        return critical(output(`${describe(unit)}, but ${states.join('; ')}`));
-      }
-      const status = statusOf(unit);
-      if (isLoop && status !== 'critical')
-        return critical(output(`${describe(unit)}, but ${restarted.Id} keeps restarting`));
-      return { status, output: output(describe(unit)) };
+      const down = parts.flatMap((part) => {
+        const { state, output } = watched.get(part.Id)!.observe(part, { ...host, timers: [] }, memory.of(part.Id));
+        return state === 'broken' || isMissingPart(part, unit) ? [`${part.Id} is ${output}`] : [];
+      });
+      if (down.length > 0) return judge({ state: 'broken', output: `${own.output}, but ${down.join('; ')}` });
+      const isScheduled = isJob(unit, timers) && timers.some(({ ActiveState }) => ActiveState === 'active');
+      const status = isScheduled ? 'passing' : statusOf(unit);
+      // As in Consul, a service that does not run must leave service discovery, even if a person has stopped it.
+      if (own.state === 'removed' || (status === 'critical' && own.state !== 'broken'))
+        return judge({ state: 'broken', output: own.output });
+      const result = judge({ ...own, state: own.state });
+      return result.status === 'passing' ? { status, output: result.output } : result;
     },
   };
+}
+
+/** Reads a unit, its parts and the timers that start it. Returns an error text if systemctl fails. */
+async function readUnits(name: string, sandbox: Sandbox, context: RunContext) {
+  const shown = await showWithTimers([name], sandbox, context);
+  if (typeof shown === 'string') return shown;
+  const unit = shown[0]!;
+  const parts = await partsOf(unit, sandbox, context);
+  return typeof parts === 'string' ? parts : { unit, parts, timers: shown.slice(1) };
 }
 
 /**
@@ -74,14 +92,6 @@ async function partsOf(
     (name) => name.startsWith(instancePrefix) || wanted.includes(name),
   );
   return names.length === 0 ? [] : show(names, sandbox, context);
-}
-
-/**
- * Splits a list of unit names. systemctl puts names that contain a backslash in quotes and doubles the backslash, which
- * is undone here.
- */
-function namesIn(list: string): string[] {
-  return (list.match(/[^\s"]+/g) ?? []).map((name) => name.replaceAll('\\\\', '\\'));
 }
 
 function isMissingPart(part: ShownUnit, whole: ShownUnit): boolean {

@@ -23,6 +23,26 @@ const properties = [
   'ExecMainStartTimestampMonotonic',
   'ExecMainExitTimestampMonotonic',
   'ActiveExitTimestampMonotonic',
+  'ExecMainCode',
+  'InactiveExitTimestampMonotonic',
+  'ConditionTimestampMonotonic',
+  'InactiveEnterTimestampMonotonic',
+  'Job',
+  'RemainAfterExit',
+  'UnitFileState',
+  'FragmentPath',
+  'BusName',
+  'WantedBy',
+  'RequiredBy',
+  'UpheldBy',
+  'TriggeredBy',
+  'Conflicts',
+  'ConflictedBy',
+  'Accept',
+  'Where',
+  'TimersCalendar',
+  'TimersMonotonic',
+  'LastTriggerUSecMonotonic',
 ] as const;
 /** All properties of a systemd unit. A property is '' if this type of unit or this version of systemd lacks it. */
 export type ShownUnit = Readonly<Record<(typeof properties)[number], string>>;
@@ -35,14 +55,16 @@ export type Unit = Pick<ShownUnit, 'Id' | 'LoadState' | 'ActiveState' | 'SubStat
  */
 const outputBytesMax = 8 * 1024 * 1024;
 
+export const showArguments = ['show', `--property=${properties.join(',')}`, '--'];
+export const listArguments = ['list-units', '--all', '--full', '--plain', '--no-legend'];
+
 /** Reads the properties of units with `systemctl show`. Returns at least one unit, or an error text. */
 export async function show(
   names: readonly string[],
   sandbox: Sandbox,
   context: RunContext,
 ): Promise<ShownUnit[] | string> {
-  const args = ['show', `--property=${properties.join(',')}`, '--', ...names];
-  const { text, isComplete } = await systemctl(args, sandbox, context);
+  const { text, isComplete } = await systemctl([...showArguments, ...names], sandbox, context);
   const units = text
     .split('\n\n')
     .map(parseUnit)
@@ -61,8 +83,7 @@ export async function listUnits(
   sandbox: Sandbox,
   context: RunContext,
 ): Promise<{ readonly table: string } | string> {
-  const args = ['list-units', '--all', '--full', '--plain', '--no-legend'];
-  const { text, isComplete } = await systemctl(args, sandbox, context);
+  const { text, isComplete } = await systemctl(listArguments, sandbox, context);
   return isComplete && text.search(unitLines) !== -1 ? { table: text } : text || 'no output from systemctl';
 }
 
@@ -73,6 +94,11 @@ export function parseUnitTable(table: string): Unit[] {
     ActiveState: columns[3]!,
     SubState: columns[4]!,
   }));
+}
+
+/** Returns the targets of the list that systemd is about to reach, such as `multi-user.target` during a boot. */
+export function pendingTargetsIn(table: string): string[] {
+  return Array.from(table.matchAll(/^(\S+\.target) +loaded +inactive +dead +start /gm), ([, name]) => name!);
 }
 
 /** Runs systemctl. If it did not print a complete answer, `text` says why. */
@@ -102,8 +128,18 @@ function parseUnit(text: string): ShownUnit {
     const nameEnd = line.indexOf('=');
     const name = line.slice(0, Math.max(0, nameEnd));
     if (unit[name] === '') unit[name] = line.slice(nameEnd + 1);
+    // A timer has one line for each of its settings.
+    else if (name.startsWith('Timers')) unit[name] += line.slice(nameEnd + 1);
   }
   return unit as ShownUnit;
+}
+
+/**
+ * Splits a list of unit names. systemctl puts names that contain a backslash in quotes and doubles the backslash, which
+ * is undone here.
+ */
+export function namesIn(list = ''): string[] {
+  return (list.match(/[^\s"]+/g) ?? []).map((name) => name.replaceAll('\\\\', '\\'));
 }
 
 export function waitsForRestart(unit: Unit): boolean {

@@ -10,15 +10,14 @@ checks:
     critical: 95%
     interval: 1m
 
-  # Each unit of systemd that has failed or keeps restarting.
+  # Each unit of systemd that has failed, keeps restarting, or should run and does not.
   - id: host-units
     name: systemd units
     os_service: "*"
     exclude:
-      # Login prompts restart after each logout, and the units of a login session say nothing about the host.
+      # Login prompts restart after each logout.
       - "*getty@*"
       - console-getty
-      - session-*.scope
       # These interfaces of the kernel are not available in many containers.
       - dev-*.mount
       - proc-*mount

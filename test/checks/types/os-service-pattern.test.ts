@@ -1,4 +1,4 @@
-/** The properties in these tests are as systemd 252 reports them. */
+/** The properties in these tests are written by hand, as systemd 252 reports them. `../units/` replays real recordings. */
 import { expect, test } from 'vitest';
 import type { Sandbox } from '../../../checks/script/sandbox.ts';
 import { osServiceCheck } from '../../../checks/types/os-service.ts';
@@ -54,7 +54,9 @@ function check(keys: object = {}) {
     },
   } as unknown as Sandbox;
   const file = async () => (host.hasSystemd ? ({} as FileFacts) : Promise.reject({ code: 'ENOENT' }));
-  const type = osServiceCheck(sandbox, { nowMs: () => host.nowMs }, { file });
+  const fstab = [{ path: '/srv', type: 'ext4', source: '/dev/sdb', options: [] }];
+  const mounts = async () => ({ mounts: [], fstab });
+  const type = osServiceCheck(sandbox, { nowMs: () => host.nowMs }, { file, mounts });
   const spec = define({ os_service: '*', interval: '30s', ...keys }).spec as SpecOf<'os_service'>;
   return { host, run: () => type.run(spec, context()) };
 }
@@ -66,7 +68,7 @@ async function statuses(states: Properties[], stepS = 30): Promise<string[]> {
   for (const state of states) {
     host.units = [state];
     const [item] = (await run()).items!;
-    seen.push(item!.isInconclusive ? 'unknown' : item!.status);
+    seen.push(item?.isInconclusive ? 'unknown' : (item?.status ?? 'removed'));
     host.nowMs += stepS * 1_000;
   }
   return seen;
@@ -107,17 +109,17 @@ test('restarts are counted while other units come and go, and an error does not 
     host.units = units;
     return (await run()).items?.map(({ name, status }) => `${name} ${status}`);
   };
-  const job = unit('active/running', { Id: 'job.scope' });
+  const job = unit('active/running', { Id: 'job.socket' });
   expect(await itemsAfter(running(0))).toEqual(['a.service passing']);
-  expect(await itemsAfter(job, running(2))).toEqual(['job.scope passing', 'a.service passing']);
+  expect(await itemsAfter(job, running(2))).toEqual(['job.socket passing', 'a.service passing']);
   expect(await itemsAfter(running(3))).toEqual(['a.service critical']);
   host.timedOut = true;
   expect(await itemsAfter(running(3))).toBeUndefined();
 });
 
-test('one crash is no problem, but three restarts in five minutes are, until the unit is stopped', async () => {
+test('one crash is no problem, but three restarts in five minutes are, until a unit that is not enabled is stopped', async () => {
   const states = [running(0), waiting(0), running(1), running(3), unit('inactive/dead'), running(3)];
-  expect(await statuses(states)).toEqual(['passing', 'unknown', 'passing', 'critical', 'passing', 'unknown']);
+  expect(await statuses(states)).toEqual(['passing', 'unknown', 'passing', 'critical', 'removed', 'unknown']);
 });
 
 test.each([
@@ -187,4 +189,24 @@ test('a host without systemd has no problem', async () => {
     hasSystemd: false,
   });
   expect(await run()).toMatchObject({ status: 'passing', items: [] });
+});
+
+test.each([
+  ['*', ['opt.mount']],
+  ['*.mount', ['srv.mount', 'opt.mount']],
+])('of two failed mounts, of which the disk check reports /srv, the pattern %s finds %j', async (os_service, names) => {
+  const { host, run } = check({ os_service });
+  host.units = ['srv', 'opt'].map((name) => unit('failed', { Id: `${name}.mount`, Where: `/${name}` }));
+  expect((await run()).items!.map(({ name }) => name)).toEqual(names);
+});
+
+test('no unit is judged while the host shuts down', async () => {
+  const { host, run } = check();
+  host.units = [unit('failed'), unit('inactive/dead start', { Id: 'shutdown.target' })];
+  expect(await run()).toEqual({ status: 'passing', output: 'The host is shutting down', isInconclusive: true });
+});
+
+test('an enabled service that waits for other units for 15 minutes is critical', async () => {
+  const queued = unit('inactive/dead', { UnitFileState: 'enabled', Job: 7 });
+  expect(await statuses([queued, queued, queued], 450)).toEqual(['unknown', 'unknown', 'critical']);
 });

@@ -1,0 +1,34 @@
+/** The inputs and the result of the rules that derive the state of a systemd unit from its properties. */
+import type { ItemRecord, ItemState, Observation } from '../items/verdict.ts';
+import type { Unit } from '../types/systemctl.ts';
+
+/** What the rules need to know about the rest of the host. */
+export interface HostState {
+  /** The monotonic clock, which systemd's timestamps use too. */
+  readonly nowMs: number;
+  /** A text that differs in each boot. */
+  readonly bootId: string;
+  /** The timers that start the unit. */
+  readonly timers: readonly Unit[];
+  /** Whether another unit is active, or is a target that systemd is about to reach. */
+  isActive(name: string): boolean;
+}
+
+/** Facts from an earlier run of the check that systemd no longer shows. They are saved as JSON. */
+export interface LastSeen {
+  readonly bootId: string;
+  /** Whether the unit was enabled at some time in that boot. */
+  readonly wasEnabled: boolean;
+  /** The start time of the run that has failed, or ''. After `systemctl reset-failed`, that run looks like a success. */
+  readonly failedStart: string;
+}
+
+export interface UnitHistory {
+  readonly record: ItemRecord | undefined;
+  readonly lastSeen: LastSeen | undefined;
+}
+
+export interface UnitObservation extends Omit<Observation, 'state'> {
+  /** `removed` means that the unit does not run, and that nothing asks for it any more. */
+  readonly state: ItemState | 'removed';
+}
