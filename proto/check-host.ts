@@ -237,6 +237,10 @@ export interface HostMount {
   readonly device: string;
   /** The folder of the file system that is mounted. It is `/`, except for bind mounts and Btrfs subvolumes. */
   readonly root: string;
+  /** The options of the file system, as opposed to those of the mount. Examples: `ro`, `subvolid=256`. */
+  readonly fileSystemOptions: readonly string[];
+  /** Whether the type of the file system is always read-only, as for a snap or a DVD. */
+  readonly isImage: boolean;
   /**
    * Whether the host cannot write to this mount. False if the mount is writable for the host, and only the
    * agent's systemd sandbox has made it read-only.
@@ -244,6 +248,17 @@ export interface HostMount {
   readonly isReadOnly: boolean;
   /** Whether the file system is read-only although the mount is not. The kernel does that after a disk error. */
   readonly isReadOnlyAfterError: boolean;
+}
+
+/** The size of a file system, as `df` shows it. */
+export interface DiskSpace {
+  /** The measured path, with all symbolic links resolved. */
+  readonly real: string;
+  readonly totalBytes: number;
+  readonly freeBytes: number;
+  /** Total number of inodes, or 0 if the file system does not report inodes. */
+  readonly totalInodes: number;
+  readonly freeInodes: number;
 }
 
 /** A line of /etc/fstab. */
@@ -282,26 +297,12 @@ export interface HostFacts {
    * without /proc and /etc/fstab.
    */
   mounts(): Promise<MountTable>;
-  /**
-   * Returns the space and inodes of the file system that holds the path. In `memory` it records the mount of the path, so
-   * that a later call notices when that mount is gone or has become read-only.
-   */
-  disk(
-    path: string,
-    signal?: LightAbortSignal,
-    memory?: CheckMemory,
-  ): Promise<{
-    readonly totalBytes: number;
-    readonly freeBytes: number;
-    /** Total number of inodes, or 0 if the file system does not report inodes. */
-    readonly totalInodes: number;
-    readonly freeInodes: number;
-    /**
-     * Describes a problem with the mount: the path is not on the expected file system, or the file system has become
-     * read-only. Null if there is no problem.
-     */
-    readonly mountProblem: string | null;
-  }>;
+  /** Returns the space and inodes of the file system that holds the path. Rejects if `stat` fails for the path. */
+  disk(path: string, signal?: LightAbortSignal): Promise<DiskSpace>;
+  /** Reads a file below /proc or /sys. Returns '' if the file is missing or not readable. */
+  kernelFile(path: string): Promise<string>;
+  /** Lists the folders and links in a folder below /proc or /sys. Empty if that folder is missing or not readable. */
+  kernelFolders(path: string): Promise<readonly string[]>;
   memory(): Promise<{ readonly totalBytes: number; readonly availableBytes: number }>;
   /** Returns the load averages of the host and its number of CPUs, including those that the agent may not use. */
   load(): Promise<{

@@ -1,27 +1,22 @@
 /** Reads facts about this host for checks: disks, memory, load, files, users. */
 import { createHash } from 'node:crypto';
-import { constants, createReadStream } from 'node:fs';
-import { readFile, statfs } from 'node:fs/promises';
+import { constants, createReadStream, existsSync } from 'node:fs';
+import { readdir, readFile, statfs } from 'node:fs/promises';
 import os from 'node:os';
-import { posix } from 'node:path';
 import { pipeline } from 'node:stream/promises';
-import type { FileFacts, HostFacts } from '../../proto/check-host.ts';
+import type { DiskSpace, FileFacts, HostFacts } from '../../proto/check-host.ts';
 import { unlessOutOfFiles } from '../open-file-limits.ts';
-import { hostMounts, mountProblem, ownMounts } from './mounts.ts';
+import { hostMounts, ownMounts, readOptional } from './mounts.ts';
 import { accessPath, firstLine, isDirectlyAccessible, type PathOperation } from './path-access.ts';
 import type { HostProcesses } from './process/processes.ts';
 
 export function hostFacts(processes: Pick<HostProcesses, 'list'>): HostFacts {
-  const mounts = hostMounts();
   return {
-    mounts,
-    async disk(path, signal, checkMemory) {
-      const { real, ...space } = await accessPath(path, diskSpace, signal);
-      // Read the list of mounts only after accessing the path, because the access may have made an
-      // automounter mount the file system.
-      const problem = mountProblem({ named: posix.resolve(path), real }, await mounts(), checkMemory);
-      return { ...space, mountProblem: problem };
-    },
+    mounts: hostMounts(),
+    disk: (path, signal) => accessPath(path, diskSpace, signal),
+    // Most hosts lack the files of md and ZFS. `existsSync` takes far less CPU time than a read that fails.
+    kernelFile: async (path) => (existsSync(path) ? readOptional(path) : ''),
+    kernelFolders,
     memory,
     load,
     file: (path, signal) => accessPath(path, fileFacts, signal),
@@ -34,7 +29,13 @@ export function hostFacts(processes: Pick<HostProcesses, 'list'>): HostFacts {
   };
 }
 
-const diskSpace: PathOperation<ReturnType<typeof spaceOf>> = {
+async function kernelFolders(path: string): Promise<string[]> {
+  if (!existsSync(path)) return [];
+  const entries = await readdir(path, { withFileTypes: true }).catch(unlessOutOfFiles([]));
+  return entries.filter((entry) => !entry.isFile()).map(({ name }) => name);
+}
+
+const diskSpace: PathOperation<DiskSpace> = {
   async direct(path) {
     const { bsize, blocks, bfree, bavail, files, ffree } = await statfs(path);
     return spaceOf(path, [bsize, blocks, bfree, bavail, files, ffree]);

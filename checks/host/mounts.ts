@@ -1,12 +1,10 @@
-/**
- * Parses the list of mounted file systems (proc_pid_mountinfo(5)), and compares it with what the host is configured to
- * mount (fstab(5)).
- */
+/** Reads the mounted file systems (proc_pid_mountinfo(5)), and what the host is configured to mount (fstab(5)). */
 import fs from 'node:fs';
 import { posix } from 'node:path';
 import { promisify } from 'node:util';
-import type { CheckMemory, FstabEntry, HostMount, MountTable } from '../../proto/check-host.ts';
+import type { FstabEntry, HostMount, MountTable } from '../../proto/check-host.ts';
 import { sharePending } from '../../proto/share-pending.ts';
+import { innermost } from '../mount-points.ts';
 import { unlessOutOfFiles } from '../open-file-limits.ts';
 
 /** One mounted file system, as a line of /proc/PID/mountinfo describes it. */
@@ -53,7 +51,7 @@ export function parseMountinfo(text: string): Mount[] {
 const readFile = promisify(fs.readFile);
 
 /** Reads a file that some systems lack. Callers that ask at the same time share one read. */
-const readOptional = sharePending((path) => readFile(path, 'utf8').catch(unlessOutOfFiles('')));
+export const readOptional = sharePending((path) => readFile(path, 'utf8').catch(unlessOutOfFiles('')));
 
 let lastOwn = { text: '', mounts: [] as readonly Mount[] };
 
@@ -145,73 +143,11 @@ function toHostMount(mount: Mount, isMountReadOnly = mount.options.includes('ro'
     source,
     device,
     root,
+    fileSystemOptions,
+    isImage: readOnlyTypes.test(type),
     isReadOnly: refusesWrites || isMountReadOnly,
     isReadOnlyAfterError: refusesWrites && options.includes('rw') && !isNeverWritable,
   };
-}
-
-/**
- * The mount that held a checked path when the mount was last found healthy. A later run compares with it to
- * notice that the file system was unmounted or has become read-only.
- */
-interface SeenMount extends Pick<HostMount, 'path' | 'source'> {
-  readonly isWritable: boolean;
-}
-
-/** Maximum number of paths whose mounts one check remembers. Only a check with a pattern has more than one path. */
-const seenMountsMax = 256;
-
-/**
- * Describes what is wrong with the mount that should contain a path, or returns null if nothing is wrong. `named` is the
- * absolute path as the check names it, and `real` is the same path with symbolic links resolved. Updates `memory`.
- */
-export function mountProblem(
-  { named, real }: { readonly named: string; readonly real: string },
-  { mounts, fstab }: MountTable,
-  memory: CheckMemory = new Map(),
-): string | null {
-  const mount = innermost(mounts, real);
-  if (mount === undefined) return null;
-  // Find the line of /etc/fstab for this path. The line may name a symbolic link instead of the real path,
-  // because `mount` follows links.
-  const entry = innermost(
-    fstab.map((each) => (each.path === named ? { ...each, path: real } : each)),
-    real,
-  );
-  const seen = memory.get(named) as SeenMount | undefined;
-  const isMissing = ({ path }: { readonly path: string }) =>
-    contains(path, real) && path.length > mount.path.length;
-  if (entry && isMissing(entry))
-    return `nothing is mounted at ${entry.path}, but /etc/fstab has an entry for it`;
-  // Report a file system that was mounted here before and is gone now, unless an automounter manages it. An
-  // automounter unmounts idle file systems, and mounts them again at the next access.
-  if (seen && isMissing(seen) && mount.type !== 'autofs')
-    return `nothing is mounted at ${seen.path}, where ${seen.source} was mounted before`;
-  const mode = entry?.path === mount.path ? modeOf(entry) : null;
-  if (mount.isReadOnly && mode !== 'ro' && !readOnlyTypes.test(mount.type)) {
-    if (mount.isReadOnlyAfterError)
-      return 'the file system has become read-only, probably after a disk error (see dmesg)';
-    if (mode === 'rw') return 'the file system is mounted read-only, but /etc/fstab says read-write';
-    if (seen?.isWritable && seen.path === mount.path && seen.source === mount.source)
-      return 'the file system has become read-only';
-  }
-  memory.set(named, {
-    path: mount.path,
-    source: mount.source,
-    isWritable: !mount.isReadOnly,
-  } satisfies SeenMount);
-  if (memory.size > seenMountsMax) memory.delete(memory.keys().next().value!);
-  return null;
-}
-
-/**
- * Whether a line of /etc/fstab asks for a read-only or a writable mount. Returns null for a bind mount without `ro` or
- * `rw`, because such a mount is read-only whenever its source is.
- */
-function modeOf({ options }: FstabEntry): 'ro' | 'rw' | null {
-  if (options.includes('ro')) return 'ro';
-  const isBind = options.includes('bind') || options.includes('rbind');
-  return isBind && !options.includes('rw') ? null : 'rw';
 }
 
 export function parseFstab(text: string): FstabEntry[] {
@@ -220,26 +156,6 @@ export function parseFstab(text: string): FstabEntry[] {
     if (source.startsWith('#') || !path.startsWith('/') || type === 'swap') return [];
     return { path: posix.resolve(path), type, source, options: options.split(',') };
   });
-}
-
-/** Whether `path` is `folder` or lies below it. */
-export function contains(folder: string, path: string): boolean {
-  return folder === '/' || path === folder || path.startsWith(`${folder}/`);
-}
-
-/**
- * Returns the entry with the longest mount point that contains `path`. If several entries share that mount point, the
- * last wins, because a later mount hides earlier mounts.
- */
-export function innermost<Entry extends { readonly path: string }>(
-  entries: readonly Entry[],
-  path: string,
-): Entry | undefined {
-  let best: Entry | undefined;
-  for (const entry of entries) {
-    if (contains(entry.path, path) && entry.path.length >= (best?.path.length ?? 0)) best = entry;
-  }
-  return best;
 }
 
 /** Decodes the octal escapes that mountinfo and fstab use for spaces and backslashes, such as `\040`. */

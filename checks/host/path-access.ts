@@ -16,7 +16,8 @@ import { FileSystemHangError } from '../../proto/check-host.ts';
 import type { LightAbortSignal } from '../../proto/light-abort.ts';
 import { sharePending } from '../../proto/share-pending.ts';
 import { defaultPath } from '../script/verify-program.ts';
-import { contains, innermost, type Mount, ownMounts } from './mounts.ts';
+import { contains, innermost } from '../mount-points.ts';
+import { type Mount, ownMounts } from './mounts.ts';
 
 /**
  * An operation on a file, such as reading it, in two versions: one for the agent's own process, and one for a
@@ -216,10 +217,14 @@ function follow(link: string, target: string, rest: readonly string[]): string {
  * The script prints a dot for each of these paths that is not a symbolic link, so that the agent can tell on
  * which mount the child hangs. Then it prints a colon, followed by the target of the first link or, if there
  * is no link, by the output of the command.
+ *
+ * As in the agent's own process, the access fails if the path does not answer `stat`. The command alone may not notice
+ * that: XFS answers `statfs` normally after it has shut down.
  */
 const childScript = `
 while [ "$1" != -- ]; do
   if [ -L "$1" ]; then printf :; exec readlink "$1"; fi
+  [ "$2" != -- ] || [ -e "$1" ] || stat "$1" >/dev/null || exit
   printf .; shift
 done
 shift; printf :; exec "$@"`;

@@ -1,49 +1,107 @@
-/** Checks how full a file system is, in bytes and inodes, and whether it is mounted as /etc/fstab says. */
-import type { HostFacts } from '../../proto/check-host.ts';
-import { messageOf } from '../../proto/errors.ts';
-import type { Clock } from '../../proto/host.ts';
-import type { SpecOf } from '../../proto/schema/definitions.ts';
-import { findOpenFileError } from '../open-file-limits.ts';
-import { type CheckResult, type CheckType, critical, type RunContext } from './check-type.ts';
-import { compareToThresholds, metric, sizeText } from './thresholds.ts';
-import { accessFiles } from './timeout.ts';
-
-export function diskCheck(facts: Pick<HostFacts, 'disk'>, clock: Clock): CheckType<SpecOf<'disk'>> {
-  return { run: (spec, context) => judgeDisk(facts, clock, spec, context) };
-}
-
 /**
- * Judges the file system that contains `path`. The result is critical if the file system is not mounted, has become
- * read-only or does not respond within the timeout of `context`. Otherwise the thresholds decide. It never rejects, and
- * may be called for many paths at the same time.
+ * The check type `disk`, for one path or for a pattern such as `*`. It finds the file systems, pools, RAID arrays and
+ * quotas that the check selects. The files in `disk/` observe each of these kinds.
  */
-export async function judgeDisk(
-  facts: Pick<HostFacts, 'disk'>,
-  clock: Clock,
-  {
-    path,
-    warningPercent,
-    criticalPercent,
-  }: Pick<SpecOf<'disk'>, 'path' | 'warningPercent' | 'criticalPercent'>,
-  context: RunContext,
-): Promise<CheckResult> {
-  try {
-    const disk = await accessFiles(clock, context, (signal) => facts.disk(path, signal, context.memory));
-    if (disk.mountProblem !== null) return critical(`Disk ${path}: ${disk.mountProblem}`);
-    const bytes = usedPercent(disk.totalBytes, disk.freeBytes);
-    const inodes = usedPercent(disk.totalInodes, disk.freeInodes);
-    const thresholds = { warning: warningPercent, critical: criticalPercent };
-    const output =
-      `Disk ${path}: ${bytes.toFixed(1)} % of ${sizeText(disk.totalBytes)} used, ${sizeText(disk.freeBytes)} free` +
-      (disk.totalInodes === 0 ? '' : `, ${inodes.toFixed(1)} % of the inodes used`);
-    const metrics = [metric('used', bytes, '%', thresholds), metric('inodes', inodes, '%', thresholds)];
-    return compareToThresholds(Math.max(bytes, inodes), thresholds, output, metrics);
-  } catch (error) {
-    const details = { errorCode: (error as NodeJS.ErrnoException).code ?? null };
-    return critical(`Disk ${path}: ${findOpenFileError(error) ?? messageOf(error)}`, { details });
-  }
+import { posix } from 'node:path';
+import type { HostMount, MountTable } from '../../proto/check-host.ts';
+import { messageOf } from '../../proto/errors.ts';
+import type { ItemPattern } from '../../proto/schema/definitions/pattern.ts';
+import type { SpecOf } from '../../proto/schema/definitions.ts';
+import { joinNames } from '../../proto/text/join-names.ts';
+import { innermost } from '../mount-points.ts';
+import { findOpenFileError } from '../open-file-limits.ts';
+import { type CheckResult, type CheckType, critical, warning } from './check-type.ts';
+import { observeFileSystem, observeUnmounted } from './disk/file-system.ts';
+import { judgeAsItems, judgeAsOne } from './disk/judge.ts';
+import { observeArrays } from './disk/md.ts';
+import { keepSeenMounts } from './disk/mount-state.ts';
+import { type DiskHost, DiskRun, type Storage } from './disk/run.ts';
+import { type Selection, selectByPattern, selectMount } from './disk/selection.ts';
+import { observePools } from './disk/zfs.ts';
+import { foundItems } from './items.ts';
+
+export function diskCheck(host: DiskHost): CheckType<SpecOf<'disk'>> {
+  return {
+    async run(spec, context) {
+      const run = new DiskRun(host, spec, context);
+      try {
+        return await (spec.pattern ? checkPattern(run, spec.pattern) : checkPath(run, posix.resolve(spec.path)));
+      } catch (error) {
+        return critical(`Disk ${spec.path}: ${findOpenFileError(error) ?? messageOf(error)}`);
+      }
+    },
+  };
 }
 
-function usedPercent(total: number, free: number): number {
-  return total === 0 ? 0 : ((total - free) / total) * 100;
+async function checkPath(run: DiskRun, named: string): Promise<CheckResult> {
+  const space = await run.measure(named);
+  // List the mounts only now, because the access may have made an automounter mount the file system.
+  const table = await run.facts.mounts();
+  const mount = innermost(table.mounts, 'real' in space ? space.real : named) ?? unknownMount;
+  keepSeenMounts(run.memory, [named]);
+  const found = await observe(run, selectMount(table, mount, named));
+  const result = judgeAsOne(run, found);
+  return { ...result, output: [result.output, ...run.notes].join('. ') };
+}
+
+/** Stands for the mount of a path on a system without /proc. */
+const unknownMount: HostMount = {
+  path: '/', type: '', source: '', device: '', root: '/', fileSystemOptions: [],
+  isImage: false, isReadOnly: false, isReadOnlyAfterError: false,
+};
+
+async function checkPattern(run: DiskRun, pattern: ItemPattern): Promise<CheckResult> {
+  const table = await run.facts.mounts();
+  if (table.mounts.length === 0)
+    return warning('The file systems cannot be listed: /proc/self/mountinfo is not readable');
+  let selection = await select(run, table, pattern);
+  let found = await observe(run, selection);
+  // The reason for a failure may be that somebody has unmounted a file system during this run.
+  if (found.some(({ aspects }) => Object.values(aspects).some(({ state }) => state === 'broken'))) {
+    const remaining = stillMounted(table, await run.facts.mounts());
+    if (remaining.length < table.mounts.length) {
+      selection = await select(run, { ...table, mounts: remaining }, pattern);
+      found = await observe(run, selection);
+    }
+  }
+  // Forget mounts that are gone. Otherwise a disk that is later mounted read-only on purpose would be reported.
+  keepSeenMounts(run.memory, selection.fileSystems.map(([mount]) => mount.path));
+
+  const { items, unmeasured } = judgeAsItems(run, selection, found);
+  if (unmeasured.length > 0) run.notes.add(`The agent cannot reach or measure ${joinNames(unmeasured)}`);
+  const result = foundItems('file system', items);
+  const metrics = items.flatMap(({ name, metrics = [] }) =>
+    metrics.map((metric) => ({ ...metric, name: `${name} ${metric.name}` })),
+  );
+  return { ...result, output: [result.output, ...run.notes].join('. '), metrics };
+}
+
+/** Selects the mounts. A line of /etc/fstab may name a symbolic link, which then counts as a further mount point. */
+async function select(run: DiskRun, table: MountTable, pattern: ItemPattern): Promise<Selection> {
+  const selection = selectByPattern(table, pattern);
+  if (selection.unmounted.length === 0) return selection;
+  const linked = await Promise.all(
+    selection.unmounted.flat().map(async ({ path }) => {
+      const space = await run.measure(path);
+      const target = table.mounts.find((mount) => 'real' in space && mount.path === space.real);
+      return target ? { ...target, path } : [];
+    }),
+  );
+  return selectByPattern({ ...table, mounts: [...table.mounts, ...linked.flat()] }, pattern);
+}
+
+function stillMounted(before: MountTable, now: MountTable): HostMount[] {
+  const paths = new Set(now.mounts.map(({ path }) => path));
+  return before.mounts.filter(({ path }) => paths.has(path));
+}
+
+/** Observes everything at the same time, so that a file system that hangs does not delay the others. */
+async function observe(run: DiskRun, selection: Selection): Promise<Storage[]> {
+  const found = await Promise.all([
+    ...selection.fileSystems.map((mounts) => observeFileSystem(run, selection, mounts)),
+    ...selection.unmounted.map(observeUnmounted),
+    observePools(run, selection),
+    observeArrays(run, selection),
+  ]);
+  return found.flat();
 }

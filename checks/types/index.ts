@@ -70,7 +70,7 @@ const entries: { readonly [Name in RunnableName]: Entry<SpecOf<Name>> } = {
   icmp: entry('process', () => import('./icmp.ts'), (m, host) => m.icmpCheck(host.sandbox)),
   snmp: entry('network', () => import('./snmp.ts'), (m, host) => m.snmpCheck(host.dialer, host.clock)),
   alias: entry('network', () => import('./alias.ts'), (m, host) => m.aliasCheck(host.aliases)),
-  disk: entry('host', () => import('./disk-pattern.ts'), (m, host) => m.diskOrPatternCheck(host.facts, host.clock)),
+  disk: entry('host', () => import('./disk.ts'), (m, host) => m.diskCheck(host)),
   memory: entry('host', () => import('./memory.ts'), (m, host) => m.memoryCheck(host.facts)),
   load: entry('host', () => import('./load.ts'), (m, host) => m.loadCheck(host.facts)),
   process: entry('host', () => import('./process.ts'), (m, host) => m.processCheck(host.facts, host.clock)),

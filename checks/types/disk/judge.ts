@@ -1,0 +1,94 @@
+/** Turns the observations of a `disk` check into results, and keeps the name of an item for as long as the item fails. */
+import { ItemRecords } from '../../items/records.ts';
+import type { CheckResult, ItemResult } from '../check-type.ts';
+import type { DiskRun, Storage } from './run.ts';
+import { groupBy, type Selection } from './selection.ts';
+
+/** A storage that failed in the previous run, and the name under which it was reported. */
+interface Failure extends Pick<Storage, 'kind' | 'id'> {
+  readonly name: string;
+}
+
+const failuresKey = 'failing-disks';
+
+/** Returns the result of a check that names a path. Everything on which the path depends counts. */
+export function judgeAsOne(run: DiskRun, found: readonly Storage[]): CheckResult {
+  const named = found.map((storage) => ({ ...storage, name: storage.names[0]! }));
+  return combine(judgeAspects(run, named).flatMap(({ results }) => results));
+}
+
+/** Returns the items of a check with a pattern, and the names of the file systems that are only to be mentioned. */
+export function judgeAsItems(run: DiskRun, selection: Selection, found: readonly Storage[]): { items: ItemResult[]; unmeasured: string[] } {
+  const earlier = (run.memory.get(failuresKey) as Failure[] | undefined) ?? [];
+  const before = earlier.filter(({ name }) => !selection.excludes(name));
+  const named = found.map((storage) => ({ ...storage, name: nameOf(storage, before, selection) }));
+  const judged = judgeAspects(run, [...named, ...idleAutomounts(before, selection)]);
+  const failures = judged
+    .filter(({ results }) => results.some(({ status }) => status !== 'passing'))
+    .map(({ kind, id, name }): Failure => ({ kind, id, name }));
+  if (failures.length > 0) run.memory.set(failuresKey, failures);
+  else run.memory.delete(failuresKey);
+
+  const items: ItemResult[] = [];
+  const unmeasured: string[] = [];
+  // A file system and a quota can have the same mount point, and are then one item.
+  for (const group of groupBy(judged, ({ name }) => name)) {
+    const [{ name, kind, aspects }] = group;
+    const result = combine(group.flatMap(({ results }) => results));
+    if (result.status !== 'passing' || before.some((failure) => failure.name === name))
+      items.push({ name, ...result, output: result.output || `No quota limits ${name}` });
+    else if (kind === 'file system' && aspects.space?.state === 'unmeasurable') unmeasured.push(name);
+    else if (kind !== 'quota' || result.metrics?.length) items.push({ name, ...result });
+  }
+  return { items: items.sort((a, b) => (a.name < b.name ? -1 : 1)), unmeasured };
+}
+
+/**
+ * Returns the name under which a storage already fails, or else its best name. The mount point counts before the id,
+ * because disks can swap their device names in a reboot.
+ */
+function nameOf({ kind, id, names }: Storage, before: readonly Failure[], { table }: Selection): string {
+  const ofKind = before.filter((failure) => failure.kind === kind);
+  const failure =
+    ofKind.find(({ name }) => names.includes(name)) ??
+    ofKind.find((each) => each.id === id && !table.mounts.some(({ path }) => path === each.name));
+  return failure?.name ?? names[0]!;
+}
+
+/** Returns the failing file systems that an automounter has unmounted, which neither repairs nor removes them. */
+function idleAutomounts(before: readonly Failure[], { table }: Selection): (Storage & Failure)[] {
+  return before
+    .filter(({ name }) => table.mounts.some(({ path, type }) => path === name && type === 'autofs'))
+    .map((failure) => ({
+      ...failure,
+      names: [failure.name],
+      aspects: { space: { state: 'unmeasurable', output: `Disk ${failure.name} is mounted at its next use` } },
+    }));
+}
+
+/** Adds the result of each aspect, and forgets the records of everything else. */
+function judgeAspects(run: DiskRun, found: readonly (Storage & Failure)[]) {
+  const records = new ItemRecords('disk', run.context);
+  const keys: string[] = [];
+  const judged = found.map((storage) => ({
+    ...storage,
+    results: Object.entries(storage.aspects).map(([aspect, observation]) => {
+      const key = `${storage.kind} ${aspect} ${storage.name}`;
+      keys.push(key);
+      const result = records.judge(key, observation);
+      // `DiskRun.notes` already says what cannot be seen.
+      const isInNotes = observation.state === 'unmeasurable' && result.status === 'passing' && storage.kind === 'quota';
+      return isInNotes ? { ...result, output: '' } : result;
+    }),
+  }));
+  records.keepOnly(keys);
+  return judged;
+}
+
+/** Returns the worst status. If something fails, the output has only the failures, with the worst first. */
+function combine(results: readonly CheckResult[]): CheckResult {
+  const failing = ['critical', 'warning'].flatMap((worst) => results.filter(({ status }) => status === worst));
+  const outputs = (failing.length > 0 ? failing : results).map(({ output }) => output).filter(Boolean);
+  const metrics = groupBy(results.flatMap((result) => result.metrics ?? []), ({ name }) => name).map(([first]) => first);
+  return { status: 'passing', ...failing[0], output: [...new Set(outputs)].join('. '), metrics };
+}

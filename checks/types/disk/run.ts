@@ -1,0 +1,72 @@
+/** What the parts of a `disk` check share during one run. */
+import type { CheckMemory, DiskSpace, HostFacts } from '../../../proto/check-host.ts';
+import { messageOf } from '../../../proto/errors.ts';
+import type { Clock } from '../../../proto/host.ts';
+import type { SpecOf } from '../../../proto/schema/definitions.ts';
+import type { Observation } from '../../items/verdict.ts';
+import { findOpenFileError } from '../../open-file-limits.ts';
+import type { Sandbox } from '../../script/sandbox.ts';
+import type { RunContext } from '../check-type.ts';
+import type { ValueThresholds } from '../thresholds.ts';
+import { accessFiles } from '../timeout.ts';
+
+export interface DiskHost {
+  readonly facts: Pick<HostFacts, 'disk' | 'mounts' | 'kernelFile' | 'kernelFolders'>;
+  readonly sandbox: Pick<Sandbox, 'run'>;
+  readonly clock: Clock;
+}
+
+/** Something that a person repairs as a whole. */
+export interface Storage {
+  readonly kind: 'file system' | 'pool' | 'array' | 'quota';
+  /** Identifies the storage among those of its kind, even if its mount points change. */
+  readonly id: string;
+  /** The possible names of its item, such as mount points, with the best name first. */
+  readonly names: readonly string[];
+  /**
+   * The observations, by what they are about, such as `space` or `devices`. Each aspect has its own record, so that free
+   * space does not end the problem of a mirror whose devices cannot be seen right now.
+   */
+  readonly aspects: Readonly<Record<string, Observation>>;
+}
+
+/** The observation of an aspect that works, and that the output need not mention. */
+export const noProblem: Observation = { state: 'working', output: '' };
+
+export interface AccessFailure {
+  readonly errorCode: string | null;
+  readonly reason: string;
+}
+
+export class DiskRun {
+  readonly host: DiskHost;
+  readonly facts: DiskHost['facts'];
+  readonly context: RunContext;
+  readonly memory: CheckMemory;
+  readonly thresholds: ValueThresholds;
+  /** Sentences for the output of the check, which say what the agent cannot see. */
+  readonly notes = new Set<string>();
+  readonly #measured = new Map<string, Promise<DiskSpace | AccessFailure>>();
+
+  constructor(host: DiskHost, spec: SpecOf<'disk'>, context: RunContext) {
+    this.host = host;
+    this.facts = host.facts;
+    this.context = context;
+    this.memory = context.memory ?? new Map();
+    this.thresholds = { warning: spec.warningPercent, critical: spec.criticalPercent };
+  }
+
+  /** Measures the file system that holds `path`, once in a run and within the timeout of the check. Never rejects. */
+  measure(path: string): Promise<DiskSpace | AccessFailure> {
+    const measured =
+      this.#measured.get(path) ??
+      accessFiles(this.host.clock, this.context, (signal) => this.facts.disk(path, signal)).catch(
+        (error: NodeJS.ErrnoException) => ({
+          errorCode: error.code ?? null,
+          reason: findOpenFileError(error) ?? messageOf(error),
+        }),
+      );
+    this.#measured.set(path, measured);
+    return measured;
+  }
+}
