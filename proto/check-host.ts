@@ -32,10 +32,13 @@ export class NetworkError extends Error {
 export class FileSystemHangError extends Error {
   override readonly name = 'FileSystemHangError';
   readonly code = 'ETIMEDOUT';
+  /** The mount point, if it is known. */
+  readonly path: string | undefined;
 
   /** `mount` is the mount that hangs, if it is known. */
   constructor(mount?: Pick<HostMount, 'path' | 'source'>) {
     super(`the file system ${mount ? `at ${mount.path} (${mount.source}) ` : ''}did not respond`);
+    this.path = mount?.path;
   }
 }
 

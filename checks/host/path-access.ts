@@ -336,12 +336,12 @@ function runChild(
 /** Converts a message such as `stat: cannot statx '/a': No such file or directory` to the error that Node.js would throw. */
 function childError(message: string, path: string): Error {
   const error = systemError(message.split(': ').at(-1)!.toLowerCase(), path);
-  return error.code === undefined ? new Error(message) : error;
+  return error.code === undefined ? Object.assign(new Error(message), { path }) : error;
 }
 
 function systemError(description: string, path: string): NodeJS.ErrnoException {
   const [code] = [...getSystemErrorMap().values()].find(([, text]) => text === description) ?? [];
-  return Object.assign(new Error(`${code}: ${description}, '${path}'`), { code });
+  return Object.assign(new Error(`${code}: ${description}, '${path}'`), { code, path });
 }
 
 function tooManyLinks(path: string): Error {

@@ -1,6 +1,6 @@
 /**
  * The check type `disk`, for one path or for a pattern such as `*`. It finds the file systems, pools, RAID arrays and
- * quotas that the check selects. The files in `disk/` observe each of these kinds.
+ * quotas that the check selects. The files in `checks/disks/` observe each of these kinds.
  */
 import { posix } from 'node:path';
 import type { HostMount, MountTable } from '../../proto/check-host.ts';
@@ -11,13 +11,13 @@ import { joinNames } from '../../proto/text/join-names.ts';
 import { innermost } from '../mount-points.ts';
 import { findOpenFileError } from '../open-file-limits.ts';
 import { type CheckResult, type CheckType, critical, warning } from './check-type.ts';
-import { observeFileSystem, observeUnmounted } from './disk/file-system.ts';
-import { judgeAsItems, judgeAsOne } from './disk/judge.ts';
-import { observeArrays } from './disk/md.ts';
-import { keepSeenMounts } from './disk/mount-state.ts';
-import { type DiskHost, DiskRun, type Storage } from './disk/run.ts';
-import { type Selection, selectByPattern, selectMount } from './disk/selection.ts';
-import { observePools } from './disk/zfs.ts';
+import { observeFileSystem, observeUnmounted } from '../disks/file-system.ts';
+import { judgeAsItems, judgeAsOne } from '../disks/judge.ts';
+import { observeArrays } from '../disks/md.ts';
+import { keepSeenMounts } from '../disks/mount-state.ts';
+import { type DiskHost, DiskRun, type Storage } from '../disks/run.ts';
+import { type Selection, selectByPattern, selectMount } from '../disks/selection.ts';
+import { observePools } from '../disks/zfs.ts';
 import { foundItems } from './items.ts';
 
 export function diskCheck(host: DiskHost): CheckType<SpecOf<'disk'>> {
@@ -37,7 +37,7 @@ async function checkPath(run: DiskRun, named: string): Promise<CheckResult> {
   const space = await run.measure(named);
   // List the mounts only now, because the access may have made an automounter mount the file system.
   const table = await run.facts.mounts();
-  const mount = innermost(table.mounts, 'real' in space ? space.real : named) ?? unknownMount;
+  const mount = innermost(table.mounts, space.real) ?? unknownMount;
   keepSeenMounts(run.memory, [named]);
   const found = await observe(run, selectMount(table, mount, named));
   const result = judgeAsOne(run, found);
@@ -65,7 +65,7 @@ async function checkPattern(run: DiskRun, pattern: ItemPattern): Promise<CheckRe
     }
   }
   // Forget mounts that are gone. Otherwise a disk that is later mounted read-only on purpose would be reported.
-  keepSeenMounts(run.memory, selection.fileSystems.map(([mount]) => mount.path));
+  keepSeenMounts(run.memory, selection.fileSystems.flat().map(({ path }) => path));
 
   const { items, unmeasured } = judgeAsItems(run, selection, found);
   if (unmeasured.length > 0) run.notes.add(`The agent cannot reach or measure ${joinNames(unmeasured)}`);
@@ -83,7 +83,7 @@ async function select(run: DiskRun, table: MountTable, pattern: ItemPattern): Pr
   const linked = await Promise.all(
     selection.unmounted.flat().map(async ({ path }) => {
       const space = await run.measure(path);
-      const target = table.mounts.find((mount) => 'real' in space && mount.path === space.real);
+      const target = table.mounts.find((mount) => mount.path === space.real);
       return target ? { ...target, path } : [];
     }),
   );

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import * as mountState from '../../../checks/disks/mount-state.ts';
 import * as mounts from '../../../checks/host/mounts.ts';
 import type { CheckMemory } from '../../../proto/check-host.ts';
 
@@ -10,7 +11,7 @@ function mountProblem(path: string, own: string, fstab: string, init = own, memo
     mounts: new HostView().mountsOf(parseMountinfo(own), parseMountinfo(init)),
     fstab: parseFstab(fstab),
   };
-  return mounts.mountProblem({ named: path, real: path }, table, memory);
+  return mountState.mountProblem({ named: path, real: path }, table, memory);
 }
 
 const mountinfo = (mounts: Record<string, string>) =>
@@ -93,8 +94,8 @@ test('a mount point of /etc/fstab must be mounted, even with noauto, a slash at 
     mounts: new HostView().mountsOf(parseMountinfo(mountinfo(healthy)), []),
     fstab: parseFstab('a /link xfs rw'),
   };
-  expect(mounts.mountProblem({ named: '/link', real: '/data' }, table)).toBeNull();
-  expect(mounts.mountProblem({ named: '/link', real: '/other' }, table)).toMatch(
+  expect(mountState.mountProblem({ named: '/link', real: '/data' }, table)).toBeNull();
+  expect(mountState.mountProblem({ named: '/link', real: '/other' }, table)).toMatch(
     /nothing is mounted at \/other/,
   );
 });

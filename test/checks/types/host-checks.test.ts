@@ -6,6 +6,7 @@ import { loadCheck } from '../../../checks/types/load.ts';
 import { memoryCheck } from '../../../checks/types/memory.ts';
 import type { CheckTypeName, SpecOf } from '../../../proto/schema/definitions.ts';
 import { VirtualClock, wallStartMs } from '../../sim/machine/clock.ts';
+import { diskHost } from '../disks/replay.ts';
 import { define } from '../fakes.ts';
 import { context } from '../real-host.ts';
 
@@ -27,10 +28,10 @@ test.each([
       freeBytes: (100 - bytes) * GiB,
       totalInodes: 1_000,
       freeInodes: 1_000 - inodes * 10,
-      mountProblem: null,
+      real: '/',
     }),
   };
-  const result = await diskCheck(facts, new VirtualClock()).run(spec({ disk: '/' }), context());
+  const result = await diskCheck(diskHost(facts, new VirtualClock())).run(spec({ disk: '/' }), context());
   expect(result).toMatchObject({ status, metrics: [{ name: 'used', value: bytes }, { name: 'inodes' }] });
   expect(result.output).toBe(
     `Disk /: ${bytes}.0 % of 100 GiB used, ${(100 - bytes) >= 100 ? '100' : (100 - bytes).toFixed(1)} GiB free, ${inodes}.0 % of the inodes used`,
@@ -39,27 +40,16 @@ test.each([
 
 test('disk: a file system without inodes, one that is gone, and one that hangs', async () => {
   const clock = new VirtualClock();
-  const empty = { totalBytes: GiB, freeBytes: GiB, totalInodes: 0, freeInodes: 0, mountProblem: null };
+  const empty = { totalBytes: GiB, freeBytes: GiB, totalInodes: 0, freeInodes: 0, real: '/' };
   const endless = { disk: async () => empty };
-  expect((await diskCheck(endless, clock).run(spec({ disk: '/' }), context())).status).toBe('passing');
-  expect((await diskCheck({ disk: gone }, clock).run(spec({ disk: '/x' }), context())).output).toBe(
+  expect((await diskCheck(diskHost(endless, clock)).run(spec({ disk: '/' }), context())).status).toBe('passing');
+  expect((await diskCheck(diskHost({ disk: gone }, clock)).run(spec({ disk: '/x' }), context())).output).toBe(
     'Disk /x: ENOENT: no such file',
   );
   const hanging = { disk: () => new Promise<never>(() => {}) };
-  const run = diskCheck(hanging, clock).run(spec({ disk: '/' }), context({ timeoutMs: 5_000 }));
+  const run = diskCheck(diskHost(hanging, clock)).run(spec({ disk: '/' }), context({ timeoutMs: 5_000 }));
   clock.runFor(5_000);
   expect((await run).output).toBe('Disk /: the file system did not respond within 5000 ms');
-});
-
-test('disk: a file system with a mount problem is critical', async () => {
-  const disk = async () => ({
-    ...{ totalBytes: GiB, freeBytes: GiB, totalInodes: 0, freeInodes: 0 },
-    mountProblem: 'nothing is mounted',
-  });
-  expect(await diskCheck({ disk }, new VirtualClock()).run(spec({ disk: '/x' }), context())).toMatchObject({
-    status: 'critical',
-    output: 'Disk /x: nothing is mounted',
-  });
 });
 
 test.each([

@@ -1,14 +1,15 @@
 /** What the parts of a `disk` check share during one run. */
-import type { CheckMemory, DiskSpace, HostFacts } from '../../../proto/check-host.ts';
-import { messageOf } from '../../../proto/errors.ts';
-import type { Clock } from '../../../proto/host.ts';
-import type { SpecOf } from '../../../proto/schema/definitions.ts';
-import type { Observation } from '../../items/verdict.ts';
-import { findOpenFileError } from '../../open-file-limits.ts';
-import type { Sandbox } from '../../script/sandbox.ts';
-import type { RunContext } from '../check-type.ts';
-import type { ValueThresholds } from '../thresholds.ts';
-import { accessFiles } from '../timeout.ts';
+import type { CheckMemory, DiskSpace, HostFacts } from '../../proto/check-host.ts';
+import { messageOf } from '../../proto/errors.ts';
+import type { Clock } from '../../proto/host.ts';
+import type { SpecOf } from '../../proto/schema/definitions.ts';
+import type { Observation } from '../items/verdict.ts';
+import { contains } from '../mount-points.ts';
+import { findOpenFileError } from '../open-file-limits.ts';
+import type { Sandbox } from '../script/sandbox.ts';
+import type { RunContext } from '../types/check-type.ts';
+import type { ValueThresholds } from '../types/thresholds.ts';
+import { accessFiles } from '../types/timeout.ts';
 
 export interface DiskHost {
   readonly facts: Pick<HostFacts, 'disk' | 'mounts' | 'kernelFile' | 'kernelFolders'>;
@@ -34,6 +35,8 @@ export interface Storage {
 export const noProblem: Observation = { state: 'working', output: '' };
 
 export interface AccessFailure {
+  /** The path, or the place of the failure if a symbolic link has led elsewhere. */
+  readonly real: string;
   readonly errorCode: string | null;
   readonly reason: string;
 }
@@ -62,6 +65,7 @@ export class DiskRun {
       this.#measured.get(path) ??
       accessFiles(this.host.clock, this.context, (signal) => this.facts.disk(path, signal)).catch(
         (error: NodeJS.ErrnoException) => ({
+          real: error.path === undefined || contains(error.path, path) ? path : error.path,
           errorCode: error.code ?? null,
           reason: findOpenFileError(error) ?? messageOf(error),
         }),

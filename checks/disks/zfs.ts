@@ -1,7 +1,7 @@
 /** Observes ZFS. The datasets of a pool share its space and devices, so the pool is one item. Only a quota fails by itself. */
-import type { HostMount } from '../../../proto/check-host.ts';
-import { joinNames } from '../../../proto/text/join-names.ts';
-import type { Observation } from '../../items/verdict.ts';
+import type { HostMount } from '../../proto/check-host.ts';
+import { joinNames } from '../../proto/text/join-names.ts';
+import type { Observation } from '../items/verdict.ts';
 import { accessFileSystem } from './file-system.ts';
 import { type DiskRun, noProblem, type Storage } from './run.ts';
 import { type Group, isDataset, type Selection } from './selection.ts';
@@ -94,7 +94,7 @@ function exactSpace({ properties }: PoolFacts, pool: string, name: string): Spac
 async function measureDatasets(run: DiskRun, { table }: Selection, pool: string): Promise<Map<string, Space>> {
   const mounts = table.mounts.filter((mount) => isDataset(mount) && poolOf(mount) === pool);
   const spaces = await Promise.all(mounts.map(({ path }) => run.measure(path)));
-  return new Map(spaces.flatMap((space, at) => ('real' in space ? [[mounts[at]!.source, space]] : [])));
+  return new Map(spaces.flatMap((space, at) => ('freeBytes' in space ? [[mounts[at]!.source, space]] : [])));
 }
 
 function observeHealth(pool: string, { state, faults }: PoolFacts): Observation {

@@ -1,8 +1,8 @@
 /** Decides which mounts a `disk` check examines, and which of them belong to the same file system. */
-import type { FstabEntry, HostMount, MountTable } from '../../../proto/check-host.ts';
-import type { ItemPattern } from '../../../proto/schema/definitions/pattern.ts';
-import { innermost } from '../../mount-points.ts';
-import { selectorOf } from '../items.ts';
+import type { FstabEntry, HostMount, MountTable } from '../../proto/check-host.ts';
+import type { ItemPattern } from '../../proto/schema/definitions/pattern.ts';
+import { innermost } from '../mount-points.ts';
+import { selectorOf } from '../types/items.ts';
 
 /**
  * The types of file systems that a pattern such as `disk: "*"` skips, because they are not real disks. All

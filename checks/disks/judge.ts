@@ -1,6 +1,6 @@
 /** Turns the observations of a `disk` check into results, and keeps the name of an item for as long as the item fails. */
-import { ItemRecords } from '../../items/records.ts';
-import type { CheckResult, ItemResult } from '../check-type.ts';
+import { ItemRecords } from '../items/records.ts';
+import type { CheckResult, ItemResult } from '../types/check-type.ts';
 import type { DiskRun, Storage } from './run.ts';
 import { groupBy, type Selection } from './selection.ts';
 

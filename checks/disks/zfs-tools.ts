@@ -1,5 +1,5 @@
 /** Reads the health and space of a ZFS pool, from /proc and with the programs `zpool` and `zfs`. */
-import { textOf } from '../../output-buffer.ts';
+import { textOf } from '../output-buffer.ts';
 import type { DiskRun } from './run.ts';
 
 /** OpenZFS has a folder for each imported pool here, which every user may read. zfs-fuse has none. */
@@ -27,7 +27,7 @@ export async function readPool(run: DiskRun, pool: string, datasets: readonly st
   // On a suspended pool, the programs can hang in a way that no signal ends.
   if (hasFailed(state)) return fromKernel;
 
-  const isDeviceHidden = state !== '' && !('real' in (await run.measure('/dev/zfs')));
+  const isDeviceHidden = state !== '' && !('freeBytes' in (await run.measure('/dev/zfs')));
   const get = ['zfs', 'get', '-Hp', '-o', 'name,property,value', 'used,available,referenced,quota,refquota'];
   const answer = isDeviceHidden ? 'no access to /dev/zfs' : await runTool(run, [...get, ...new Set([pool, ...datasets])]);
   const properties = new Map(

@@ -1,11 +1,11 @@
 /** Observes one file system: the state of all its mounts, whether it responds, and its space. */
-import type { DiskSpace, FstabEntry, HostMount } from '../../../proto/check-host.ts';
-import { joinNames } from '../../../proto/text/join-names.ts';
-import type { Observation } from '../../items/verdict.ts';
+import type { DiskSpace, FstabEntry, HostMount } from '../../proto/check-host.ts';
+import { joinNames } from '../../proto/text/join-names.ts';
+import type { Observation } from '../items/verdict.ts';
 import { observeBtrfs } from './btrfs.ts';
 import { isReadOnlyEverywhere, mountProblem } from './mount-state.ts';
 import { type AccessFailure, type DiskRun, noProblem, type Storage } from './run.ts';
-import type { Group, Selection } from './selection.ts';
+import { type Group, isDataset, type Selection } from './selection.ts';
 import { observeSpace } from './space.ts';
 
 /** Maximum number of mount points of one file system that are tried. Each attempt may need a child process. */
@@ -42,21 +42,25 @@ export async function accessFileSystem(run: DiskRun, { table, named }: Selection
   const paths = named === null ? mounts.map((mount) => mount.path) : [named];
   let path = paths[0]!;
   let measured = await run.measure(path);
-  const real = 'real' in measured ? measured.real : path;
+  const { real } = measured;
   for (const other of paths.slice(1, attemptsMax)) {
-    if ('real' in measured || !isOutOfReach(measured)) break;
+    if ('freeBytes' in measured || !isOutOfReach(measured)) break;
     const next = await run.measure(other);
-    if ('real' in next || !isOutOfReach(next)) [path, measured] = [other, next];
+    if ('freeBytes' in next || !isOutOfReach(next)) [path, measured] = [other, next];
   }
 
-  // Compare only the first mount with earlier runs. A further bind mount is often made read-only after it was created.
-  const problems = paths.map((each, at) =>
-    at === 0 ? mountProblem({ named: each, real }, table, run.memory) : mountProblem({ named: each, real: each }, table),
-  );
+  // Making a ZFS dataset, or only some mounts of a file system, read-only is a setting and no fault.
+  const isSetting = named === null && (isDataset(mounts[0]) || mounts.some(({ isReadOnly }) => !isReadOnly));
+  const problems = paths.map((each, at) => {
+    if (isSetting) run.memory.delete(each);
+    // One remembered mount is enough, and a file system can have thousands.
+    const memory = at === 0 || run.memory.has(each) ? run.memory : undefined;
+    return mountProblem({ named: each, real: at === 0 ? real : each }, table, memory);
+  });
   const at = problems.findIndex((problem) => problem !== null);
   const mount: Observation = at === -1 ? noProblem : { state: 'broken', output: `Disk ${paths[at]}: ${problems[at]}` };
 
-  if ('real' in measured && measured.totalBytes > 0) return { path, mount, space: measured, access: noProblem };
+  if ('freeBytes' in measured && measured.totalBytes > 0) return { path, mount, space: measured, access: noProblem };
   const isExpected = named !== null || table.fstab.some((entry) => paths.includes(entry.path));
   return { path, mount, space: null, access: observeFailure(path, mounts[0], measured, isExpected) };
 }
@@ -73,7 +77,7 @@ function observeFailure(path: string, { type }: HostMount, measured: DiskSpace |
   const unmeasurable = (reason: string): Observation => ({
     state: 'unmeasurable', isExpected, output: `Disk ${path} cannot be measured: ${reason}`,
   });
-  if ('real' in measured) return unmeasurable('the file system reports no size');
+  if ('freeBytes' in measured) return unmeasurable('the file system reports no size');
   const { errorCode, reason } = measured;
   if (errorCode === 'EACCES') {
     const fuseAdvice = type.startsWith('fuse') ? ', and mount it with the option allow_other' : '';

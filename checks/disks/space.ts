@@ -1,7 +1,7 @@
 /** Compares the used space of a file system, pool or quota with the thresholds of a `disk` check. */
-import type { DiskSpace } from '../../../proto/check-host.ts';
-import type { Observation } from '../../items/verdict.ts';
-import { compareToThresholds, metric, sizeText, type ValueThresholds } from '../thresholds.ts';
+import type { DiskSpace } from '../../proto/check-host.ts';
+import type { Observation } from '../items/verdict.ts';
+import { compareToThresholds, metric, sizeText, type ValueThresholds } from '../types/thresholds.ts';
 
 export type Space = Pick<DiskSpace, 'totalBytes' | 'freeBytes'> & Partial<DiskSpace>;
 

@@ -1,23 +1,11 @@
 import { expect, test } from 'vitest';
-import { diskOrPatternCheck } from '../../../checks/types/disk-pattern.ts';
+import { diskCheck } from '../../../checks/types/disk.ts';
 import type { MountTable } from '../../../proto/check-host.ts';
 import type { SpecOf } from '../../../proto/schema/definitions.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
+import { diskHost, tableOf } from '../disks/replay.ts';
 import { define } from '../fakes.ts';
 import { context } from '../real-host.ts';
-
-/** `mounts` are lines such as `/data ext4 8:1`, and `fstab` are lines such as `/data ext4 noauto`. */
-function tableOf(mounts: string[], fstab: string[] = []): MountTable {
-  const flags = { root: '/', source: 'source', isReadOnly: false, isReadOnlyAfterError: false };
-  return {
-    mounts: mounts
-      .map((line) => line.split(' '))
-      .map(([path = '', type = '', device = path]) => ({ path, type, device, ...flags })),
-    fstab: fstab
-      .map((line) => line.split(' '))
-      .map(([path = '', type = '', ...options]) => ({ path, type, options, source: 'source' })),
-  };
-}
 
 /** Runs the check. Each listing returns the next of `tables`. `faults` has `hang` or an error code for a path. */
 async function run(tables: MountTable[], keys: object = {}, faults: Record<string, string> = {}) {
@@ -28,11 +16,11 @@ async function run(tables: MountTable[], keys: object = {}, faults: Record<strin
       const code = faults[path];
       if (code === 'hang') await new Promise(() => {});
       if (code !== undefined) throw Object.assign(new Error(code), { code });
-      return { totalBytes: 100, freeBytes: 50, totalInodes: 0, freeInodes: 0, mountProblem: null };
+      return { totalBytes: 100, freeBytes: 50, totalInodes: 0, freeInodes: 0, real: path };
     },
   };
   const spec = define({ disk: '*', interval: '1m', ...keys }).spec as SpecOf<'disk'>;
-  const running = diskOrPatternCheck(facts, clock).run(spec, context({ timeoutMs: 1_000 }));
+  const running = diskCheck(diskHost(facts, clock)).run(spec, context({ timeoutMs: 1_000 }));
   await clock.settleFor(5_000);
   const result = await running;
   return {
@@ -83,10 +71,10 @@ test('a mount may disappear, also during a run, unless /etc/fstab expects it', a
 });
 
 test('a mount that the agent may not enter is a warning only if it is in /etc/fstab', async () => {
-  const table = tableOf(['/db/wal ext4', '/var/lib/docker/v zfs'], ['/db/wal ext4']);
+  const table = tableOf(['/db/wal ext4', '/var/lib/docker/v xfs'], ['/db/wal ext4']);
   const { statuses, output } = await run([table], {}, { '/db/wal': 'EACCES', '/var/lib/docker/v': 'EACCES' });
   expect(statuses).toEqual({ '/db/wal': 'warning' });
-  expect(output).toContain('cannot reach /var/lib/docker/v');
+  expect(output).toContain('cannot reach or measure /var/lib/docker/v');
 });
 
 test('without a list of mounts, the check fails and returns no items', async () => {
@@ -95,7 +83,7 @@ test('without a list of mounts, the check fails and returns no items', async () 
 });
 
 test('more than 100 failing items make the check itself critical', async () => {
-  const table = tableOf(Array.from({ length: 101 }, (_, number) => `/${number} zfs`));
+  const table = tableOf(Array.from({ length: 101 }, (_, number) => `/${number} xfs`));
   expect(await run([table], { warning: '40%' })).toMatchObject({
     status: 'critical',
     output: expect.stringContaining('101 file systems'),

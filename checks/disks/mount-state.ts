@@ -1,6 +1,6 @@
 /** Decides whether a file system is mounted as it should be, by comparing it with /etc/fstab and with earlier runs. */
-import type { CheckMemory, FstabEntry, HostMount, MountTable } from '../../../proto/check-host.ts';
-import { contains, innermost } from '../../mount-points.ts';
+import type { CheckMemory, FstabEntry, HostMount, MountTable } from '../../proto/check-host.ts';
+import { contains, innermost } from '../mount-points.ts';
 
 /**
  * The mount that held a checked path when the mount was last found healthy. A later run compares with it to

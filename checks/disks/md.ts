@@ -1,6 +1,6 @@
 /** Observes the arrays of Linux software RAID (md) in /proc/mdstat. An array is one item, however many file systems use it. */
-import type { HostMount } from '../../../proto/check-host.ts';
-import type { Observation } from '../../items/verdict.ts';
+import type { HostMount } from '../../proto/check-host.ts';
+import type { Observation } from '../items/verdict.ts';
 import { findBtrfs } from './btrfs.ts';
 import type { DiskRun, Storage } from './run.ts';
 import type { Selection } from './selection.ts';
