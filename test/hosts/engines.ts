@@ -6,7 +6,7 @@ export const engineFiles = {
   '/etc/containers/storage.conf':
     '[storage]\ndriver = "vfs"\nrunroot = "/run/containers/storage"\ngraphroot = "/var/lib/containers/storage"\n',
   '/etc/containers/containers.conf':
-    '[containers]\nnetns = "host"\npids_limit = 0\ndefault_sysctls = []\ndefault_ulimits = ["nofile=1024:1024", "nproc=1024:1024"]\n',
+    '[containers]\nnetns = "host"\npids_limit = 0\ndefault_sysctls = []\ndefault_ulimits = ["nofile=1024:1024", "nproc=1024:1024"]\n[engine]\nruntime = "runc"\n',
 };
 
 /** Creates the image `box` in both engines. Its command `serve` runs until SIGTERM and exits with 0, or with 3 after SIGUSR1. */
