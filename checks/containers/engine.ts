@@ -4,7 +4,13 @@ import type { Clock } from '../../proto/host.ts';
 import { formatDuration } from '../../proto/text/duration.ts';
 import { textOf } from '../output-buffer.ts';
 import type { RunContext } from '../types/check-type.ts';
-import { type DockerService, type HostState, readDockerService, readHostState, type ShowProperties } from './engine-service.ts';
+import {
+  type DockerService,
+  type HostState,
+  readDockerService,
+  readHostState,
+  type ShowProperties,
+} from './engine-service.ts';
 
 /** Maximum size of a response from Docker or Podman. This is enough for a list of about 5,000 containers. */
 const responseBytesMax = 16_777_216;
@@ -114,7 +120,11 @@ export class Engine {
   readonly #endsAtMs: number;
   #hostState: Promise<HostState | null> | undefined;
 
-  constructor({ http, clock, show }: { http: HttpClient; clock: Clock; show: ShowProperties }, socketPath: string, context: RunContext) {
+  constructor(
+    { http, clock, show }: { http: HttpClient; clock: Clock; show: ShowProperties },
+    socketPath: string,
+    context: RunContext,
+  ) {
     this.socketPath = socketPath;
     this.#http = http;
     this.#clock = clock;
@@ -151,15 +161,19 @@ export class Engine {
   async list(): Promise<ListedContainer[]> {
     await this.#readDockerService();
     type Row = { Id?: string; Names?: string[]; Labels?: Labels | null; State: string; Created: number };
-    const rows = jsonOf<Array<Row | null>>(
-      await this.#get('/containers/json?all=1'),
-    );
+    const rows = jsonOf<Array<Row | null>>(await this.#get('/containers/json?all=1'));
     if (!Array.isArray(rows)) throw notTheApi();
     return rows.map((row) => {
       if (typeof row?.Id !== 'string') throw notTheApi();
       // Docker also lists the names of links, such as `/web/db` for the container `/db`.
       const name = row.Names?.find((each) => each.lastIndexOf('/') === 0);
-      return { id: row.Id, name: name?.slice(1) ?? row.Id, labels: row.Labels ?? {}, state: row.State, createdWallMs: row.Created * 1_000 };
+      return {
+        id: row.Id,
+        name: name?.slice(1) ?? row.Id,
+        labels: row.Labels ?? {},
+        state: row.State,
+        createdWallMs: row.Created * 1_000,
+      };
     });
   }
 
@@ -230,9 +244,7 @@ export class Engine {
     const lines = textOf(response.body).split('\n');
     return lines
       .filter((line) => line !== '')
-      .map((line) =>
-        parse<{ Action: string; timeNano: number; Actor?: { Attributes?: Labels } }>(line),
-      )
+      .map((line) => parse<{ Action: string; timeNano: number; Actor?: { Attributes?: Labels } }>(line))
       .map(({ Action, timeNano, Actor }) => ({
         action: Action,
         atWallMs: timeNano / 1e6,

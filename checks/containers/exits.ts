@@ -52,7 +52,12 @@ const successfulRunMsMin = 10_000;
  * Returns why a container has exited `ageMs` ago. The cause is kept in `memory` under the id of the container, because
  * the engine loses its events.
  */
-export async function exitCauseOf(engine: Engine, container: Container, ageMs: number, memory: CheckMemory): Promise<ExitCause> {
+export async function exitCauseOf(
+  engine: Engine,
+  container: Container,
+  ageMs: number,
+  memory: CheckMemory,
+): Promise<ExitCause> {
   const { Id, State } = container;
   const stored = memory.get(Id) as KnownExit | undefined;
   const earlier = stored?.startedAt === State.StartedAt ? stored : undefined;
@@ -64,7 +69,10 @@ export async function exitCauseOf(engine: Engine, container: Container, ageMs: n
     await engine.wait(stopEventsDelayMs - Math.max(0, ageMs));
     logged = await loggedCause(engine, container);
   }
-  const cause = earlier && logged !== 'stopped' && earlier.cause !== 'unknown' ? earlier.cause : await causeAfterRestarts(engine, container, logged);
+  const cause =
+    earlier && logged !== 'stopped' && earlier.cause !== 'unknown'
+      ? earlier.cause
+      : await causeAfterRestarts(engine, container, logged);
   const isFinal = cause === 'stopped' || ageMs > lateEventsMsMax;
   if (stored !== undefined || memory.size < recordsMax)
     memory.set(Id, { startedAt: State.StartedAt, cause, isFinal } satisfies KnownExit);
@@ -88,13 +96,18 @@ export function hasRecordedExit({ StartedAt, FinishedAt, Status }: ContainerStat
 }
 
 /** Corrects the cause that the events show, if the host or the engine has restarted since the exit. */
-async function causeAfterRestarts(engine: Engine, container: Container, logged: ExitCause): Promise<ExitCause> {
+async function causeAfterRestarts(
+  engine: Engine,
+  container: Container,
+  logged: ExitCause,
+): Promise<ExitCause> {
   const { State } = container;
   const finishedWallMs = Date.parse(State.FinishedAt);
   const restartsAtBoot = restartPolicyOf(container) === 'always';
   if (engine.isPodman) {
     const bootWallMs = (await engine.hostState())?.bootWallMs;
-    const hasRebooted = bootWallMs === undefined ? !hasRecordedExit(State) : finishedWallMs < bootWallMs + 1_000;
+    const hasRebooted =
+      bootWallMs === undefined ? !hasRecordedExit(State) : finishedWallMs < bootWallMs + 1_000;
     if (!hasRebooted || logged === 'unhealthy') return logged;
     // Podman keeps its events, but podman-restart.service runs `podman stop` at a shutdown.
     return logged === 'stopped' && !restartsAtBoot ? 'stopped' : 'restart';

@@ -70,7 +70,9 @@ export class WatchedSwarm {
       running.find(({ state }) => state !== 'working' && crashes.length === 0);
     if (notWorking !== undefined) return notWorking;
     if (service === undefined)
-      return running[0] ?? observed('unmeasurable', 'does not run on this host, which is not a Swarm manager');
+      return (
+        running[0] ?? observed('unmeasurable', 'does not run on this host, which is not a Swarm manager')
+      );
     const text = `runs ${service.running} of ${service.desired} replicas`;
     if (service.running >= service.desired) return observed('working', text);
     const nowMs = this.#clock.nowMs();

@@ -4,9 +4,23 @@ import type { Clock } from '../../proto/host.ts';
 import type { Observation } from '../items/verdict.ts';
 import { loopWindowMs, RestartHistory, restartsInLoopMin } from '../types/restart-history.ts';
 import type { Container, ContainerState, Engine } from './engine.ts';
-import { type ExitCause, exitCauseOf, exitsOf, hasErrorCode, hasRecordedExit, stopEventsDelayMs } from './exits.ts';
+import {
+  type ExitCause,
+  exitCauseOf,
+  exitsOf,
+  hasErrorCode,
+  hasRecordedExit,
+  stopEventsDelayMs,
+} from './exits.ts';
 import { betweenProbesMsMax, isUnhealthy, lastProbeWallMs, withProbeOutput } from './health.ts';
-import { isAnonymous, isEnabled, isService, isTemporary, restartPolicyOf, waitsForDependency } from './purpose.ts';
+import {
+  isAnonymous,
+  isEnabled,
+  isService,
+  isTemporary,
+  restartPolicyOf,
+  waitsForDependency,
+} from './purpose.ts';
 
 /** How long a new container or a missing replica may take to start. */
 export const startMsMax = 60_000;
@@ -53,7 +67,9 @@ export class WatchedContainer {
       case 'initialized':
       case 'created':
         if (!run.isNamed && (await isTemporary(run.engine, container))) return null;
-        return Date.parse(StartedAt) > 0 ? this.#observeExit(container, run) : this.#observeNew(container, run);
+        return Date.parse(StartedAt) > 0
+          ? this.#observeExit(container, run)
+          : this.#observeNew(container, run);
       case 'dead':
         return broken(`is dead: the engine could not remove it. ${error}`.trim());
       default:
@@ -156,7 +172,8 @@ export class WatchedContainer {
     if (State.Error && !engine.isPodman) return broken(`could not be started: ${State.Error}`);
     const ageMs = this.#clock.wallMs() - Date.parse(State.FinishedAt);
     const cause = await exitCauseOf(engine, container, ageMs, memory);
-    if (cause === 'stopped') return { state: 'stopped', output: `was stopped on purpose (exit code ${State.ExitCode})` };
+    if (cause === 'stopped')
+      return { state: 'stopped', output: `was stopped on purpose (exit code ${State.ExitCode})` };
     if (ageMs < stopEventsDelayMs) {
       // Podman shows a container as exited for a moment while it restarts or removes the container.
       const latest = await engine.inspect(container.Id);
@@ -174,19 +191,27 @@ export class WatchedContainer {
 function observeUnwantedExit(container: Container, cause: ExitCause, run: ContainerRun): Observation {
   const { State } = container;
   const { engine, isNamed } = run;
-  if (cause === 'unhealthy') return broken(withProbeOutput('was ended by Podman because it was unhealthy', State));
+  if (cause === 'unhealthy')
+    return broken(withProbeOutput('was ended by Podman because it was unhealthy', State));
   const exit = describeExit(State);
   if (cause === 'restart') {
     const text = 'is not running after a restart of the host or the engine';
-    if (!hasRecordedExit(State)) return down(text, container, isNamed);
+    // A container that was started after the last run of the check counts too, unless it may be a finished job.
+    if (!hasRecordedExit(State)) return failure(text, State.StartedAt, container, run);
     const output = `${text}. It ${exit}`;
-    return hasErrorCode(State) ? failure(output, State.FinishedAt, container, run) : down(output, container, isNamed);
+    const isNew = State.ExitCode !== 0 && Date.parse(State.StartedAt) >= run.firstRunWallMs;
+    return isNew || hasErrorCode(State)
+      ? failure(output, State.FinishedAt, container, run)
+      : down(output, container, isNamed);
   }
-  const output = cause === 'unknown' ? `${exit}. The engine no longer knows whether somebody stopped it` : exit;
+  const output =
+    cause === 'unknown' ? `${exit}. The engine no longer knows whether somebody stopped it` : exit;
   if (State.ExitCode === 0) {
     // Without systemd, the loss of Docker's events is the only sign of its restart.
     const mayBeRestart = cause === 'unknown' && !engine.isPodman && engine.dockerService === null;
-    return isNamed || isService(container) || mayBeRestart ? down(output, container, isNamed) : { state: 'finished', output: exit };
+    return isNamed || isService(container) || mayBeRestart
+      ? down(output, container, isNamed)
+      : { state: 'finished', output: exit };
   }
   const hasCrashed = cause !== 'unknown' || hasErrorCode(State);
   return hasCrashed ? failure(output, State.FinishedAt, container, run) : down(output, container, isNamed);
@@ -198,7 +223,9 @@ function observeUnwantedExit(container: Container, cause: ExitCause, run: Contai
  */
 function failure(output: string, failedAt: string, container: Container, run: ContainerRun): Observation {
   const isNew = Date.parse(failedAt) >= run.firstRunWallMs && !isAnonymous(container);
-  return isNew || run.isNamed || restartPolicyOf(container) !== 'no' ? broken(output) : down(output, container, false);
+  return isNew || run.isNamed || restartPolicyOf(container) !== 'no'
+    ? broken(output)
+    : down(output, container, false);
 }
 
 function down(output: string, container: Container, isRequired: boolean): Observation {

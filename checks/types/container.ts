@@ -10,7 +10,14 @@ import type { ShowProperties } from '../containers/engine-service.ts';
 import { type Findings, WatchedEngine } from '../containers/watched-engine.ts';
 import { ItemRecords } from '../items/records.ts';
 import { truncateOutput } from '../output-buffer.ts';
-import { type CheckResult, type CheckType, critical, passing, type RunContext, warning } from './check-type.ts';
+import {
+  type CheckResult,
+  type CheckType,
+  critical,
+  passing,
+  type RunContext,
+  warning,
+} from './check-type.ts';
 import { foundItems } from './items.ts';
 
 export { showWithSystemctl } from '../containers/engine-service.ts';
@@ -45,7 +52,9 @@ export function containerCheck(
 
       // Stay with the engine whose containers the check knows. Otherwise, if Docker stopped and Podman responded
       // instead, the containers of Docker would count as removed.
-      const known = defaultSockets.find((path) => path === memory.get(socketKey) && records.names().length > 0);
+      const known = defaultSockets.find(
+        (path) => path === memory.get(socketKey) && records.names().length > 0,
+      );
       const chosen = spec.socketPath || known;
       const paths = chosen ? [chosen] : defaultSockets;
       for (let index = 0; ; index++) {

@@ -32,7 +32,9 @@ export function dockerCheck(
       const endsAtMs = clock.nowMs() + timeoutMs;
       const service = await readDockerService(show, socketPath, context);
       if (service?.startsOnConnection)
-        return critical(`create exec failed for container ${container}: docker.service ${service.downReason}`);
+        return critical(
+          `create exec failed for container ${container}: docker.service ${service.downReason}`,
+        );
       const request = async (
         method: 'GET' | 'POST',
         path: string,

@@ -2,7 +2,12 @@
 
 /** The files that a host with `hasEngines` has before its first boot, by their paths. */
 export const engineFiles = {
-  '/etc/docker/daemon.json': JSON.stringify({ 'storage-driver': 'vfs', bridge: 'none', iptables: false, 'ip-forward': false }),
+  '/etc/docker/daemon.json': JSON.stringify({
+    'storage-driver': 'vfs',
+    bridge: 'none',
+    iptables: false,
+    'ip-forward': false,
+  }),
   '/etc/containers/storage.conf':
     '[storage]\ndriver = "vfs"\nrunroot = "/run/containers/storage"\ngraphroot = "/var/lib/containers/storage"\n',
   '/etc/containers/containers.conf':

@@ -50,10 +50,12 @@ function start(name: string, script: string, ...options: string[]): Promise<stri
 
 /** Returns a function that runs the same check each time, as an agent does. */
 function check(keys: object) {
-  const checkType = containerCheck(hostHttp(hostLookup()), hostClock(), [
-    join(folder, 'docker.sock'),
-    socketPath(),
-  ], async () => '');
+  const checkType = containerCheck(
+    hostHttp(hostLookup()),
+    hostClock(),
+    [join(folder, 'docker.sock'), socketPath()],
+    async () => '',
+  );
   const spec = define({ interval: '30s', ...keys }).spec as SpecOf<'container'>;
   const memory = new Map<string, unknown>();
   return () => checkType.run(spec, context({ memory }));
@@ -157,7 +159,9 @@ describeWithPeers('container checks with Podman', ['podman', 'runc', 'busybox'],
         output: 'Container loop keeps restarting, restarts: 3, last exit code: 2',
       });
       await podman('stop', '--time=0', 'loop');
-      await expect.poll(run).toMatchObject({ status: 'critical', output: expect.stringContaining('stopped on purpose') });
+      await expect
+        .poll(run)
+        .toMatchObject({ status: 'critical', output: expect.stringContaining('stopped on purpose') });
     });
   });
 });

@@ -4,21 +4,34 @@ import { expect, test } from 'vitest';
 import type { HttpClient } from '../../../proto/check-host.ts';
 import type { Clock } from '../../../proto/host.ts';
 import { hostClock } from '../../../proto/host-clock.ts';
-import { engines, type Recording, recordingUrl, requestKey, situationChecker, situations } from './situations.ts';
+import {
+  engines,
+  type Recording,
+  recordingUrl,
+  requestKey,
+  situationChecker,
+  situations,
+} from './situations.ts';
 
 test.each(engines)('the recorded answers of %s give the right status in each situation', async (engine) => {
   const recordings: Recording[] = JSON.parse(readFileSync(recordingUrl(engine), 'utf8'));
   const answers: Recording['answers'] = {};
   const answerTo = (key: string) => answers[key] ?? expect.unreachable(`${key} was not recorded`);
   let wallMs = 0;
-  const clock: Clock = { nowMs: () => wallMs, wallMs: () => wallMs, after: (_delayMs, run) => hostClock().after(0, run) };
+  const clock: Clock = {
+    nowMs: () => wallMs,
+    wallMs: () => wallMs,
+    after: (_delayMs, run) => hostClock().after(0, run),
+  };
   const headers: Record<string, string> = engine === 'podman' ? { 'libpod-api-version': '4.3.1' } : {};
   const request: HttpClient['request'] = async ({ url }) => {
     const [status, ...lines] = answerTo(requestKey(url)) as [number, ...unknown[]];
     const body = Buffer.from(lines.map((line) => JSON.stringify(line)).join('\n'));
     return { status, statusText: '', headers, body, certificate: null };
   };
-  const check = situationChecker(engine, { request }, clock, async (args) => String(answerTo(args.join(' '))));
+  const check = situationChecker(engine, { request }, clock, async (args) =>
+    String(answerTo(args.join(' '))),
+  );
   for (const [index, situation] of situations.entries()) {
     wallMs = recordings[index]!.wallMs;
     Object.assign(answers, recordings[index]!.answers);

@@ -73,7 +73,12 @@ export const situations: readonly Situation[] = [
       podman: 'podman exec hangs touch /hang; podman exec ended touch /sick; await ended Status exited',
     },
     failing: {
-      both: { retried: null, crash: 'code 3', 'shop-api': 'shop-api-2 exited', sick: 'unhealthy: no database' },
+      both: {
+        retried: null,
+        crash: 'code 3',
+        'shop-api': 'shop-api-2 exited',
+        sick: 'unhealthy: no database',
+      },
       podman: { ended: 'because it was unhealthy: no database' },
     },
     named: { job: 'critical', stopped: 'passing', killed: 'passing', 'shop-web-1': 'passing' },
@@ -99,10 +104,22 @@ export const situations: readonly Situation[] = [
   },
   {
     title: 'what does not come back after a reboot fails',
-    commands: { both: '$E rm shop-web-1', docker: 'docker service rm once loop; while docker ps -a | grep -E "once|loop"; do sleep 0.5; done; docker swarm leave --force', podman: 'podman rm -f hangs ended' },
+    commands: {
+      both: '$E rm shop-web-1',
+      docker:
+        'docker service rm once loop; while docker ps -a | grep -E "once|loop"; do sleep 0.5; done; docker swarm leave --force',
+      podman: 'podman rm -f hangs ended',
+    },
     restart: 'reboot',
     failing: {
-      both: { 'shop-web': null, loop: null, hangs: null, ended: null, plain: afterRestart, sick: afterRestart },
+      both: {
+        'shop-web': null,
+        loop: null,
+        hangs: null,
+        ended: null,
+        plain: afterRestart,
+        sick: afterRestart,
+      },
       podman: { unless: afterRestart },
     },
     named: { plain: 'critical', always: 'passing' },
@@ -122,7 +139,11 @@ export const situations: readonly Situation[] = [
     commands: { both: '$E start plain unless; $E stop always' },
     failing: { both: { plain: null, unless: null } },
   },
-  { title: 'the check does not start Docker', commands: { docker: 'systemctl stop docker' }, isDockerStopped: true },
+  {
+    title: 'the check does not start Docker',
+    commands: { docker: 'systemctl stop docker' },
+    isDockerStopped: true,
+  },
   {
     title: 'what does not come back after a restart of Docker fails',
     commands: { docker: 'systemctl start docker' },
@@ -136,7 +157,8 @@ export interface Recording {
   readonly answers: Record<string, unknown>;
 }
 
-export const recordingUrl = (engine: EngineName) => new URL(`../../fixtures/containers/${engine}.json`, import.meta.url);
+export const recordingUrl = (engine: EngineName) =>
+  new URL(`../../fixtures/containers/${engine}.json`, import.meta.url);
 
 /** Identifies a request in a recording. The times in a request for events differ in a replay, and are left out. */
 export function requestKey(url: string): string {
@@ -159,7 +181,9 @@ export function situationChecker(engine: EngineName, http: HttpClient, clock: Cl
     memory = new Map(JSON.parse(JSON.stringify([...memory])));
     const result = await run('*', memory);
     if (engine === 'docker' && situation.isDockerStopped) {
-      expect.soft(result, title).toEqual({ status: 'warning', output: expect.stringContaining('docker.service was stopped') });
+      expect
+        .soft(result, title)
+        .toEqual({ status: 'warning', output: expect.stringContaining('docker.service was stopped') });
       return;
     }
     Object.assign(failing, situation.failing?.both, situation.failing?.[engine]);

@@ -56,7 +56,9 @@ class Host implements HttpClient, Clock {
 
   /** Returns a function that runs the same check each time. A second call with the same `memory` stands for a restart of the agent. */
   check(container = 'web', memory = new Map<string, unknown>()) {
-    const checkType = containerCheck(this, this, ['/docker.sock', '/podman.sock'], async (args) => args.includes('docker.socket') ? this.units : this.system);
+    const checkType = containerCheck(this, this, ['/docker.sock', '/podman.sock'], async (args) =>
+      args.includes('docker.socket') ? this.units : this.system,
+    );
     const spec = specOf({ container });
     return () => checkType.run(spec, context({ memory }));
   }
@@ -75,7 +77,13 @@ class Host implements HttpClient, Clock {
 
   #lines({ pathname, searchParams }: URL): unknown[] {
     if (pathname === '/containers/json')
-      return [Object.entries(this.containers).map(([Id, { labels }]) => ({ Id, Labels: labels, Names: [`/linked/${Id}`, `/${Id}`] }))];
+      return [
+        Object.entries(this.containers).map(([Id, { labels }]) => ({
+          Id,
+          Labels: labels,
+          Names: [`/linked/${Id}`, `/${Id}`],
+        })),
+      ];
     if (pathname === '/info') return [{ Swarm: { ControlAvailable: this.services !== null } }];
     if (pathname === '/services') return [this.services];
     if (pathname === '/events') {
@@ -194,7 +202,12 @@ const dockerUnits = (state: string, readyAt = '') =>
   `Listen=/docker.sock (Stream)\nActiveState=active\n\nActiveState=${state}\nActiveEnterTimestamp=${readyAt}`;
 
 test.each([
-  ['a job that has lost a child for lack of memory', exited(0, [[100, 'die', 0]], outOfMemory), -10, 'passing'],
+  [
+    'a job that has lost a child for lack of memory',
+    exited(0, [[100, 'die', 0]], outOfMemory),
+    -10,
+    'passing',
+  ],
   ['a job whose events a busy Docker has discarded', exited(0), -10, 'passing'],
   ['a container that a restart of Docker has ended', exited(0), 110, 'critical'],
   ['a container that Docker should have restarted', exited(0, [], { policy: 'always' }), 110, 'critical'],
@@ -205,6 +218,16 @@ test.each([
   host.containers.web = scene;
   host.units = dockerUnits('active', timeAt(readySeconds));
   expect((await run()).items).toMatchObject([{ status }]);
+});
+
+test('a container that is started and then killed by a reboot between two runs is critical', async () => {
+  const host = Object.assign(new Host(), { seconds: -10 });
+  const run = host.check('*');
+  await run();
+  host.seconds = 200;
+  host.containers.web = exited(137);
+  host.units = dockerUnits('active', timeAt(190));
+  expect((await run()).items).toMatchObject([{ status: 'critical' }]);
 });
 
 test('a stop during a shutdown excuses a container only until the host has booted', async () => {
@@ -238,7 +261,10 @@ test('only a Swarm manager reports missing replicas, after a minute', async () =
   const host = new Host();
   const labels = { 'com.docker.swarm.service.name': 'api' };
   host.containers = { 'api.1.a': exited(1, [[100, 'die', 1]], { labels }) };
-  expect(await host.check('*')()).toMatchObject({ items: [], output: expect.stringContaining('service api') });
+  expect(await host.check('*')()).toMatchObject({
+    items: [],
+    output: expect.stringContaining('service api'),
+  });
   expect((await host.check('api')()).status).toBe('warning');
   const run = host.check('api');
   const statusWith = async (RunningTasks: number) => {
@@ -246,7 +272,11 @@ test('only a Swarm manager reports missing replicas, after a minute', async () =
     host.services = [{ Spec: { Name: 'api' }, ServiceStatus: { RunningTasks, DesiredTasks: 2 } }];
     return (await run()).status;
   };
-  expect([await statusWith(1), await statusWith(1), await statusWith(2)]).toEqual(['passing', 'critical', 'passing']);
+  expect([await statusWith(1), await statusWith(1), await statusWith(2)]).toEqual([
+    'passing',
+    'critical',
+    'passing',
+  ]);
 });
 
 test('the flag StoppedByUser of Podman proves a stop, but not after a signal to reload', async () => {
@@ -335,7 +365,12 @@ describe('an engine that fails', () => {
   });
 
   test('the output names all sockets that were tried', async () => {
-    const checkType = containerCheck(hostHttp(hostLookup()), hostClock(), ['/none/a.sock', '/none/b.sock'], async () => '');
+    const checkType = containerCheck(
+      hostHttp(hostLookup()),
+      hostClock(),
+      ['/none/a.sock', '/none/b.sock'],
+      async () => '',
+    );
     const outputOf = async (keys: object) =>
       (await checkType.run(specOf({ container: '*', ...keys }), context())).output;
     expect(await outputOf({})).toContain('there is no socket at /none/a.sock or /none/b.sock');

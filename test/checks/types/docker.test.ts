@@ -58,7 +58,10 @@ const http1 = hostHttp(hostLookup());
 
 function run(container: string, args: string[], socket = socketPath, timeoutMs = 10_000, units = '') {
   const { spec } = define({ docker_container_id: container, args, interval: '10s' });
-  return dockerCheck(http1, hostClock(), socket, async () => units).run(spec as SpecOf<'docker'>, context({ timeoutMs }));
+  return dockerCheck(http1, hostClock(), socket, async () => units).run(
+    spec as SpecOf<'docker'>,
+    context({ timeoutMs }),
+  );
 }
 
 test.each([

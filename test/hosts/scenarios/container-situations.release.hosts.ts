@@ -9,7 +9,17 @@ import { hostHttp } from '../../../checks/host/network/http.ts';
 import { textOf } from '../../../checks/output-buffer.ts';
 import type { HttpClient } from '../../../proto/check-host.ts';
 import { hostClock } from '../../../proto/host-clock.ts';
-import { type EngineName, engines, type Recording, recordingUrl, requestKey, type Situation, shellFunctions, situationChecker, situations } from '../../checks/containers/situations.ts';
+import {
+  type EngineName,
+  engines,
+  type Recording,
+  recordingUrl,
+  requestKey,
+  type Situation,
+  shellFunctions,
+  situationChecker,
+  situations,
+} from '../../checks/containers/situations.ts';
 import { importImage } from '../engines.ts';
 import { Scenario } from '../scenario.ts';
 
@@ -21,7 +31,9 @@ const recordedFields = new Set(
   `Id Name Names Created State Status ExitCode OOMKilled Error StartedAt FinishedAt Health FailingStreak Log Output End
   RestartCount Config AttachStdout Labels Healthcheck Interval Timeout StartPeriod HostConfig AutoRemove LogConfig Type
   PortBindings RestartPolicy StoppedByUser CreateCommand HealthcheckOnFailureAction Action timeNano Actor Attributes exitCode
-  signal Swarm ControlAvailable Spec ServiceStatus RunningTasks DesiredTasks UpdateStatus JobStatus message`.split(/\s+/),
+  signal Swarm ControlAvailable Spec ServiceStatus RunningTasks DesiredTasks UpdateStatus JobStatus message`.split(
+    /\s+/,
+  ),
 );
 
 scenario.step('each situation has the right status', async () => {
@@ -57,7 +69,10 @@ function recordingChecker(engine: EngineName) {
     const socketPath = host.pathOf(options.socketPath!.replace(/^\/var/, ''));
     const response = await http.request({ ...options, socketPath });
     const lines = textOf(response.body).split('\n').filter(Boolean);
-    record(requestKey(options.url), [response.status, ...lines.map((line) => JSON.parse(line, onlyRecordedField))]);
+    record(requestKey(options.url), [
+      response.status,
+      ...lines.map((line) => JSON.parse(line, onlyRecordedField)),
+    ]);
     return response;
   };
   const check = situationChecker(engine, { request }, hostClock(), async (args) => {
@@ -69,7 +84,10 @@ function recordingChecker(engine: EngineName) {
     recordings.push({ wallMs: Date.now(), answers: {} });
     await check(situation);
     if (process.env.ROLLCALL_RECORD)
-      writeFileSync(recordingUrl(engine), `${JSON.stringify(recordings).replace(/(?<=[,{])("[/-][^"]*":)/g, '\n$1')}\n`);
+      writeFileSync(
+        recordingUrl(engine),
+        `${JSON.stringify(recordings).replace(/(?<=[,{])("[/-][^"]*":)/g, '\n$1')}\n`,
+      );
   };
 }
 

@@ -20,14 +20,21 @@ const lostContainers = ['docker:app', 'podman:app'];
 
 step('builds, commands, a stop and a container that is not healthy yet cause no failure', async () => {
   await Promise.all([install(host), host.run(importImage)]);
-  const access = documentedBlock('docs/how-to/monitor-containers.md', '1. Give the agent access to the socket', 'ini');
+  const access = documentedBlock(
+    'docs/how-to/monitor-containers.md',
+    '1. Give the agent access to the socket',
+    'ini',
+  );
   await host.write('/etc/systemd/system/rollcall.service.d/docker.conf', access);
   await host.write(
     '/etc/systemd/system/podman.socket.d/access.conf',
     '[Socket]\nListenStream=\nListenStream=/run/podman-api.sock\nSocketGroup=rollcall\n',
   );
   await host.write('/etc/systemd/system/backup.service', '[Service]\nType=oneshot\nExecStart=false\n');
-  await host.write('/etc/systemd/system/backup.timer', '[Timer]\nOnActiveSec=1d\n[Install]\nWantedBy=timers.target\n');
+  await host.write(
+    '/etc/systemd/system/backup.timer',
+    '[Timer]\nOnActiveSec=1d\n[Install]\nWantedBy=timers.target\n',
+  );
   await host.run('systemctl stop podman.socket podman; systemctl enable --now podman.socket backup.timer');
   await host.write('/etc/rollcall.d/containers.yaml', checks);
   await init(host);
@@ -36,7 +43,9 @@ step('builds, commands, a stop and a container that is not healthy yet cause no 
     $E run -d --network=host --name stopped box serve
     $E run -d --network=host --name slow --restart=always --health-cmd='exit 1' --health-start-period=1h box serve
     $E run --network=host box sh -c 'exit 1' || true`);
-  await host.run(`printf 'FROM box\\nRUN exit 1' | docker build --network=host - 2>&1 | grep 'non-zero code'`);
+  await host.run(
+    `printf 'FROM box\\nRUN exit 1' | docker build --network=host - 2>&1 | grep 'non-zero code'`,
+  );
   await runChecks();
   await withEachEngine('$E stop stopped');
   await expectFailing([]);
