@@ -12,7 +12,10 @@ export class ItemRecords {
   readonly #prefix: string;
 
   /** The records use the keys `KIND:NAME` of the memory. Without a memory, the records last as long as this object. */
-  constructor(kind: 'disk' | 'unit' | 'container', { memory, redact }: Pick<RunContext, 'memory' | 'redact'>) {
+  constructor(
+    kind: 'disk' | 'unit' | 'container',
+    { memory, redact }: Pick<RunContext, 'memory' | 'redact'>,
+  ) {
     this.#memory = memory ?? new Map();
     this.#redact = redact;
     this.#prefix = `${kind}:`;

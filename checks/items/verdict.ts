@@ -62,7 +62,9 @@ export function judgeItem(observation: Observation, record: ItemRecord | undefin
   // Only a success ends a problem. All other states merely hide the failure.
   if (record?.was === 'broken') {
     const status = state === 'down' ? 'critical' : record.status;
-    const earlier = output.startsWith(record.output) ? '' : `. No success since this failure: ${record.output}`;
+    const earlier = output.startsWith(record.output)
+      ? ''
+      : `. No success since this failure: ${record.output}`;
     return { result: { status, output: output + earlier }, record: { ...record, status } };
   }
 

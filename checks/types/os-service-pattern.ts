@@ -2,13 +2,13 @@
 import type { HostFacts } from '../../proto/check-host.ts';
 import type { Clock } from '../../proto/host.ts';
 import type { ItemPattern } from '../../proto/schema/definitions/pattern.ts';
+import { requiredMounts } from '../disks/selection.ts';
 import { truncateOutput } from '../output-buffer.ts';
 import type { Sandbox } from '../script/sandbox.ts';
+import { showWithTimers } from '../units/read-units.ts';
 import { WatchedUnits } from '../units/watched-units.ts';
 import { type CheckResult, type CheckType, passing, type RunContext, warning } from './check-type.ts';
-import { requiredMounts } from './disk/selection.ts';
 import { foundItems } from './items.ts';
-import { showWithTimers } from '../units/read-units.ts';
 import { listUnits } from './systemctl.ts';
 
 export function osServicePatternCheck(
@@ -59,4 +59,3 @@ async function listingFailure(
     : '';
   return warning(truncateOutput(`The units cannot be listed: ${reason}${advice}`, context.outputBytesMax));
 }
-

@@ -5,17 +5,17 @@
 import type { HostFacts } from '../../proto/check-host.ts';
 import type { Clock } from '../../proto/host.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
+import type { Observation } from '../items/verdict.ts';
 import { truncateOutput } from '../output-buffer.ts';
 import type { Sandbox } from '../script/sandbox.ts';
 import type { ResultStatus } from '../status-machine.ts';
-import { type CheckType, type RunContext } from './check-type.ts';
-import { osServicePatternCheck } from './os-service-pattern.ts';
-import { restartsInLoopMin } from './restart-history.ts';
-import type { Observation } from '../items/verdict.ts';
-import { showWithTimers } from '../units/read-units.ts';
 import { isJob } from '../units/purpose.ts';
+import { showWithTimers } from '../units/read-units.ts';
 import { UnitMemory } from '../units/unit-memory.ts';
 import { WatchedUnit } from '../units/watched-unit.ts';
+import type { CheckType, RunContext } from './check-type.ts';
+import { osServicePatternCheck } from './os-service-pattern.ts';
+import { restartsInLoopMin } from './restart-history.ts';
 import { namesIn, restartsOf, type ShownUnit, show, waitsForRestart } from './systemctl.ts';
 
 /** States of units that do not run or do not exist. */
@@ -42,7 +42,9 @@ export function osServiceCheck(
 
       const { unit, parts, timers } = units;
       const before = watchedOf.get(spec);
-      const watched = new Map([unit, ...parts].map(({ Id }) => [Id, before?.get(Id) ?? new WatchedUnit(true)]));
+      const watched = new Map(
+        [unit, ...parts].map(({ Id }) => [Id, before?.get(Id) ?? new WatchedUnit(true)]),
+      );
       watchedOf.set(spec, watched);
       memory.keepOnly([spec.unit]);
       const host = { nowMs: clock.nowMs(), bootId: '', timers, isActive: () => false };
@@ -50,7 +52,9 @@ export function osServiceCheck(
       memory.remember(spec.unit, unit, own, host.bootId);
 
       const down = parts.flatMap((part) => {
-        const { state, output } = watched.get(part.Id)!.observe(part, { ...host, timers: [] }, memory.of(part.Id));
+        const { state, output } = watched
+          .get(part.Id)!
+          .observe(part, { ...host, timers: [] }, memory.of(part.Id));
         return state === 'broken' || isMissingPart(part, unit) ? [`${part.Id} is ${output}`] : [];
       });
       if (down.length > 0) return judge({ state: 'broken', output: `${own.output}, but ${down.join('; ')}` });

@@ -37,12 +37,14 @@ export class Crashes {
     const isStartingAgain = restarts > this.#restarts && !this.#history.exitsCleanly;
     this.#restarts = restarts;
     // A oneshot service does all its work in the state `activating`.
-    const isAtWork = unit.Type === 'oneshot' ? !waitsForRestart(unit) : !unit.ActiveState.endsWith('activating');
+    const isAtWork =
+      unit.Type === 'oneshot' ? !waitsForRestart(unit) : !unit.ActiveState.endsWith('activating');
     if (isAtWork) this.#downSinceMs = null;
     else if (hasCrashed || isStartingAgain) this.#downSinceMs ??= nowMs;
 
     // A short life after several restarts shows a loop already in the first run of the check.
-    const crashesQuickly = hasCrashed && restarts >= restartsInLoopMin && lifetimeMsOf(unit) < lifetimeInLoopMsMax;
+    const crashesQuickly =
+      hasCrashed && restarts >= restartsInLoopMin && lifetimeMsOf(unit) < lifetimeInLoopMsMax;
     if (isLoop || crashesQuickly) return 'loop';
     if (nowMs - (this.#downSinceMs ?? nowMs) >= recoveryMsMax) return 'not-back';
     const hadRestarts = this.#firstRestarts > 0 && restarts >= this.#firstRestarts;

@@ -27,14 +27,18 @@ export function observeInactive(unit: Unit, host: HostState, history: UnitHistor
     return { state: 'down', output: `${notStarted}, because it is not enabled` };
   }
   if (hasMissedTimer(unit, host.timers))
-    return { state: 'down', isExpected: true, output: `${output}; its timer has fired, but it did not start` };
+    return {
+      state: 'down',
+      isExpected: true,
+      output: `${output}; its timer has fired, but it did not start`,
+    };
   if (wasSkipped(unit)) return { state: 'undecided', output: `${output}; a condition is not met` };
   if (hasStarted) return observeEnd(unit, host, history);
 
   // Packages enable oneshot services that are meant to run only at the next boot.
-  const isDue = isEnabled(unit) && isWanted(unit, host) && (unit.Type !== 'oneshot' || hasBooted);
-  const waitsForTrigger = Boolean(unit.TriggeredBy) && unit.LoadState === 'loaded';
-  if (!isDue || waitsForTrigger) return { state: 'undecided', output };
+  const startsLater =
+    unit.LoadState === 'loaded' && (Boolean(unit.TriggeredBy) || (unit.Type === 'oneshot' && !hasBooted));
+  if (startsLater || !isEnabled(unit) || !isWanted(unit, host)) return { state: 'undecided', output };
   return { state: 'down', isExpected: true, output: `${notStarted}, although it is enabled` };
 }
 
@@ -47,14 +51,20 @@ function observeEnd(unit: Unit, host: HostState, { lastSeen }: UnitHistory): Uni
   if (unit.Result !== 'success' || wasReset) return stopped;
   const isJobUnit = isJob(unit, host.timers);
   // A job of `Type=forking` or `Type=notify` may leave the state `active` before its end, or never enter it.
-  const isFinished = unit.Type === 'oneshot' || (isJobUnit && !wasKilled(unit) && !['simple', 'exec'].includes(unit.Type ?? ''));
+  const isFinished =
+    unit.Type === 'oneshot' ||
+    (isJobUnit && !wasKilled(unit) && !['simple', 'exec'].includes(unit.Type ?? ''));
   const isIdle = !isJobUnit && runsOnDemand(unit) && (Boolean(unit.TriggeredBy) || !wasKilled(unit));
   if (isFinished || isIdle) return { state: 'finished', output };
   if (!hasEndedByItself(unit) || ['always', 'on-success'].includes(unit.Restart ?? '')) return stopped;
 
   if (wasKilled(unit)) {
     const isExpected = isJobUnit || isEnabled(unit);
-    return { state: 'down', isExpected, output: `${output}; signal ${unit.ExecMainStatus} from outside systemd has ended it` };
+    return {
+      state: 'down',
+      isExpected,
+      output: `${output}; signal ${unit.ExecMainStatus} from outside systemd has ended it`,
+    };
   }
   if (isJobUnit || lifetimeMsOf(unit) < bootTaskMsMax) return { state: 'finished', output };
   return { state: 'down', output: `${output}; it has exited, and nobody stopped it through systemd` };
@@ -62,11 +72,17 @@ function observeEnd(unit: Unit, host: HostState, { lastSeen }: UnitHistory): Uni
 
 /** `ConditionResult` is also `no` if systemd has never tested the conditions. */
 function wasSkipped(unit: Unit): boolean {
-  return unit.Result === 'exec-condition' || (unit.ConditionResult === 'no' && Number(unit.ConditionTimestampMonotonic) > 0);
+  return (
+    unit.Result === 'exec-condition' ||
+    (unit.ConditionResult === 'no' && Number(unit.ConditionTimestampMonotonic) > 0)
+  );
 }
 
 /** Whether a timer has fired and systemd has not even tested the conditions of the job, as when a dependency fails. */
 function hasMissedTimer(unit: Unit, timers: readonly Unit[]): boolean {
-  const lastSignUs = Math.max(Number(unit.ConditionTimestampMonotonic), Number(unit.InactiveEnterTimestampMonotonic));
+  const lastSignUs = Math.max(
+    Number(unit.ConditionTimestampMonotonic),
+    Number(unit.InactiveEnterTimestampMonotonic),
+  );
   return timers.some((timer) => timeSpanMs(timer.LastTriggerUSecMonotonic) * 1_000 > lastSignUs);
 }

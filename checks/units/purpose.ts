@@ -21,7 +21,10 @@ export function isEnabled({ Id, UnitFileState = '' }: Unit): boolean {
 /** Whether an active unit asks for this unit, and no active unit conflicts with it, as a second time service would. */
 export function isWanted(unit: Unit, { isActive }: HostState): boolean {
   const hasActive = (list: string | undefined) => namesIn(list).some(isActive);
-  return [unit.WantedBy, unit.RequiredBy, unit.UpheldBy].some(hasActive) && ![unit.Conflicts, unit.ConflictedBy].some(hasActive);
+  return (
+    [unit.WantedBy, unit.RequiredBy, unit.UpheldBy].some(hasActive) &&
+    ![unit.Conflicts, unit.ConflictedBy].some(hasActive)
+  );
 }
 
 /** Whether a socket, timer, path or D-Bus request starts the unit, so that it may end when it is idle. */

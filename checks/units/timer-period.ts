@@ -20,7 +20,10 @@ const assumedRunMs = 20 * 60_000;
 /** Converts a time span as systemctl prints it, such as `1min 30s`, to milliseconds. Returns 0 for other texts. */
 export function timeSpanMs(text = ''): number {
   const parts = [...text.matchAll(/([\d.]+)(us|ms|s|min|h|d|w|month|y)\b/g)];
-  return parts.reduce((sum, [, count, unit]) => sum + Number(count) * unitsMs[unit as keyof typeof unitsMs], 0);
+  return parts.reduce(
+    (sum, [, count, unit]) => sum + Number(count) * unitsMs[unit as keyof typeof unitsMs],
+    0,
+  );
 }
 
 /** Returns the usual time between two starts by these timers, in milliseconds. Infinity if no timer repeats. */

@@ -18,17 +18,22 @@ export class UnitMemory {
   }
 
   of(name: string): UnitHistory {
-    return { record: this.records.get(name), lastSeen: this.#memory.get(prefix + name) as LastSeen | undefined };
+    return {
+      record: this.records.get(name),
+      lastSeen: this.#memory.get(prefix + name) as LastSeen | undefined,
+    };
   }
 
-  /** Updates `LastSeen`. An observation that proves nothing leaves the earlier facts in place. */
+  /** Updates `LastSeen`. A unit that is inactive for no known reason keeps its earlier facts. */
   remember(name: string, unit: Unit, { state }: UnitObservation, bootId: string): void {
     const before = this.of(name).lastSeen;
-    if (before !== undefined && (state === 'undecided' || state === 'down')) return;
+    const isUnexplained = unit.ActiveState === 'inactive' && (state === 'undecided' || state === 'down');
+    if (before !== undefined && isUnexplained) return;
     const isSameBoot = before?.bootId === bootId;
     const wasEnabled = isEnabled(unit) || (isSameBoot && before.wasEnabled);
     const earlierFailure = isSameBoot ? before.failedStart : '';
-    const failedStart = unit.ActiveState === 'failed' ? (unit.InactiveExitTimestampMonotonic ?? '') : earlierFailure;
+    const failedStart =
+      unit.ActiveState === 'failed' ? (unit.InactiveExitTimestampMonotonic ?? '') : earlierFailure;
     if (isSameBoot && wasEnabled === before.wasEnabled && failedStart === before.failedStart) return;
     const isNeeded = wasEnabled || state === 'working' || state === 'broken';
     if (before !== undefined || (isNeeded && this.#memory.size < recordsMax))

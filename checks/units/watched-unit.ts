@@ -38,12 +38,15 @@ export class WatchedUnit {
   /** Returns the state of the unit. The output does not have the name of the unit. */
   observe(unit: Unit, host: HostState, history: UnitHistory): UnitObservation {
     const { nowMs } = host;
-    const isChanging = unit.ActiveState.endsWith('activating') || (unit.ActiveState === 'inactive' && Boolean(unit.Job));
+    const isChanging =
+      unit.ActiveState.endsWith('activating') || (unit.ActiveState === 'inactive' && Boolean(unit.Job));
     // A service that exits on purpose may be waiting for its restart in every run of the check.
     this.#changingSinceMs = isChanging && !waitsForRestart(unit) ? (this.#changingSinceMs ?? nowMs) : null;
     this.#crashes = mayRestart(unit) ? (this.#crashes ?? new Crashes(unit, nowMs)) : null;
     const observation =
-      isChanging || !hasEnded(unit) ? this.#observeStarted(unit, host, history) : observeEnded(unit, host, history);
+      isChanging || !hasEnded(unit)
+        ? this.#observeStarted(unit, host, history)
+        : observeEnded(unit, host, history);
     this.#downSinceMs = observation.state === 'down' ? (this.#downSinceMs ?? nowMs) : null;
     const isTooEarly = this.#downSinceMs !== null && nowMs - this.#downSinceMs < downMsMax;
     return isTooEarly ? { state: 'undecided', output: observation.output } : observation;
@@ -53,13 +56,19 @@ export class WatchedUnit {
     const output = describe(unit);
     const crashes = this.#crashes?.update(unit, host.nowMs);
     if (crashes === 'loop') return { state: 'broken', output: `${output}; ${keepsRestarting}` };
-    if (crashes === 'not-back') return { state: 'broken', output: `${output}; it has not come back after a crash` };
+    if (crashes === 'not-back')
+      return { state: 'broken', output: `${output}; it has not come back after a crash` };
     const changingMs = host.nowMs - (this.#changingSinceMs ?? host.nowMs);
-    if (isJob(unit, host.timers) && unit.SubState !== 'exited') return observeRunningJob(unit, host, history, changingMs);
+    if (isJob(unit, host.timers) && unit.SubState !== 'exited')
+      return observeRunningJob(unit, host, history, changingMs);
     if (changingMs >= changeMsMax && isEnabled(unit))
-      return { state: 'broken', output: `${output}; it has been starting or stopping for more than ${formatDuration(changeMsMax)}` };
+      return {
+        state: 'broken',
+        output: `${output}; it has been starting or stopping for more than ${formatDuration(changeMsMax)}`,
+      };
     const isChanging = this.#changingSinceMs !== null || waitsForRestart(unit);
-    if (isChanging || crashes === 'possible-loop' || mayFailAgain(unit, host, history)) return { state: 'undecided', output };
+    if (isChanging || crashes === 'possible-loop' || mayFailAgain(unit, host, history))
+      return { state: 'undecided', output };
     return { state: shouldStayActive(unit, host) ? 'working' : 'finished', output };
   }
 }
@@ -70,7 +79,9 @@ function hasEnded({ ActiveState }: Unit): boolean {
 
 /** Whether the unit is a service that has a process, or is about to get one. */
 function mayRestart(unit: Unit): boolean {
-  return unit.Id.endsWith('.service') && unit.SubState !== 'exited' && (!hasEnded(unit) || Boolean(unit.UpheldBy));
+  return (
+    unit.Id.endsWith('.service') && unit.SubState !== 'exited' && (!hasEnded(unit) || Boolean(unit.UpheldBy))
+  );
 }
 
 function observeEnded(unit: Unit, host: HostState, history: UnitHistory): UnitObservation {
@@ -83,10 +94,18 @@ function observeEnded(unit: Unit, host: HostState, history: UnitHistory): UnitOb
 }
 
 /** A job that hangs keeps its timer from firing again. `waitingMs` counts for a job that still waits for other units. */
-function observeRunningJob(unit: Unit, { nowMs, timers }: HostState, { record }: UnitHistory, waitingMs: number): UnitObservation {
+function observeRunningJob(
+  unit: Unit,
+  { nowMs, timers }: HostState,
+  { record }: UnitHistory,
+  waitingMs: number,
+): UnitObservation {
   const output = describe(unit);
   const runningMs = hasEnded(unit) ? waitingMs : nowMs - Number(unit.InactiveExitTimestampMonotonic) / 1_000;
-  const limitMs = Math.min(hungAfterMsMax, Math.max(hungAfterMsMin, Math.round(jobPeriodsMax * periodMsOf(timers))));
+  const limitMs = Math.min(
+    hungAfterMsMax,
+    Math.max(hungAfterMsMin, Math.round(jobPeriodsMax * periodMsOf(timers))),
+  );
   if (timers.length === 0 || runningMs < limitMs) return { state: 'undecided', output };
   return {
     state: 'broken',
@@ -97,10 +116,10 @@ function observeRunningJob(unit: Unit, { nowMs, timers }: HostState, { record }:
 }
 
 /** Whether a service that has failed is running again, but not yet for long enough to count as a success. */
-function mayFailAgain(unit: Unit, { nowMs, bootId }: HostState, { record, lastSeen }: UnitHistory): boolean {
+function mayFailAgain(unit: Unit, { nowMs }: HostState, { record }: UnitHistory): boolean {
   const startedMs = Number(unit.ExecMainStartTimestampMonotonic) / 1_000;
   if (record?.was !== 'broken' || !mayRestart(unit) || !startedMs) return false;
-  const lacksRestartCount = lastSeen?.bootId !== bootId || Boolean(unit.UpheldBy);
-  const mayStillLoop = lacksRestartCount && record.output.endsWith(keepsRestarting);
+  // A reboot and `systemctl restart` reset the restart counter, but need not end a crash loop.
+  const mayStillLoop = record.output.endsWith(keepsRestarting);
   return nowMs - startedMs < (mayStillLoop ? lifetimeInLoopMsMax : successfulRunMsMin);
 }

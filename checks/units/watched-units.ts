@@ -37,7 +37,7 @@ interface Entry {
 export class WatchedUnits {
   readonly #matches: (...names: string[]) => boolean;
   readonly #memory: UnitMemory;
-  readonly #entries = new Map<string, Entry>();
+  #entries = new Map<string, Entry>();
   #table = '';
   #active = new Set<string>();
   #bootId: string | null = null;
@@ -59,12 +59,15 @@ export class WatchedUnits {
     const active = units.filter(({ ActiveState }) => ActiveState === 'active').map(({ Id }) => Id);
     this.#active = new Set([...active, ...pendingTargetsIn(table)]);
     // A unit that is not found and inactive is only a name that another unit mentions.
-    const existing = units.filter(({ LoadState, ActiveState }) => LoadState !== 'not-found' || ActiveState !== 'inactive');
+    const existing = units.filter(
+      ({ LoadState, ActiveState }) => LoadState !== 'not-found' || ActiveState !== 'inactive',
+    );
     const listed = new Map(existing.map((unit) => [unit.Id, unit]));
-    const names = new Set([...listed.keys(), ...this.#memory.records.names()].filter((name) => this.#isSelected(name)));
-    for (const name of this.#entries.keys()) if (!names.has(name)) this.#entries.delete(name);
+    const names = new Set(
+      [...listed.keys(), ...this.#memory.records.names()].filter((name) => this.#isSelected(name)),
+    );
     this.#memory.keepOnly(names);
-    for (const name of names) this.#setListed(name, listed.get(name));
+    this.#entries = new Map(Array.from(names, (name) => [name, this.#entryFor(name, listed.get(name))]));
   }
 
   /** Returns the units whose properties `judge` needs now. */
@@ -99,22 +102,22 @@ export class WatchedUnits {
     return !hasIgnoredName(name) && this.#matches(name, name.replace(/\.service$/, ''));
   }
 
-  #setListed(name: string, unit: Unit | undefined): void {
+  #entryFor(name: string, unit: Unit | undefined): Entry {
     const before = this.#entries.get(name);
     const listed = unit === undefined ? '' : describe(unit);
-    if (before?.listed === listed) return;
+    if (before?.listed === listed) return before;
     // A host can have thousands of mounts, and the list says enough about those that are mounted.
     const isPlain =
       unit?.ActiveState !== 'failed' &&
       (name.endsWith('.target') || (name.endsWith('.mount') && unit?.ActiveState === 'active')) &&
       this.#memory.records.get(name) === undefined;
-    this.#entries.set(name, {
+    return {
       listed,
       watched: before?.watched ?? new WatchedUnit(this.#bootId === null),
       readAtMs: isPlain ? Number.POSITIVE_INFINITY : 0,
       socket: possibleSocketOf(name),
-      item: isPlain ? { name, ...passing(`Unit ${name}: ${listed}`) } : null,
-    });
+      item: unit ? { name, ...passing(`Unit ${name}: ${listed}`, { isInconclusive: !isPlain }) } : null,
+    };
   }
 
   #judgeUnit(entry: Entry, unit: Unit, host: HostState): void {
@@ -126,7 +129,8 @@ export class WatchedUnits {
     if (state === 'removed') {
       this.#memory.forget(name);
       // A passing result would announce a recovery.
-      entry.item = history.record?.was === 'broken' || entry.listed === '' ? null : { name, ...passing(output) };
+      entry.item =
+        history.record?.was === 'broken' || entry.listed === '' ? null : { name, ...passing(output) };
     } else {
       this.#memory.remember(name, unit, observation, host.bootId);
       const item = { name, ...this.#memory.records.judge(name, { ...observation, state, output }) };
@@ -135,7 +139,8 @@ export class WatchedUnits {
     // The unit may have changed between the list and its properties, and may change back before the next list.
     const differsFromList = entry.listed !== '' && !output.includes(entry.listed);
     const isFailing = entry.item !== null && entry.item.status !== 'passing';
-    entry.readAtMs = isFailing || differsFromList || entry.watched.mayChangeUnseen ? 0 : nextReadMs(unit, host);
+    entry.readAtMs =
+      isFailing || differsFromList || entry.watched.mayChangeUnseen ? 0 : nextReadMs(unit, host);
   }
 }
 

@@ -34,6 +34,7 @@ test('a hidden failure is shown after the current state, without secrets, until 
 
 test('the number of records is limited', () => {
   const records = new ItemRecords('unit', {});
-  for (let index = 0; index <= recordsMax; index++) records.judge(`${index}`, { state: 'working', output: '' });
+  for (let index = 0; index <= recordsMax; index++)
+    records.judge(`${index}`, { state: 'working', output: '' });
   expect(records.names()).toHaveLength(recordsMax);
 });

@@ -194,16 +194,23 @@ test('a host without systemd has no problem', async () => {
 test.each([
   ['*', ['opt.mount']],
   ['*.mount', ['srv.mount', 'opt.mount']],
-])('of two failed mounts, of which the disk check reports /srv, the pattern %s finds %j', async (os_service, names) => {
-  const { host, run } = check({ os_service });
-  host.units = ['srv', 'opt'].map((name) => unit('failed', { Id: `${name}.mount`, Where: `/${name}` }));
-  expect((await run()).items!.map(({ name }) => name)).toEqual(names);
-});
+])(
+  'of two failed mounts, of which the disk check reports /srv, the pattern %s finds %j',
+  async (os_service, names) => {
+    const { host, run } = check({ os_service });
+    host.units = ['srv', 'opt'].map((name) => unit('failed', { Id: `${name}.mount`, Where: `/${name}` }));
+    expect((await run()).items!.map(({ name }) => name)).toEqual(names);
+  },
+);
 
 test('no unit is judged while the host shuts down', async () => {
   const { host, run } = check();
   host.units = [unit('failed'), unit('inactive/dead start', { Id: 'shutdown.target' })];
-  expect(await run()).toEqual({ status: 'passing', output: 'The host is shutting down', isInconclusive: true });
+  expect(await run()).toEqual({
+    status: 'passing',
+    output: 'The host is shutting down',
+    isInconclusive: true,
+  });
 });
 
 test('an enabled service that waits for other units for 15 minutes is critical', async () => {

@@ -37,7 +37,10 @@ program(
 );
 
 const clock = { nowMs: () => 0 };
-const facts = { file: () => Promise.reject(new Error('only a pattern needs files')), mounts: async () => ({ mounts: [], fstab: [] }) };
+const facts = {
+  file: () => Promise.reject(new Error('only a pattern needs files')),
+  mounts: async () => ({ mounts: [], fstab: [] }),
+};
 
 /** Sets what `systemctl show` prints, in the format of systemd 252. */
 function setUnit(name: string, state: string, more: object = {}): void {

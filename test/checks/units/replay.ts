@@ -26,7 +26,10 @@ export class Replay {
   #snapshot: Snapshot = { nowMs: 0, list: '', shown: {} };
   #type = this.#newCheckType();
   #statuses = new Map<string, string>();
-  readonly #checks = [{ os_service: '*', exclude }, ...namedServices.map((name) => ({ os_service: name }))].map((keys) => ({
+  readonly #checks = [
+    { os_service: '*', exclude },
+    ...namedServices.map((name) => ({ os_service: name })),
+  ].map((keys) => ({
     spec: define({ ...keys, interval: '30s' }).spec as SpecOf<'os_service'>,
     memory: new Map() as CheckMemory,
   }));
@@ -49,7 +52,9 @@ export class Replay {
       for (const item of items) after.set(item.name.replace(/\.service$/, ''), item.status);
     }
     this.#statuses = after;
-    const changed = [...before.keys(), ...after.keys()].filter((name) => (before.get(name) ?? 'passing') !== (after.get(name) ?? 'passing'));
+    const changed = [...before.keys(), ...after.keys()].filter(
+      (name) => (before.get(name) ?? 'passing') !== (after.get(name) ?? 'passing'),
+    );
     return Object.fromEntries(changed.map((name) => [name, after.get(name) ?? 'removed']));
   }
 
@@ -58,10 +63,15 @@ export class Replay {
       const { list, shown } = this.#snapshot;
       const names = args[1] === 'show' ? args.slice(args.indexOf('--') + 1) : [];
       this.read.push(...names);
-      const output = Buffer.from(names.length === 0 ? list : names.map((name) => shown[name] ?? shown[`${name}.service`]).join('\n\n'));
+      const output = Buffer.from(
+        names.length === 0 ? list : names.map((name) => shown[name] ?? shown[`${name}.service`]).join('\n\n'),
+      );
       return { ok: true, result: { output, outputBytes: output.length, exitCode: 0, timedOut: false } };
     };
-    const facts = { file: () => Promise.reject(new Error('not recorded')), mounts: async () => ({ mounts: [], fstab: [] }) };
+    const facts = {
+      file: () => Promise.reject(new Error('not recorded')),
+      mounts: async () => ({ mounts: [], fstab: [] }),
+    };
     return osServiceCheck({ run } as unknown as Sandbox, { nowMs: () => this.#snapshot.nowMs }, facts);
   }
 }

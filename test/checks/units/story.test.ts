@@ -29,5 +29,6 @@ test('a run without changes does not read healthy units that have no process', a
   const { replay } = await replayUntil(0);
   await replay.changesAfter(snapshots[0]!);
   expect(replay.read).toContain('killed.service');
-  for (const name of ['skipped.service', 'firewall.service', 'tcp.socket', 'fstrim.service']) expect(replay.read).not.toContain(name);
+  for (const name of ['skipped.service', 'firewall.service', 'tcp.socket', 'fstrim.service'])
+    expect(replay.read).not.toContain(name);
 });

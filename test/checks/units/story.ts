@@ -8,7 +8,8 @@ const oneshot = '[Service]\nType=oneshot\nExecStart=';
 const needsDatabase = '[Unit]\nRequires=database.service\nAfter=database.service\n';
 /** Runs while /hold exists, and then succeeds if /repaired exists. */
 const work = "sh -c 'while [ -e /hold ]; do sleep 0.1; done; test -e /repaired'";
-const timer = (settings: string) => `[Timer]\nAccuracySec=1ms\n${settings}\n[Install]\nWantedBy=timers.target`;
+const timer = (settings: string) =>
+  `[Timer]\nAccuracySec=1ms\n${settings}\n[Install]\nWantedBy=timers.target`;
 const socket = (address: string) => `[Socket]\nAccept=yes\nListenStream=${address}${enabled}`;
 
 /** All units with an `[Install]` section are enabled before the first step. */
@@ -73,7 +74,13 @@ export const steps: readonly Step[] = [
   {
     title: 'a pattern accepts a stop, and reports failed jobs',
     script: `systemctl stop stopped tried; systemctl start backup report || await report failed; ${crashUpheld}`,
-    changes: { backup: 'critical', report: 'critical', 'os_service: backup': 'critical', 'os_service: report': 'critical', 'os_service: stopped': 'critical' },
+    changes: {
+      backup: 'critical',
+      report: 'critical',
+      'os_service: backup': 'critical',
+      'os_service: report': 'critical',
+      'os_service: stopped': 'critical',
+    },
   },
   {
     title: 'failed jobs stay critical while they run again, and the third crash under Upholds= is a loop',
@@ -92,7 +99,8 @@ export const steps: readonly Step[] = [
     changes: {},
   },
   {
-    title: 'services that ended without a stop are critical, a hung job is a warning, and a long second attempt passes',
+    title:
+      'services that ended without a stop are critical, a hung job is a warning, and a long second attempt passes',
     script: 'sleep 62; touch /no-firewall; systemctl disable retired',
     changes: { killed: 'critical', quits: 'critical', hangs: 'warning' },
   },
@@ -100,7 +108,13 @@ export const steps: readonly Step[] = [
     title: 'a reboot ends only the problems of services that run again, and is no stop',
     reboots: true,
     script: 'await database failed; sleep 10',
-    changes: { killed: 'passing', quits: 'passing', 'os_service: stopped': 'passing', 'by-hand': 'critical', firewall: 'critical' },
+    changes: {
+      killed: 'passing',
+      quits: 'passing',
+      'os_service: stopped': 'passing',
+      'by-hand': 'critical',
+      firewall: 'critical',
+    },
   },
   {
     title: 'a success or a removal ends a problem',
@@ -108,9 +122,18 @@ export const steps: readonly Step[] = [
       systemctl disable --now firewall upholder; systemctl stop upheld
       rm /etc/systemd/system/misspelled.service; systemctl daemon-reload; sleep 10; systemctl stop hangs.timer; await hangs inactive`,
     changes: {
-      database: 'passing', web: 'passing', dump: 'passing', backup: 'passing', report: 'passing', hangs: 'passing', 'by-hand': 'passing',
-      'os_service: backup': 'passing', 'os_service: report': 'passing',
-      firewall: 'removed', upheld: 'removed', misspelled: 'removed',
+      database: 'passing',
+      web: 'passing',
+      dump: 'passing',
+      backup: 'passing',
+      report: 'passing',
+      hangs: 'passing',
+      'by-hand': 'passing',
+      'os_service: backup': 'passing',
+      'os_service: report': 'passing',
+      firewall: 'removed',
+      upheld: 'removed',
+      misspelled: 'removed',
     },
   },
 ];

@@ -16,7 +16,8 @@ const awaitState = 'await() { until [ "$(systemctl is-active "$1")" = "$2" ]; do
 const lastShown = new Map<string, string>();
 
 scenario.step('each situation of a unit gets the right status', async () => {
-  for (const [name, text] of Object.entries(unitFiles)) await host.write(`/etc/systemd/system/${name}`, `${text}\n`);
+  for (const [name, text] of Object.entries(unitFiles))
+    await host.write(`/etc/systemd/system/${name}`, `${text}\n`);
   const enabled = Object.keys(unitFiles).filter((name) => unitFiles[name]!.includes('[Install]'));
   await host.run(`systemctl enable ${enabled.join(' ')}`);
 
@@ -35,12 +36,17 @@ scenario.step('each situation of a unit gets the right status', async () => {
 });
 
 async function takeSnapshot(): Promise<Snapshot> {
-  const systemctl = (args: readonly string[]) => host.run(`systemctl '${args.join("' '")}'`, { user: 'admin' });
+  const systemctl = (args: readonly string[]) =>
+    host.run(`systemctl '${args.join("' '")}'`, { user: 'admin' });
   const list = (await systemctl(listArguments)).replace(/ +/g, ' ');
-  const listed = parseUnitTable(list).filter(({ Id, LoadState }) => LoadState !== 'not-found' && !/\.(device|slice)$/.test(Id));
+  const listed = parseUnitTable(list).filter(
+    ({ Id, LoadState }) => LoadState !== 'not-found' && !/\.(device|slice)$/.test(Id),
+  );
   const names = [...new Set([...lastShown.keys(), ...listed.map(({ Id }) => Id)])];
   const texts = (await systemctl([...showArguments, ...names])).split('\n\n');
-  const changed = names.map((name, index) => [name, texts[index]!] as const).filter(([name, text]) => lastShown.get(name) !== text);
+  const changed = names
+    .map((name, index) => [name, texts[index]!] as const)
+    .filter(([name, text]) => lastShown.get(name) !== text);
   for (const [name, text] of changed) lastShown.set(name, text);
   return { nowMs: Math.round(hostClock().nowMs()), list, shown: Object.fromEntries(changed) };
 }
