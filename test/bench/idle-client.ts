@@ -48,24 +48,25 @@ function installSystemctl(folder: string): void {
     ['timer', 'active', 'waiting'],
   ] as const;
   let list = '';
-  let shown = '';
   for (let number = 0; number < 300; number++) {
     const [type, active, sub] = kinds[number % kinds.length]!;
     const id = `example-unit-number-${number}.${type}`;
     // systemctl pads all names to the longest, which is usually that of a device.
     list += `${id.padEnd(90)} loaded    ${active.padEnd(8)} ${sub.padEnd(9)} Description of the example unit ${number}\n`;
-    if (sub !== 'running') continue;
-    const properties = `Id=${id} Type=simple LoadState=loaded ActiveState=active SubState=running Result=success NRestarts=0
+    const properties = `Id=${id} Type=simple LoadState=loaded ActiveState=${active} SubState=${sub} Result=success NRestarts=0
       Restart=on-failure RestartUSec=100ms ConditionResult=yes ConsistsOf= Wants=network-online.target NotifyAccess=none
       RuntimeMaxUSec=infinity ExecMainStatus=0 ExecMainStartTimestampMonotonic=5123456 ExecMainExitTimestampMonotonic=0
       ActiveExitTimestampMonotonic=0`;
-    shown += `${properties.replaceAll(/\s+/g, '\n')}\n\n`;
+    writeFileSync(join(folder, id), `${properties.replaceAll(/\s+/g, '\n')}\n\n`);
   }
   writeFileSync(join(folder, 'list-units'), list);
-  writeFileSync(join(folder, 'show'), shown);
+  writeFileSync(join(folder, 'sysinit.target'), 'Id=sysinit.target\nActiveState=active\n\n');
   const script = `#!/bin/sh
     case "$1 $$" in list-units*0) echo "run-$$.scope loaded active running A job";; esac
-    exec cat "${folder}/$1"\n`;
+    cd "${folder}"
+    [ "$1" = show ] || exec cat list-units
+    shift 3
+    exec cat "$@"\n`;
   writeFileSync(join(folder, 'systemctl'), script, { mode: 0o755 });
 }
 
