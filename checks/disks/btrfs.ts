@@ -7,6 +7,9 @@ import { type DiskRun, noProblem, type Storage } from './run.ts';
 import { type Group, groupBy } from './selection.ts';
 import { fullestLimit, observeSpace, type Space } from './space.ts';
 
+/** Btrfs reserves metadata space for the worst case of each change, and so refuses writes while about this much is free. */
+const unusableMetadataBytes = 4 * 1024 * 1024;
+
 interface Btrfs {
   /** Its folder in /sys/fs/btrfs. */
   readonly folder: string;
@@ -81,7 +84,7 @@ async function metadataSpace(run: DiskRun, { folder }: Btrfs, { freeBytes }: Dis
   // `statfs` adds the usable unallocated space to the free space in the data block groups. The sizes of the devices would
   // give too much if the devices of a mirror differ in size, or if the file system is smaller than its device.
   const unallocatedBytes = Math.max(0, freeBytes - (data.total - data.used - readOnlyBytes)) * data.copies;
-  return fullestLimit([[metadata.used + reserveBytes, metadata.total + unallocatedBytes / metadata.copies]]);
+  return fullestLimit([[metadata.used + reserveBytes + unusableMetadataBytes, metadata.total + unallocatedBytes / metadata.copies]]);
 }
 
 async function observeQuota(run: DiskRun, { folder }: Btrfs, mounts: Group<HostMount>): Promise<Storage> {

@@ -6,7 +6,7 @@ import { accessFileSystem } from './file-system.ts';
 import { type DiskRun, noProblem, type Storage } from './run.ts';
 import { type Group, isDataset, type Selection } from './selection.ts';
 import { fullestLimit, observeSpace, type Space } from './space.ts';
-import { estimateSpace, withAncestors } from './zfs-estimate.ts';
+import { estimateSpace, keepEstimates, withAncestors } from './zfs-estimate.ts';
 import { hasFailed, type PoolFacts, poolsFolder, readPool } from './zfs-tools.ts';
 
 /** The key in the check's memory for the pools that a pattern has found, each with the boot in which it was last seen. */
@@ -21,8 +21,9 @@ export async function observePools(run: DiskRun, selection: Selection): Promise<
   const unmounted = imported.filter((pool) => !pool.startsWith('$') && !mounted.has(pool) && selection.selects(pool));
   const pools = [...new Set([...selection.datasets.map(([mount]) => poolOf(mount)), ...unmounted])].filter((pool) => !selection.excludes(pool));
   const found = await Promise.all(pools.map((pool) => observePool(run, selection, pool)));
-  if (selection.named !== null) return found.flat();
-  return [...found.flat(), ...(await observeLostPools(run, selection, pools, [...mounted, ...imported]))];
+  const lost = selection.named === null ? await observeLostPools(run, selection, pools, [...mounted, ...imported]) : [];
+  keepEstimates(run.memory, [...pools, ...lost.map(({ id }) => id)]);
+  return [...found.flat(), ...lost];
 }
 
 /**
@@ -53,7 +54,7 @@ async function observePool(run: DiskRun, selection: Selection, pool: string): Pr
   const isExact = facts.properties.size > 0;
   const failures = accessed.map(({ access }) => access).filter(({ state }) => state !== 'working');
   const broken = failures.find(({ state }) => state === 'broken');
-  const estimates = isExact || broken ? new Map<string, Space>() : estimateSpace(pool, await measureDatasets(run, selection, pool));
+  const estimates = isExact || broken ? new Map<string, Space>() : estimateSpace(pool, await measureDatasets(run, selection, pool), run.memory);
   const unmeasured = accessed.flatMap(({ path, access }) => (access.state === 'unmeasurable' ? path : []));
   if (!isExact && unmeasured.length > 0) run.notes.add(`The agent cannot reach or measure ${joinNames(unmeasured)}`);
 
@@ -62,7 +63,7 @@ async function observePool(run: DiskRun, selection: Selection, pool: string): Pr
     const observe = (text: string, space?: Space) => (space ? observeSpace(text, space, run.thresholds, metricName) : noProblem);
     if (isExact) return { space: observe(subject, exactSpace(facts, pool, name)) };
     const unknown: Observation = { state: 'unmeasurable', output: `${subject}: the exact use is unknown` };
-    return { estimate: estimates.size > 0 ? observe(`${subject}, without snapshots`, estimates.get(name)) : unknown, space: unknown };
+    return { estimate: estimates.size > 0 ? observe(`${subject} (estimated)`, estimates.get(name)) : unknown, space: unknown };
   };
   const aspects = {
     mount: accessed.find(({ mount }) => mount.state === 'broken')?.mount ?? noProblem,

@@ -64,3 +64,10 @@ test('a full disk does not recover by becoming unreachable or by being unmounted
   for (const host of [hostWith(['/a nfs'], { disks: {} }), hostWith(['/a autofs'])]) expect(problemsOf(await run(host))).toEqual(['/a critical']);
   expect(problemsOf(await run(hostWith(['/a nfs'])))).toEqual([]);
 });
+
+test('an estimate does not end a problem that exact numbers have shown', async () => {
+  const run = runsOf('*');
+  const answering = (zfs: string) => hostWith(['/t fuse.zfs tank'], { programs: { zfs, zpool: ' state: ONLINE' } });
+  await run(answering('tank\tused\t450\ntank\tavailable\t50\n'));
+  expect(problemsOf(await run(answering('connect: Permission denied')))).toEqual(['tank warning']);
+});

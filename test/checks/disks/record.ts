@@ -18,7 +18,7 @@ lose() { truncate -s 0 image$1; losetup -c $(readlink d$1); }
 fill() { head -c \${2:-300}M /dev/zero >$1/fill || :; sync $1/fill || :; sync -f $1 || :; }
 start_zfs() { zfs-fuse --no-daemon --no-kstat-mount 3>&- & timeout 20 sh -c 'until zpool list; do sleep 0.1; done'; }
 # ZFS updates its numbers when it commits a transaction group, which each change of a property waits for.
-commit_zfs() { for n in 1 2 3 4; do zfs set test:commit=$n tank; done; }
+commit_zfs() { for n in 1 2 3 4; do zfs set test:commit=$n tank || :; done; }
 `;
 
 /** Returns the answers after each step. */

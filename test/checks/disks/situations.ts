@@ -56,7 +56,7 @@ export const situations: Readonly<Record<string, Situation>> = {
     { run: btrfs, ...healthy },
     // Allocates all space for data, and then frees most of each block group.
     { run: 'for n in $(seq 300); do fallocate -l 1M data/$n || break; done; sync -f data; rm data/*[1-8]; sync -f data', ...healthy },
-    { run: 'for n in $(seq 12); do yes | split -a 6 -b 2000 - data/s$n- || sync -f data; done', ...fails(named), says: /metadata/ },
+    { run: 'for n in $(seq 4); do yes | split -a 6 -b 2000 - data/s$n- || sync -f data; done', ...fails(named), says: /metadata/ },
   ] },
   'btrfs-error-with-a-snapshot': { named, steps: [
     { run: `${btrfs}; btrfs subvolume snapshot -r data data/s; mount -o ro,subvol=s d1 b; echo /mnt/d1 /mnt/b btrfs ro >fstab`, ...healthy },
@@ -75,8 +75,8 @@ export const situations: Readonly<Record<string, Situation>> = {
   'zfs-fills': { named: '/mnt/data/1', steps: [
     { run: `${zfs}; for n in 1 2 3 4; do zfs create tank/$n; done`, ...healthy, says: /Watching 1 .*To grant the rights/ },
     { run: 'for n in 1 2 3 4; do fill data/$n 20; done; commit_zfs', ...fails('tank', 'warning') },
-    { run: 'zfs snapshot -r tank@s; rm data/*/fill; commit_zfs', asRoot: true, ...fails('tank', 'warning') },
-    { run: ': without rights, the snapshots are hidden', ...fails('tank', 'warning') },
+    { run: 'zfs snapshot -r tank@s; rm data/*/fill; commit_zfs', ...fails('tank', 'warning') },
+    { run: ':', asRoot: true, ...fails('tank', 'warning') },
     { run: 'fill data/1 8; commit_zfs', asRoot: true, ...fails('tank') },
     { run: 'zfs destroy -r tank@s; commit_zfs', asRoot: true, ...healthy },
   ] },
