@@ -18,12 +18,22 @@ interface Btrfs {
 }
 
 /** Returns further aspects of the file system, and the quotas of its mounted subvolumes. `space` is null if it is unknown. */
-export async function observeBtrfs(run: DiskRun, mounts: Group<HostMount>, space: DiskSpace | null, thresholds: ValueThresholds): Promise<{ aspects: Storage['aspects']; quotas: Storage[] }> {
+export async function observeBtrfs(
+  run: DiskRun,
+  mounts: Group<HostMount>,
+  space: DiskSpace | null,
+  thresholds: ValueThresholds,
+): Promise<{ aspects: Storage['aspects']; quotas: Storage[] }> {
   const [{ path }] = mounts;
   const btrfs = await findBtrfs(run, mounts[0]);
-  const unknown: Observation = { state: 'unmeasurable', output: `The details of Btrfs at ${path} are unknown` };
+  const unknown: Observation = {
+    state: 'unmeasurable',
+    output: `The details of Btrfs at ${path} are unknown`,
+  };
   if (btrfs === undefined) {
-    run.notes.add(`The agent cannot see the devices, metadata and quotas of ${path}: let the agent read /sys/fs/btrfs`);
+    run.notes.add(
+      `The agent cannot see the devices, metadata and quotas of ${path}: let the agent read /sys/fs/btrfs`,
+    );
     return { aspects: { devices: unknown, metadata: unknown }, quotas: [] };
   }
   const room = space && (await metadataSpace(run, btrfs, space));
@@ -44,13 +54,18 @@ export async function findBtrfs({ facts }: DiskRun, { source }: HostMount): Prom
     const devices = await facts.kernelFolders(`${folder}/devices`);
     if (uuids.length === 1 || uuid === name || devices.includes(name)) return { folder, devices };
     for (const device of devices.filter((each) => each.startsWith('dm-'))) {
-      if ((await facts.kernelFile(`${folder}/devices/${device}/dm/name`)).trim() === name) return { folder, devices };
+      if ((await facts.kernelFile(`${folder}/devices/${device}/dm/name`)).trim() === name)
+        return { folder, devices };
     }
   }
   return undefined;
 }
 
-async function observeDevices({ facts }: DiskRun, { folder, devices }: Btrfs, path: string): Promise<Observation> {
+async function observeDevices(
+  { facts }: DiskRun,
+  { folder, devices }: Btrfs,
+  path: string,
+): Promise<Observation> {
   const ids = await facts.kernelFolders(`${folder}/devinfo`);
   if (ids.length < 2) return noProblem;
   const faults: string[] = [];
@@ -58,8 +73,12 @@ async function observeDevices({ facts }: DiskRun, { folder, devices }: Btrfs, pa
     if (Number(await facts.kernelFile(`${folder}/devinfo/${id}/missing`)) === 1)
       faults.push(`device ${id} is missing (present: ${devices.join(', ')})`);
     // A device that dies while it is mounted does not count as missing.
-    else if (/^(?:write|flush)_errs [1-9]/m.test(await facts.kernelFile(`${folder}/devinfo/${id}/error_stats`)))
-      faults.push(`writes to device ${id} have failed (after the repair and a scrub, run: btrfs device stats --reset ${path})`);
+    else if (
+      /^(?:write|flush)_errs [1-9]/m.test(await facts.kernelFile(`${folder}/devinfo/${id}/error_stats`))
+    )
+      faults.push(
+        `writes to device ${id} have failed (after the repair and a scrub, run: btrfs device stats --reset ${path})`,
+      );
   }
   if (faults.length === 0) return noProblem;
   const output = `Btrfs at ${path} is degraded: ${faults.join(', ')}. See: btrfs filesystem show ${path}`;
@@ -70,9 +89,17 @@ async function observeDevices({ facts }: DiskRun, { folder, devices }: Btrfs, pa
  * Returns the space for metadata: its block groups, and the unallocated space from which Btrfs can add more. Returns
  * undefined if data and metadata share their block groups.
  */
-async function metadataSpace(run: DiskRun, { folder }: Btrfs, { freeBytes }: DiskSpace): Promise<Space | undefined> {
+async function metadataSpace(
+  run: DiskRun,
+  { folder }: Btrfs,
+  { freeBytes }: DiskSpace,
+): Promise<Space | undefined> {
   const read = async (kind: string) => {
-    const [total = 0, used = 0, onDisk = 0] = await readNumbers(run, `${folder}/allocation/${kind}`, ['total_bytes', 'bytes_used', 'disk_total']);
+    const [total = 0, used = 0, onDisk = 0] = await readNumbers(run, `${folder}/allocation/${kind}`, [
+      'total_bytes',
+      'bytes_used',
+      'disk_total',
+    ]);
     return { total, used, copies: onDisk / total || 1 };
   };
   const [data, metadata, [reserveBytes = 0, readOnlyBytes = 0]] = await Promise.all([
@@ -84,15 +111,31 @@ async function metadataSpace(run: DiskRun, { folder }: Btrfs, { freeBytes }: Dis
   // `statfs` adds the usable unallocated space to the free space in the data block groups. The sizes of the devices would
   // give too much if the devices of a mirror differ in size, or if the file system is smaller than its device.
   const unallocatedBytes = Math.max(0, freeBytes - (data.total - data.used - readOnlyBytes)) * data.copies;
-  return fullestLimit([[metadata.used + reserveBytes + unusableMetadataBytes, metadata.total + unallocatedBytes / metadata.copies]]);
+  return fullestLimit([
+    [
+      metadata.used + reserveBytes + unusableMetadataBytes,
+      metadata.total + unallocatedBytes / metadata.copies,
+    ],
+  ]);
 }
 
 async function observeQuota(run: DiskRun, { folder }: Btrfs, mounts: Group<HostMount>): Promise<Storage> {
   const id = `${folder}/qgroups/0_${subvolumeOf(mounts[0])}`;
-  const [referenced = 0, referencedMax = 0, exclusive = 0, exclusiveMax = 0] = await readNumbers(run, id, ['referenced', 'max_referenced', 'exclusive', 'max_exclusive']);
-  const limit = fullestLimit([[referenced, referencedMax], [exclusive, exclusiveMax]]);
+  const [referenced = 0, referencedMax = 0, exclusive = 0, exclusiveMax = 0] = await readNumbers(run, id, [
+    'referenced',
+    'max_referenced',
+    'exclusive',
+    'max_exclusive',
+  ]);
+  const limit = fullestLimit([
+    [referenced, referencedMax],
+    [exclusive, exclusiveMax],
+  ]);
   const canFill = mounts.some(({ isReadOnly }) => !isReadOnly);
-  const space = limit && canFill ? observeSpace(`Btrfs quota of ${mounts[0].path}`, limit, run.thresholds, 'quota') : noProblem;
+  const space =
+    limit && canFill
+      ? observeSpace(`Btrfs quota of ${mounts[0].path}`, limit, run.thresholds, 'quota')
+      : noProblem;
   return { kind: 'quota', id, names: mounts.map(({ path }) => path), aspects: { space } };
 }
 

@@ -10,9 +10,14 @@ import type { Space } from './space.ts';
 const mostFreePrefix = 'zfs-most-free:';
 
 /** Returns the space of `pool` and of each dataset that seems to have a quota. Both maps have dataset names as keys. */
-export function estimateSpace(pool: string, measured: ReadonlyMap<string, Space>, memory: CheckMemory): Map<string, Space> {
+export function estimateSpace(
+  pool: string,
+  measured: ReadonlyMap<string, Space>,
+  memory: CheckMemory,
+): Map<string, Space> {
   if (measured.size === 0) return new Map();
-  const poolFreeBytes = measured.get(pool)?.freeBytes ?? Math.max(...[...measured.values()].map(({ freeBytes }) => freeBytes));
+  const poolFreeBytes =
+    measured.get(pool)?.freeBytes ?? Math.max(...[...measured.values()].map(({ freeBytes }) => freeBytes));
   const limits = new Map([[pool, { totalBytes: poolFreeBytes, freeBytes: poolFreeBytes }]]);
   for (const [name, { totalBytes, freeBytes }] of [...measured].sort(([a], [b]) => a.length - b.length)) {
     // A limit with less free space than this dataset has is a `refquota`, which does not apply to descendants.
@@ -20,7 +25,8 @@ export function estimateSpace(pool: string, measured: ReadonlyMap<string, Space>
       const limit = limits.get(each);
       return limit && (each === pool || !isClearlyLess(limit.freeBytes, freeBytes)) ? limit : [];
     });
-    if (above.every((limit) => isClearlyLess(freeBytes, limit.freeBytes))) limits.set(name, { totalBytes, freeBytes });
+    if (above.every((limit) => isClearlyLess(freeBytes, limit.freeBytes)))
+      limits.set(name, { totalBytes, freeBytes });
     for (const limit of above) limit.totalBytes += totalBytes - freeBytes;
   }
   // A pool is at least as large as its free space once was. That reveals the snapshots that have grown since then.
@@ -36,7 +42,8 @@ export function estimateSpace(pool: string, measured: ReadonlyMap<string, Space>
 /** Forgets what `estimateSpace` has remembered about all pools but `pools`. */
 export function keepEstimates(memory: CheckMemory, pools: readonly string[]): void {
   for (const key of memory.keys()) {
-    if (key.startsWith(mostFreePrefix) && !pools.includes(key.slice(mostFreePrefix.length))) memory.delete(key);
+    if (key.startsWith(mostFreePrefix) && !pools.includes(key.slice(mostFreePrefix.length)))
+      memory.delete(key);
   }
 }
 

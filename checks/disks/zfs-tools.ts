@@ -61,7 +61,7 @@ function faultsIn(status: string, pool: string): string[] {
 }
 
 /** Returns what the program has printed, or why it gave no answer. */
-async function runTool({ host, context }: DiskRun, args: readonly string[]): Promise<string> {
+async function runTool({ host, context }: DiskRun, args: string[]): Promise<string> {
   // Without ZFS_MODULE_TIMEOUT, the programs of OpenZFS wait 10 seconds for a missing /dev/zfs.
   const env = { LC_ALL: 'C', ZFS_MODULE_TIMEOUT: '0' };
   const run = await host.sandbox.run({ args, cwd: '/', env, isSystemTool: true }, { ...context, outputBytesMax });

@@ -18,10 +18,15 @@ export async function observePools(run: DiskRun, selection: Selection): Promise<
   const mounted = new Set(selection.table.mounts.filter(isDataset).map(poolOf));
   const imported = selection.named === null ? await run.facts.kernelFolders(poolsFolder) : [];
   // Names such as `$import` exist only during an import.
-  const unmounted = imported.filter((pool) => !pool.startsWith('$') && !mounted.has(pool) && selection.selects(pool));
-  const pools = [...new Set([...selection.datasets.map(([mount]) => poolOf(mount)), ...unmounted])].filter((pool) => !selection.excludes(pool));
+  const unmounted = imported.filter(
+    (pool) => !pool.startsWith('$') && !mounted.has(pool) && selection.selects(pool),
+  );
+  const pools = [...new Set([...selection.datasets.map(([mount]) => poolOf(mount)), ...unmounted])].filter(
+    (pool) => !selection.excludes(pool),
+  );
   const found = await Promise.all(pools.map((pool) => observePool(run, selection, pool)));
-  const lost = selection.named === null ? await observeLostPools(run, selection, pools, [...mounted, ...imported]) : [];
+  const lost =
+    selection.named === null ? await observeLostPools(run, selection, pools, [...mounted, ...imported]) : [];
   keepEstimates(run.memory, [...pools, ...lost.map(({ id }) => id)]);
   return [...found.flat(), ...lost];
 }
@@ -30,17 +35,29 @@ export async function observePools(run: DiskRun, selection: Selection): Promise<
  * Returns the pools that have not come back after a reboot, which /etc/fstab usually does not show. A pool that
  * disappears while the host runs was exported or destroyed by a person.
  */
-async function observeLostPools({ facts, memory }: DiskRun, selection: Selection, selected: readonly string[], present: readonly string[]): Promise<Storage[]> {
+async function observeLostPools(
+  { facts, memory }: DiskRun,
+  selection: Selection,
+  selected: readonly string[],
+  present: readonly string[],
+): Promise<Storage[]> {
   const seen = (memory.get(seenPoolsKey) as SeenPool[] | undefined) ?? [];
   if (seen.length === 0 && selected.length === 0) return [];
   const bootId = await facts.kernelFile('/proc/sys/kernel/random/boot_id');
-  const lost = seen.filter(([pool, seenBootId]) => seenBootId !== bootId && !present.includes(pool) && !selection.excludes(pool));
+  const lost = seen.filter(
+    ([pool, seenBootId]) => seenBootId !== bootId && !present.includes(pool) && !selection.excludes(pool),
+  );
   memory.set(seenPoolsKey, [...lost, ...selected.map((pool) => [pool, bootId])]);
   return lost
     .filter(([pool]) => !selection.unmounted.some(([entry]) => poolOf(entry) === pool))
     .map(([pool]) => {
       const output = `ZFS pool ${pool} has not come back after a reboot. Import it, or add ${pool} to "exclude"`;
-      return { kind: 'pool', id: pool, names: [pool], aspects: { mount: { state: 'down', isExpected: true, output } } };
+      return {
+        kind: 'pool',
+        id: pool,
+        names: [pool],
+        aspects: { mount: { state: 'down', isExpected: true, output } },
+      };
     });
 }
 
@@ -54,16 +71,24 @@ async function observePool(run: DiskRun, selection: Selection, pool: string): Pr
   const isExact = facts.properties.size > 0;
   const failures = accessed.map(({ access }) => access).filter(({ state }) => state !== 'working');
   const broken = failures.find(({ state }) => state === 'broken');
-  const estimates = isExact || broken ? new Map<string, Space>() : estimateSpace(pool, await measureDatasets(run, selection, pool), run.memory);
+  const estimates =
+    isExact || broken
+      ? new Map<string, Space>()
+      : estimateSpace(pool, await measureDatasets(run, selection, pool), run.memory);
   const unmeasured = accessed.flatMap(({ path, access }) => (access.state === 'unmeasurable' ? path : []));
-  if (!isExact && unmeasured.length > 0) run.notes.add(`The agent cannot reach or measure ${joinNames(unmeasured)}`);
+  if (!isExact && unmeasured.length > 0)
+    run.notes.add(`The agent cannot reach or measure ${joinNames(unmeasured)}`);
 
   /** The estimate is an aspect of its own, so that it cannot end a problem that exact numbers have shown. */
   const spaceAspects = (name: string, subject: string, metricName: string): Storage['aspects'] => {
-    const observe = (text: string, space?: Space) => (space ? observeSpace(text, space, run.thresholds, metricName) : noProblem);
+    const observe = (text: string, space?: Space) =>
+      space ? observeSpace(text, space, run.thresholds, metricName) : noProblem;
     if (isExact) return { space: observe(subject, exactSpace(facts, pool, name)) };
     const unknown: Observation = { state: 'unmeasurable', output: `${subject}: the exact use is unknown` };
-    return { estimate: estimates.size > 0 ? observe(`${subject} (estimated)`, estimates.get(name)) : unknown, space: unknown };
+    return {
+      estimate: estimates.size > 0 ? observe(`${subject} (estimated)`, estimates.get(name)) : unknown,
+      space: unknown,
+    };
   };
   const aspects = {
     mount: accessed.find(({ mount }) => mount.state === 'broken')?.mount ?? noProblem,
@@ -74,12 +99,14 @@ async function observePool(run: DiskRun, selection: Selection, pool: string): Pr
   const mountsOf = new Map<string, Group<HostMount>>(datasets.map((mounts) => [mounts[0].source, mounts]));
   const quotas = names
     .filter((name) => name !== pool && !selection.excludes(name))
-    .map((name): Storage => ({
-      kind: 'quota',
-      id: name,
-      names: mountsOf.get(name)?.map(({ path }) => path) ?? [name],
-      aspects: spaceAspects(name, `ZFS quota of ${name}`, 'quota'),
-    }));
+    .map(
+      (name): Storage => ({
+        kind: 'quota',
+        id: name,
+        names: mountsOf.get(name)?.map(({ path }) => path) ?? [name],
+        aspects: spaceAspects(name, `ZFS quota of ${name}`, 'quota'),
+      }),
+    );
   return [{ kind: 'pool', id: pool, names: [pool], aspects }, ...quotas];
 }
 
@@ -88,11 +115,18 @@ function exactSpace({ properties }: PoolFacts, pool: string, name: string): Spac
   const bytes = (property: string) => properties.get(`${name} ${property}`) ?? 0;
   // `zpool list` would count parity and the pool's reserve as free, and so stays below 100 % when writes fail.
   const limitBytes = name === pool ? bytes('used') + bytes('available') : bytes('quota');
-  return fullestLimit([[bytes('used'), limitBytes], [bytes('referenced'), bytes('refquota')]]);
+  return fullestLimit([
+    [bytes('used'), limitBytes],
+    [bytes('referenced'), bytes('refquota')],
+  ]);
 }
 
 /** Measures all mounted datasets of a pool, because those that the check does not select fill the pool too. */
-async function measureDatasets(run: DiskRun, { table }: Selection, pool: string): Promise<Map<string, Space>> {
+async function measureDatasets(
+  run: DiskRun,
+  { table }: Selection,
+  pool: string,
+): Promise<Map<string, Space>> {
   const mounts = table.mounts.filter((mount) => isDataset(mount) && poolOf(mount) === pool);
   const spaces = await Promise.all(mounts.map(({ path }) => run.measure(path)));
   return new Map(spaces.flatMap((space, at) => ('freeBytes' in space ? [[mounts[at]!.source, space]] : [])));
@@ -100,9 +134,15 @@ async function measureDatasets(run: DiskRun, { table }: Selection, pool: string)
 
 function observeHealth(pool: string, { state, faults }: PoolFacts): Observation {
   if (state === 'ONLINE') return noProblem;
-  if (state !== 'DEGRADED' && !hasFailed(state)) return { state: 'unmeasurable', output: `The health of ${pool} is unknown` };
-  const devices = faults.join(', ') || `the agent cannot see which device has failed (run: zpool status ${pool})`;
-  return { state: 'broken', severity: hasFailed(state) ? 'critical' : 'warning', output: `ZFS pool ${pool} is ${state}: ${devices}` };
+  if (state !== 'DEGRADED' && !hasFailed(state))
+    return { state: 'unmeasurable', output: `The health of ${pool} is unknown` };
+  const devices =
+    faults.join(', ') || `the agent cannot see which device has failed (run: zpool status ${pool})`;
+  return {
+    state: 'broken',
+    severity: hasFailed(state) ? 'critical' : 'warning',
+    output: `ZFS pool ${pool} is ${state}: ${devices}`,
+  };
 }
 
 function poolOf({ source }: Pick<HostMount, 'source'>): string {

@@ -3,11 +3,19 @@ import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { type Answers, problemsOf, runsOf, tableOf } from './replay.ts';
 
-const mdstats = readFileSync(new URL('../../fixtures/disks/mdstat.txt', import.meta.url), 'utf8').split('== ');
+const mdstats = readFileSync(new URL('../../fixtures/disks/mdstat.txt', import.meta.url), 'utf8').split(
+  '== ',
+);
 
 function hostWith(mounts: string[], more: Partial<Answers> = {}, full: string[] = []): Answers {
   const table = tableOf(['/ ext4', ...mounts]);
-  const space = (real: string) => ({ real, totalBytes: 100, freeBytes: full.includes(real) ? 0 : 50, totalInodes: 0, freeInodes: 0 });
+  const space = (real: string) => ({
+    real,
+    totalBytes: 100,
+    freeBytes: full.includes(real) ? 0 : 50,
+    totalInodes: 0,
+    freeInodes: 0,
+  });
   return { table, disks: Object.fromEntries(table.mounts.map(({ path }) => [path, space(path)])), ...more };
 }
 
@@ -22,7 +30,10 @@ test.each([
   ['failed-array', 'critical', 'md0 has failed'],
 ])('an md array below LVM: %s is %s', async (name, status, text) => {
   const host = hostWith(['/a ext4 253:0', '/b ext4 253:1'], {
-    files: { '/proc/mdstat': mdstats.find((each) => each.startsWith(name))!, '/sys/dev/block/253:0/uevent': 'DEVNAME=dm-0\n' },
+    files: {
+      '/proc/mdstat': mdstats.find((each) => each.startsWith(name))!,
+      '/sys/dev/block/253:0/uevent': 'DEVNAME=dm-0\n',
+    },
     folders: { '/sys/class/block/dm-0/slaves': ['md0p1'] },
   });
   expect(await runsOf('/a')(host)).toMatchObject({ status, output: expect.stringContaining(text) });
@@ -33,41 +44,53 @@ test.each([
 
 const boot = (id: string) => ({ '/proc/sys/kernel/random/boot_id': id });
 const withPool = (state: string, mounts = ['/t zfs tank', '/t/a zfs tank/a'], bootId = '1') =>
-  hostWith(mounts, { files: { ...boot(bootId), '/proc/spl/kstat/zfs/tank/state': `${state}\n` }, folders: { '/proc/spl/kstat/zfs': ['tank'] } });
+  hostWith(mounts, {
+    files: { ...boot(bootId), '/proc/spl/kstat/zfs/tank/state': `${state}\n` },
+    folders: { '/proc/spl/kstat/zfs': ['tank'] },
+  });
 
 test.each([
   ['ONLINE', []],
   ['DEGRADED', ['tank warning']],
   ['SUSPENDED', ['tank critical']],
-])('without /dev/zfs, the kernel shows that a pool is %s, even if nothing is mounted', async (state, problems) => {
-  expect(problemsOf(await runsOf('*')(withPool(state)))).toEqual(problems);
-  expect(problemsOf(await runsOf('*')(withPool(state, [])))).toEqual(problems);
-});
+])(
+  'without /dev/zfs, the kernel shows that a pool is %s, even if nothing is mounted',
+  async (state, problems) => {
+    expect(problemsOf(await runsOf('*')(withPool(state)))).toEqual(problems);
+    expect(problemsOf(await runsOf('*')(withPool(state, [])))).toEqual(problems);
+  },
+);
 
 test('a pool may be exported, but must come back after a reboot', async () => {
   const run = runsOf('*');
   const without = (bootId: string) => hostWith([], { files: boot(bootId) });
   await run(withPool('ONLINE'));
   for (const id of ['2', '2', '3']) expect(problemsOf(await run(without(id)))).toEqual(['tank critical']);
-  for (const host of [withPool('ONLINE', undefined, '3'), without('3'), without('4')]) expect(problemsOf(await run(host))).toEqual([]);
+  for (const host of [withPool('ONLINE', undefined, '3'), without('3'), without('4')])
+    expect(problemsOf(await run(host))).toEqual([]);
 });
 
 test('a problem stays with its mount point when disks swap their names', async () => {
   const run = runsOf('*');
   await run(hostWith(['/a xfs 8:1', '/b xfs 8:2'], {}, ['/a']));
-  expect(problemsOf(await run(hostWith(['/a xfs 8:2', '/b xfs 8:1'], {}, ['/a', '/b'])))).toEqual(['/a critical', '/b critical']);
+  expect(problemsOf(await run(hostWith(['/a xfs 8:2', '/b xfs 8:1'], {}, ['/a', '/b'])))).toEqual([
+    '/a critical',
+    '/b critical',
+  ]);
 });
 
 test('a full disk does not recover by becoming unreachable or by being unmounted automatically', async () => {
   const run = runsOf('*');
   await run(hostWith(['/a nfs'], {}, ['/a']));
-  for (const host of [hostWith(['/a nfs'], { disks: {} }), hostWith(['/a autofs'])]) expect(problemsOf(await run(host))).toEqual(['/a critical']);
+  for (const host of [hostWith(['/a nfs'], { disks: {} }), hostWith(['/a autofs'])])
+    expect(problemsOf(await run(host))).toEqual(['/a critical']);
   expect(problemsOf(await run(hostWith(['/a nfs'])))).toEqual([]);
 });
 
 test('an estimate does not end a problem that exact numbers have shown', async () => {
   const run = runsOf('*');
-  const answering = (zfs: string) => hostWith(['/t fuse.zfs tank'], { programs: { zfs, zpool: ' state: ONLINE' } });
+  const answering = (zfs: string) =>
+    hostWith(['/t fuse.zfs tank'], { programs: { zfs, zpool: ' state: ONLINE' } });
   await run(answering('tank\tused\t450\ntank\tavailable\t50\n'));
   expect(problemsOf(await run(answering('connect: Permission denied')))).toEqual(['tank warning']);
 });

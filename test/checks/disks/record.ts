@@ -24,8 +24,21 @@ commit_zfs() { for n in 1 2 3 4; do zfs set test:commit=$n tank || :; done; }
 /** Returns the answers after each step. */
 export async function record({ named, steps }: Situation): Promise<Answers[]> {
   const program = fileURLToPath(new URL('print-answers.ts', import.meta.url));
-  const script = steps.map(({ run, asRoot }) => `${run}\n"$1" "$2" ${named} ${asRoot ? 0 : 65534} >&3`).join('\n');
+  const script = steps
+    .map(({ run, asRoot }) => `${run}\n"$1" "$2" ${named} ${asRoot ? 0 : 65534} >&3`)
+    .join('\n');
   const namespaces = ['--mount', '--pid', '--fork', '--kill-child', '--mount-proc'];
-  const { stdout } = await promisify(execFile)('unshare', [...namespaces, 'bash', '-c', setup + script, 'bash', process.execPath, program]);
-  return stdout.trim().split('\n').map((line) => JSON.parse(line));
+  const { stdout } = await promisify(execFile)('unshare', [
+    ...namespaces,
+    'bash',
+    '-c',
+    setup + script,
+    'bash',
+    process.execPath,
+    program,
+  ]);
+  return stdout
+    .trim()
+    .split('\n')
+    .map((line) => JSON.parse(line));
 }
