@@ -18,14 +18,27 @@ lose() { truncate -s 0 image$1; losetup -c $(readlink d$1); }
 fill() { head -c \${2:-300}M /dev/zero >$1/fill || :; sync $1/fill || :; sync -f $1 || :; }
 start_zfs() { zfs-fuse --no-daemon --no-kstat-mount 3>&- & timeout 20 sh -c 'until zpool list; do sleep 0.1; done'; }
 # ZFS updates its numbers when it commits a transaction group, which each change of a property waits for.
-commit_zfs() { for n in 1 2 3 4; do zfs set test:commit=$n tank; done; }
+commit_zfs() { for n in 1 2 3 4; do zfs set test:commit=$n tank || :; done; }
 `;
 
 /** Returns the answers after each step. */
 export async function record({ named, steps }: Situation): Promise<Answers[]> {
   const program = fileURLToPath(new URL('print-answers.ts', import.meta.url));
-  const script = steps.map(({ run, asRoot }) => `${run}\n"$1" "$2" ${named} ${asRoot ? 0 : 65534} >&3`).join('\n');
+  const script = steps
+    .map(({ run, asRoot }) => `${run}\n"$1" "$2" ${named} ${asRoot ? 0 : 65534} >&3`)
+    .join('\n');
   const namespaces = ['--mount', '--pid', '--fork', '--kill-child', '--mount-proc'];
-  const { stdout } = await promisify(execFile)('unshare', [...namespaces, 'bash', '-c', setup + script, 'bash', process.execPath, program]);
-  return stdout.trim().split('\n').map((line) => JSON.parse(line));
+  const { stdout } = await promisify(execFile)('unshare', [
+    ...namespaces,
+    'bash',
+    '-c',
+    setup + script,
+    'bash',
+    process.execPath,
+    program,
+  ]);
+  return stdout
+    .trim()
+    .split('\n')
+    .map((line) => JSON.parse(line));
 }
