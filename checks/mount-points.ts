@@ -19,4 +19,3 @@ export function innermost<Entry extends { readonly path: string }>(
   }
   return best;
 }
-

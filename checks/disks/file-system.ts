@@ -13,7 +13,11 @@ const attemptsMax = 4;
 const noThresholds = { warning: null, critical: null };
 
 /** Returns the file system, followed by its quotas. */
-export async function observeFileSystem(run: DiskRun, selection: Selection, mounts: Group<HostMount>): Promise<Storage[]> {
+export async function observeFileSystem(
+  run: DiskRun,
+  selection: Selection,
+  mounts: Group<HostMount>,
+): Promise<Storage[]> {
   const [first] = mounts;
   const { path, space, mount, access } = await accessFileSystem(run, selection, mounts);
   // A read-only disk cannot get fuller. Other hosts can fill a network share, which matters to a check that names it.
@@ -22,9 +26,16 @@ export async function observeFileSystem(run: DiskRun, selection: Selection, moun
   const subject = canFill ? `Disk ${path}` : `Disk ${path} (read-only)`;
   const thresholds = canFill ? run.thresholds : noThresholds;
   const btrfs = first.type === 'btrfs' ? await observeBtrfs(run, mounts, space, thresholds) : undefined;
-  const aspects = { mount, space: space ? observeSpace(subject, space, thresholds) : access, ...btrfs?.aspects };
+  const aspects = {
+    mount,
+    space: space ? observeSpace(subject, space, thresholds) : access,
+    ...btrfs?.aspects,
+  };
   const names = mounts.map((each) => each.path);
-  return [{ kind: 'file system', id: `${first.device} ${first.source}`, names, aspects }, ...(btrfs?.quotas ?? [])];
+  return [
+    { kind: 'file system', id: `${first.device} ${first.source}`, names, aspects },
+    ...(btrfs?.quotas ?? []),
+  ];
 }
 
 interface AccessedFileSystem {
@@ -38,7 +49,11 @@ interface AccessedFileSystem {
 }
 
 /** Measures a file system at the first mount point that the agent can reach, and examines all its mounts. */
-export async function accessFileSystem(run: DiskRun, { table, named }: Selection, mounts: Group<HostMount>): Promise<AccessedFileSystem> {
+export async function accessFileSystem(
+  run: DiskRun,
+  { table, named }: Selection,
+  mounts: Group<HostMount>,
+): Promise<AccessedFileSystem> {
   const paths = named === null ? mounts.map((mount) => mount.path) : [named];
   let path = paths[0]!;
   let measured = await run.measure(path);
@@ -58,9 +73,11 @@ export async function accessFileSystem(run: DiskRun, { table, named }: Selection
     return mountProblem({ named: each, real: at === 0 ? real : each }, table, memory);
   });
   const at = problems.findIndex((problem) => problem !== null);
-  const mount: Observation = at === -1 ? noProblem : { state: 'broken', output: `Disk ${paths[at]}: ${problems[at]}` };
+  const mount: Observation =
+    at === -1 ? noProblem : { state: 'broken', output: `Disk ${paths[at]}: ${problems[at]}` };
 
-  if ('freeBytes' in measured && measured.totalBytes > 0) return { path, mount, space: measured, access: noProblem };
+  if ('freeBytes' in measured && measured.totalBytes > 0)
+    return { path, mount, space: measured, access: noProblem };
   const isExpected = named !== null || table.fstab.some((entry) => paths.includes(entry.path));
   return { path, mount, space: null, access: observeFailure(path, mounts[0], measured, isExpected) };
 }
@@ -73,9 +90,16 @@ function isOutOfReach({ errorCode }: AccessFailure): boolean {
   return errorCode === 'EACCES' || errorCode === 'ENOENT';
 }
 
-function observeFailure(path: string, { type }: HostMount, measured: DiskSpace | AccessFailure, isExpected: boolean): Observation {
+function observeFailure(
+  path: string,
+  { type }: HostMount,
+  measured: DiskSpace | AccessFailure,
+  isExpected: boolean,
+): Observation {
   const unmeasurable = (reason: string): Observation => ({
-    state: 'unmeasurable', isExpected, output: `Disk ${path} cannot be measured: ${reason}`,
+    state: 'unmeasurable',
+    isExpected,
+    output: `Disk ${path} cannot be measured: ${reason}`,
   });
   if ('freeBytes' in measured) return unmeasurable('the file system reports no size');
   const { errorCode, reason } = measured;
@@ -91,5 +115,7 @@ function observeFailure(path: string, { type }: HostMount, measured: DiskSpace |
 export function observeUnmounted(entries: Group<FstabEntry>): Storage[] {
   const names = entries.map(({ path }) => path);
   const output = `Disk ${names[0]}: nothing is mounted at ${joinNames(names)}, but /etc/fstab has an entry for ${names.length === 1 ? 'it' : 'each'}`;
-  return [{ kind: 'file system', id: entries[0].source, names, aspects: { mount: { state: 'broken', output } } }];
+  return [
+    { kind: 'file system', id: entries[0].source, names, aspects: { mount: { state: 'broken', output } } },
+  ];
 }

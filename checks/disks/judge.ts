@@ -18,7 +18,11 @@ export function judgeAsOne(run: DiskRun, found: readonly Storage[]): CheckResult
 }
 
 /** Returns the items of a check with a pattern, and the names of the file systems that are only to be mentioned. */
-export function judgeAsItems(run: DiskRun, selection: Selection, found: readonly Storage[]): { items: ItemResult[]; unmeasured: string[] } {
+export function judgeAsItems(
+  run: DiskRun,
+  selection: Selection,
+  found: readonly Storage[],
+): { items: ItemResult[]; unmeasured: string[] } {
   const earlier = (run.memory.get(failuresKey) as Failure[] | undefined) ?? [];
   const before = earlier.filter(({ name }) => !selection.excludes(name));
   const named = found.map((storage) => ({ ...storage, name: nameOf(storage, before, selection) }));
@@ -62,7 +66,9 @@ function idleAutomounts(before: readonly Failure[], { table }: Selection): (Stor
     .map((failure) => ({
       ...failure,
       names: [failure.name],
-      aspects: { space: { state: 'unmeasurable', output: `Disk ${failure.name} is mounted at its next use` } },
+      aspects: {
+        space: { state: 'unmeasurable', output: `Disk ${failure.name} is mounted at its next use` },
+      },
     }));
 }
 
@@ -77,7 +83,8 @@ function judgeAspects(run: DiskRun, found: readonly (Storage & Failure)[]) {
       keys.push(key);
       const result = records.judge(key, observation);
       // `DiskRun.notes` already says what cannot be seen.
-      const isInNotes = observation.state === 'unmeasurable' && result.status === 'passing' && storage.kind === 'quota';
+      const isInNotes =
+        observation.state === 'unmeasurable' && result.status === 'passing' && storage.kind === 'quota';
       return isInNotes ? { ...result, output: '' } : result;
     }),
   }));
@@ -87,8 +94,13 @@ function judgeAspects(run: DiskRun, found: readonly (Storage & Failure)[]) {
 
 /** Returns the worst status. If something fails, the output has only the failures, with the worst first. */
 function combine(results: readonly CheckResult[]): CheckResult {
-  const failing = ['critical', 'warning'].flatMap((worst) => results.filter(({ status }) => status === worst));
+  const failing = ['critical', 'warning'].flatMap((worst) =>
+    results.filter(({ status }) => status === worst),
+  );
   const outputs = (failing.length > 0 ? failing : results).map(({ output }) => output).filter(Boolean);
-  const metrics = groupBy(results.flatMap((result) => result.metrics ?? []), ({ name }) => name).map(([first]) => first);
+  const metrics = groupBy(
+    results.flatMap((result) => result.metrics ?? []),
+    ({ name }) => name,
+  ).map(([first]) => first);
   return { status: 'passing', ...failing[0], output: [...new Set(outputs)].join('. '), metrics };
 }

@@ -8,10 +8,13 @@ import type { Selection } from './selection.ts';
 /** Returns the arrays that the check selects by name, such as `/dev/md0`, and the arrays that hold a selected file system. */
 export async function observeArrays(run: DiskRun, selection: Selection): Promise<Storage[]> {
   const mdstat = await run.facts.kernelFile('/proc/mdstat');
-  const arrays = Array.from(mdstat.matchAll(/^(md\S+) : (.*(?:\n +\S.*)*)/gm), ([, name, text = '']): Storage => {
-    const id = `/dev/${name}`;
-    return { kind: 'array', id, names: [id], aspects: { devices: observeArray(id, text) } };
-  }).filter(({ id }) => !selection.excludes(id));
+  const arrays = Array.from(
+    mdstat.matchAll(/^(md\S+) : (.*(?:\n +\S.*)*)/gm),
+    ([, name, text = '']): Storage => {
+      const id = `/dev/${name}`;
+      return { kind: 'array', id, names: [id], aspects: { devices: observeArray(id, text) } };
+    },
+  ).filter(({ id }) => !selection.excludes(id));
   if (arrays.every(({ id }) => selection.selects(id))) return arrays;
   const used = (await Promise.all(selection.fileSystems.map(([mount]) => devicesBelow(run, mount)))).flat();
   return arrays.filter(({ id }) => selection.selects(id) || used.includes(id));
@@ -30,7 +33,10 @@ function observeArray(name: string, text: string): Observation {
   const hasFailed = empty.length > lossesMax || (text.startsWith('broken') && level !== '1');
   if (empty.length === 0 && !hasFailed) return { state: 'working', output: `${subject} is complete` };
 
-  const members = Array.from(text.matchAll(/(\S+)\[\d+\](\S*)/g), ([, device, flags = '']) => ({ device, isFaulty: flags.includes('(F)') }));
+  const members = Array.from(text.matchAll(/(\S+)\[\d+\](\S*)/g), ([, device, flags = '']) => ({
+    device,
+    isFaulty: flags.includes('(F)'),
+  }));
   const faults = members.filter(({ isFaulty }) => isFaulty).map(({ device }) => `${device} has failed`);
   if (faults.length < empty.length) faults.push(`no up-to-date device is in slot ${empty.join(', ')}`);
   if (/\brecovery *=/.test(text)) faults.push('a rebuild has begun');
@@ -49,7 +55,8 @@ async function devicesBelow(run: DiskRun, mount: HostMount): Promise<string[]> {
   // The loop also visits the devices that it adds.
   for (const device of devices) {
     devices.add(device.replace(/^(md.*\d)p\d+$/, '$1'));
-    for (const lower of await run.facts.kernelFolders(`/sys/class/block/${device}/slaves`)) devices.add(lower);
+    for (const lower of await run.facts.kernelFolders(`/sys/class/block/${device}/slaves`))
+      devices.add(lower);
   }
   return [...devices].map((device) => `/dev/${device}`);
 }

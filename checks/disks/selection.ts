@@ -48,7 +48,14 @@ export interface Selection {
 }
 
 export function selectMount(table: MountTable, mount: HostMount, named: string): Selection {
-  return { table, named, ...byFileSystem([mount]), unmounted: [], selects: () => false, excludes: () => false };
+  return {
+    table,
+    named,
+    ...byFileSystem([mount]),
+    unmounted: [],
+    selects: () => false,
+    excludes: () => false,
+  };
 }
 
 export function selectByPattern(table: MountTable, pattern: ItemPattern): Selection {
@@ -109,7 +116,10 @@ function sourceOf(entry: FstabEntry, missing: readonly FstabEntry[]): string {
 }
 
 /** Groups the members that have the same key, and keeps their order. */
-export function groupBy<Member>(members: readonly Member[], keyOf: (member: Member) => string): Group<Member>[] {
+export function groupBy<Member>(
+  members: readonly Member[],
+  keyOf: (member: Member) => string,
+): Group<Member>[] {
   const groups = new Map<string, [Member, ...Member[]]>();
   for (const member of members) {
     const key = keyOf(member);

@@ -6,7 +6,12 @@ import { compareToThresholds, metric, sizeText, type ValueThresholds } from '../
 export type Space = Pick<DiskSpace, 'totalBytes' | 'freeBytes'> & Partial<DiskSpace>;
 
 /** `subject` begins the output, as in `Disk /var`. The inodes count too, if `space` has them. */
-export function observeSpace(subject: string, space: Space, thresholds: ValueThresholds, metricName = 'used'): Observation {
+export function observeSpace(
+  subject: string,
+  space: Space,
+  thresholds: ValueThresholds,
+  metricName = 'used',
+): Observation {
   const { totalBytes, freeBytes, totalInodes, freeInodes = 0 } = space;
   const bytes = usedPercent(space);
   const inodes = totalInodes ? ((totalInodes - freeInodes) / totalInodes) * 100 : 0;
@@ -21,7 +26,9 @@ export function observeSpace(subject: string, space: Space, thresholds: ValueThr
 }
 
 /** Returns the space under the limit that is nearest to being reached, or undefined if all limits are 0 (not set). */
-export function fullestLimit(limits: readonly (readonly [usedBytes: number, limitBytes: number])[]): Space | undefined {
+export function fullestLimit(
+  limits: readonly (readonly [usedBytes: number, limitBytes: number])[],
+): Space | undefined {
   return limits
     .filter(([, limitBytes]) => limitBytes > 0)
     .map(([usedBytes, totalBytes]) => ({ totalBytes, freeBytes: Math.max(0, totalBytes - usedBytes) }))

@@ -29,9 +29,14 @@ export async function readPool(run: DiskRun, pool: string, datasets: readonly st
 
   const isDeviceHidden = state !== '' && !('freeBytes' in (await run.measure('/dev/zfs')));
   const get = ['zfs', 'get', '-Hp', '-o', 'name,property,value', 'used,available,referenced,quota,refquota'];
-  const answer = isDeviceHidden ? 'no access to /dev/zfs' : await runTool(run, [...get, ...new Set([pool, ...datasets])]);
+  const answer = isDeviceHidden
+    ? 'no access to /dev/zfs'
+    : await runTool(run, [...get, ...new Set([pool, ...datasets])]);
   const properties = new Map(
-    Array.from(answer.matchAll(/^(.+)\t(\w+)\t(\d+)$/gm), ([, name, property, value]) => [`${name} ${property}`, Number(value)]),
+    Array.from(answer.matchAll(/^(.+)\t(\w+)\t(\d+)$/gm), ([, name, property, value]) => [
+      `${name} ${property}`,
+      Number(value),
+    ]),
   );
   if (!properties.has(`${pool} available`)) {
     run.notes.add(rightsNote(state, answer));
@@ -56,7 +61,10 @@ function rightsNote(state: string, answer: string): string {
 /** Finds the devices that are not online in the table of `zpool status`. A lost device has a number, and `was PATH`. */
 function faultsIn(status: string, pool: string): string[] {
   return [...status.matchAll(/^\t +(\S+) +(DEGRADED|FAULTED|OFFLINE|REMOVED|UNAVAIL)\b(?:.* was (\S+))?/gm)]
-    .filter(([, name = '']) => name !== pool && !/^(?:mirror|raidz\d?|draid\S*|replacing|spare)(?:-\d+)?$/.test(name))
+    .filter(
+      ([, name = '']) =>
+        name !== pool && !/^(?:mirror|raidz\d?|draid\S*|replacing|spare)(?:-\d+)?$/.test(name),
+    )
     .map(([, name, state, formerPath]) => `${formerPath ?? name} is ${state}`);
 }
 
@@ -64,7 +72,12 @@ function faultsIn(status: string, pool: string): string[] {
 async function runTool({ host, context }: DiskRun, args: string[]): Promise<string> {
   // Without ZFS_MODULE_TIMEOUT, the programs of OpenZFS wait 10 seconds for a missing /dev/zfs.
   const env = { LC_ALL: 'C', ZFS_MODULE_TIMEOUT: '0' };
-  const run = await host.sandbox.run({ args, cwd: '/', env, isSystemTool: true }, { ...context, outputBytesMax });
+  const run = await host.sandbox.run(
+    { args, cwd: '/', env, isSystemTool: true },
+    { ...context, outputBytesMax },
+  );
   if (!run.ok) return run.reason;
-  return run.result.timedOut ? `${args[0]} did not answer within ${context.timeoutMs} ms` : textOf(run.result.output);
+  return run.result.timedOut
+    ? `${args[0]} did not answer within ${context.timeoutMs} ms`
+    : textOf(run.result.output);
 }

@@ -15,8 +15,8 @@ import { getSystemErrorMap, promisify } from 'node:util';
 import { FileSystemHangError } from '../../proto/check-host.ts';
 import type { LightAbortSignal } from '../../proto/light-abort.ts';
 import { sharePending } from '../../proto/share-pending.ts';
-import { defaultPath } from '../script/verify-program.ts';
 import { contains, innermost } from '../mount-points.ts';
+import { defaultPath } from '../script/verify-program.ts';
 import { type Mount, ownMounts } from './mounts.ts';
 
 /**

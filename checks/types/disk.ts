@@ -8,9 +8,6 @@ import { messageOf } from '../../proto/errors.ts';
 import type { ItemPattern } from '../../proto/schema/definitions/pattern.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
 import { joinNames } from '../../proto/text/join-names.ts';
-import { innermost } from '../mount-points.ts';
-import { findOpenFileError } from '../open-file-limits.ts';
-import { type CheckResult, type CheckType, critical, warning } from './check-type.ts';
 import { observeFileSystem, observeUnmounted } from '../disks/file-system.ts';
 import { judgeAsItems, judgeAsOne } from '../disks/judge.ts';
 import { observeArrays } from '../disks/md.ts';
@@ -18,6 +15,9 @@ import { keepSeenMounts } from '../disks/mount-state.ts';
 import { type DiskHost, DiskRun, type Storage } from '../disks/run.ts';
 import { type Selection, selectByPattern, selectMount } from '../disks/selection.ts';
 import { observePools } from '../disks/zfs.ts';
+import { innermost } from '../mount-points.ts';
+import { findOpenFileError } from '../open-file-limits.ts';
+import { type CheckResult, type CheckType, critical, warning } from './check-type.ts';
 import { foundItems } from './items.ts';
 
 export function diskCheck(host: DiskHost): CheckType<SpecOf<'disk'>> {
@@ -25,7 +25,9 @@ export function diskCheck(host: DiskHost): CheckType<SpecOf<'disk'>> {
     async run(spec, context) {
       const run = new DiskRun(host, spec, context);
       try {
-        return await (spec.pattern ? checkPattern(run, spec.pattern) : checkPath(run, posix.resolve(spec.path)));
+        return await (spec.pattern
+          ? checkPattern(run, spec.pattern)
+          : checkPath(run, posix.resolve(spec.path)));
       } catch (error) {
         return critical(`Disk ${spec.path}: ${findOpenFileError(error) ?? messageOf(error)}`);
       }
@@ -46,8 +48,15 @@ async function checkPath(run: DiskRun, named: string): Promise<CheckResult> {
 
 /** Stands for the mount of a path on a system without /proc. */
 const unknownMount: HostMount = {
-  path: '/', type: '', source: '', device: '', root: '/', fileSystemOptions: [],
-  isImage: false, isReadOnly: false, isReadOnlyAfterError: false,
+  path: '/',
+  type: '',
+  source: '',
+  device: '',
+  root: '/',
+  fileSystemOptions: [],
+  isImage: false,
+  isReadOnly: false,
+  isReadOnlyAfterError: false,
 };
 
 async function checkPattern(run: DiskRun, pattern: ItemPattern): Promise<CheckResult> {
@@ -65,7 +74,10 @@ async function checkPattern(run: DiskRun, pattern: ItemPattern): Promise<CheckRe
     }
   }
   // Forget mounts that are gone. Otherwise a disk that is later mounted read-only on purpose would be reported.
-  keepSeenMounts(run.memory, selection.fileSystems.flat().map(({ path }) => path));
+  keepSeenMounts(
+    run.memory,
+    selection.fileSystems.flat().map(({ path }) => path),
+  );
 
   const { items, unmeasured } = judgeAsItems(run, selection, found);
   if (unmeasured.length > 0) run.notes.add(`The agent cannot reach or measure ${joinNames(unmeasured)}`);

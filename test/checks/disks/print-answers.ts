@@ -50,5 +50,6 @@ const host: DiskHost = {
     },
   },
 };
-for (const disk of ['/mnt/*', named]) await diskCheck(host).run(define({ disk, interval: '1m' }).spec as SpecOf<'disk'>, context());
+for (const disk of ['/mnt/*', named])
+  await diskCheck(host).run(define({ disk, interval: '1m' }).spec as SpecOf<'disk'>, context());
 process.stdout.write(`${JSON.stringify(answers)}\n`, () => process.exit());

@@ -23,14 +23,28 @@ export interface Answers {
 
 /** `mounts` are lines such as `/data ext4 8:1`, and `fstab` are lines such as `/data ext4 noauto`. The device is also the source. */
 export function tableOf(mounts: string[], fstab: string[] = []): MountTable {
-  const flags = { root: '/', fileSystemOptions: [], isImage: false, isReadOnly: false, isReadOnlyAfterError: false };
+  const flags = {
+    root: '/',
+    fileSystemOptions: [],
+    isImage: false,
+    isReadOnly: false,
+    isReadOnlyAfterError: false,
+  };
   return {
-    mounts: mounts.map((line) => line.split(' ')).map(([path = '', type = '', device = path]) => ({ path, type, device, source: device, ...flags })),
-    fstab: fstab.map((line) => line.split(' ')).map(([path = '', type = '', ...options]) => ({ path, type, options, source: 'source' })),
+    mounts: mounts
+      .map((line) => line.split(' '))
+      .map(([path = '', type = '', device = path]) => ({ path, type, device, source: device, ...flags })),
+    fstab: fstab
+      .map((line) => line.split(' '))
+      .map(([path = '', type = '', ...options]) => ({ path, type, options, source: 'source' })),
   };
 }
 
-export function diskHost(facts: Partial<DiskHost['facts']>, clock: VirtualClock, answers: Answers = { table: tableOf([]), disks: {} }): DiskHost {
+export function diskHost(
+  facts: Partial<DiskHost['facts']>,
+  clock: VirtualClock,
+  answers: Answers = { table: tableOf([]), disks: {} },
+): DiskHost {
   return {
     clock,
     facts: {
@@ -48,7 +62,10 @@ export function diskHost(facts: Partial<DiskHost['facts']>, clock: VirtualClock,
       async run({ args }) {
         const text = answers.programs?.[args[0]!];
         if (text === undefined) throw new Error(`unexpected run of ${args[0]}`);
-        return { ok: true, result: { timedOut: false, output: Buffer.from(text) } } as unknown as SandboxResult;
+        return {
+          ok: true,
+          result: { timedOut: false, output: Buffer.from(text) },
+        } as unknown as SandboxResult;
       },
     },
   };
@@ -60,7 +77,10 @@ export function runsOf(disk: string) {
   return async (answers: Answers, keys: object = {}): Promise<CheckResult> => {
     const { spec } = define({ disk, warning: '85%', critical: '95%', interval: '1m', ...keys });
     const memory: CheckMemory = new Map(JSON.parse(saved));
-    const result = await diskCheck(diskHost({}, new VirtualClock(), answers)).run(spec as SpecOf<'disk'>, context({ memory }));
+    const result = await diskCheck(diskHost({}, new VirtualClock(), answers)).run(
+      spec as SpecOf<'disk'>,
+      context({ memory }),
+    );
     saved = JSON.stringify([...memory]);
     return result;
   };
@@ -71,12 +91,17 @@ export function problemsOf({ items }: CheckResult): string[] {
   return items!.filter(({ status }) => status !== 'passing').map(({ name, status }) => `${name} ${status}`);
 }
 
-export async function expectVerdicts({ named, steps }: Situation, recording: readonly Answers[]): Promise<void> {
+export async function expectVerdicts(
+  { named, steps }: Situation,
+  recording: readonly Answers[],
+): Promise<void> {
   const [runPattern, runNamed] = [runsOf('/mnt/*'), runsOf(named)];
   for (const [at, step] of steps.entries()) {
     const [found, single] = [await runPattern(recording[at]!), await runNamed(recording[at]!)];
     const outputs = [found, ...(found.items ?? [])].map(({ output }) => output).join('\n');
-    expect.soft([problemsOf(found), single.status], `${step.run}\n${outputs}`).toEqual([step.problems, step.named]);
+    expect
+      .soft([problemsOf(found), single.status], `${step.run}\n${outputs}`)
+      .toEqual([step.problems, step.named]);
     if (step.says) expect.soft(outputs).toMatch(step.says);
   }
 }

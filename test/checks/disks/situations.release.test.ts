@@ -11,7 +11,10 @@ describeWithPeers('real file systems', ['mkfs.xfs', 'mkfs.btrfs', 'zfs-fuse', 'b
     const recording = await record(situation);
     if (process.env.ROLLCALL_RECORD) {
       const lines = recording.map((answers) => JSON.stringify(answers));
-      writeFileSync(new URL(`../../fixtures/disks/${name}.json`, import.meta.url), `[\n${lines.join(',\n')}\n]\n`);
+      writeFileSync(
+        new URL(`../../fixtures/disks/${name}.json`, import.meta.url),
+        `[\n${lines.join(',\n')}\n]\n`,
+      );
     }
     await expectVerdicts(situation, recording);
   });

@@ -42,7 +42,9 @@ test('disk: a file system without inodes, one that is gone, and one that hangs',
   const clock = new VirtualClock();
   const empty = { totalBytes: GiB, freeBytes: GiB, totalInodes: 0, freeInodes: 0, real: '/' };
   const endless = { disk: async () => empty };
-  expect((await diskCheck(diskHost(endless, clock)).run(spec({ disk: '/' }), context())).status).toBe('passing');
+  expect((await diskCheck(diskHost(endless, clock)).run(spec({ disk: '/' }), context())).status).toBe(
+    'passing',
+  );
   expect((await diskCheck(diskHost({ disk: gone }, clock)).run(spec({ disk: '/x' }), context())).output).toBe(
     'Disk /x: ENOENT: no such file',
   );
