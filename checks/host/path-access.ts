@@ -15,8 +15,9 @@ import { getSystemErrorMap, promisify } from 'node:util';
 import { FileSystemHangError } from '../../proto/check-host.ts';
 import type { LightAbortSignal } from '../../proto/light-abort.ts';
 import { sharePending } from '../../proto/share-pending.ts';
+import { contains, innermost } from '../mount-points.ts';
 import { defaultPath } from '../script/verify-program.ts';
-import { contains, innermost, type Mount, ownMounts } from './mounts.ts';
+import { type Mount, ownMounts } from './mounts.ts';
 
 /**
  * An operation on a file, such as reading it, in two versions: one for the agent's own process, and one for a
@@ -216,10 +217,14 @@ function follow(link: string, target: string, rest: readonly string[]): string {
  * The script prints a dot for each of these paths that is not a symbolic link, so that the agent can tell on
  * which mount the child hangs. Then it prints a colon, followed by the target of the first link or, if there
  * is no link, by the output of the command.
+ *
+ * As in the agent's own process, the access fails if the path does not answer `stat`. The command alone may not notice
+ * that: XFS answers `statfs` normally after it has shut down.
  */
 const childScript = `
 while [ "$1" != -- ]; do
   if [ -L "$1" ]; then printf :; exec readlink "$1"; fi
+  [ "$2" != -- ] || [ -e "$1" ] || stat "$1" >/dev/null || exit
   printf .; shift
 done
 shift; printf :; exec "$@"`;
@@ -331,12 +336,12 @@ function runChild(
 /** Converts a message such as `stat: cannot statx '/a': No such file or directory` to the error that Node.js would throw. */
 function childError(message: string, path: string): Error {
   const error = systemError(message.split(': ').at(-1)!.toLowerCase(), path);
-  return error.code === undefined ? new Error(message) : error;
+  return error.code === undefined ? Object.assign(new Error(message), { path }) : error;
 }
 
 function systemError(description: string, path: string): NodeJS.ErrnoException {
   const [code] = [...getSystemErrorMap().values()].find(([, text]) => text === description) ?? [];
-  return Object.assign(new Error(`${code}: ${description}, '${path}'`), { code });
+  return Object.assign(new Error(`${code}: ${description}, '${path}'`), { code, path });
 }
 
 function tooManyLinks(path: string): Error {

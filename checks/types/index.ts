@@ -57,8 +57,8 @@ function entry<Module, Spec extends CheckSpec>(
 // biome-ignore format: one line for each type
 const entries: { readonly [Name in RunnableName]: Entry<SpecOf<Name>> } = {
   script: entry('process', () => import('./script.ts'), (m, host) => m.scriptCheck(host.sandbox)),
-  docker: entry('network', () => import('./docker.ts'), (m, host) => m.dockerCheck(host.http, host.clock, host.dockerSocket)),
-  container: entry('network', () => import('./container.ts'), (m, host) => m.containerCheck(host.http, host.clock, [host.dockerSocket, m.podmanSocket])),
+  docker: entry('network', () => import('./docker.ts'), (m, host) => m.dockerCheck(host.http, host.clock, host.dockerSocket, m.showWithSystemctl(host.sandbox))),
+  container: entry('network', () => import('./container.ts'), (m, host) => m.containerCheck(host.http, host.clock, [host.dockerSocket, m.podmanSocket], m.showWithSystemctl(host.sandbox))),
   os_service: entry('process', () => import('./os-service.ts'), (m, host) => m.osServiceCheck(host.sandbox, host.clock, host.facts)),
   http: entry('network', () => import('./http.ts'), (m, host) => m.httpCheck(host.http, host.clock)),
   tcp: entry('network', () => import('./tcp.ts'), (m, host) => m.tcpCheck(host.dialer)),
@@ -70,7 +70,7 @@ const entries: { readonly [Name in RunnableName]: Entry<SpecOf<Name>> } = {
   icmp: entry('process', () => import('./icmp.ts'), (m, host) => m.icmpCheck(host.sandbox)),
   snmp: entry('network', () => import('./snmp.ts'), (m, host) => m.snmpCheck(host.dialer, host.clock)),
   alias: entry('network', () => import('./alias.ts'), (m, host) => m.aliasCheck(host.aliases)),
-  disk: entry('host', () => import('./disk-pattern.ts'), (m, host) => m.diskOrPatternCheck(host.facts, host.clock)),
+  disk: entry('host', () => import('./disk.ts'), (m, host) => m.diskCheck(host)),
   memory: entry('host', () => import('./memory.ts'), (m, host) => m.memoryCheck(host.facts)),
   load: entry('host', () => import('./load.ts'), (m, host) => m.loadCheck(host.facts)),
   process: entry('host', () => import('./process.ts'), (m, host) => m.processCheck(host.facts, host.clock)),
