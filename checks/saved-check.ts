@@ -2,6 +2,7 @@
 import { createHash } from 'node:crypto';
 import type { CheckDefinition } from '../proto/schema/definitions.ts';
 import type { CheckState, Now } from './status-machine.ts';
+import type { SavedTtl } from './ttl-deadline.ts';
 
 /** A check's state without times of the monotonic clock, which mean nothing to other processes. */
 export interface CheckRecord extends Omit<CheckState, 'resultAtMs' | 'changedAtMs'> {
@@ -14,6 +15,8 @@ export interface SavedCheck extends CheckRecord {
   readonly fingerprint: string;
   /** The entries of the check's `CheckMemory`. Missing if there are none. */
   readonly memory?: ReadonlyArray<readonly [key: string, value: unknown]>;
+  /** Only for a TTL check. */
+  readonly ttl?: SavedTtl;
 }
 
 export function recordOf(state: CheckState, nowMs: number): CheckRecord {
@@ -27,7 +30,7 @@ export function recordOf(state: CheckState, nowMs: number): CheckRecord {
  * next result, but its counts of successes and failures start over.
  */
 export function restoreState(
-  { id, fingerprint, memory, statusForMs, ...record }: SavedCheck,
+  { id, fingerprint, memory, ttl, statusForMs, ...record }: SavedCheck,
   isSameDefinition: boolean,
   { nowMs, wallMs }: Now,
 ): CheckState {

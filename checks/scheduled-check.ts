@@ -27,6 +27,7 @@ import {
   type ResultStatus,
   type StatusThresholds,
 } from './status-machine.ts';
+import { type SavedTtl, TtlDeadline } from './ttl-deadline.ts';
 import type { CheckResult, CheckTypes } from './types/check-type.ts';
 
 /**
@@ -76,6 +77,8 @@ export class ScheduledCheck {
   readonly #loop: RunLoop | null;
   readonly #memory: CheckMemory = new Map();
   #state: CheckState;
+  /** Null unless this is a TTL check. */
+  #ttl: TtlDeadline | null;
   #restored = false;
   /** Whether the check was restored after an agent restart and has not passed since. */
   #isRestarting = false;
@@ -99,6 +102,7 @@ export class ScheduledCheck {
     this.#host = host;
     this.#schedule = scheduleOf(host.node, definition, firstRunMs);
     this.#state = initialState(this.#now(), definition.initialStatus ?? 'pending');
+    this.#ttl = this.#newTtl();
     this.#loop = isExternal
       ? null
       : new RunLoop({
@@ -127,6 +131,7 @@ export class ScheduledCheck {
   restore(saved: SavedCheck, afterRestart: boolean): void {
     this.#state = restoreState(saved, saved.fingerprint === this.fingerprint, this.#now());
     for (const [key, value] of saved.memory ?? []) this.#memory.set(key, value);
+    this.#ttl = this.#newTtl(saved.ttl);
     this.#isRestarting = afterRestart;
     this.#restored = afterRestart && saved.resultWallMs !== null;
   }
@@ -153,6 +158,7 @@ export class ScheduledCheck {
   }
 
   setStatus(status: ResultStatus, output: string, cause: ChangeCause): void {
+    this.#ttl?.recordReport(this.#host.clock.nowMs());
     this.#apply(immediate, status, truncateTtlOutput(output, this.#outputBytesMax()), cause);
     this.#scheduleExpiry();
   }
@@ -163,10 +169,14 @@ export class ScheduledCheck {
     // An alias of this host's checks is computed from these checks at the start, so its status is never outdated.
     const isLocalAlias = this.definition.spec.type === 'alias' && this.#loop === null;
     if (state.status === status || isLocalAlias) return;
-    if (this.#restored || state.resultWallMs === null)
+    if (this.#restored || state.resultWallMs === null) {
       this.#setState(correctStatus(state, status, output, this.#now()), 'check');
-    // With `failures_before_critical`, a new result can agree with `status` before that result changes the saved status.
-    else if (state.result === status) this.setStatus(status, state.output, 'check');
+      // Only a report gives a TTL check such a status. The time of that report was not saved.
+      if (status !== 'critical') this.#ttl?.recordReport(this.#startedAtMs);
+    } else if (state.result === status) {
+      // With `failures_before_critical`, a new result can agree with `status` before that result changes the saved status.
+      this.setStatus(status, state.output, 'check');
+    }
   }
 
   view(): CheckView {
@@ -181,6 +191,7 @@ export class ScheduledCheck {
   save(): SavedCheck {
     const record = recordOf(this.#state, this.#now().nowMs);
     const saved = withKeys(record, { id: this.definition.id, fingerprint: this.fingerprint });
+    if (this.#ttl !== null) return withKeys(saved, { ttl: this.#ttl.save(this.#now()) });
     return this.#memory.size === 0 ? saved : withKeys(saved, { memory: [...this.#memory] });
   }
 
@@ -246,22 +257,24 @@ export class ScheduledCheck {
     this.#expiryTimer = null;
     if (this.#stopped || delayMs === Number.POSITIVE_INFINITY) return;
     this.#expiryTimer = afterRunning(this.#host.clock, Math.max(0, delayMs), () => {
-      // Compute the expiry again, because it moves for a cron check when the wall clock is changed.
+      // Compute the expiry again, because it can move for a cron or TTL check when the wall clock is changed.
       const leftMs = this.#expiresAtMs() - this.#host.clock.nowMs();
       if (leftMs > 0) this.#startExpiryTimer(leftMs);
       else this.#expire();
     });
   }
 
+  #newTtl(saved?: SavedTtl): TtlDeadline | null {
+    const { spec } = this.definition;
+    return spec.type === 'ttl' ? new TtlDeadline(spec.ttlMs, this.#now(), saved) : null;
+  }
+
   #expiresAtMs(): number {
-    const { spec, timeoutMs } = this.definition;
-    // The TTL starts over when the agent starts, because API clients could not update the check while the agent was
-    // down.
-    if (spec.type === 'ttl') return Math.max(this.#state.resultAtMs ?? 0, this.#startedAtMs) + spec.ttlMs;
+    if (this.#ttl !== null) return this.#ttl.expiresAtMs(this.#now());
     if (this.#loop === null || this.#state.status === 'stale') return Number.POSITIVE_INFINITY;
     // After a restart, a restored result may already be too old. Give the first run time to finish before the check
     // becomes stale.
-    const firstResultMs = this.#startedAtMs + this.#schedule.firstRunMs + timeoutMs;
+    const firstResultMs = this.#startedAtMs + this.#schedule.firstRunMs + this.definition.timeoutMs;
     return Math.max(firstResultMs, staleAtMs(this.#schedule, this.#state, this.#now()));
   }
 

@@ -6,8 +6,9 @@
 import { basename } from 'node:path';
 import { CheckRunner } from '../../checks/runner.ts';
 import type { SavedCheck } from '../../checks/saved-check.ts';
+import { ttlGraceMsMax } from '../../checks/ttl-deadline.ts';
 import type { CheckTypes } from '../../checks/types/check-type.ts';
-import type { Clock, Disk, Random } from '../../proto/host.ts';
+import type { Clock, Disk, Random, Timer } from '../../proto/host.ts';
 import type { Logger } from '../../proto/logger.ts';
 import type { CheckDefinition } from '../../proto/schema/definitions.ts';
 import type { JournalDraft } from '../../proto/schema/journal.ts';
@@ -31,6 +32,8 @@ import { JournalReplay, reconcileCheckStates } from './restore-state.ts';
  * servers.
  */
 const saveMs = 15_000;
+/** Minimum time between two additional saves for the reports of TTL checks. */
+const extraSaveMs = 1_000;
 /**
  * Limits for the file that keeps changes of this agent that the servers refused: how many of the newest changes are
  * kept, and how many characters of each.
@@ -83,6 +86,8 @@ export class LocalRuntime {
   #keepsResults = true;
   /** Version of the services and checks that were saved last, used to skip the write when nothing has changed. */
   #rowsVersion = '';
+  #extraSave: Timer | null = null;
+  #nextExtraSaveMs = 0;
 
   constructor(ports: LocalRuntimePorts, { store, rows, journal, found, registrations }: Opened) {
     const { config, clock, checkTypes, logger } = ports;
@@ -113,6 +118,10 @@ export class LocalRuntime {
         logger.warn(
           `removed service ${serviceId}: its check ${checkId} was critical for ${formatDuration(criticalMs)}`,
         ),
+      onTtlReport: (pauseMs) => {
+        // A crash must not lose the only report of a nightly job. The grace time after a restart covers frequent reports.
+        if (pauseMs > ttlGraceMsMax) this.#saveSoon();
+      },
       makeRunner: (onChange, onRun) => {
         const runner = new CheckRunner({
           node: config.nodeName,
@@ -210,9 +219,18 @@ export class LocalRuntime {
   async stop(): Promise<void> {
     this.#stopping.abort();
     await this.services.stop();
+    this.#extraSave?.cancel();
     this.#save();
     await this.journal.close();
     await this.store.close();
+  }
+
+  #saveSoon(): void {
+    this.#extraSave ??= this.#clock.after(Math.max(0, this.#nextExtraSaveMs - this.#clock.nowMs()), () => {
+      this.#extraSave = null;
+      this.#nextExtraSaveMs = this.#clock.nowMs() + extraSaveMs;
+      this.#save();
+    });
   }
 
   #save(): void {

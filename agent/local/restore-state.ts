@@ -101,7 +101,10 @@ export function reconcileCheckStates(
     const { output } = row;
     const status = row.status as CheckStatus;
     const counts = { result: null, successes: 0, failures: 0, statusForMs: 0 };
-    return { ...state, status, output, ...counts };
+    // Only a report gives a TTL check another status than critical, so a report has arrived since the state was saved.
+    const report = state.ttl &&
+      status !== 'critical' && { ttl: { savedWallMs: state.ttl.savedWallMs, ageMs: 0 } };
+    return { ...state, status, output, ...counts, ...report };
   });
 }
 

@@ -198,13 +198,13 @@ test("a TTL check without an update expires with Consul's text, and an update re
   ]);
 });
 
-test('a changed TTL starts when the definition changes', async () => {
+test('a changed TTL counts from the last report', async () => {
   const { clock, runner } = host();
   runner.put(define({ ttl: '10s' }));
   runner.setStatus('web', 'passing', 'ok', 'ttl');
   await clock.settleFor(9_000);
   runner.put(define({ ttl: '20s' }));
-  await clock.settleFor(19_000);
+  await clock.settleFor(10_000);
   expect(runner.view('web')!.status).toBe('passing');
   await clock.settleFor(2_000);
   expect(runner.view('web')!.status).toBe('critical');
@@ -289,7 +289,7 @@ test('after a long downtime a check is not stale before its first run', async ()
   expect(after.changeTexts()).toEqual([]);
 });
 
-test('a TTL that expired while the agent was down starts again', async () => {
+test('a short TTL that expired while the agent was down gets one TTL as its grace time', async () => {
   const before = host();
   before.runner.put(define({ ttl: '10s' }));
   before.runner.setStatus('web', 'passing', 'ok', 'ttl');

@@ -228,3 +228,19 @@ test('unchanged services and checks are not written again', async () => {
   await host.clock.settleFor(20_000);
   expect(written).toContain('local/rows.state.json');
 });
+
+test('the deadline from a rare TTL report survives a crash just after the report', async () => {
+  const host = new Host();
+  const files = [define({ id: 'job', ttl: '150s' })];
+  await host.start(files);
+  host.runtime.services.updateTtl('job', 'passing', '');
+  await host.clock.settleFor(121_000);
+  host.runtime.services.updateTtl('job', 'passing', '');
+  await host.clock.settleFor(5_000);
+  host.disk.crash('all');
+  await host.start(files);
+  await host.clock.settleFor(143_000);
+  expect(host.row('job')!.status).toBe('passing');
+  await host.clock.settleFor(2_000);
+  expect(host.row('job')!.status).toBe('critical');
+});

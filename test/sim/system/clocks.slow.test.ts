@@ -274,9 +274,12 @@ test.each(stepCases)(
       receivers.arrivals
         .filter(({ notification }) => notification.receiver === name)
         .map(({ atMs }) => seconds(atMs));
-    // A restart begins each TTL again.
+    // A restart begins the TTL of a session again.
     const restartMs = isRestarted ? 25_000 : 0;
-    expect(seconds(seenMs.get('worker critical')!)).toEqual(about(restartMs + 50_000));
+    // After a step forward, the deadline of the check seems to have passed, which leaves the grace time of 30 s. After a
+    // step back, the 10 s between the last save and the restart do not count.
+    const lateMs = stepMs > 0 ? 5_000 : 10_000;
+    expect(seconds(seenMs.get('worker critical')!)).toEqual(about(50_000 + (isRestarted ? lateMs : 0)));
     expect(seconds(seenMs.get('session.ended')!)).toEqual(about(restartMs + 60_000));
     expect(told('steady')).toEqual([0, 1, 2].map((n) => about(n * minuteMs, 15_000)));
     expect(told('boss')).toEqual([about(90_000, 15_000)]);
