@@ -166,6 +166,8 @@ export interface SpawnRequest {
    * paths. By default the spawner examines them.
    */
   readonly mayHang?: boolean;
+  /** Kills the program as soon as the output that is kept matches. Default: the program runs to its end. */
+  readonly stopAtOutput?: RegExp;
   /** AbortSignal that stops the process, in the same way as a timeout does. */
   readonly signal?: LightAbortSignal;
 }

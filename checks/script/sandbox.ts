@@ -48,7 +48,7 @@ const neutralLocale = 'C.UTF-8';
  */
 export type ProgramRequest = Pick<SpecOf<'script'>, 'args' | 'cwd'> &
   Partial<Omit<SpecOf<'script'>, 'type'>> &
-  Pick<SpawnRequest, 'input' | 'isSystemTool'>;
+  Pick<SpawnRequest, 'input' | 'isSystemTool' | 'stopAtOutput'>;
 
 type PathFacts = Pick<HostFacts, 'disk' | 'file' | 'sha256' | 'firstLine' | 'isDirectlyAccessible'>;
 
@@ -135,6 +135,7 @@ export class Sandbox {
       ...(request.input === undefined ? {} : { input: request.input }),
       ...(request.nice === undefined ? {} : { nice: request.nice }),
       ...(request.limits === undefined ? {} : { limits: request.limits }),
+      ...(request.stopAtOutput === undefined ? {} : { stopAtOutput: request.stopAtOutput }),
       ...(request.isSystemTool ? { isSystemTool: true } : {}),
     });
     if (result.exitCode === 0 && !result.timedOut)

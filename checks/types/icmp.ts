@@ -9,8 +9,12 @@ import type { Sandbox } from '../script/sandbox.ts';
 import { type CheckType, cannotCheck, critical } from './check-type.ts';
 import { compareToThresholds, metric } from './thresholds.ts';
 
-/** How long before the check's timeout `ping` is told to give up, so that it can still print its output. */
-const marginMs = 500;
+/** The line of a response, with the round-trip time in milliseconds. */
+const response = /time[=<]([\d.]+) ?ms(?!.*BAD CHECKSUM)/;
+/** Enough output to hold the line of a response, however little output the check keeps. */
+const outputBytesMin = 1_024;
+/** Allows for several ICMP errors per packet, because iputils counts each error toward the limit of `-c`. */
+const countPerSecond = 10;
 
 const notPermitted = /socket: (Operation not permitted|Permission denied)/;
 const permissionAdvice =
@@ -20,16 +24,20 @@ const permissionAdvice =
 export function icmpCheck(sandbox: Sandbox): CheckType<SpecOf<'icmp'>> {
   return {
     async run({ host, warningMs, criticalMs }, context) {
-      const seconds = Math.max(1, Math.floor((context.timeoutMs - marginMs) / 1_000));
-      // Unlike `-W`, `-w` sends another packet when one is lost.
-      const args = ['ping', '-n', '-c', '1', '-w', String(seconds), host];
-      const run = await sandbox.run({ args, cwd: '/', env: { LC_ALL: 'C' }, isSystemTool: true }, context);
+      // With `-w` or `-c 1`, iputils ends at the first ICMP error, even a redirect that is followed by the response. So the
+      // agent stops ping. The count only ends a ping whose agent was killed.
+      const count = countPerSecond * Math.ceil(context.timeoutMs / 1_000);
+      const args = ['ping', '-n', '-c', String(count), host];
+      const run = await sandbox.run(
+        { args, cwd: '/', env: { LC_ALL: 'C' }, isSystemTool: true, stopAtOutput: response },
+        { ...context, outputBytesMax: Math.max(context.outputBytesMax, outputBytesMin) },
+      );
       if (!run.ok) return cannotCheck(`icmp checks need the host's ping program: ${run.reason}`);
       const pingOutput = textOf(run.result.output);
-      const roundTrip = /time[=<]([\d.]+) ?ms/.exec(pingOutput)?.[1];
+      const roundTrip = response.exec(pingOutput)?.[1];
       if (notPermitted.test(pingOutput))
         return cannotCheck(`ICMP ${host}: ${permissionAdvice}\n${pingOutput}`);
-      if (run.result.exitCode !== 0 || roundTrip === undefined) {
+      if (roundTrip === undefined) {
         if (hasTried(run.result, pingOutput)) return critical(`ICMP ${host}: no response\n${pingOutput}`);
         return cannotCheck(
           `ICMP ${host}: this host could not send a ping\n${run.result.startError ?? pingOutput}`,
@@ -52,7 +60,7 @@ const notSent = /send(?:msg|to): (?:Operation not permitted|Network (?:is )?unre
 /**
  * Whether ping really tried to reach the other host, so that a missing response is a failure of that host.
  * False if ping gave up before it sent anything, for example with "connect: Network is unreachable" on a host
- * without IPv6. In that case ping prints no statistics.
+ * without IPv6. In that case ping ends by itself, and prints no statistics.
  */
 function hasTried({ timedOut }: SpawnResult, output: string): boolean {
   return !notSent.test(output) && (timedOut || output.includes(' transmitted') || unknownName.test(output));

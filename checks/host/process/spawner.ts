@@ -13,7 +13,7 @@ import { hostClock } from '../../../proto/host-clock.ts';
 import { lazyImport } from '../../../proto/lazy-import.ts';
 import { LightAbortController } from '../../../proto/light-abort.ts';
 import { afterRunning } from '../../../proto/running-time.ts';
-import { OutputBuffer } from '../../output-buffer.ts';
+import { OutputBuffer, textOf } from '../../output-buffer.ts';
 import { defaultPath, interpreterOf } from '../../script/verify-program.ts';
 import { firstLine, isDirectlyAccessible } from '../path-access.ts';
 import { type Started, startProcess } from './start-process.ts';
@@ -65,6 +65,12 @@ async function run(request: SpawnRequest): Promise<SpawnResult> {
   const group = new ProcessGroup(child.pid);
   if (request.nice !== undefined && request.nice !== 0) group.setPriority(request.nice);
   const pipes = [child.stdout, child.stderr].map((stream) => new OutputPipe(stream, output));
+  const { stopAtOutput } = request;
+  if (stopAtOutput !== undefined) {
+    child.stdout.on('data', () => {
+      if (stopAtOutput.test(textOf(output.bytes()))) group.signal('SIGKILL');
+    });
+  }
   const exited = new Promise<Exit>((resolve) => {
     child.once('exit', (exitCode, signal) => resolve({ exitCode, signal }));
   });

@@ -29,6 +29,10 @@ program(
   `for host; do :; done
    case "$host" in
      192.0.2.1) echo "64 bytes from 192.0.2.1: icmp_seq=1 ttl=64 time=12.5 ms"; exit 0;;
+     # The lines are from iputils 20221126 behind a real router. With -w or -c 1, that ping ended after the first line.
+     10.9.0.1) echo "From 10.8.0.1 icmp_seq=1 Redirect Host(New nexthop: 10.8.0.2)"
+       case "$*" in *-w*|*"-c 1 "*) exit 1;; esac
+       echo "64 bytes from 10.9.0.1: icmp_seq=1 ttl=64 time=0.100 ms"; exec sleep 600;;
      192.0.2.3) echo "/usr/bin/ping: socket: Operation not permitted" >&2; exit 2;;
      2001:db8::1) echo "ping: connect: Network is unreachable" >&2; exit 2;;
      gone.test) echo "ping: gone.test: Name or service not known" >&2; exit 2;;
@@ -133,6 +137,12 @@ test.each([
   const { spec } = define({ icmp, interval: '10s' });
   const { cannotCheck = false } = await icmpCheck(sandbox).run(spec as SpecOf<'icmp'>, context());
   expect(cannotCheck).toBe(isOwn);
+});
+
+test('icmp: a response after a redirect passes, and ends the run', async () => {
+  const { spec } = define({ icmp: '10.9.0.1', interval: '10s' });
+  const result = await icmpCheck(sandbox).run(spec as SpecOf<'icmp'>, context({ timeoutMs: 600_000 }));
+  expect(result).toMatchObject({ status: 'passing', output: 'ICMP 10.9.0.1: response after 0.100 ms' });
 });
 
 test('icmp: a missing capability is not reported as a host that does not respond', async () => {
