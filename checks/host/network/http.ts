@@ -27,6 +27,7 @@ import { basicAuthorization, type ProxyFor, proxyFromEnvironment, proxyHeaders }
 import { Http1Reader } from './http1-reader.ts';
 import { joinHeaders, unlessClosed, withSession } from './http2.ts';
 import { networkError } from './network-error.ts';
+import { withSettingsForServer } from './redirect-settings.ts';
 import { chunksOf } from './socket-chunks.ts';
 
 export function hostHttp(lookup: Lookup, proxyFor: ProxyFor = proxyFromEnvironment(process.env)): HttpClient {
@@ -58,7 +59,7 @@ async function followRedirects(first: HttpRequest, context: Context): Promise<Ht
   let request = first;
   let certificate: CertificateFacts | null = null;
   for (let redirects = 0; ; redirects++) {
-    const response = await send(request, context);
+    const response = await send(redirects === 0 ? first : withSettingsForServer(request, first.url), context);
     const isRedirect = redirectStatuses.has(response.status) && first.redirectsMax > 0;
     const next = isRedirect ? redirected(request, response) : null;
     if (next === null && redirects === 0) return response;
@@ -91,23 +92,15 @@ function redirected(request: HttpRequest, response: HttpResponse): HttpRequest |
   if (!URL.canParse(location, request.url)) {
     throw new NetworkError('BAD_LOCATION', `failed to parse Location header "${location.slice(0, 200)}"`);
   }
-  const from = new URL(request.url);
   const to = new URL(location, request.url);
   if (!/^https?:$/.test(to.protocol)) {
     throw new NetworkError('BAD_LOCATION', `unsupported protocol scheme "${to.protocol.slice(0, -1)}"`);
   }
-  const isSameHost = to.host === from.host;
-  // Drop the credentials if the redirect leads to another host, or from https to http.
-  const keepsCredentials = isSameHost && (to.protocol === 'https:' || from.protocol === 'http:');
-  const headers = request.headers.filter(([name]) => {
-    if (/^(?:authorization|cookie|proxy-authorization)$/i.test(name)) return keepsCredentials;
-    return isSameHost || !/^host$/i.test(name);
-  });
-  if (repeats) return { ...request, url: to.href, headers };
+  if (repeats) return { ...request, url: to.href };
   return {
     ...request,
     url: to.href,
-    headers: headers.filter(([name]) => !/^content-/i.test(name)),
+    headers: request.headers.filter(([name]) => !/^content-/i.test(name)),
     method: request.method === 'HEAD' ? 'HEAD' : 'GET',
     body: '',
   };

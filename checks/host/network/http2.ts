@@ -72,7 +72,14 @@ function ping(session: http2.ClientHttp2Session): Promise<number> {
 
 function post(session: http2.ClientHttp2Session, request: Http2Request): Promise<Http2Response> {
   return new Promise((resolve, reject) => {
-    const stream = session.request({ ':method': 'POST', ':path': request.path, ...request.headers });
+    const stream = session.request({
+      ':method': 'POST',
+      ':scheme': request.tls ? 'https' : 'http',
+      // As in gRPC's own clients, the server name of TLS also selects the virtual host.
+      ':authority': request.tls?.serverName || formatAddress(request.target),
+      ':path': request.path,
+      ...request.headers,
+    });
     const chunks: Buffer[] = [];
     let bytes = 0;
     let headers: Record<string, string> = {};

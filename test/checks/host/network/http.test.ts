@@ -338,3 +338,29 @@ test('HTTP/1 and HTTP/2 send the length of the body, and headers as UTF-8', asyn
     expect(textOf(body)).toBe('3 ü€');
   }
 });
+
+test('the password of the URL goes with every request to its server, and with no other', async () => {
+  const seen: Array<string | undefined> = [];
+  const redirecting = () =>
+    httpServer((request, response) => {
+      const location = locations[seen.push(request.headers.authorization) - 1];
+      response.writeHead(location ? 301 : 200, location ? { location } : {}).end();
+    });
+  const [own, other] = [await redirecting(), await redirecting()];
+  const locations: string[] = [at(own, '/admin/'), at(other), '/login', at(own)];
+  await get(`http://user:p%40ss@127.0.0.1:${own}/admin`);
+  const basic = `Basic ${btoa('user:p@ss')}`;
+  expect(seen).toEqual([basic, basic, undefined, undefined, basic]);
+});
+
+test.each([
+  ['another host is verified with its own name', 'localhost', 'good'],
+  ['another port of the host is verified with tls_server_name', '127.0.0.1', 'other'],
+] as const)('after a redirect, %s', async (_, host, certificate) => {
+  const second = await httpsServer(certificate, (_request, response) => response.end());
+  const first = await httpsServer('other', (_request, response) => {
+    response.writeHead(302, { location: `https://${host}:${second}/` }).end();
+  });
+  const tls = { ...trustTestCa, serverName: 'other.test' };
+  expect((await get(`https://127.0.0.1:${first}/`, { tls })).status).toBe(200);
+});

@@ -70,3 +70,11 @@ test('a server without HTTP/2 does not pass a PING check', async () => {
   const port = await tcpServer();
   await expect(http2.ping({ ...at(port), timeoutMs: 100 })).rejects.toMatchObject({ code: 'ETIMEDOUT' });
 });
+
+test('the server name of TLS is the authority of a POST', async () => {
+  const port = await http2TlsServer('other', (stream, headers) => {
+    stream.respond({ 'x-origin': `${headers[':scheme']}://${headers[':authority']}` }, { endStream: true });
+  });
+  const { headers } = await http2.post({ ...call(port), tls: { ...trustTestCa, serverName: 'other.test' } });
+  expect(headers['x-origin']).toBe('https://other.test');
+});

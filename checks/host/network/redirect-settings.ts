@@ -1,0 +1,29 @@
+/** Decides which names and credentials of an HTTP check go with a request after a redirect. */
+import type { HttpRequest } from '../../../proto/check-host.ts';
+
+/**
+ * Returns `request` with the settings that its server may get. `request` still has all settings of the definition, and
+ * `definedUrl` is the URL of that definition. So a redirect back to the first server gets the settings again.
+ */
+export function withSettingsForServer(request: HttpRequest, definedUrl: string): HttpRequest {
+  const [defined, url] = [new URL(definedUrl), new URL(request.url)];
+  const isSameServer = url.host === defined.host;
+  const getsCredentials = isSameServer && (url.protocol === 'https:' || defined.protocol === 'http:');
+  if (getsCredentials && url.username === '' && url.password === '') {
+    url.username = defined.username;
+    url.password = defined.password;
+  }
+  const headers = request.headers.filter(([name]) => {
+    if (/^(?:authorization|cookie|proxy-authorization)$/i.test(name)) return getsCredentials;
+    return isSameServer || !/^host$/i.test(name);
+  });
+  const next = { ...request, url: url.href, headers };
+  const { tls } = request;
+  if (tls === undefined) return next;
+  // Certificates belong to a host, whatever the port, and the definition may name that host in three ways.
+  const virtualHost = request.headers.find(([name]) => /^host$/i.test(name))?.[1].replace(/:\d+$/, '');
+  const isSameHost = [defined.hostname, tls.serverName, virtualHost].some(
+    (name) => name?.toLowerCase() === url.hostname,
+  );
+  return isSameHost ? next : { ...next, tls: { ...tls, serverName: '', certFile: '', keyFile: '' } };
+}
