@@ -115,12 +115,9 @@ export async function examineHeartbeat({ server, notify }: AgentConfig): Promise
 }
 
 export async function examineClock({ rpc, clock }: RunningAgent): Promise<Result[]> {
-  const startMs = clock.nowMs();
-  const offsetMs = await leaderClock(rpc, clock).offsetMs(timeoutMs);
-  if (offsetMs === null) return [skipped('There is no leader to compare with.')];
-  // Subtract half the round-trip time as uncertainty, because the leader may have read its clock at any time during the
-  // request.
-  const certainMs = Math.abs(offsetMs) - (clock.nowMs() - startMs) / 2;
+  const measured = await leaderClock(rpc, clock).measure(timeoutMs);
+  if (measured === null) return [skipped('There is no leader to compare with.')];
+  const { offsetMs, certainMs } = measured;
   if (certainMs < offsetWarningMs)
     return [passing(`The clock differs from the leader's by ${Math.abs(offsetMs).toFixed(0)} ms.`)];
   const message = `The clock is ${Math.abs(offsetMs / 1_000).toFixed(1)} s ${offsetMs < 0 ? 'behind' : 'ahead of'} the leader's.`;

@@ -114,6 +114,6 @@ function completeCheckHost(
     aliases: {
       checksOf: (node, service, id) => aliasChecksFromCatalog(withToken(rpc(), tokenOf(id)), node, service),
     },
-    leaderClock: { offsetMs: (timeoutMs) => leaderClock(rpc(), clock).offsetMs(timeoutMs) },
+    leaderClock: { measure: (timeoutMs) => leaderClock(rpc(), clock).measure(timeoutMs) },
   };
 }

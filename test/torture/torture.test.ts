@@ -46,7 +46,7 @@ const runner = new CheckRunner({
     resolver: hostResolver(),
     facts: hostFacts(hostProcesses()),
     aliases: { checksOf: async () => [] },
-    leaderClock: { offsetMs: async () => 0 },
+    leaderClock: { measure: async () => ({ offsetMs: 0, certainMs: 0 }) },
     dockerSocket: '/var/run/docker.sock',
     restrictedTo: () => ({}),
   }),

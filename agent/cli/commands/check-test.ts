@@ -125,7 +125,7 @@ const withoutAgent = {
         ),
       ),
   },
-  leaderClock: { offsetMs: async () => null },
+  leaderClock: { measure: async () => null },
 };
 
 function repeatCount(text: string): number {

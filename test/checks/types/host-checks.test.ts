@@ -123,8 +123,9 @@ test.each([
   [120, 'passing', 'Clock: 120.0 ms ahead of the leader'],
   [-700, 'warning', 'Clock: 700.0 ms behind the leader'],
   [90_000, 'critical', 'Clock: 90000.0 ms ahead of the leader'],
-  [null, 'critical', 'Clock: there is no leader to compare with'],
+  [null, 'warning', 'Clock: not compared, because no leader has answered'],
 ])('clock: %d ms is %s', async (offset, status, output) => {
-  const result = await clockCheck({ offsetMs: async () => offset }).run(spec({ clock: true }), context());
+  const measure = async () => (offset === null ? null : { offsetMs: offset, certainMs: Math.abs(offset) });
+  const result = await clockCheck({ measure }).run(spec({ clock: true }), context());
   expect(result).toMatchObject({ status, output });
 });

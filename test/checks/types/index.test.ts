@@ -21,7 +21,7 @@ const types = checkTypes({
   resolver: hostResolver(),
   facts: hostFacts(hostProcesses()),
   aliases: { checksOf: async () => [] },
-  leaderClock: { offsetMs: async () => 0 },
+  leaderClock: { measure: async () => ({ offsetMs: 0, certainMs: 0 }) },
   dockerSocket: '/var/run/docker.sock',
   restrictedTo: () => ({}),
 });
