@@ -9,6 +9,7 @@ import type { Metric } from '../../checks/perfdata.ts';
 import type { RunReport } from '../../checks/reports.ts';
 import type { Clock } from '../../proto/host.ts';
 import type { ValueSeries } from '../../proto/rpc.ts';
+import { violatesRange } from '../../proto/text/nagios-range.ts';
 
 /**
  * Maximum number of time series per check: one for the run duration, and one for each metric. Further metrics are not
@@ -33,6 +34,11 @@ interface Value {
   readonly name: string;
   readonly rings: readonly Ring[];
   latest: Pick<Metric, 'unit' | 'warning' | 'critical'>;
+  /**
+   * Whether a result has contradicted the thresholds in `latest`, which are then not shown. For example, check_disk 3.0.3
+   * reports used bytes with thresholds for free bytes.
+   */
+  hasWrongThresholds: boolean;
   measuredWallMs: number;
 }
 
@@ -50,11 +56,15 @@ export class ValueHistory {
   record({ definition, result, durationMs }: Pick<RunReport, 'definition' | 'result' | 'durationMs'>): void {
     const duration = { name: '', value: durationMs / 1_000, unit: 's', warning: '', critical: '' };
     for (const metric of [duration, ...(result.metrics ?? []).slice(0, valuesPerCheckMax - 1)]) {
-      this.#add(definition.id, metric);
+      this.#add(definition.id, metric, result.status);
     }
   }
 
-  #add(check: string, { name, value, unit, warning, critical }: Omit<Metric, 'min' | 'max'>): void {
+  #add(
+    check: string,
+    { name, value, unit, warning, critical }: Omit<Metric, 'min' | 'max'>,
+    status: string,
+  ): void {
     const key = `${check}\n${name}`;
     const wallMs = this.#clock.wallMs();
     if (!this.#values.has(key) && !this.#hasRoom(wallMs)) return;
@@ -63,9 +73,15 @@ export class ValueHistory {
       check,
       name,
       latest,
+      hasWrongThresholds: false,
       measuredWallMs: wallMs,
       rings: resolutions.map(({ stepMs, steps }) => new Ring(stepMs, steps)),
     };
+    if (known.latest.warning !== warning || known.latest.critical !== critical)
+      known.hasWrongThresholds = false;
+    known.hasWrongThresholds ||=
+      (status === 'passing' && violatesRange(value, warning)) ||
+      (status !== 'critical' && violatesRange(value, critical));
     known.latest = latest;
     known.measuredWallMs = wallMs;
     this.#values.set(key, known);
@@ -86,9 +102,10 @@ export class ValueHistory {
     return [...this.#values.values()]
       .reverse()
       .filter((value) => value.check === check)
-      .map(({ name, latest, rings }) => ({
+      .map(({ name, latest, hasWrongThresholds, rings }) => ({
         name,
         ...latest,
+        ...(hasWrongThresholds && { warning: '', critical: '' }),
         periods: rings.map((ring) => ({ stepMs: ring.stepMs, points: ring.points(nowWallMs) })),
       }));
   }

@@ -95,8 +95,8 @@ function ValueChart({ value, period }: { value: ApiValue; period: number }) {
         <path class="area" d={chart.area} />
         <path class="line" d={chart.line} />
         {chart.limits.map(({ tone, y, value: limit }) => (
-          <line key={tone} class={tone} x1="0" x2={width} y1={y} y2={y}>
-            <title>{`${tone === 'bad' ? 'critical' : 'warning'} from ${format(limit)}`}</title>
+          <line key={`${tone} ${limit}`} class={tone} x1="0" x2={width} y1={y} y2={y}>
+            <title>{`${tone === 'bad' ? 'critical' : 'warning'} threshold: ${format(limit)}`}</title>
           </line>
         ))}
       </svg>

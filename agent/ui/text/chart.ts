@@ -1,4 +1,5 @@
 /** Geometry of a chart: values to coordinates, without a library. */
+import { parseRange } from '../../../proto/text/nagios-range.ts';
 import type { ApiValue } from '../../http/ui/check-values-schemas.ts';
 
 type Point = ApiValue['Periods'][number]['Points'][number];
@@ -32,10 +33,7 @@ export function drawChart(
   const first = points[0];
   const last = points.at(-1);
   if (first === undefined || last === undefined) return null;
-  const thresholds = [
-    { tone: 'warn' as const, value: Number(Warning || Number.NaN) },
-    { tone: 'bad' as const, value: Number(Critical || Number.NaN) },
-  ];
+  const thresholds = [...endsOf('warn', Warning), ...endsOf('bad', Critical)];
   const highest = Math.max(...points.map(([, , , high]) => high));
   const lowest = Math.min(0, ...points.map(([, low]) => low));
   // Leave out thresholds far above the values, which would flatten the line at the bottom of the chart.
@@ -60,6 +58,14 @@ export function drawChart(
     toWallMs: endAt * 1_000,
     limits: near.map(({ tone, value }) => ({ tone, value, y: y(value) })),
   };
+}
+
+function endsOf(tone: 'warn' | 'bad', threshold: string) {
+  const range = parseRange(threshold);
+  if (range === null) return [];
+  // A range such as `0:200` starts at 0 only because the value cannot be lower.
+  const ends = range.start === 0 || range.start === range.end ? [range.end] : [range.start, range.end];
+  return ends.filter(Number.isFinite).map((value) => ({ tone, value }));
 }
 
 function splitAtGaps(points: readonly Point[], stepSeconds: number): Point[][] {

@@ -18,7 +18,8 @@ function historyAt(wallMs: number) {
       max: 100,
       ...metric,
     }));
-    const result = { status: 'passing' as const, output: '', metrics: full };
+    const status = metrics.some(({ value }) => value >= 80) ? 'warning' : 'passing';
+    const result = { status, output: '', metrics: full } as const;
     history.record({ definition: { id } as RunReport['definition'], result, durationMs });
   };
   return { clock, history, run };
@@ -81,4 +82,20 @@ test('the number of values is limited, and a new one replaces only one that is n
   run('check-39', 1, metrics);
   expect(history.of('check-0')).toEqual([]);
   expect(history.of('check-39')).toHaveLength(20);
+});
+
+test('thresholds that have contradicted the status are left out until they change', () => {
+  const { history } = historyAt(startMs);
+  const shown = (status: RunReport['result']['status'], value: number, warning: string) => {
+    const metrics = [{ name: '/', value, unit: 'GB', warning, critical: '', min: 0, max: null }];
+    const definition = { id: 'disk' } as RunReport['definition'];
+    history.record({ definition, result: { status, output: '', metrics }, durationMs: 1 });
+    return history.of('disk')[1]!.warning;
+  };
+  expect(shown('passing', 32.6, '~:27.1')).toBe('');
+  expect(shown('warning', 250, '~:27.1')).toBe('');
+  expect(shown('warning', 250, '200')).toBe('200');
+  expect(shown('passing', 200, '200')).toBe('200');
+  expect(shown('passing', 5, '10:')).toBe('');
+  expect(shown('passing', 5, '@1:9')).toBe('');
 });

@@ -28,3 +28,18 @@ test.each([
 ])('%d %s is shown as %s', (number, unit, text) => {
   expect(formatValue(number, unit)).toBe(text);
 });
+
+test.each([
+  ['~:200.000000', [200]],
+  ['0:200', [200]],
+  ['10:', [10]],
+  ['10:200', [10, 200]],
+  ['@10:20', [10, 20]],
+  ['1:1', [1]],
+  ['~:', []],
+  ['20:10', []],
+  ['high', []],
+])('the threshold %s is drawn at %j', (Warning, lines) => {
+  const { limits } = drawChart({ ...value, Warning }, [[0, 100, 100, 100]], 60)!;
+  expect(limits.map((limit) => limit.value)).toEqual(lines);
+});
