@@ -28,6 +28,7 @@ import { parsedOrNull } from '../fsm/fleet/definitions.ts';
 import { cronCheckId, type FleetRow } from '../fsm/fleet/state.ts';
 import { sharedLimits } from '../fsm/shared-limits.ts';
 import type { State } from '../fsm/state.ts';
+import { detectionTimeOf } from '../targets/detection-time.ts';
 
 /** Maximum number of names that the event lists for each action (added, changed, removed). */
 const namesMax = 100;
@@ -159,7 +160,8 @@ function putOf({ kind, source, definition, before }: Given): PutDefinition {
       const { id, name, notes, spec } = check;
       return { id, name, notes, type: spec.type, definition: withLabels(check) };
     });
-    return { ...common, node: { address: definition.address, meta, checks } };
+    const detection = definition.checks.map((check) => detectionTimeOf(check.definition));
+    return { ...common, detection, node: { address: definition.address, meta, checks } };
   }
   // The check of a cron job has no start period (the grace time of a new check). It also does not count as failing
   // while it waits for the job's first run.

@@ -6,15 +6,17 @@ import type { AbsenceEvidence } from '../../../proto/schema/absence.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import type { CatalogChanges } from '../../catalog/catalog.ts';
 import type { Change } from '../change.ts';
+import { forgetCauses } from '../problems/dependencies.ts';
 import { isDownAfterRemoval } from '../problems/removed-instances.ts';
 import type { ProblemsState } from '../problems/state.ts';
+import { type AppliedTargets, affectedDependents, healthGivenParents } from './failed-parents.ts';
 import { type Health, healthOfParts, type PartHealth } from './health.ts';
 import { type AvailabilityState, type CountedNode, type Part, putTrack, trackOf } from './state.ts';
 import { advance, type RecordTime, withGap } from './time.ts';
 import { emptyTrack, type Move, withMinimum, withMove } from './track.ts';
 
 export type RecordChange = Change<
-  AvailabilityState & Pick<ProblemsState, 'absentNodes' | 'removedInstances'>
+  AvailabilityState & AppliedTargets & Pick<ProblemsState, 'absentNodes' | 'removedInstances'>
 >;
 
 /**
@@ -37,6 +39,8 @@ export function recordChanges(change: RecordChange, { nodes, services }: Catalog
   // The first Raft entry of a cluster can be a membership change, which carries no timestamp.
   if (change.wallMs === 0) return;
   timeOf(change);
+  forgetCauses(change.state);
+  const retired: string[] = [];
   const newest = new Map<string, HealthEvent>();
   for (const event of change.events) {
     const { Kind, Node, Cause } = event;
@@ -45,13 +49,18 @@ export function recordChanges(change: RecordChange, { nodes, services }: Catalog
       recordAbsence(change, event, Date.parse(exit.ObservedAt));
     // When a node that has already left is retired (no longer expected back), the catalog does not change. The loop
     // over the changed `nodes` below would miss that node, so record it here.
-    if (Kind === 'node.retired') recordNode(change, Node, change.wallMs);
+    if (Kind === 'node.retired') {
+      recordNode(change, Node, change.wallMs);
+      retired.push(Node);
+    }
     if (event.ObservedAt !== '') newest.set(Node, event);
   }
-  for (const node of nodes) {
+  const dependents = affectedDependents(change.state, { nodes: [...nodes, ...retired], services });
+  for (const node of new Set([...nodes, ...dependents])) {
     const event = newest.get(node);
     recordNode(change, node, event === undefined ? change.wallMs : Date.parse(event.ObservedAt));
   }
+  forgetCauses(change.state);
   recordRemovals(change, services);
   // A service can stop counting as down without a change in the catalog, for example through `rollcall
   // retire`. Such a service is not in `services`, so look at all services whose failed instances were
@@ -109,6 +118,10 @@ export function recordNode(change: RecordChange, node: string, observedWallMs: n
   if (row !== undefined && state !== 'left') found = healthOfParts(change.catalog, row);
   else if (absentNodes.has(node))
     found = known?.parts.map(whileAbsent) ?? [{ ...wholeNode, health: 'failed' }];
+  if (row?.appliedAs === 'targets' && found.length > 0) {
+    found = found.with(0, { ...wholeNode, health: recordParents(change, node, found[0]!.health) });
+    known = countedNodes.get(node);
+  } else change.state.failingDependents.delete(node);
   if (known === undefined ? found.length === 0 : known.state === state && isSame(known, found)) return;
   const atRecordedMs = Math.max(
     recordedOf(change, observedWallMs),
@@ -132,6 +145,35 @@ export function recordNode(change: RecordChange, node: string, observedWallMs: n
   for (const part of former.values()) turn(part, healthOf(part), 'absent');
   if (parts.length === 0) countedNodes.delete(node);
   else countedNodes.set(node, { state, changedRecordedMs: atRecordedMs, parts });
+}
+
+/** Applies the rules of `failed-parents.ts` to the history of a target, and returns the health to record from now on. */
+function recordParents(change: RecordChange, node: string, ofChecks: Health): Health {
+  const { state } = change;
+  const { health, correctsDownTime, dependent } = healthGivenParents(
+    state,
+    node,
+    ofChecks,
+    timeOf(change).nowRecordedMs,
+  );
+  if (dependent === null) state.failingDependents.delete(node);
+  else state.failingDependents.set(node, dependent);
+  if (correctsDownTime) {
+    const known = state.countedNodes.get(node)!;
+    state.countedNodes.set(node, {
+      ...known,
+      parts: known.parts.with(0, correctToUnknown(change, node, known.parts[0]!)),
+    });
+  }
+  return health;
+}
+
+/** Changes the time since the last change of a node or instance to unknown time, and returns the corrected part. */
+function correctToUnknown(change: RecordChange, node: string, part: Part): Part {
+  const [fromRecordedMs, before] = part.changes.at(-1)!;
+  const untilRecordedMs = Number.POSITIVE_INFINITY;
+  move(change, node, part.service, { fromRecordedMs, untilRecordedMs, before, after: 'unknown' });
+  return { ...part, changes: part.changes.with(-1, [fromRecordedMs, 'unknown']) };
 }
 
 /**
@@ -188,9 +230,7 @@ function afterReturn(change: RecordChange, node: string, known: CountedNode): Co
     const absentMs = timeOf(change).nowRecordedMs - fromRecordedMs;
     if (before !== 'failed' || part.changes.at(-2)?.[1] === 'down' || !isShortRestart(returned, absentMs))
       return part;
-    const untilRecordedMs = Number.POSITIVE_INFINITY;
-    move(change, node, part.service, { fromRecordedMs, untilRecordedMs, before, after: 'unknown' });
-    return { ...part, changes: part.changes.with(-1, [fromRecordedMs, 'unknown']) };
+    return correctToUnknown(change, node, part);
   });
   return { ...known, parts };
 }

@@ -3,6 +3,7 @@
  * has recorded itself is kept, so an older snapshot of the same cluster changes nothing. A snapshot of another cluster
  * adds the history from before this cluster began, and the time between the two histories counts as unknown.
  */
+import { forgetCauses } from '../problems/dependencies.ts';
 import type { RestoreContext } from '../table.ts';
 import { pastOf, pastPeriods, withPeriods } from './past.ts';
 import { joined, type Period } from './periods.ts';
@@ -25,6 +26,7 @@ export function restoreAvailability(
   const time = { ...passed, clusterMs: state.clusterMs };
   state.recordTime = time;
   const nodes = new Set([...state.countedNodes.keys(), ...catalog.names(), ...state.absentNodes.keys()]);
+  forgetCauses(state);
   for (const node of nodes) recordNode(change, node, wallMs);
   recordRemovals(change, [...state.countedRemovals.keys(), ...state.removedInstances.keys()]);
   for (const name of state.tracks.service.present.keys()) recordMinimum(change, name);

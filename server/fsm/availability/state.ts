@@ -43,6 +43,18 @@ export const countedNode = z
   .readonly();
 export type CountedNode = z.infer<typeof countedNode>;
 
+/** A target whose critical checks all have `depends_on`. See `failed-parents.ts`. */
+export const failingDependent = z
+  .object({
+    /** The nodes and services whose state decides whether a parent of the target is down. */
+    nodes: z.array(z.string()).readonly(),
+    services: z.array(z.string()).readonly(),
+    /** How long the checks may stay critical after the parent has recovered. Null if no parent explains the failure. */
+    recoveryMs: z.int().nullable(),
+  })
+  .readonly();
+export type FailingDependent = z.infer<typeof failingDependent>;
+
 /** The availability histories of all services, or of all nodes, by name. */
 export interface Tracks {
   readonly present: Map<string, Track>;
@@ -61,6 +73,7 @@ export interface AvailabilityState {
   recordTime: RecordTime | null;
   readonly tracks: Readonly<Record<SubjectKind, Tracks>>;
   readonly countedNodes: Map<string, CountedNode>;
+  readonly failingDependents: Map<string, FailingDependent>;
   /**
    * The services whose failed instances were deregistered, by name. The value is true while the uptime
    * history counts the removed instances as one instance that is down. The value is false while the service
@@ -82,6 +95,7 @@ export function emptyAvailability(): AvailabilityState {
     recordTime: null,
     tracks: { service: empty(), node: empty() },
     countedNodes: new Map(),
+    failingDependents: new Map(),
     countedRemovals: new Map(),
   };
 }

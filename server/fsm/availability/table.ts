@@ -11,7 +11,7 @@ import type { ClusterState } from '../tables/cluster.ts';
 import { loadedPast } from './past.ts';
 import { type RecordChange, recordChanges, recordLeaderless } from './record.ts';
 import { restoreAvailability } from './restore.ts';
-import { countedNode, emptyAvailability, subjectKinds } from './state.ts';
+import { countedNode, emptyAvailability, failingDependent, subjectKinds } from './state.ts';
 import { recordTime } from './time.ts';
 import { statusNow, track } from './track.ts';
 
@@ -57,6 +57,12 @@ export const availabilityTable = defineTable({
       schema: z.tuple([z.string(), countedNode]),
       save: ({ countedNodes }) => countedNodes,
       load: ({ countedNodes }, row) => countedNodes.set(...row),
+      isRestored: false,
+    },
+    failingDependent: {
+      schema: z.tuple([z.string(), failingDependent]),
+      save: ({ failingDependents }) => failingDependents,
+      load: ({ failingDependents }, row) => failingDependents.set(...row),
       isRestored: false,
     },
     countedRemoval: {

@@ -20,7 +20,14 @@ import { fleetCheckOf, isRemovedFleetCheck } from '../fleet-selection.ts';
 import { type ApplyResult, reject } from '../outcome.ts';
 import { commandList, count, eventEvidence } from '../table.ts';
 import { newCronRun, rescheduled } from './cron-commands.ts';
-import { type FleetState, fleetSelector, setAgents, setCronRun, workTopics } from './state.ts';
+import {
+  detectionTimes,
+  type FleetState,
+  fleetSelector,
+  setAgents,
+  setCronRun,
+  workTopics,
+} from './state.ts';
 
 type FleetChange = Change<FleetState>;
 
@@ -36,6 +43,8 @@ const putDefinition = named.extend({
   source: z.string().max(8 * 1024 * 1024),
   /** Set for a fleet check. */
   select: fleetSelector.exactOptional(),
+  /** Set for a target. */
+  detection: detectionTimes.exactOptional(),
   /** The catalog node to create. Set for a cron job and for a target (a host or URL without an agent). */
   node: z
     .object({ address: boundedName, meta: boundedTexts, checks: commandList(definedCheck) })
@@ -88,9 +97,16 @@ export function applyDefinitions(
     deleteNode(change, catalog.node(name)!, 'operator');
   }
   for (const definition of body.put) {
-    const { kind, name, source, select, schedule } = definition;
+    const { kind, name, source, select, detection, schedule } = definition;
     wakeAgents(change, definition);
-    state.fleet[kind].set(name, { kind, name, source, revision: index, ...(select && { select }) });
+    state.fleet[kind].set(name, {
+      kind,
+      name,
+      source,
+      revision: index,
+      ...(select && { select }),
+      ...(detection && { detection }),
+    });
     putNode(change, definition, body.datacenter);
     if (schedule === undefined) continue;
     const run = state.cronRuns.get(name) ?? newCronRun(name, schedule.secret, wallMs);

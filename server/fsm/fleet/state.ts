@@ -4,6 +4,7 @@
  */
 
 import { z } from 'zod';
+import { boundedCheckId } from '../../../proto/schema/bounded.ts';
 import type { FleetKind } from '../../../proto/schema/definitions/fleet.ts';
 import { fleetSource } from '../../../proto/schema/rpc/fleet.ts';
 import { commandList, count } from '../table.ts';
@@ -17,11 +18,17 @@ export const fleetSelector = z.object({
   meta: commandList(z.tuple([selectorText, patterns]).readonly()),
 });
 
-/** A stored definition. `revision` is the Raft index of the command that wrote it. Only fleet checks have `select`. */
+/** For each check of a target: its id, and how many milliseconds it can take to notice a failure and a recovery. */
+export const detectionTimes = commandList(
+  z.object({ check: boundedCheckId, failureMs: count, recoveryMs: count }),
+);
+
+/** A stored definition. `revision` is the Raft index of the command that wrote it. Only fleet checks have `select`, and only targets `detection`. */
 export const fleetRow = fleetSource.extend({
   name: z.string(),
   revision: count,
   select: fleetSelector.exactOptional(),
+  detection: detectionTimes.exactOptional(),
 });
 export type FleetRow = Readonly<z.infer<typeof fleetRow>>;
 

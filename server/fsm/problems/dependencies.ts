@@ -5,9 +5,12 @@
 import type { CheckRow } from '../../../proto/schema/catalog.ts';
 import { affectsDiscovery, type Dependency, dependenciesOf } from '../../../proto/schema/check-labels.ts';
 import type { Catalog } from '../../catalog/catalog.ts';
-import { maintenanceOf } from '../silences/planned-suppression.ts';
-import type { State } from '../state.ts';
+import type { CoreState } from '../core-state.ts';
+import { maintenanceReason } from '../silences/maintenance.ts';
 import type { Inputs } from './change-feed.ts';
+import type { ProblemsState } from './state.ts';
+
+type DependencyState = Readonly<Pick<CoreState, 'catalog' | 'index'> & Pick<ProblemsState, 'absentNodes'>>;
 
 /** Node metadata key whose value lists the nodes that this node depends on, separated by commas. */
 export const nodeDependenciesKey = 'depends_on';
@@ -41,7 +44,7 @@ interface Cause extends Failure {
  * of instances.
  */
 const caches = new WeakMap<
-  Readonly<State>,
+  DependencyState,
   { index: number; serviceFailures: Map<string, readonly Failure[]> }
 >();
 
@@ -50,7 +53,7 @@ const caches = new WeakMap<
  * that is down. Returns null if there is no such cause, which includes failures that only depend on each other in a
  * cycle. If `inputs` is given, adds the names of the nodes and services whose state the search has read.
  */
-export function causeOf(state: Readonly<State>, failure: Failure, inputs?: Inputs): Cause | null {
+export function causeOf(state: DependencyState, failure: Failure, inputs?: Inputs): Cause | null {
   const { catalog } = state;
   // Fast path for the usual case of no dependencies, because this function is called for every open problem.
   if (catalog.node(failure.node)?.state === 'alive' && !hasParent(catalog, failure)) return null;
@@ -63,7 +66,10 @@ export function causeOf(state: Readonly<State>, failure: Failure, inputs?: Input
     const dependencies = dependenciesOfFailure(catalog, each);
     if (each.node === failure.node) ownEntries += dependencies.length;
     return dependencies
-      .map((dependency) => ({ dependency, causes: failuresOf(state, dependency, each.node, inputs) }))
+      .map((dependency) => {
+        const causes = failuresOf(state, dependency, each.node, inputs);
+        return { dependency, causes: causes.length > 0 ? causes : staleParentOf(catalog, dependency, each) };
+      })
       .filter(({ causes }) => causes.length > 0);
   };
   const open = causesOf(failure);
@@ -81,6 +87,14 @@ export function causeOf(state: Readonly<State>, failure: Failure, inputs?: Input
   return null;
 }
 
+/**
+ * Empties the cache of `causeOf`. A command that calls `causeOf` must call this before and afterwards, because the state
+ * changes while the Raft index stays the same.
+ */
+export function forgetCauses(state: DependencyState): void {
+  caches.delete(state);
+}
+
 /** Whether `depends_on` is set for the check or its node. */
 export function hasParent(catalog: Catalog, { node, check }: Failure): boolean {
   const ofNode = catalog.node(node)?.meta?.[nodeDependenciesKey] ?? '';
@@ -92,7 +106,7 @@ export function hasParent(catalog: Catalog, { node, check }: Failure): boolean {
  * host with an instance was shut down and no other instance is up. Unlike a failed dependency, such a dependency does
  * not suppress the notifications of its dependents, unless it is in maintenance.
  */
-export function stoppedParents(state: Readonly<State>, failure: Failure): string[] {
+export function stoppedParents(state: DependencyState, failure: Failure): string[] {
   const { catalog, absentNodes } = state;
   const isStopped = (name: string) => name !== failure.node && catalog.node(name)?.state === 'left';
   const names = dependenciesOfFailure(catalog, failure).flatMap(({ node, service }) => {
@@ -109,8 +123,8 @@ export function stoppedParents(state: Readonly<State>, failure: Failure): string
   return [...new Set(names)];
 }
 
-function isInMaintenance(state: Readonly<State>, node: string, service: string): boolean {
-  return maintenanceOf(state, { node, service, check: '', name: '', labels: {} }) !== null;
+function isInMaintenance(state: DependencyState, node: string, service: string): boolean {
+  return maintenanceReason(state, node, service) !== undefined;
 }
 
 function keyOf({ node, check }: Failure): string {
@@ -131,7 +145,7 @@ function dependenciesOfFailure(catalog: Catalog, { node, check }: Failure): read
 
 /** Returns the failures that make the dependency count as down; [] while the dependency is up or unknown. */
 function failuresOf(
-  state: Readonly<State>,
+  state: DependencyState,
   dependency: Dependency,
   ownNode: string,
   inputs: Inputs | undefined,
@@ -156,11 +170,30 @@ function failuresOf(
 }
 
 /**
+ * Returns the stale check of a parent target if the dependent check is a stale check of a target too, and otherwise []. Agents
+ * that have lost their route can check neither target. A stale parent explains no critical check, because that parent may be up.
+ */
+function staleParentOf(
+  catalog: Catalog,
+  { node, service, check }: Dependency,
+  dependent: Failure,
+): readonly Failure[] {
+  const isTarget = (name: string) => catalog.node(name)?.appliedAs === 'targets';
+  if (service !== '' || !isTarget(node) || !isTarget(dependent.node)) return [];
+  if (catalog.check(dependent.node, dependent.check)?.status !== 'stale') return [];
+  if (check === '' && catalog.nodeHealth.hasPassing(node, '')) return [];
+  const stale = catalog
+    .checksOf(node)
+    .find((row) => row.status === 'stale' && (check === '' ? affectsDiscovery(row) : row.id === check));
+  return stale === undefined ? [] : [{ node, check: stale.id }];
+}
+
+/**
  * Returns the failure that makes a node count as down, if any. An external node has no agent, so its node checks decide
  * whether it is down. As in the uptime history, checks with `affects_discovery: false` do not count: a certificate that
  * expires soon must not suppress the failures of everything that depends on the node.
  */
-function nodeFailures(state: Readonly<State>, name: string): readonly Failure[] {
+function nodeFailures(state: DependencyState, name: string): readonly Failure[] {
   const { catalog } = state;
   if (isInMaintenance(state, name, '')) return [{ node: name, check: '', isMaintenance: true }];
   const row = catalog.node(name);
@@ -173,7 +206,7 @@ function nodeFailures(state: Readonly<State>, name: string): readonly Failure[] 
 }
 
 /** Returns one failure for each instance of the service if all instances are down, and otherwise []. */
-function serviceFailures(state: Readonly<State>, name: string, onNode: string): readonly Failure[] {
+function serviceFailures(state: DependencyState, name: string, onNode: string): readonly Failure[] {
   const { catalog } = state;
   const failures: Failure[] = [];
   const nodes = catalog.nodesWithService(name).filter((node) => onNode === '' || node === onNode);

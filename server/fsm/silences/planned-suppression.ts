@@ -3,11 +3,11 @@
  * and whether the failure is notified.
  */
 import { labelsOf } from '../../../proto/schema/check-labels.ts';
-import { nodeMaintenance, serviceMaintenancePrefix } from '../../../proto/schema/constants.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import type { ProblemSubject } from '../../../proto/schema/rpc/problems.ts';
 import type { Silence } from '../../../proto/schema/rpc/silences.ts';
 import type { State } from '../state.ts';
+import { maintenanceReason } from './maintenance.ts';
 import { activeUntil, matchesSubject, type Subject } from './match.ts';
 
 export interface PlannedSuppression {
@@ -41,17 +41,9 @@ export function plannedOf(
   return maintenanceOf(state, alert) ?? silenceOf(state, alert, (silence) => activeUntil(silence, nowWallMs));
 }
 
-/**
- * Returns the maintenance mode that applies to the node or service, or null. Maintenance remains in effect while the
- * node is shut down.
- */
-export function maintenanceOf(
-  { catalog, absentNodes }: Readonly<State>,
-  { node, service }: Named,
-): PlannedSuppression | null {
-  const reasonOf = (id: string) => catalog.check(node, id)?.notes ?? absentNodes.get(node)?.maintenance[id];
-  const reason =
-    reasonOf(nodeMaintenance) ?? (service === '' ? undefined : reasonOf(serviceMaintenancePrefix + service));
+/** Returns the maintenance mode that applies to the node or service, or null. */
+export function maintenanceOf(state: Readonly<State>, { node, service }: Named): PlannedSuppression | null {
+  const reason = maintenanceReason(state, node, service);
   return reason === undefined ? null : { kind: 'maintenance', reason };
 }
 

@@ -136,7 +136,7 @@ function dependencyOf(
   const row = state.catalog.check(node, check);
   const named = { node, check, service: row?.serviceId ?? '', name: row?.name ?? '', labels: labelsOf(row) };
   const name = check === '' ? `node ${node}` : `check ${check} on ${node}`;
-  const failure = check === '' ? `${node} is down` : `${name} is critical`;
+  const failure = check === '' ? `${node} is down` : `${name} is ${row?.status ?? 'critical'}`;
   // Maintenance cannot be turned off on an agent that is not running, so tell the operator how to remove a node that
   // will not come back.
   const advice = state.absentNodes.has(node)

@@ -137,6 +137,7 @@ function filled(): FsmHarness {
   harness.define({ targets: [{ name: 'blog', checks: [{ id: 'port', tcp: 'blog:80', interval: '5s' }] }] });
   harness.define({ cron_jobs: [{ name: 'backup', every: '24h' }] });
   harness.commit({ kind: 'targets.assign', v: 1, moves: [['blog', ['db-1']]] });
+  harness.fsm.state.failingDependents.set('blog', { nodes: ['internet'], services: [], recoveryMs: 20_000 });
   // The session would end in a restore while its node is away.
   harness.fsm.state.restarts.set('db-3', {
     durationMs: 1,
@@ -243,6 +244,7 @@ test('a restore brings back the rows of every table that is restored, and raises
     'retiringNode',
     'targetAgents',
     'forgottenTracks',
+    'failingDependent',
     'restoring',
     'staged',
     'stagedKey',
