@@ -63,6 +63,8 @@ export class TargetChecks {
   #results = new Map<string, TargetResult>();
   /** Ids of the results that must still be sent to the leader; null if all results must be sent. */
   #unsent: Set<string> | null = new Set();
+  /** For how many runs in a row each check has had `mayBeTargetFault`. The runner does not count such runs as failures. */
+  readonly #unknownRuns = new WeakMap<CheckDefinition, number>();
   #isUrgent = false;
   #discardsOutput = false;
 
@@ -75,7 +77,11 @@ export class TargetChecks {
     };
     const onRun = (report: RunReport) => {
       ports.onRun(report);
-      if (!report.result.isInconclusive) this.#update(report.definition.id);
+      const { definition, result } = report;
+      if (result.mayBeTargetFault)
+        this.#unknownRuns.set(definition, (this.#unknownRuns.get(definition) ?? 0) + 1);
+      else this.#unknownRuns.delete(definition);
+      if (!result.isInconclusive) this.#update(definition.id);
     };
     this.runner = new CheckRunner({ node, clock, checkTypes, onChange, onRun, skipsOwnFailures: true });
   }
@@ -100,7 +106,15 @@ export class TargetChecks {
       const known =
         this.runner.put({ ...definition, id }, firstRunMs) === 'unchanged' ? before.get(id) : undefined;
       const { status = 'pending', isConfirmed = false, output = '' } = known ?? {};
-      this.#results.set(id, { target, check: definition.id, revision, status, isConfirmed, output });
+      this.#results.set(id, {
+        ...known,
+        target,
+        check: definition.id,
+        revision,
+        status,
+        isConfirmed,
+        output,
+      });
     }
     for (const id of before.keys()) if (!this.#results.has(id)) this.runner.remove(id);
     this.#unsent = null;
@@ -152,18 +166,23 @@ export class TargetChecks {
     const before = this.#results.get(id);
     const view = this.runner.view(id);
     if (before === undefined || view === undefined) return;
-    const { definition, successes, failures } = view;
+    const { definition, successes } = view;
+    const failures = this.#unknownRuns.get(definition) ?? view.failures;
     const ownFailure = view.lastResult?.cannotCheck ? view.lastResult : null;
     const status = ownFailure === null ? view.status : 'refused';
+    const fallbackStatus = ownFailure?.mayBeTargetFault ? ownFailure.status : undefined;
     const hasReachedThreshold =
-      status === 'critical'
+      status === 'critical' || status === 'refused'
         ? failures >= definition.failuresBeforeCritical
         : successes >= definition.successBeforePassing;
     // A status counts as confirmed once the check has had the required number of equal results in a row. Every status
     // change implies that, except the change caused by a first result, which takes effect at once.
-    const isFirst = ['pending', 'stale', 'refused'].includes(before.status);
+    const isFirst = status === 'refused' || ['pending', 'stale', 'refused'].includes(before.status);
     const isConfirmed = hasReachedThreshold || (!isFirst && (before.isConfirmed || status !== before.status));
-    const isSame = status === before.status && isConfirmed === before.isConfirmed;
+    const isSame =
+      status === before.status &&
+      isConfirmed === before.isConfirmed &&
+      fallbackStatus === before.fallbackStatus;
     // Update the output when the status changes or while the check is failing, because the reason may change. A new
     // output alone waits for the next regular report. New outputs of a passing check are not sent.
     const isCurrent =
@@ -171,7 +190,16 @@ export class TargetChecks {
     const newest = this.#discardsOutput ? '' : (ownFailure ?? view).output;
     const output = isCurrent ? newest.slice(0, reportedLengthMax) : before.output;
     if (isSame && output === before.output) return;
-    this.#results.set(id, { ...before, status, isConfirmed, output });
+    const { target, check, revision } = before;
+    this.#results.set(id, {
+      target,
+      check,
+      revision,
+      status,
+      isConfirmed,
+      output,
+      ...(fallbackStatus && { fallbackStatus }),
+    });
     this.#unsent?.add(id);
     if (!isSame) this.#sendSoon();
   }

@@ -72,15 +72,21 @@ const pluginUnknown = 3;
 
 /**
  * Whether a script's result means that the script itself could not work, and not that the checked service is
- * down. That is the case if a shell did not find or could not run a command, or if a Nagios plugin reports
- * UNKNOWN.
+ * down. That is the case if a shell did not find or could not run a command, or if a Nagios plugin lacks a privilege.
+ */
+export function reportsOwnFailure(exitCode: number | null, output: string): boolean {
+  if (exitCode === pluginUnknown) return output.includes('Operation not permitted');
+  return exitCode !== null && notRun.includes(exitCode);
+}
+
+/**
+ * Whether a Nagios plugin reports UNKNOWN, which can be a fault of this host or of the checked service.
  *
  * The exit code 3 alone is not enough, because other programs use it for ordinary failures. A usage text is
  * not enough either: check_ping prints its usage when the name of its target is gone from DNS.
  */
-export function reportsOwnFailure(exitCode: number | null, output: string): boolean {
-  if (exitCode === pluginUnknown) return /\bUNKNOWN\b|Operation not permitted/.test(output);
-  return exitCode !== null && notRun.includes(exitCode);
+export function reportsUnknown(exitCode: number | null, output: string): boolean {
+  return exitCode === pluginUnknown && /\bUNKNOWN\b/.test(output);
 }
 
 /**

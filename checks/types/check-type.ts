@@ -30,6 +30,11 @@ export interface CheckResult {
    * agent.
    */
   readonly cannotCheck?: boolean;
+  /**
+   * With `cannotCheck`: whether the target may be the cause too, as when a Nagios plugin reports UNKNOWN. The status then
+   * counts if no other agent can check the target either.
+   */
+  readonly mayBeTargetFault?: boolean;
   readonly metrics?: readonly Metric[];
   /** More facts about the run, such as exit code, signal and times. */
   readonly details?: Readonly<Record<string, string | number | boolean | null>>;

@@ -6,7 +6,12 @@ import { openFileErrors } from '../open-file-limits.ts';
 import { OutputBuffer, textOf } from '../output-buffer.ts';
 import { parsePerfdata, perfdataBytesMax } from '../perfdata.ts';
 import type { Sandbox, SandboxResult } from '../script/sandbox.ts';
-import { hasCheckedNothing, reportsOwnFailure, restrictionAdvice } from '../script/script-advice.ts';
+import {
+  hasCheckedNothing,
+  reportsOwnFailure,
+  reportsUnknown,
+  restrictionAdvice,
+} from '../script/script-advice.ts';
 import type { ResultStatus } from '../status-machine.ts';
 import { type CheckResult, type CheckType, cannotCheck, critical } from './check-type.ts';
 
@@ -54,9 +59,12 @@ function resultOf(
   const text = output === '' && signal !== null ? `Killed by ${signal}` : output;
   const whole = textOf(result.output);
   const isUnchecked = hasCheckedNothing(exitCode, whole);
+  const isOwnFailure = isUnchecked || advice !== '' || reportsOwnFailure(exitCode, whole);
+  const status = isUnchecked ? 'critical' : exitStatus(exitCode, warningExitCodes);
   return {
-    status: isUnchecked ? 'critical' : exitStatus(exitCode, warningExitCodes),
-    ...((isUnchecked || advice !== '' || reportsOwnFailure(exitCode, whole)) && { cannotCheck: true }),
+    status,
+    ...(isOwnFailure && { cannotCheck: true }),
+    ...(!isOwnFailure && reportsUnknown(exitCode, whole) && { cannotCheck: true, mayBeTargetFault: true }),
     output: [advice, text, restrictionAdvice(whole)].filter((part) => part !== '').join('\n'),
     metrics: parsePerfdata(whole),
     details,

@@ -25,6 +25,11 @@ export interface Majority {
   readonly isHalfWorse: boolean;
 }
 
+/** Whether the agent has no vote and is not waited for, because it cannot run the check or its result is too old. */
+export function isAbstention(result: AgentResult): boolean {
+  return result?.status === 'refused' || result?.status === 'stale';
+}
+
 /** Whether an agent's result counts as a vote for a check whose status is `current`. */
 export function isUsable(result: AgentResult, current: string): boolean {
   if (result === undefined || !severities.includes(result.status)) return false;
@@ -48,13 +53,11 @@ export function majorityOf(current: string, reported: readonly AgentResult[]): M
   const results: number[] = [];
   let awaited = 0;
   for (const result of reported) {
-    if (result?.status === 'refused' || result?.status === 'stale') continue;
+    if (isAbstention(result)) continue;
     if (isUsable(result, current)) results.push(severities.indexOf(result!.status));
     else awaited += 1;
   }
-  const isChecked = reported.some(
-    (result) => result !== undefined && result.status !== 'refused' && result.status !== 'stale',
-  );
+  const isChecked = reported.some((result) => result !== undefined && !isAbstention(result));
   const isWaiting = awaited > 0;
   if (results.length === 0)
     return { status: current, isTie: false, isChecked, isWaiting, isHalfWorse: false };

@@ -141,7 +141,8 @@ export class TargetMonitor {
   async #assign(signal: AbortSignal): Promise<void> {
     const { clock, state, propose } = this.#leader;
     const { available, agents } = await runSliced(clock, this.#availableAgents());
-    const inputs = `${state().fleetRevision} ${this.#reports.refusalChanges} ${agents}`;
+    const { refusalChanges } = this.#reports;
+    const inputs = `${state().fleetRevision} ${refusalChanges} ${agents}`;
     if (inputs === this.#planned.inputs && this.#running.nowMs() < this.#planned.againMs) return;
     this.#reports.forgetRefusals(state().fleet.targets, this.#availableSince);
     const assignments = await runSliced(clock, this.#assignments());
@@ -157,6 +158,7 @@ export class TargetMonitor {
       await propose({ kind: 'targets.assign', v: 1, moves: some });
       for (const node of starting) this.#reports.assigned(node);
     }
+    this.#reports.plannedRefusalChanges = refusalChanges;
     const isDone = moves.length === 0 && assignments.every(({ mayMove }) => mayMove);
     this.#planned = { inputs, againMs: isDone ? Number.POSITIVE_INFINITY : this.#running.nowMs() + replanMs };
   }

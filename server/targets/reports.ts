@@ -6,6 +6,7 @@
 import type { ParamsOf } from '../../proto/rpc.ts';
 import { targetCheckId } from '../../proto/schema/constants.ts';
 import { fleetDefinitionsMax, type TargetResult } from '../../proto/schema/rpc/fleet.ts';
+import { isAbstention } from './majority.ts';
 
 /**
  * If an agent sends no report for this long, its results are discarded and other agents take over the hosts and URLs
@@ -29,6 +30,13 @@ interface Reporter {
   earlier?: Map<string, TargetResult> | undefined;
 }
 
+interface Refusals {
+  readonly revision: number;
+  readonly agents: Set<string>;
+  /** The value of `refusalChanges` after the last change of `agents`. */
+  readonly change: number;
+}
+
 export class Reports {
   readonly #reporters = new Map<string, Reporter>();
   readonly #silent = new Set<string>();
@@ -36,9 +44,11 @@ export class Reports {
    * For each target (a host or URL to check), the agents that have refused to run one of its checks. An agent stays
    * listed after another agent has replaced it.
    */
-  readonly #refusals = new Map<string, { readonly revision: number; readonly agents: Set<string> }>();
+  readonly #refusals = new Map<string, Refusals>();
   /** Counter that rises whenever an agent starts or stops refusing to run a check that it was assigned. */
   refusalChanges = 0;
+  /** The value of `refusalChanges` for which the leader has last assigned agents. */
+  plannedRefusalChanges = 0;
 
   /** Stores an agent's report. Returns false if the report contains only changes and an earlier report is missing. */
   receive({ node, runId, sequence, isComplete, hasMore, results }: ParamsOf<'targets.report'>): boolean {
@@ -70,8 +80,8 @@ export class Reports {
     const agents = new Set(this.refusing(target, revision));
     if (agents.has(node) === isRefusing || (isRefusing && agents.size >= refusalsMax)) return;
     if (!agents.delete(node)) agents.add(node);
-    this.#refusals.set(target, { revision, agents });
     this.refusalChanges += 1;
+    this.#refusals.set(target, { revision, agents, change: this.refusalChanges });
   }
 
   refusing(target: string, revision: number): ReadonlySet<string> {
@@ -125,6 +135,24 @@ export class Reports {
 
   isSilent(node: string): boolean {
     return this.#silent.has(node);
+  }
+
+  /**
+   * Returns the results of a target's assigned agents as they count, in the order of `nodes`. When the leader has found no
+   * agent that can run the check, a plugin's UNKNOWN counts as a failure of the target.
+   */
+  countedResults(
+    nodes: readonly string[],
+    target: string,
+    check: string,
+    revision: number,
+  ): Array<TargetResult | undefined> {
+    const results = nodes.map((node) => this.resultOf(node, target, check, revision));
+    const mayTryOthers = (this.#refusals.get(target)?.change ?? 0) > this.plannedRefusalChanges;
+    if (mayTryOthers || !results.every(isAbstention)) return results;
+    return results.map((result) =>
+      result?.fallbackStatus ? { ...result, status: result.fallbackStatus } : result,
+    );
   }
 
   /**

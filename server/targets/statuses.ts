@@ -187,7 +187,7 @@ export class TargetStatuses {
     nowMs: number,
   ): void {
     const agents = this.#agents(row);
-    const results = agents.map((node) => this.#reports.resultOf(node, row.name, id, row.revision));
+    const results = this.#results(row, id);
     const usable = results.filter((result) => isUsable(result, status)).length;
     const expected = Math.max(1, agents.length, this.#lost.get(row.name)?.agents ?? 0);
     // Stop timing the wait for missing results when all results are usable, or when the check is stale and has no
@@ -274,12 +274,17 @@ export class TargetStatuses {
     return this.#leader.state().targetAgents.get(name) ?? [];
   }
 
+  #results(row: FleetRow, check: string) {
+    return this.#reports.countedResults(this.#agents(row), row.name, check, row.revision);
+  }
+
   #majority(row: FleetRow, check: string, current: string): Majority {
     const awaited = this.#awaited.get(row)?.get(check);
-    const reported = this.#agents(row).map((node) => {
-      const result = this.#reports.resultOf(node, row.name, check, row.revision);
-      return awaited === undefined ? result : awaited.counted(node, result);
-    });
+    const results = this.#results(row, check);
+    const reported =
+      awaited === undefined
+        ? results
+        : this.#agents(row).map((node, at) => awaited.counted(node, results[at]));
     const majority = majorityOf(current, reported);
     const lost = (this.#lost.get(row.name)?.agents ?? 0) - reported.length;
     if (lost <= 0 || majority.status === current) return majority;
@@ -291,9 +296,9 @@ export class TargetStatuses {
   }
 
   #views(row: FleetRow, check: string): AgentView[] {
-    return this.#agents(row).map((node) => {
-      const { status = 'pending', output = '' } =
-        this.#reports.resultOf(node, row.name, check, row.revision) ?? {};
+    const results = this.#results(row, check);
+    return this.#agents(row).map((node, at) => {
+      const { status = 'pending', output = '' } = results[at] ?? {};
       return { node, status, output };
     });
   }

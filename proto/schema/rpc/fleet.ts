@@ -37,6 +37,8 @@ const targetResult = z.object({
    * check, for example because its host has no `ping` program.
    */
   status: z.enum([...checkStatuses, 'refused']),
+  /** With `refused`: the status that counts if no other agent can run the check either. Set for a plugin's UNKNOWN. */
+  fallbackStatus: z.enum(checkStatuses).optional(),
   /**
    * False while the status is based only on the check's first result. It becomes true once enough equal results in a
    * row have reached the check's threshold, or the status has changed again.
