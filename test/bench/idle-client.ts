@@ -1,6 +1,7 @@
 /**
- * Measures the memory of idle client agents that run the checks of the packages (agent/package/etc/checks.yaml), with the
- * Node.js flags of the service. The figure is VmRSS, and includes child processes that stay alive.
+ * Measures the memory and CPU time of idle client agents that run the checks of the packages (agent/package/etc/checks.yaml), with the
+ * Node.js flags of the service. The memory is VmRSS, and includes child processes that stay alive. The CPU time includes the
+ * programs that the checks run, and leaves out the first tenth of the duration.
  *
  *     npm run build && node dist/test/bench/idle-client.js [options] [CHECKOUT ...]
  *
@@ -17,7 +18,7 @@ import { join, resolve } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
-import { machineLine, median, rssMiB } from './support/figures.ts';
+import { childrenCpuMs, cpuMs, machineLine, median, rssMiB } from './support/figures.ts';
 import { temporaryFolder } from './support/program.ts';
 import { type FleetAgent, ServerFleet } from './support/server-fleet.ts';
 
@@ -111,17 +112,29 @@ Object.assign(process.env, {
 const checkouts = [ownCheckout, ...positionals].map((path) => resolve(path));
 const groups = await Promise.all(checkouts.map((checkout, at) => start(checkout, 60 + at)));
 console.log(`${hasSystemd ? 'real systemd' : 'stand-in for systemctl'}; ${machineLine()}`);
+const cpuMsOfGroups = () =>
+  groups.map(
+    ({ clients }) =>
+      clients.reduce((sum, { pid }) => sum + cpuMs(pid) + childrenCpuMs(pid), 0) / clients.length,
+  );
+let cpuMsAtStart: number[] = [];
 for (let sample = 1; sample <= samples; sample++) {
   await pause((Number(values.minutes) * 60_000) / samples - 1_000);
   const [own = 0, ...others] = await Promise.all(
     groups.map(async ({ clients }) => median(await Promise.all(clients.map(totalMiB)))),
   );
+  if (sample === 1) cpuMsAtStart = cpuMsOfGroups();
   const compared = others.map(
-    (other, at) => `; ${positionals[at]} ${other.toFixed(1)} MiB, difference ${(own - other).toFixed(1)}`,
+    (other, at) => `; ${positionals[at]} ${other.toFixed(1)} MiB, ratio ${(own / other).toFixed(3)}`,
   );
   const minutes = (Number(values.minutes) * sample) / samples;
   console.log(`after ${minutes.toFixed(1)} minutes: ${own.toFixed(1)} MiB${compared.join('')}`);
 }
+const [ownMs = 0, ...othersMs] = cpuMsOfGroups().map((ms, at) => ms - cpuMsAtStart[at]!);
+const comparedCpu = othersMs.map(
+  (ms, at) => `; ${positionals[at]} ${ms.toFixed(0)} ms, ratio ${(ownMs / ms).toFixed(3)}`,
+);
+console.log(`CPU time of one agent: ${ownMs.toFixed(0)} ms${comparedCpu.join('')}`);
 // A check that could not run would need less memory, so show what the checks have found.
 for (const { checkout, fleet, clients } of groups) {
   const checks =
