@@ -78,6 +78,8 @@ async function fill(server: EnrolledHost, number: number): Promise<void> {
     Service: { Service: 'printing', Port: 631, Tags: ['color'] },
     Check: { CheckID: 'paper', Name: 'Paper', ServiceID: 'printing', Status: 'critical', Output: 'empty' },
   });
+  // A session needs the node of the server, which returns to the catalog a moment after a restart.
+  await expect.poll(() => request(server, 'GET', 'catalog/node/server')).not.toBeNull();
   await put('session/create', { Name: `session-${number}`, TTL: '1h' });
   await put('acl/policy', { Name: `reader-${number}`, Rules: 'key_prefix "" { policy = "read" }' });
   await put('acl/token', { Description: 'reader', Policies: [{ Name: `reader-${number}` }] });
