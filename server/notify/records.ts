@@ -15,6 +15,7 @@
  */
 
 import type { NotificationResult, ReceiverStatus } from '../../proto/rpc.ts';
+import { estimateBytes } from '../../proto/slices/size.ts';
 import type { Announcement } from '../fsm/tables/announcements.ts';
 import type { RecordBatch } from '../fsm/tables/notify.ts';
 import type { Alert, NotificationKind } from './notification.ts';
@@ -66,7 +67,7 @@ export interface ReceiverRecord extends Pick<ReceiverStatus, 'delivered' | 'fail
 }
 
 /**
- * Maximum size of the changes to the notification state that go into one Raft command. It is well below the size limit
+ * Maximum estimated size of the changes to the notification state that go into one Raft command. It is well below the size limit
  * of a command, because a server decodes and validates a command in one step.
  */
 const batchBytesMax = 512 * 1024;
@@ -122,7 +123,7 @@ function* inBatches(units: Iterable<ReadonlyMap<Key, unknown>>): Generator<Recor
   let batch = new Map<Key, unknown>();
   let bytes = 0;
   for (const changes of units) {
-    const size = Buffer.byteLength(JSON.stringify([...changes]));
+    const size = estimateBytes([...changes], batchBytesMax);
     if (bytes > 0 && bytes + size > batchBytesMax) {
       yield batchOf(batch);
       batch = new Map();
