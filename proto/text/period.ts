@@ -14,13 +14,15 @@ export function localTimezone(): string {
 }
 
 export class Calendar {
-  readonly #format: Intl.DateTimeFormat;
+  /** Null for UTC, which needs no conversion. The first use of `Intl` takes tens of milliseconds. */
+  readonly #format: Intl.DateTimeFormat | null;
 
   /** Throws a RangeError for an unknown time zone. */
   constructor(timeZone: string) {
     const numeric = { year: 'numeric', month: 'numeric', day: 'numeric' } as const;
     const clock = { hour: 'numeric', minute: 'numeric', second: 'numeric', hourCycle: 'h23' } as const;
-    this.#format = new Intl.DateTimeFormat('en-US', { timeZone, ...numeric, ...clock });
+    this.#format =
+      timeZone === 'UTC' ? null : new Intl.DateTimeFormat('en-US', { timeZone, ...numeric, ...clock });
   }
 
   /** Formats a time in this time zone, as in `2026-11-22 03:12:00`. */
@@ -89,6 +91,7 @@ export class Calendar {
 
   /** Converts a time to this zone's local time, encoded as if that local time were UTC. */
   #local(wallMs: number): number {
+    if (this.#format === null) return wallMs;
     const parts = this.#format.formatToParts(wallMs);
     const of = (type: string) => Number(parts.find((part) => part.type === type)!.value);
     const wholeMs = Date.UTC(of('year'), of('month') - 1, of('day'), of('hour'), of('minute'), of('second'));

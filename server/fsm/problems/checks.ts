@@ -214,11 +214,15 @@ export function refreshChecks(change: ProblemChange, node: string): void {
   for (const id of state.checkStarts.get(node)?.keys() ?? []) {
     if (catalog.check(node, id) === undefined) deleteIn(state.checkStarts, node, id);
   }
+  const isNodeWritten = catalog.node(node)?.modifyIndex === index;
   for (const row of state.problems.get(node)?.values() ?? []) {
     const check = isFailing(row) ? catalog.check(node, row.subject.check) : undefined;
     if (check === undefined) continue;
-    const sources = [check, catalog.service(node, check.serviceId), catalog.node(node)];
-    if (!sources.some((source) => source?.modifyIndex === index)) continue;
+    const isWritten =
+      isNodeWritten ||
+      check.modifyIndex === index ||
+      (check.serviceId !== '' && catalog.service(node, check.serviceId)?.modifyIndex === index);
+    if (!isWritten) continue;
     put(change, {
       ...row,
       subject: subjectOf(catalog, node, check.id),

@@ -57,11 +57,9 @@ export function failWithStartPeriod(
   const isRenewed = hasNodeReturned || (isStarting(row) && upMax > row.upMax);
   const clusterMs = isRenewed ? at.clusterMs : row.start?.clusterMs;
   if (clusterMs === undefined || isPastStart) return;
-  put(change, {
-    ...row,
-    upMax,
-    start: { clusterMs, periodMs: Math.max(0, Math.min(periodMs, untilClusterMs - clusterMs)) },
-  });
+  const lengthMs = Math.max(0, Math.min(periodMs, untilClusterMs - clusterMs));
+  if (upMax !== row.upMax || clusterMs !== row.start?.clusterMs || lengthMs !== row.start.periodMs)
+    put(change, { ...row, upMax, start: { clusterMs, periodMs: lengthMs } });
 }
 
 /**

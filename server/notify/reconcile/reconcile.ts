@@ -36,7 +36,7 @@ import { isFailedStart, isRow, KnownProblems, type StoredProblem, subjectOf } fr
 import { groupBy } from './multi-map.ts';
 import { NewsQueue } from './news-queue.ts';
 import { Pass } from './pass.ts';
-import { costPerStep, recordCost, runAtOnce, StepBudget, type Steps } from './steps.ts';
+import { costOfKey, costPerStep, recordCost, runAtOnce, StepBudget, type Steps } from './steps.ts';
 import type {
   Notified,
   Progress,
@@ -279,18 +279,23 @@ export class Reconciler {
   }
 
   /** Removes the keys for this step from `#keys`, and returns them. */
-  #takeKeys({ previous }: ReconcileInput, keysMax: number): string[] {
+  #takeKeys({ previous }: ReconcileInput, costMax: number): string[] {
     const keys: string[] = [];
     let visited = 0;
+    let cost = 0;
     for (const key of this.#keys) {
       // Skipping a finished key is cheap, but the removal of a node can finish thousands of keys.
-      if (keys.length === keysMax || visited++ * recordCost >= keysMax) return keys;
+      if (cost >= costMax || visited++ * recordCost >= costMax) return keys;
       this.#keys.delete(key);
-      if (!this.#isFinished(key, previous.offset)) keys.push(key);
+      if (this.#isFinished(key, previous.offset)) continue;
+      keys.push(key);
+      cost += costOfKey(key);
     }
     if (this.#lateKeys.size === 0) return keys;
+    let lateCost = 0;
+    for (const key of this.#lateKeys) lateCost += costOfKey(key);
     // Many late keys get further steps. Their number must halve each time, so that constant changes cannot prolong the pass.
-    if (this.#lateKeys.size > lateStepsMax * keysMax && this.#lateKeys.size <= this.#postponedKeys / 2) {
+    if (lateCost > lateStepsMax * costMax && this.#lateKeys.size <= this.#postponedKeys / 2) {
       this.#postponedKeys = this.#lateKeys.size;
       this.#keys = new Set(this.#lateKeys);
       this.#lateKeys.clear();

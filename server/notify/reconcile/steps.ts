@@ -10,6 +10,11 @@ export const costPerStep = 200;
 /** The cost of sorting, indexing or storing one problem or record. */
 export const recordCost = 0.2;
 
+/** The cost of evaluating a key. A whole service, whose key begins with `/`, also reads its instances and causes. */
+export function costOfKey(key: string): number {
+  return key.startsWith('/') ? 3 : 1;
+}
+
 /** Counts the cost of the current step. */
 export class StepBudget {
   readonly #costMax: number;

@@ -3,6 +3,7 @@ import { ChangeFeed, feedSizeMax } from '../../../../server/fsm/problems/change-
 import { feeds } from '../../../../server/fsm/problems/state.ts';
 import { reviewMs } from '../../../../server/notify/core.ts';
 import { costPerStep } from '../../../../server/notify/reconcile/steps.ts';
+import { serviceOf } from '../../fsm-harness.ts';
 import { setCheck } from '../commands.ts';
 import { CoreHarness } from '../core-harness.ts';
 import { compareOnHistory } from './comparison.ts';
@@ -189,4 +190,25 @@ test('many changes during a pass are also evaluated in steps', () => {
     expect(read.size).toBeLessThanOrEqual(costPerStep);
   }
   expect(core.offset).toBe(fsm.fsm.state.events.last);
+});
+
+test('a step evaluates fewer services than checks, also if they fail during a pass', () => {
+  const harness = withFailures(1.5 * costPerStep);
+  const { core, fsm } = harness;
+  const { offset } = core;
+  core.run(fsm);
+  for (let n = 0; n < costPerStep; n++)
+    harness.write({ ...setCheck(`new-${n}`, 'critical'), service: serviceOf(`s${n}`) });
+  const { discovery } = fsm.fsm.state.catalog;
+  const read = new Set<string>();
+  const of = discovery.of.bind(discovery);
+  discovery.of = (name) => {
+    read.add(name);
+    return of(name);
+  };
+  while (core.offset === offset) {
+    read.clear();
+    core.run(fsm);
+    expect(read.size).toBeLessThan(costPerStep / 2);
+  }
 });
