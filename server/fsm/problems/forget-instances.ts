@@ -2,8 +2,8 @@
  * Ends the influence of a host on the problems of services, after an operator has revoked the host or limited its services. Instances
  * that are no longer in the catalog would otherwise keep counting as failed.
  */
-import { end, momentOf } from './lifecycle.ts';
-import { registeredCount } from './removed-instances.ts';
+import { peakWithout } from './instance-peak.ts';
+import { end, momentOf, put } from './lifecycle.ts';
 import { instancesOf } from './service-instances.ts';
 import { retireService, updateService } from './services.ts';
 import { type ProblemChange, type ProblemsState, type RemovedInstances, rowWithKey } from './state.ts';
@@ -35,6 +35,14 @@ export function forgetInstances(
     names.add(name);
     forgetRemovals(change, name, node, 'operator');
   }
+  const deregistered = change.events.filter(
+    ({ Kind, Node }) => Kind === 'service.deregistered' && Node === node,
+  );
+  const own = [
+    ...change.catalog.servicesOf(node).map(({ name }) => name),
+    ...deregistered.map(({ ServiceName }) => ServiceName),
+  ];
+  for (const name of new Set([...names, ...own.filter(fits)])) lowerInitialCount(change, name, node);
   for (const name of names) {
     const isGone =
       instancesOf(change, name) === undefined &&
@@ -43,6 +51,21 @@ export function forgetInstances(
     else updateService(change, name);
   }
   return names.size > 0;
+}
+
+/** Takes the node's instances out of the number with which the problem of the service began, because later removals read that number. */
+function lowerInitialCount(change: ProblemChange, name: string, node: string): void {
+  const { problems, removedInstances } = change.state;
+  const problem = problems.get('')?.get(name);
+  if (problem?.ended !== null) return;
+  const instances = Math.max(1, countOfOthers(change, name, node), removedInstances.get(name)?.expected ?? 0);
+  if (instances < (problem.instances ?? 0)) put(change, { ...problem, instances });
+}
+
+/** Counts the registered instances of a service that are not on `node`. */
+function countOfOthers({ catalog }: ProblemChange, name: string, node: string): number {
+  const { up = [], down = [], maintenance = [] } = catalog.discovery.of(name) ?? {};
+  return [...up, ...down, ...maintenance].filter(({ row }) => row.node !== node).length;
 }
 
 /** Stops counting the deregistered instances that one node had of the service `name`. Call `updateService` afterwards. */
@@ -60,13 +83,14 @@ export function forgetRemovals(
     retireService(change, name, cause);
     return;
   }
-  const own = change.catalog.servicesOf(node).filter((row) => row.name === name).length;
-  const others = hosts.reduce((sum, { count }) => sum + count, registeredCount(state, name) - own);
+  const peak = peakWithout(removed.peak, node);
+  const others = hosts.reduce((sum, { count }) => sum + count, countOfOthers(change, name, node));
   state.removedInstances.set(name, {
     subject: last.subject,
     node: last.node,
     minPassing: last.minPassing,
-    expected: Math.min(removed.expected, others),
+    expected: Math.min(removed.expected, others, peak.count),
+    peak,
     causes: removed.causes.filter((key) => rowWithKey(state, key)?.subject.node !== node),
     hosts,
   });
@@ -77,6 +101,6 @@ export function hostsOfRemovedInstances({ removedInstances }: ProblemsState): Se
   return new Set([...removedInstances.values()].flatMap(hostsOf));
 }
 
-function hostsOf({ hosts, subject }: RemovedInstances): string[] {
-  return [...hosts.map(({ node }) => node), ...(subject.nodes ?? [])];
+function hostsOf({ hosts, peak, subject }: RemovedInstances): string[] {
+  return [...hosts.map(({ node }) => node), ...peak.shares.map(([node]) => node), ...(subject.nodes ?? [])];
 }

@@ -7,6 +7,7 @@
 import { startPeriodDefaultMs, stoppingMs } from '../../../proto/schema/constants.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import { dataSize } from '../../catalog/data-size.ts';
+import { peakWith } from './instance-peak.ts';
 import { momentOf } from './lifecycle.ts';
 import { isCrashLoop, isStarting } from './start-period.ts';
 import { counted, type ProblemChange, type ProblemRow, rowsOf } from './state.ts';
@@ -82,6 +83,7 @@ export function onInstanceRemoved(change: ProblemChange, event: HealthEvent): vo
     node,
     minPassing: instance.row.minPassing ?? null,
     expected: isBroken ? instances : Math.max(state.removedInstances.get(name)?.expected ?? 0, oneInUse),
+    peak: peakWith(state.removedInstances.get(name)?.peak, registered, change.index),
     // Leave out the problems of checks that were removed during their start period. Such a problem counts as
     // starting for ever, so the service would never be notified.
     causes: causes.filter((row) => !isStarting(row)).map(({ key }) => key),

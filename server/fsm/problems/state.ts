@@ -121,6 +121,16 @@ export const absentNode = z.object({
 });
 export type AbsentNode = Readonly<z.infer<typeof absentNode>>;
 
+/** The most instances that a service had when a failed instance was deregistered. See `instance-peak.ts`. */
+const instancePeak = z.object({
+  count,
+  /** For each host, by how much `count` would be lower without that host. Sorted by node, and without shares of 0. */
+  shares: z.array(z.tuple([z.string(), count])),
+  /** The Raft index of the command that last counted the instances. */
+  index: count,
+});
+export type InstancePeak = Readonly<z.infer<typeof instancePeak>>;
+
 /**
  * The failed instances that were deregistered while their service was down. They still count as failed, until the service has enough
  * instances again or an operator retires them. See `removed-instances.ts`.
@@ -136,6 +146,7 @@ export const removedInstances = z.object({
    * instances are registered, one removed instance still counts as failed.
    */
   expected: count,
+  peak: instancePeak,
   /** The keys of the problems that kept the last removed instance out of service discovery. */
   causes: names,
   /** For each host, the instance that it removed last, how many it has removed, and the size that `host-limits.ts` counts. The newest comes last. */

@@ -260,3 +260,40 @@ test('a refused service does not keep the size warning', () => {
   };
   expect([isWarnedAfter('blog-1', 'blog-2', 'shop'), isWarnedAfter('blog-1', 'shop')]).toEqual([true, false]);
 });
+
+const orders = [
+  'remove remedy replace',
+  'remove replace remedy',
+  'remove withdraw remedy replace',
+  'remove replace withdraw remedy',
+  'remedy start remove replace',
+];
+
+test.each(orders.flatMap((order) => [2, 101].map((count) => [count, order] as const)))(
+  'a service does not wait for replacements of %i invented instances: %s',
+  (count, order) => {
+    for (const [, remedy] of remedies) {
+      const run = new Cluster('any');
+      const fields = { name: 'shop', minPassing: '100%' };
+      const ids = Array.from({ length: count }, (_, at) => `i${at}`);
+      run.register('web', 'a', 'passing', fields);
+      run.send('app', ...ids.map((id) => ({ kind: 'service.put', service: serviceOf(id, fields) }) as const));
+      run.register('app', 'failing', 'critical', fields);
+      run.set('web', 'a', 'critical');
+      run.wait(70);
+      const steps: Record<string, () => void> = {
+        remove: () => run.deregister('web', 'a'),
+        start: () => run.register('web', 'b', 'critical', fields),
+        replace: () => run.register('web', 'b', 'passing', fields),
+        withdraw: () => run.sync(),
+        remedy: () => remedy(run),
+      };
+      for (const step of order.split(' ')) {
+        expect(run.down, `before ${step}`).toEqual(['shop']);
+        steps[step]!();
+        run.loadOwnSnapshot();
+      }
+      expect(run.down).toEqual([]);
+    }
+  },
+);
