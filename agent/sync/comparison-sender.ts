@@ -9,7 +9,8 @@ import { sleep } from '../../proto/notifier.ts';
 import { inputLimits } from '../../proto/rpc/input-limits.ts';
 import type { ResultOf, Rpc, RpcCalls } from '../../proto/rpc.ts';
 import type { OwnCheck, OwnService } from '../../proto/schema/catalog.ts';
-import type { ComparisonPart, IdRange } from '../../proto/schema/journal.ts';
+import { affectsDiscovery } from '../../proto/schema/check-labels.ts';
+import type { ComparisonPart, IdRange, WorstChecks } from '../../proto/schema/journal.ts';
 import { comparedRowsMax } from '../../proto/schema/limits.ts';
 import { estimateBytes } from '../../proto/slices/size.ts';
 
@@ -20,6 +21,8 @@ interface Rows {
   readonly services: OwnService[];
   readonly checks: OwnCheck[];
 }
+
+type Part = Partial<Rows> & Omit<ComparisonPart, 'refusals'>;
 
 export interface ComparisonPorts {
   readonly clock: Clock;
@@ -50,23 +53,53 @@ export async function sendComparison(ports: ComparisonPorts, whole: Request): Pr
   const parts = split(byService(whole.services, checks));
   if (parts.length === 1) return ports.rpc.call('journal.compare', { ...whole, checks });
   // Obsolete services go before obsolete checks, because a service without its checks would count as passing.
-  const [first, ...others]: Array<Partial<Rows> & Pick<ComparisonPart, 'serviceIds' | 'checkIds'>> = [
-    ...idRanges(services).map((serviceIds) => ({ serviceIds })),
-    ...idRanges(checks).map((checkIds) => ({ checkIds })),
-    ...parts,
+  const [first, ...others]: Part[] = [
+    ...idRanges(services).map((serviceIds) => ({ serviceIds, isLast: false })),
+    ...idRanges(checks).map((checkIds) => ({ checkIds, isLast: false })),
   ];
-  const empty = { ...whole, services: [], checks: [] };
-  let answer = await ports.rpc.call('journal.compare', { ...empty, part: { ...first, isLast: false } });
+  let answer = await ports.rpc.call('journal.compare', { ...whole, services: [], checks: [], part: first });
   let { repairs } = answer;
-  for (const [at, { services = [], checks = [], ...ids }] of others.entries()) {
-    // The servers ignore all parts if they have newer changes of this agent.
-    if (answer.revision !== whole.revision) break;
-    const { refusals } = answer;
-    const part = { ...ids, isLast: at === others.length - 1, ...(refusals && { refusals }) };
-    answer = await sendWithinRateLimit(ports, { ...whole, services, checks, part });
-    repairs += answer.repairs;
-  }
+  const send = async (list: readonly Part[]) => {
+    for (const { services = [], checks = [], ...ids } of list) {
+      // The servers ignore all parts if they have newer changes of this agent.
+      if (answer.revision !== whole.revision) return;
+      const { refusals } = answer;
+      const part = { ...ids, ...(refusals && { refusals }) };
+      answer = await sendWithinRateLimit(ports, { ...whole, services, checks, part });
+      repairs += answer.repairs;
+    }
+  };
+  await send(others);
+  await send(replacingWorstChecks(parts, answer.worstChecks ?? []));
   return { ...answer, repairs };
+}
+
+/**
+ * Returns the parts in such a form that a failing service never counts as healthy between two of them. The catalog's worst check of a
+ * service is removed together with the arrival of that service. The worst check of the node affects all services, so it is removed,
+ * or gets a better status, only after all services have arrived. Another critical check of the node replaces it at once.
+ */
+function replacingWorstChecks(parts: readonly Rows[], worstChecks: WorstChecks): Part[] {
+  const worst = new Map(worstChecks);
+  const own = new Map(parts.flatMap(({ checks }) => checks).map((check) => [check.id, check]));
+  const ofNode = own.get(worst.get('') ?? '');
+  const improved =
+    ofNode?.serviceId === '' && ['passing', 'warning'].includes(ofNode.status) ? ofNode : undefined;
+  const hasSuccessor = parts[0]!.checks.some(
+    (check) => check.serviceId === '' && check.status === 'critical' && affectsDiscovery(check),
+  );
+  const partOfNode = hasSuccessor ? 0 : parts.length - 1;
+  const all = parts.map(({ services, checks }, at): Part => {
+    const isLast = at === parts.length - 1;
+    const serviceIds = [...services.map(({ id }) => id), ...(at === partOfNode ? [''] : [])];
+    return {
+      services,
+      checks: checks.filter((check) => check !== improved),
+      replacedCheckIds: serviceIds.flatMap((id) => worst.get(id) ?? []).filter((id) => !own.has(id)),
+      isLast: isLast && improved === undefined,
+    };
+  });
+  return improved === undefined ? all : [...all, { checks: [improved], isLast: true }];
 }
 
 /** Waits for the rate limit instead of failing, because a comparison that always started again might never end. */

@@ -8,6 +8,7 @@ import { z } from 'zod';
 import { boundedCheckId, boundedName, boundedTexts, shortenedText } from './bounded.ts';
 import { agentSettings, ownCheck, ownService } from './catalog.ts';
 import { evidence } from './evidence.ts';
+import { comparedRowsMax } from './limits.ts';
 import { checkStatus } from './status.ts';
 
 const observed = {
@@ -109,6 +110,11 @@ export const refusedServicesMax = 100;
 export const comparisonPart = z.object({
   serviceIds: idRange.optional(),
   checkIds: idRange.optional(),
+  /** The obsolete checks among the `WorstChecks` of this part's services, and in one part also that of the node. */
+  replacedCheckIds: z
+    .array(boundedCheckId)
+    .max(comparedRowsMax + 1)
+    .optional(),
   isLast: z.boolean(),
   /** What the servers have refused in the earlier parts. The last part sets or ends the node's warnings accordingly. */
   refusals: z
@@ -116,6 +122,12 @@ export const comparisonPart = z.object({
     .optional(),
 });
 export type ComparisonPart = z.infer<typeof comparisonPart>;
+
+/**
+ * The check with the worst status of each service that is not passing, and of the node itself under the service id ''. A part with
+ * `checkIds` does not remove these checks, because their services would count as healthy until the new checks arrive.
+ */
+export type WorstChecks = Array<[serviceId: string, checkId: string]>;
 
 /** Identity of an agent, sent with journal records and rows. */
 export const agentIdentity = z.object({

@@ -6,7 +6,13 @@
 import { isIP } from 'node:net';
 import { z } from 'zod';
 import { ownCheck, ownService } from '../catalog.ts';
-import { agentIdentity, type ComparisonPart, comparisonPart, journalRecord } from '../journal.ts';
+import {
+  agentIdentity,
+  type ComparisonPart,
+  comparisonPart,
+  journalRecord,
+  type WorstChecks,
+} from '../journal.ts';
 import { batchRecordsMax } from '../limits.ts';
 import { call } from './wire.ts';
 
@@ -90,6 +96,8 @@ export const journalRpc = {
       repairs: number;
       /** For a part: the value of `part.refusals` in the next request. */
       refusals?: ComparisonPart['refusals'];
+      /** Set for a part with `checkIds`. */
+      worstChecks?: WorstChecks;
       /** Sequence number of the last record of the agent's journal that the catalog has applied. */
       revision: number;
     } & ServiceRefusal

@@ -13,12 +13,14 @@ import {
   isReservedServiceId,
 } from '../../../proto/schema/built-in-checks.ts';
 import { ownCheck, ownService } from '../../../proto/schema/catalog.ts';
+import { discoveryStatus } from '../../../proto/schema/consul-status.ts';
 import {
   agentIdentity,
   type ComparisonPart,
   comparisonPart,
   type IdRange,
   refusedServicesMax,
+  type WorstChecks,
 } from '../../../proto/schema/journal.ts';
 import { comparedRowsMax } from '../../../proto/schema/limits.ts';
 import type { Change } from '../change.ts';
@@ -55,6 +57,7 @@ interface Repairs {
   isUnfinished?: true;
   /** For a part that is not the last: what was refused in this part and the earlier parts. */
   refusals?: ComparisonPart['refusals'];
+  worstChecks?: WorstChecks;
 }
 
 /**
@@ -81,19 +84,24 @@ const meta: EventMeta = { Cause: 'sync' };
 
 /**
  * Makes the node's services and checks match the agent's, and returns the number of corrections. Obsolete rows are
- * removed first, to make room for new rows under the size limit.
+ * removed first, to make room for new rows under the size limit. But the worst check of a service is removed only by
+ * the command that writes the service's new checks.
  */
 function repairRows(change: Change<FleetSelectors & AllowedServices>, node: string, body: SyncBody): Repairs {
   const services = body.services.filter((service) => !isReservedServiceId(service.id));
   const checks = body.checks.filter((check) => checkRowError('agent', check) === null);
-  const part = body.part ?? {
+  const part: ComparisonPart = body.part ?? {
     serviceIds: { ids: services.map(idOf) },
     checkIds: { ids: checks.map(idOf) },
     isLast: true,
   };
   const rows = new LimitedRows(change, node, body.limit);
-  let repairs = removeObsolete(change, node, part);
+  const worstChecks = part.checkIds && worstChecksOf(change, node);
+  const worstIds = new Set(worstChecks?.map(([, id]) => id));
+  let repairs = removeObsolete(change, node, part, worstIds);
   if (repairs === comparedRowsMax) return { repairs, isUnfinished: true };
+  const replacedIds = body.part ? part.replacedCheckIds : obsoleteIds([...worstIds], part.checkIds!);
+  for (const id of replacedIds ?? []) if (isOfAgent(id) && removeCheck(change, node, id, meta)) repairs += 1;
   // Write each service only once, because that also rewrites all its checks.
   for (const service of new Map(services.map((each) => [each.id, each])).values())
     if (rows.putService(service, meta)) repairs += 1;
@@ -104,7 +112,7 @@ function repairRows(change: Change<FleetSelectors & AllowedServices>, node: stri
     isFull: (rows.refused > 0 && body.limit !== undefined) || part.refusals?.isFull === true,
     services: [...forbidden].sort().slice(0, refusedServicesMax),
   };
-  if (!part.isLast) return { repairs, refusals };
+  if (!part.isLast) return { repairs, refusals, ...(worstChecks && { worstChecks }) };
   if (!refusals.isFull) setWarning(change, node, builtInChecks.sizeLimit, '');
   warnOfServices(change, node, refusals.services);
   return { repairs };
@@ -112,23 +120,51 @@ function repairRows(change: Change<FleetSelectors & AllowedServices>, node: stri
 
 const idOf = ({ id }: { id: string }) => id;
 
+/** Whether a comparison may remove the check. */
+function isOfAgent(id: string): boolean {
+  return (
+    id !== builtInChecks.sizeLimit.id && id !== builtInChecks.serviceRefused.id && !isLivenessCheckId(id)
+  );
+}
+
+/** Among equally bad checks the lowest id is chosen, so that all servers and all parts of a comparison choose the same check. */
+function worstChecksOf({ catalog }: Change, node: string): WorstChecks {
+  const pending = catalog.node(node)?.settings?.pendingStatus ?? 'critical';
+  const statuses = ['passing', 'warning', 'critical'];
+  const worst = new Map<string, { id: string; rank: number }>();
+  for (const check of catalog.nodeHealth.notPassing(node)) {
+    const { id, serviceId } = check;
+    if (!isOfAgent(id) || isReservedServiceId(serviceId)) continue;
+    if (serviceId !== '' && catalog.service(node, serviceId) === undefined) continue;
+    const rank = statuses.indexOf(discoveryStatus(check, pending));
+    const known = worst.get(serviceId);
+    if (known === undefined || rank > known.rank || (rank === known.rank && id < known.id))
+      worst.set(serviceId, { id, rank });
+  }
+  return [...worst.keys()].sort().map((serviceId) => [serviceId, worst.get(serviceId)!.id]);
+}
+
 /** Removes up to `comparedRowsMax` services and checks that the agent does not have, and returns their number. */
-function removeObsolete(change: Change, node: string, { serviceIds, checkIds }: ComparisonPart): number {
+function removeObsolete(
+  change: Change,
+  node: string,
+  { serviceIds, checkIds }: ComparisonPart,
+  keptCheckIds: ReadonlySet<string>,
+): number {
   const { catalog } = change;
   let repairs = 0;
-  for (const id of serviceIds ? obsoleteIds(catalog.servicesOf(node), serviceIds) : []) {
+  for (const id of serviceIds ? obsoleteIds(catalog.servicesOf(node).map(idOf), serviceIds) : []) {
     if (!isReservedServiceId(id) && removeService(change, node, id, meta)) repairs += 1;
     if (repairs === comparedRowsMax) return repairs;
   }
-  for (const id of checkIds ? obsoleteIds(catalog.checksOf(node), checkIds) : []) {
-    const isWarning = id === builtInChecks.sizeLimit.id || id === builtInChecks.serviceRefused.id;
-    if (!isWarning && !isLivenessCheckId(id) && removeCheck(change, node, id, meta)) repairs += 1;
+  for (const id of checkIds ? obsoleteIds(catalog.checksOf(node).map(idOf), checkIds) : []) {
+    if (isOfAgent(id) && !keptCheckIds.has(id) && removeCheck(change, node, id, meta)) repairs += 1;
     if (repairs === comparedRowsMax) break;
   }
   return repairs;
 }
 
-function obsoleteIds(rows: ReadonlyArray<{ id: string }>, { ids, from = '', before }: IdRange): string[] {
+function obsoleteIds(stored: readonly string[], { ids, from = '', before }: IdRange): string[] {
   const kept = new Set(ids);
-  return rows.map(idOf).filter((id) => !kept.has(id) && id >= from && (before === undefined || id < before));
+  return stored.filter((id) => !kept.has(id) && id >= from && (before === undefined || id < before));
 }

@@ -137,9 +137,10 @@ async function proposeComparison(
   for (let repairs = 0; ; ) {
     const events = sentRows + fsm.state.catalog.sizeOf(command.identity.node).rows;
     const result = await proposeForAgent(request, () => command, events);
-    const { revision, refusals } = result;
+    const { revision, refusals, worstChecks } = result;
     repairs += result.repairs;
-    if (!result.isUnfinished) return { repairs, revision, ...(refusals && { refusals }) };
+    if (!result.isUnfinished)
+      return { repairs, revision, ...(refusals && { refusals }), ...(worstChecks && { worstChecks }) };
   }
 }
 

@@ -1,5 +1,5 @@
 /** Comparisons of large nodes, with a real server. */
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { sendComparison } from '../../../agent/sync/comparison-sender.ts';
 import { encode, isWithin } from '../../../proto/codec.ts';
 import { inputLimits } from '../../../proto/rpc/input-limits.ts';
@@ -26,7 +26,7 @@ async function start(nodeLimits: Partial<NodeLimits> = {}) {
   const call: Rpc['call'] = (method, params) => {
     expect(isWithin(encode(params), inputLimits.usual)).toBe(true);
     // Between two requests, no service may count as passing because its check has not arrived.
-    expect(catalog.servicesOf('web').filter(({ id }) => !catalog.check('web', id))).toEqual([]);
+    expect(catalog.servicesOf('web').filter(({ id }) => !catalog.checksOfService('web', id)[0])).toEqual([]);
     return server.call(method, params);
   };
   const ports = { clock, rpc: { ...server, call }, signal: new AbortController().signal };
@@ -84,7 +84,7 @@ test('one request of a host changes a bounded number of rows', async () => {
   const records = ids('', 20).map((_, at) => turned(at + 2, 'a0', at % 2 ? 'passing' : 'critical'));
   const deliver = async () =>
     (await until(cluster, server.call('journal.deliver', { ...head, records }))).revision;
-  expect([await deliver(), await deliver()]).toEqual([17, 21]);
+  expect([await deliver(), await deliver()]).toEqual([9, 17]);
 });
 
 test('a node at its limit of services gets a warning, and can still change and replace services', async () => {
@@ -125,4 +125,46 @@ test('ids that do not fit into one request are sent in ranges, which remove only
   await compare([], checks);
   expect(rows()).toEqual(before);
   expect(obsolete.filter((id) => catalog.check('web', id))).toEqual([]);
+});
+
+const shops = ids('s', 130);
+const checksOfShops = (prefix: string, status: OwnCheck['status']) =>
+  shops.map((serviceId) => checkOf(prefix + serviceId, { serviceId, status }));
+const failing = (id: string, serviceId = '') => checkOf(id, { serviceId, status: 'critical' });
+const passingShops = checksOfShops('', 'passing');
+
+test.each<[string, string[], OwnCheck[], OwnCheck[]]>([
+  ['their checks are renamed', shops, checksOfShops('a', 'critical'), checksOfShops('b', 'critical')],
+  ['a check of the node is renamed', shops, [failing('a'), ...passingShops], [failing('b'), ...passingShops]],
+  [
+    'their checks replace one of the node',
+    shops,
+    [failing('a'), ...passingShops],
+    checksOfShops('', 'critical'),
+  ],
+  [
+    'the node recovers and their checks fail',
+    shops,
+    [failing('a'), ...passingShops],
+    [checkOf('a'), ...checksOfShops('', 'critical')],
+  ],
+  [
+    'one request needs several commands',
+    ['s'],
+    [failing('a', 's'), ...ids('x').map((id) => checkOf(id))],
+    [failing('b', 's')],
+  ],
+])('failing services of a full node never count as healthy while %s', async (_, names, before, after) => {
+  const { compare, catalog } = await start({ rowsMax: names.length + before.length + 1 });
+  const services = names.map((id) => serviceOf(id));
+  expect(await compare(services, before)).toBe(true);
+  const { discovery } = catalog;
+  const update = discovery.update.bind(discovery);
+  const healthy: string[] = [];
+  vi.spyOn(discovery, 'update').mockImplementation((...given) => {
+    update(...given);
+    healthy.push(...names.filter((name) => discovery.of(name)?.down.size !== 1));
+  });
+  expect(await compare(services, after)).toBe(true);
+  expect(healthy).toEqual([]);
 });
