@@ -42,6 +42,8 @@ export interface CallOptions {
    * another connection without reading it. Default: false.
    */
   readonly relay?: boolean;
+  /** With `relay`: the `hostKey` of the host that reads the answer, for `rpc/answer-limits.ts`. Ignored unless a server sends it. */
+  readonly relayHost?: string;
   /** How long to wait for the answer to begin, in milliseconds. Default: 10,000. */
   readonly timeoutMs?: number;
   /**

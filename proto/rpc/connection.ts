@@ -193,7 +193,7 @@ export class RpcConnection implements Rpc {
     const id = this.#nextId();
     const answer = this.#calls.wait(id, method, options, () => this.#send('cancel', id));
     try {
-      this.#send('call', id, this.#request(method, params, 0, options?.token));
+      this.#send('call', id, this.#request(method, params, 0, options?.token, options?.relayHost));
     } catch (error) {
       this.#calls.settle(id)?.reject(error);
     }
@@ -278,11 +278,12 @@ export class RpcConnection implements Rpc {
     this.#fail(new HandshakeError('too_many_connections', 'BUSY', reason));
   }
 
-  #request(method: string, params: unknown, credit: number, given?: string): Uint8Array {
+  #request(method: string, params: unknown, credit: number, given?: string, relayHost?: string): Uint8Array {
     const token = given ?? this.#host.ownToken?.();
     // Enforce the server's frame limit here, because the server would close the whole connection on a larger frame.
     const isClient = this.dialed && this.#host.identity().kind !== 'server';
     const limit = isClient ? { bytesMax: agentFrameBytesMax - headerBytes } : undefined;
+    if (relayHost !== undefined) return encode([method, params, credit, token ?? null, relayHost], limit);
     if (token !== undefined) return encode([method, params, credit, token], limit);
     return encode(credit === 0 ? [method, params] : [method, params, credit], limit);
   }

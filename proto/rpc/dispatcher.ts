@@ -155,7 +155,7 @@ export class Dispatcher {
     }
   }
 
-  async #answer(id: number, { method, params, token, bytes }: Request): Promise<void> {
+  async #answer(id: number, { method, params, token, bytes, relayHost }: Request): Promise<void> {
     if (this.#calls.size >= callsServedMax) return this.#fail(id, new ExpectedError('BUSY'));
     const window = new SendWindow(answerWindowBytes);
     this.#calls.set(id, window);
@@ -163,7 +163,8 @@ export class Dispatcher {
     try {
       release = this.#reserve('calls', params, bytes);
       const answer = await this.#handler<Call>('calls', method)(params, this.#peerWith(token));
-      const sending = this.#results.send('answer', id, answer, window);
+      const host = relayHost !== undefined && this.#peer().kind === 'server' ? relayHost : undefined;
+      const sending = this.#results.send('answer', id, answer, window, host);
       if (sending !== undefined) await sending;
     } catch (error) {
       this.#report(error, method);
@@ -257,6 +258,8 @@ interface Request {
   readonly method: string;
   readonly params: unknown;
   readonly token: string | undefined;
+  /** See `CallOptions`. */
+  readonly relayHost: string | undefined;
   /**
    * Number of bytes that may be sent on a new stream before its reader must grant more (flow control). 0 for calls and
    * messages.
@@ -270,7 +273,7 @@ function decodeRequest(frame: Frame): Request {
   if (!Array.isArray(body) || typeof body[0] !== 'string') {
     throw new HandshakeError('invalid', 'PROTOCOL', `${frame.kind} frame without a method name`);
   }
-  const [method, params, credit, token] = body as [string, ...unknown[]];
+  const [method, params, credit, token, relayHost] = body as [string, ...unknown[]];
   const bytes = frame.body.length;
   // Free the buffer of a large request now, or such buffers would pile up until the next garbage collection. This is
   // safe unless the parameters contain byte fields, which are views into the buffer.
@@ -280,6 +283,7 @@ function decodeRequest(frame: Frame): Request {
     params,
     bytes,
     token: typeof token === 'string' ? token : undefined,
+    relayHost: typeof relayHost === 'string' ? relayHost : undefined,
     credit: frame.kind === 'open' ? decodeCredit(credit) : 0,
   };
 }

@@ -8,39 +8,23 @@
 import { encode } from '../codec.ts';
 import { ExpectedError } from '../errors.ts';
 import type { Clock } from '../host.ts';
-import { Admission } from '../slices/admission.ts';
 import { type Container, isContainer, smallBytesMax, splitValue, wholeBytesMax } from '../slices/pieces.ts';
 import { runSliced, runStep } from '../slices/scheduler.ts';
 import { estimateBytes } from '../slices/size.ts';
+import { AnswerLimits } from './answer-limits.ts';
 import type { SendWindow } from './flow-control.ts';
 import { encodeFrame, type FrameKind } from './frames.ts';
 import { LargeAnswer } from './large-answer.ts';
 import type { WriteBuffer } from './write-buffer.ts';
 
-/**
- * Limits how many large answers one connection transfers at a time, and therefore how many bytes can be queued ahead of
- * a Raft heartbeat. Each answer counts 1 per 8 MiB, up to 3, toward this limit, because the receiver keeps whole
- * answers in memory. For example, two very large answers (3 + 3) leave room for two answers of up to 8 MiB.
- */
-const transfersMax = 8;
-const weightMax = 3;
-const bytesPerWeight = 8 * 1024 * 1024;
-/**
- * Maximum number of large answers per connection that are waiting or being sent. Each of them keeps its rows in memory.
- */
-export const answersPerConnectionMax = 256;
-const answersPerThreadMax = 1_024;
 /** How long to wait for the receiver of a large answer to accept more data (grant credit) before the answer fails. */
 export const stalledMsMax = 10_000;
-
-let answersOfThread = 0;
 
 export class ResultSender {
   readonly #clock: Clock;
   readonly #writeBuffer: WriteBuffer;
   readonly #owner: string;
-  #admission: Admission | undefined;
-  #answers = 0;
+  #limits: AnswerLimits | undefined;
 
   /** `owner` is charged for the time slices; see `scheduler.ts`. */
   constructor(clock: Clock, writeBuffer: WriteBuffer, owner = '') {
@@ -52,12 +36,19 @@ export class ResultSender {
   /**
    * Sends an answer or a stream item. Returns undefined if the value was sent immediately, and otherwise a promise.
    * Sending stops when `window` is closed. For an answer, the promise can reject with TOO_MANY_READS or TIMEOUT.
+   * `host` is the client host that reads the answer in the end. Default: the owner of the connection.
    */
-  send(kind: 'answer' | 'item', id: number, value: unknown, window: SendWindow): Promise<void> | undefined {
+  send(
+    kind: 'answer' | 'item',
+    id: number,
+    value: unknown,
+    window: SendWindow,
+    host = this.#owner,
+  ): Promise<void> | undefined {
     if (value instanceof LargeAnswer) return this.#relay(id, value, window);
     if (window.isClosed) return undefined;
     if (estimateBytes(value, smallBytesMax) > smallBytesMax)
-      return this.#sendInSlices(kind, id, value, window);
+      return this.#sendInSlices(kind, id, value, window, host);
     this.#write(kind, id, encode(value), window);
     return undefined;
   }
@@ -67,40 +58,34 @@ export class ResultSender {
     id: number,
     value: unknown,
     window: SendWindow,
+    host: string,
   ): Promise<void> {
     const bytes = await runStep(this.#clock, () => estimateBytes(value, wholeBytesMax), this.#owner);
     if (bytes <= wholeBytesMax || !isContainer(value))
       return this.#writeInSlice(kind, id, () => encode(value), window);
-    if (kind === 'answer') return this.#sendLargeAnswer(id, value, window);
+    if (kind === 'answer') return this.#sendLargeAnswer(id, value, window, host);
     for (const piece of (await runSliced(this.#clock, splitValue(value), this.#owner)).pieces) {
       if (!(await window.open())) return;
       await this.#writeInSlice('piece', id, () => encode(piece), window);
     }
   }
 
-  async #sendLargeAnswer(id: number, value: Container, window: SendWindow): Promise<void> {
-    if (this.#answers >= answersPerConnectionMax || answersOfThread >= answersPerThreadMax)
-      throw new ExpectedError('TOO_MANY_READS');
-    this.#admission ??= new Admission(this.#clock, transfersMax, answersPerConnectionMax);
-    this.#answers += 1;
-    answersOfThread += 1;
-    try {
+  #sendLargeAnswer(id: number, value: Container, window: SendWindow, host: string): Promise<void> {
+    this.#limits ??= new AnswerLimits(this.#clock);
+    return this.#limits.run(host, async (transfer) => {
       // Send the `large` frame first, which tells the caller that its answer is coming. The steps below may have to
       // wait. Without this frame, the call could time out, and a follower that forwarded the call would conclude that
       // it has lost the leader.
       this.#write('large', id, undefined, window);
-      const { pieces, bytes } = await runSliced(this.#clock, splitValue(value), this.#owner);
-      await this.#admission.run(Math.min(weightMax, Math.ceil(bytes / bytesPerWeight)), async () => {
+      const { pieces, bytes } = await runSliced(this.#clock, splitValue(value), host);
+      await transfer(bytes, async () => {
         for (const piece of pieces) {
           if (!(await this.#hasCredit(window))) return;
           await this.#writeInSlice('piece', id, () => encode(piece), window);
         }
       });
       this.#write('end', id, undefined, window);
-    } finally {
-      this.#answers -= 1;
-      answersOfThread -= 1;
-    }
+    });
   }
 
   /**

@@ -43,7 +43,8 @@ export class ForwardingLimits {
         this.#call(
           `${queueOf(method)} ${server} ${host}`,
           options?.timeoutMs ?? callTimeoutMsDefault,
-          (timeoutMs) => rpc.call(method, params, { ...options, timeoutMs }),
+          (timeoutMs) =>
+            rpc.call(method, params, { ...options, timeoutMs, ...(options?.relay && { relayHost: host }) }),
         ),
       stream: (method, params, options) => this.#stream(host, () => rpc.stream(method, params, options)),
       send: (method, params) => rpc.send(method, params),

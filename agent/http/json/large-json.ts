@@ -71,7 +71,7 @@ class LargeJson extends JsonBody {
     const { socket } = response.req;
     const isGone = () => response.destroyed || socket.destroyed;
     if (isGone()) return;
-    const download = downloads.add(this, clock.nowMs(), disconnect);
+    const download = downloads.add(this, clock.nowMs(), disconnect, socket.remoteAddress);
     socket.once('close', disconnect);
     try {
       if (acceptsGzip) headers['Content-Encoding'] = 'gzip';

@@ -1,8 +1,10 @@
 import { expect, test } from 'vitest';
+import { answersPerReaderMax } from '../../../proto/rpc/answer-limits.ts';
 import { answerWindowBytes } from '../../../proto/rpc/flow-control.ts';
-import { isInterruptedRelay } from '../../../proto/rpc/large-answer.ts';
-import { answersPerConnectionMax, stalledMsMax } from '../../../proto/rpc/result-sender.ts';
+import { isInterruptedRelay, type LargeAnswer } from '../../../proto/rpc/large-answer.ts';
+import { stalledMsMax } from '../../../proto/rpc/result-sender.ts';
 import { highWaterMark } from '../../../proto/rpc/write-buffer.ts';
+import { ForwardingLimits } from '../../../server/rpc/forwarding-limits.ts';
 import { connected } from './connected.ts';
 import { statusOf } from './memory-network.ts';
 
@@ -67,7 +69,7 @@ test.each([200, 2_000])('answers of %i kB do not pile up in front of heartbeats'
 
 test('too many large answers get status 429', async () => {
   const { near } = await connected(serving(large));
-  const answers = Array.from({ length: answersPerConnectionMax + 1 }, () =>
+  const answers = Array.from({ length: answersPerReaderMax + 1 }, () =>
     near.call('status', {}, { relay: true }),
   );
   await expect(answers.at(-1)).rejects.toMatchObject({ status: 429 });
@@ -110,3 +112,18 @@ test('a cancelled call frees the leader', async () => {
   await leader.far.close(60_000);
   expect(await resume()).toMatchObject({ code: 'STOPPING' });
 });
+
+test.each([1, 5])(
+  'a host that does not read its answers through %i followers leaves room for other hosts',
+  async (count) => {
+    const answer = answerOf(400);
+    const followers = await Promise.all(Array.from({ length: count }, () => connected(serving(answer))));
+    const read = ({ near, clock }: (typeof followers)[number], host: string) =>
+      new ForwardingLimits(clock).limit(host, 'leader', near).call('status', {}, { relay: true });
+    for (const follower of followers)
+      await Promise.allSettled(Array.from({ length: answersPerReaderMax }, () => read(follower, 'slow')));
+    const other = (await read(followers[0]!, 'other')) as unknown as LargeAnswer;
+    expect(await other.decode(Infinity)).toEqual(answer);
+    for (const { far } of followers) far.drop('the test has ended');
+  },
+);

@@ -24,3 +24,20 @@ test('a client that does not read is disconnected only when its memory is needed
   expect(blocked).toHaveBeenCalledOnce();
   expect(reading).not.toHaveBeenCalled();
 });
+
+test('a client that fills the memory and keeps reading slowly loses its newest downloads to another client', () => {
+  const downloads = new Downloads(100);
+  const ended: number[] = [];
+  const addSlow = (at: number) => downloads.add({ size: 20 }, 0, () => ended.push(at), 'slow');
+  for (const at of [1, 2, 3, 4]) addSlow(at);
+  downloads.add({ size: 35 }, 0, () => ended.push(0), 'other');
+  addSlow(5);
+  expect(() => addSlow(6)).toThrow('too many large reads');
+  expect(ended).toEqual([4, 3]);
+});
+
+test('another client cannot end the only download of a client', () => {
+  const downloads = new Downloads(100);
+  downloads.add({ size: 99 }, 0, ignore, 'large');
+  expect(() => downloads.add({ size: 1 }, 0, ignore, 'other')).toThrow('too many large reads');
+});
