@@ -3,6 +3,7 @@ import { Command } from 'commander';
 import type { ApiChangedHost } from '../../../proto/schema/api/allowed-services.ts';
 import { joinNames } from '../../../proto/text/join-names.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
+import { collectServices } from '../enrollment/service-patterns.ts';
 import { parseJson, pathSegment } from '../http-api.ts';
 import { printTable } from '../output/table.ts';
 import { type Io, stripControlChars } from '../terminal.ts';
@@ -18,7 +19,11 @@ export function command(io: Io): Command {
     withAgent(new Command('set'))
       .description('Replace the list of a host. Its other services leave the catalog and DNS at once.')
       .argument('<node>', 'an enrolled client host')
-      .argument('<service...>', "names or patterns, such as 'web-*' or '!db'; '*' allows all, and '!*' none")
+      .argument(
+        '<service...>',
+        "names or patterns, such as 'web-*' or '!db'; '*' allows all, and '!*' none",
+        collectServices('shop blog'),
+      )
       .action((node: string, services: string[], options: SharedOptions) => set(node, services, options, io)),
   );
   return allowed;

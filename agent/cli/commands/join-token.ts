@@ -9,13 +9,13 @@ import type { ApiRevokedHosts } from '../../../proto/schema/api/join-tokens.ts';
 import type { CreatedJoinToken } from '../../http/enrollment/join-tokens-schemas.ts';
 import {
   apiOf,
-  collect,
   durationMs,
   printJson,
   type SharedOptions,
   wholeNumber,
   withAgent,
 } from '../common-options.ts';
+import { collectServices } from '../enrollment/service-patterns.ts';
 import { parseJson, pathSegment } from '../http-api.ts';
 import { printTable } from '../output/table.ts';
 import { Exit, exitFailed, type Io, stripControlChars } from '../terminal.ts';
@@ -46,7 +46,7 @@ export function command(io: Io): Command {
       .option(
         '--service <name>',
         'a service that its hosts may register, or a pattern such as web-*; can be repeated (default: any)',
-        collect,
+        collectServices('--service shop --service blog'),
       )
       .option('--description <text>', 'shown in the list')
       .action((options: CreateOptions) => create(options, io)),
@@ -80,8 +80,9 @@ async function create(options: CreateOptions, io: Io): Promise<void> {
   if (options.format === 'json') return printJson(io, created);
   await io.print(`${stripControlChars(created.Token)}\n`);
   const hosts = uses === undefined ? `any number of ${role}s` : `${uses} ${role}${uses === 1 ? '' : 's'}`;
+  const limit = service === undefined ? '' : ` Its hosts may register these services: ${service.join(' ')}.`;
   await io.printError(
-    `Token ${created.ID} is for ${hosts} until ${timeOf(created.Expires)}. On each host, run: rollcall enroll TOKEN\n`,
+    `Token ${created.ID} is for ${hosts} until ${timeOf(created.Expires)}.${limit} On each host, run: rollcall enroll TOKEN\n`,
   );
 }
 

@@ -1,16 +1,12 @@
 /** The endpoints that show and change which services each enrolled host may register. */
 import { z } from 'zod';
+import { servicePattern, servicePatternLengthMax, servicePatternRule } from '../../text/service-pattern.ts';
 import { text } from './fields.ts';
 import { type JsonOf, operation, validated } from './operation.ts';
 
 /** Patterns for service names, as `matchesPatterns` reads them. The list is short, because a host's certificate contains it. */
 export const servicePatterns = z
-  .array(
-    z
-      .string()
-      .max(128)
-      .regex(/^!?[\w.:/@+*?-]+$/, 'must be one service name or pattern, such as shop, web-* or !db'),
-  )
+  .array(z.string().max(servicePatternLengthMax).regex(servicePattern, servicePatternRule))
   .min(1, 'needs at least one pattern; * allows all services, and !* allows none')
   .max(32)
   .readonly();
