@@ -175,11 +175,13 @@ export class GossipThreadMessages {
     output: string,
     labels?: Record<string, string>,
   ): void {
-    const { checks, hasAccessControl } = this.#ports;
+    const { checks, clock, hasAccessControl } = this.#ports;
     this.#record('security.name_conflict', `${address} uses the name ${name}`, { Address: address, Id: id });
+    // The check outlasts the conflict, and restored servers would take the time at which they learn of the check for that of the conflict.
+    const dated = `${output}\nSeen at ${new Date(clock.wallMs()).toISOString()}. The check passes 10 minutes after the last attempt.`;
     // With ACLs, the check for the name conflict is only a warning. Any member can claim this node's name without a
     // token, and must not be able to make a healthy node critical.
-    checks.report('nameConflict', output, hasAccessControl ? 'warning' : 'critical', labels);
+    checks.report('nameConflict', dated, hasAccessControl ? 'warning' : 'critical', labels);
   }
 
   /** Returns the addresses from which other members see this agent's packets, most recently reported last. */

@@ -19,6 +19,7 @@ export interface BuiltInCheck extends Pick<OwnCheck, 'id' | 'name' | 'notes' | '
  */
 export const agentPrefix = '_agent_';
 
+/** Each `name` says what is checked and not what is wrong, because titles continue it with "has a warning" or "has recovered". */
 export const builtInChecks = {
   serfHealth: {
     id: serfHealth,
@@ -70,7 +71,7 @@ export const builtInChecks = {
   },
   disagreement: {
     id: '_agent_disagreement',
-    name: 'Agents disagree',
+    name: 'Agreement of agents',
     notes:
       'Half of the agents that check this target see a failure. Its status stays as it is until most of them agree.',
     type: '',
@@ -94,7 +95,7 @@ export const builtInChecks = {
   },
   nameConflict: {
     id: '_agent_name_conflict',
-    name: 'Agent name conflict',
+    name: 'Agent name uniqueness',
     notes: 'Another agent uses this node name. Passes 10 minutes after its last attempt.',
     type: '',
     writers: ['agent'],
@@ -109,7 +110,7 @@ export const builtInChecks = {
   },
   serviceRefused: {
     id: '_agent_service_refused',
-    name: 'Service refused',
+    name: 'Service registration',
     notes:
       'The agent has a service that its host may not register. See `rollcall allowed-services list` on a server.',
     type: '',
@@ -132,7 +133,7 @@ export const builtInChecks = {
   },
   stalled: {
     id: '_agent_stalled',
-    name: 'Agent stalled',
+    name: 'Agent responsiveness',
     notes:
       'Critical while the main thread of the agent is blocked and runs no checks, and for a minute after that.',
     type: '',

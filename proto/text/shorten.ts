@@ -30,6 +30,19 @@ export function withoutMiddle(
   return [longest(headOf, Math.floor(room / 2)), cutMark, longest(tailOf, Math.ceil(room / 2))].join('');
 }
 
+/** Returns up to `lengthMax` code units from the beginning of a text. Stops before the mark of `withoutMiddle`, so as not to split it. */
+export function beginningOf(text: string, lengthMax: number): string {
+  const head = text.split(cutMark, 1)[0]!;
+  return head.slice(0, lengthMax - Number(isInsidePair(head, lengthMax)));
+}
+
+/** Like `beginningOf`, for the end of a text. */
+export function endOf(text: string, lengthMax: number): string {
+  const tail = text.split(cutMark).at(-1)!;
+  const start = Math.max(0, tail.length - lengthMax);
+  return tail.slice(start + Number(isInsidePair(tail, start)));
+}
+
 /** Whether a cut before this code unit would split a surrogate pair. */
 function isInsidePair(text: string, index: number): boolean {
   return (text.codePointAt(index - 1) ?? 0) > 0xffff;

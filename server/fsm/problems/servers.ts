@@ -16,7 +16,7 @@ export function namesOf({ kind, node, subject }: Pick<ServerWarning, 'kind' | 'n
     delivery: `Delivery to ${subject}`,
     notify: 'Notifications',
     config: 'Configuration of notifications',
-    members: 'Unknown gossip members',
+    members: 'Gossip membership',
     subscriber: subject === '' ? 'Subscribers' : `Subscriber ${subject}`,
   };
   const name = isLimitName(kind) ? `Limit of ${sharedLimits[kind].what}` : names[kind];

@@ -17,7 +17,7 @@ import {
 } from '../host-shares.ts';
 import { type Alert, alertsMax, type NotificationKind } from '../notification.ts';
 import type { Notice } from '../records.ts';
-import { spansLoss } from '../suppression/lost-history.ts';
+import { confirmedMembers, spansLoss } from '../suppression/lost-history.ts';
 import { causeLines, commonMeta, problemLines } from '../text/context-text.ts';
 import { downMsOf, isAboutNode } from '../text/message-text.ts';
 import { beforeParentMs } from './due.ts';
@@ -125,8 +125,9 @@ function isCausedByParent(pass: Pass, problem: Problem | undefined): boolean {
 }
 
 /** Builds the content of a `firing` or `outage` notification, including what is known about the cause. */
-export function failingContent(pass: Pass, { scope }: Incident, members: readonly Member[]): Content {
+export function failingContent(pass: Pass, { scope }: Incident, failing: readonly Member[]): Content {
   const { state } = pass.input;
+  const members = confirmedMembers(state, failing);
   const only = members.length === 1 ? pass.problem(members[0]!.problem) : undefined;
   const causes = causeLines({
     failures: members.map(({ problem, alert }) => {

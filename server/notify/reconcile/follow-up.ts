@@ -9,6 +9,7 @@ import { hostOfAlert, memberBytes } from '../host-shares.ts';
 import { never } from '../now.ts';
 import { activeRecipients } from '../routing.ts';
 import { lastingMs } from '../suppression/flapping.ts';
+import { confirmedMembers } from '../suppression/lost-history.ts';
 import { stillFailingText } from '../text/context-text.ts';
 import { alertOf, asListed, contentOf, failingContent, noticeOf, notify, shortOutput } from './content.ts';
 import type { IndexedIncident } from './incident-index.ts';
@@ -278,7 +279,7 @@ function resolvePartly(pass: Pass, holder: IndexedIncident): Incident | null {
   );
   if (!pass.hasReached(dueClusterMs)) return null;
   const recovered = membersWith(holder, (each) => each.recovered > 0);
-  const failing = failingOf(incident);
+  const failing = confirmedMembers(pass.input.state, failingOf(incident));
   const gone = new Set(recovered);
   const next = { ...incident, members: incident.members.filter((member) => !gone.has(member)) };
   const listed = recovered.filter(({ notifiesEnd }) => notifiesEnd);
@@ -308,7 +309,11 @@ function acknowledge(pass: Pass, holder: IndexedIncident): Incident | null {
     added.has(member) ? { ...member, severity: member.current!, isAcknowledged: true } : member,
   );
   const listed = members.filter(({ current }) => current !== null);
-  return notify(pass, { ...incident, members }, { ...contentOf('acknowledged', listed), note });
+  return notify(
+    pass,
+    { ...incident, members },
+    { ...contentOf('acknowledged', confirmedMembers(pass.input.state, listed)), note },
+  );
 }
 
 function needsAttention(pass: Pass, member: Member): boolean {

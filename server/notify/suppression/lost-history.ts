@@ -5,6 +5,7 @@
  */
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import type { State } from '../../fsm/state.ts';
+import type { Member } from '../../fsm/tables/notify.ts';
 
 /** How long the problems from before the loss wait for their agents. Restored servers find out in about a minute which hosts are gone. */
 const confirmMs = 90_000;
@@ -12,6 +13,16 @@ const confirmMs = 90_000;
 /** Whether something was told before the last loss of history. `offset` was the offset of the newest event at that time. */
 export function isBeforeLoss({ lostHistory }: Readonly<State>, offset: number): boolean {
   return offset < lostHistory.offset;
+}
+
+/**
+ * Returns the members of an incident that a notification may list as failing. A member from before the loss may have recovered, so it is
+ * left out until it is told again. If all members are from before the loss, they are all that is known.
+ */
+export function confirmedMembers(state: Readonly<State>, members: readonly Member[]): readonly Member[] {
+  if (state.lostHistory.offset === 0) return members;
+  const confirmed = members.filter(({ notifiedOffset }) => !isBeforeLoss(state, notifiedOffset));
+  return confirmed.length > 0 ? confirmed : members;
 }
 
 /** Whether a problem that began with the event `offset` may have recovered at an unknown time, so that its length is unknown. */

@@ -8,6 +8,7 @@ import {
   problemSubject,
   statusPhrase,
 } from '../../../proto/text/problem-sentence.ts';
+import { beginningOf, endOf } from '../../../proto/text/shorten.ts';
 import { cronCheckId } from '../../fsm/fleet/state.ts';
 import { namedAlertsMax } from '../host-shares.ts';
 import type { Alert, Notification, NotificationKind } from '../notification.ts';
@@ -236,8 +237,9 @@ function clockTime(ms: number, atWallMs: number): string {
 function outputLine({ check, output }: Content['alerts'][number]): string {
   const [first = '', ...others] = output.trim().split('\n');
   const last = check === cronCheckId ? others.at(-1)?.trim() : undefined;
-  const start = first.slice(0, memberOutputCharsMax);
-  return last === undefined ? start : `${start} … ${last.slice(-memberOutputCharsMax)}`;
+  const start = beginningOf(first, memberOutputCharsMax);
+  if (last !== undefined) return `${start} … ${endOf(last, memberOutputCharsMax)}`;
+  return start === first ? first : `${start.trimEnd()} …`;
 }
 
 /** Lists the first alerts of a group, one per line, followed by the number of alerts that were left out. */

@@ -47,7 +47,7 @@ test('a name conflict creates an event and a check that is critical until 10 min
   ]);
   expect(state.check('_agent_name_conflict')).toMatchObject({
     status: 'critical',
-    output: expect.stringContaining('10.0.0.9:8301 also uses the node name web-1'),
+    output: expect.stringMatching(/10\.0\.0\.9:8301 also uses the node name web-1.*\nSeen at \d{4}-/),
   });
   await clock.settleFor(9 * 60_000);
   messages.receive({ kind: 'name-conflict', other });

@@ -3,6 +3,8 @@ import { withClosedGaps } from '../../../../agent/cli/events/close-gaps.ts';
 import { ReceivedProblems } from '../../../../agent/cli/events/received-problems.ts';
 import type { HealthEvent } from '../../../../proto/schema/event.ts';
 import { acknowledge } from '../commands.ts';
+import { CoreHarness } from '../core-harness.ts';
+import { webhook } from '../receivers.ts';
 import { Scenario } from '../scenario.ts';
 
 const gap = { From: 1, To: 1_000_000, Reason: 'restored' };
@@ -102,4 +104,20 @@ test('neither an acknowledgement nor a check without a result opens a problem fr
   scenario.hasComparedAll = true;
   scenario.seconds(20);
   expect(scenario.fsm.log.filter(({ Kind }) => Kind.endsWith('.opened'))).toEqual([]);
+});
+
+test('a message about a group does not list a member that may have recovered in the lost time', () => {
+  const run = new CoreHarness({ receivers: [webhook('ops')], routes: [{ receiver: 'ops', group: 'check' }] });
+  run.set('web', 'critical');
+  run.pass(400_000);
+  run.write({ kind: 'events.skip', v: 1, to: gap.To, reason: gap.Reason });
+  run.set('db', 'critical');
+  run.pass(60_000);
+  run.hasComparedAll = true;
+  run.pass(400_000);
+  expect(run.sent.map(({ alerts }) => alerts.map(({ node }) => node).sort())).toEqual([
+    ['web'],
+    ['db'],
+    ['db', 'web'],
+  ]);
 });

@@ -1,6 +1,9 @@
 import { expect, test } from 'vitest';
+import { builtInChecks } from '../../../../proto/schema/built-in-checks.ts';
 import { notifyConfigOf } from '../../../../proto/schema/notify/settings.ts';
+import { problemSentence } from '../../../../proto/text/problem-sentence.ts';
 import { isSigned } from '../../../../server/notify/ack-links.ts';
+import { shortOutput } from '../../../../server/notify/reconcile/content.ts';
 import { notificationOf } from '../../../../server/notify/text/render.ts';
 import { CoreHarness } from '../core-harness.ts';
 import { webhook } from '../receivers.ts';
@@ -29,4 +32,21 @@ test('the title of a long summary for one node does not suggest further nodes', 
   const first = run.sent[0]!;
   const alerts = Array.from({ length: 100 }, (_, n) => ({ ...first.alerts[0]!, check: `disk-${n}` }));
   expect(run.render({ ...first, kind: 'summary', alerts, total: 100 }).title).toMatch(/^web: 100 checks /);
+});
+
+test('a line of a group does not end inside the mark of a shortened output', () => {
+  const run = new Scenario();
+  run.disk('critical', 5);
+  const first = run.sent[0]!;
+  const alerts = ['a', 'b'].map((node) => ({
+    ...first.alerts[0]!,
+    node,
+    output: shortOutput('x'.repeat(300), 'group'),
+  }));
+  expect(run.render({ ...first, alerts, total: 2 }).text).toMatch(/- a: .*x …\n- b: .*x …$/);
+});
+
+test('the end of a refusal of services has a title that names what has recovered', () => {
+  const names = { node: 'web', serviceName: '', checkName: builtInChecks.serviceRefused.name };
+  expect(problemSentence(names, 'passing')).toBe('web: Service registration has recovered');
 });
