@@ -53,7 +53,7 @@ export class RunLoop {
   #run: Run | null = null;
   #timer: Timer | null = null;
   #nextStartMs = Number.POSITIVE_INFINITY;
-  #stopped = false;
+  readonly #stopping = new LightAbortController();
 
   constructor(options: RunLoopOptions) {
     this.#options = options;
@@ -75,7 +75,7 @@ export class RunLoop {
 
   /** Aborts the active run and resolves when it has ended. */
   async stop(): Promise<void> {
-    this.#stopped = true;
+    this.#stopping.abort();
     this.#timer?.cancel();
     this.#run?.abort.abort();
     await this.#run?.result;
@@ -86,7 +86,7 @@ export class RunLoop {
    * Resolves with null if the loop is stopped.
    */
   runNow(): Promise<CheckResult | null> {
-    if (this.#stopped) return Promise.resolve(null);
+    if (this.#stopping.aborted) return Promise.resolve(null);
     this.#timer?.cancel();
     return (this.#run ?? this.#start(this.#options.clock.nowMs())).result;
   }
@@ -95,7 +95,7 @@ export class RunLoop {
     const { schedule, clock, timers } = this.#options;
     this.#timer?.cancel();
     this.#nextStartMs = atMs;
-    if (this.#stopped || atMs === Number.POSITIVE_INFINITY) return;
+    if (this.#stopping.aborted || atMs === Number.POSITIVE_INFINITY) return;
     const mustRefresh = schedule.nextCronWallMs !== null && atMs - clock.nowMs() > cronRefreshMs;
     this.#timer = mustRefresh ? clock.after(cronRefreshMs, () => this.start()) : timers.at(atMs, this.#onDue);
   }
@@ -132,10 +132,10 @@ export class RunLoop {
     const startedAtMs = clock.nowMs();
     const result = signal.aborted
       ? null
-      : await runOnce(this.#options, definition, outputBytesMax(), run.abort, { memory, freeSlot });
+      : await runOnce(this.#options, definition, outputBytesMax(), run.abort, { memory, freeSlot, stopSignal: this.#stopping.signal });
     freeSlot();
     this.#run = null;
-    if (result === null || this.#stopped) return null;
+    if (result === null || this.#stopping.aborted) return null;
     const durationMs = clock.nowMs() - startedAtMs;
     const startDelayMs = Math.max(0, startedAtMs - scheduledAtMs);
     const states = onResult({ definition, result, durationMs, startDelayMs });

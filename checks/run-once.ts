@@ -27,7 +27,7 @@ export function runOnce(
   { id, spec, timeoutMs }: CheckDefinition,
   outputBytesMax: number,
   abort: LightAbortController,
-  { memory, freeSlot }: Pick<RunContext, 'memory' | 'freeSlot'> = {},
+  { memory, freeSlot, stopSignal }: Pick<RunContext, 'memory' | 'freeSlot' | 'stopSignal'> = {},
 ): Promise<CheckResult> {
   return new Promise((resolve) => {
     const overtime = afterRunning(host.clock, timeoutMs + overtimeMs, () => {
@@ -43,7 +43,7 @@ export function runOnce(
       abortTimer?.cancel();
       resolve(result);
     };
-    const context = { checkId: id, timeoutMs, outputBytesMax, signal: abort.signal, memory, freeSlot };
+    const context = { checkId: id, timeoutMs, outputBytesMax, signal: abort.signal, memory, freeSlot, stopSignal };
     void run(host.checkTypes, spec, context).then(finish);
   });
 }

@@ -84,6 +84,11 @@ export interface HttpRequest {
   readonly nameServer?: Endpoint | undefined;
   /** Unix socket to connect to instead of the URL's host. */
   readonly socketPath?: string;
+  /**
+   * Receives each part of an endless body as it arrives, and resolves with whether to read on. The response then has an empty
+   * body. Only for HTTP/1 without compression. Default: the body is collected.
+   */
+  readonly onBodyPart?: (part: Uint8Array) => Promise<boolean>;
   readonly signal?: LightAbortSignal;
 }
 

@@ -27,6 +27,8 @@ export interface HostState {
 export interface DockerService {
   /** Why Docker does not run, as the end of a sentence. Null if Docker runs or is starting. */
   readonly downReason: 'was stopped' | 'has failed' | 'has not been started' | null;
+  /** Whether Docker runs, and is neither starting nor stopping. */
+  readonly isReady: boolean;
   /** Whether a connection to the socket would make systemd start Docker. */
   readonly startsOnConnection: boolean;
   /** When Docker last became ready, rounded up to a second. NaN if it never has. */
@@ -59,6 +61,7 @@ export async function readDockerService(
   const downReason = downReasonOf(service);
   return {
     downReason,
+    isReady: ['active', 'reloading'].includes(propertyOf(service, 'ActiveState')),
     startsOnConnection: downReason !== null && propertyOf(socket, 'ActiveState') === 'active',
     readyWallMs: Date.parse(propertyOf(service, 'ActiveEnterTimestamp')) + 1_000,
   };

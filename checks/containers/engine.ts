@@ -1,5 +1,5 @@
 /** Reads containers and their events through Docker's HTTP API, which Podman offers too. It only sends GET requests. */
-import { type HttpClient, type HttpResponse, NetworkError } from '../../proto/check-host.ts';
+import { type HttpClient, type HttpRequest, type HttpResponse, NetworkError } from '../../proto/check-host.ts';
 import type { Clock } from '../../proto/host.ts';
 import { formatDuration } from '../../proto/text/duration.ts';
 import { textOf } from '../output-buffer.ts';
@@ -16,6 +16,8 @@ import {
 const responseBytesMax = 16_777_216;
 /** For how long a boot excuses what does not run. One unit that hangs keeps systemd in the state `starting` for ever. */
 const bootMsMax = 180_000;
+/** After this time, the stream of events is closed, and the next run opens a new stream. */
+const followMsMax = 7 * 86_400_000;
 
 /** The fields of the API's `ContainerState` that the check uses. Times are RFC 3339 texts. */
 export interface ContainerState {
@@ -93,9 +95,12 @@ export interface ContainerEvent {
   readonly atWallMs: number;
   /** The exit code of a `die` event. It has no meaning for other events. */
   readonly exitCode: number;
-  /** The number of the signal of Docker's `kill` event. Otherwise NaN. */
-  readonly signal: number;
+  /** The number of the signal of Docker's `kill` event. Otherwise null. */
+  readonly signal: number | null;
 }
+
+/** An event with its container. The action can also be `destroy`. */
+export type FollowedEvent = ContainerEvent & Pick<ListedContainer, 'id' | 'name' | 'labels'>;
 
 /**
  * The server at the Docker or Podman socket has responded with an error, or with something that is not
@@ -104,8 +109,8 @@ export interface ContainerEvent {
 class EngineError extends Error {}
 
 /**
- * A client for Docker's or Podman's API, for one run of a check. All its requests share the timeout of that
- * run. All methods reject with a `NetworkError` or an `EngineError`.
+ * A client for Docker's or Podman's API, for one run of a check. Its requests share the timeout of that
+ * run. Unless stated otherwise, the methods reject with a `NetworkError` or an `EngineError`.
  */
 export class Engine {
   /** Whether the engine is Podman. This is known after the first response. */
@@ -163,6 +168,8 @@ export class Engine {
     type Row = { Id?: string; Names?: string[]; Labels?: Labels | null; State: string; Created: number };
     const rows = jsonOf<Array<Row | null>>(await this.#get('/containers/json?all=1'));
     if (!Array.isArray(rows)) throw notTheApi();
+    // The request has waited for a Docker that was starting, so the time at which Docker became ready has changed.
+    if (this.dockerService?.isReady === false) await this.#readDockerService();
     return rows.map((row) => {
       if (typeof row?.Id !== 'string') throw notTheApi();
       // Docker also lists the names of links, such as `/web/db` for the container `/db`.
@@ -244,14 +251,47 @@ export class Engine {
     const lines = textOf(response.body).split('\n');
     return lines
       .filter((line) => line !== '')
-      .map((line) => parse<{ Action: string; timeNano: number; Actor?: { Attributes?: Labels } }>(line))
-      .map(({ Action, timeNano, Actor }) => ({
-        action: Action,
-        atWallMs: timeNano / 1e6,
-        exitCode: Number(Actor?.Attributes?.exitCode),
-        signal: Number(Actor?.Attributes?.signal),
-      }))
+      .map(parseEvent)
       .sort((a, b) => a.atWallMs - b.atWallMs);
+  }
+
+  /**
+   * Passes each event to `onEvent`, also after the run, until `onEvent` resolves with false, the connection ends or the check
+   * is stopped. Does nothing if the check runs only once. A failed request does not reject, because the next run reports it.
+   */
+  async followEvents(onEvent: (event: FollowedEvent) => Promise<boolean>): Promise<void> {
+    const signal = this.#context.stopSignal;
+    if (signal === undefined) return;
+    const event = this.isPodman ? ['die', 'died'] : ['start', 'kill', 'die', 'stop', 'destroy'];
+    const query = new URLSearchParams({ filters: JSON.stringify({ type: ['container'], event }) });
+    // Docker's past events are all from its current process. Those of Podman would include earlier shutdowns.
+    if (!this.isPodman) query.set('since', '1');
+    let incomplete = '';
+    const onBodyPart = async (part: Uint8Array) => {
+      const lines = (incomplete + textOf(part)).split('\n');
+      incomplete = lines.pop()!;
+      for (const line of lines) if (!(await onEvent(parseEvent(line)))) return false;
+      return incomplete.length < responseBytesMax;
+    };
+    await this.#get(`/events?${query}`, { timeoutMs: followMsMax, signal, onBodyPart }).catch(ignoreFailedRequest);
+  }
+
+  /** Whether neither the host nor Docker has begun to shut down since the run. False if that cannot be found out. */
+  async isStillRunning(): Promise<boolean> {
+    const context = { ...this.#context, signal: this.#context.stopSignal ?? this.#context.signal };
+    const before = this.dockerService;
+    const [host, service] = await Promise.all([
+      readHostState(this.#show, context),
+      before && readDockerService(this.#show, this.socketPath, context),
+    ]);
+    if (host?.isShuttingDown) return false;
+    if (this.isPodman) return host !== null;
+    // A Docker that became ready later is another process. The first process may still have been starting in the run.
+    if (before?.downReason === null)
+      return host !== null && service?.isReady === true && (!before.isReady || service.readyWallMs === before.readyWallMs);
+    // Without its unit, ask Docker itself, which closes its socket before it stops the containers.
+    const { timeoutMs, signal } = context;
+    return (await this.#get('/version', { timeoutMs, signal }).catch(ignoreFailedRequest)) !== undefined;
   }
 
   /** Describes a failed request. Any other error is a bug and is rethrown. */
@@ -280,25 +320,46 @@ export class Engine {
     return { ...this.#context, timeoutMs: Math.max(1, Math.ceil(this.remainingMs)) };
   }
 
-  async #get(path: string): Promise<HttpResponse> {
+  async #get(path: string, options: Partial<HttpRequest> = {}): Promise<HttpResponse> {
     if (this.dockerService?.startsOnConnection) throw new EngineError('Docker is not running');
-    if (this.remainingMs <= 0) throw new NetworkError('ETIMEDOUT', 'the run has timed out');
+    const { timeoutMs = this.remainingMs } = options;
+    if (timeoutMs <= 0) throw new NetworkError('ETIMEDOUT', 'the run has timed out');
     const response = await this.#http.request({
       method: 'GET',
       url: `http://docker${path}`,
       headers: [],
       body: '',
-      timeoutMs: Math.max(1, this.remainingMs),
+      timeoutMs: Math.max(1, timeoutMs),
       bodyBytesMax: responseBytesMax,
       redirectsMax: 0,
       socketPath: this.socketPath,
       signal: this.#context.signal,
+      ...options,
     });
     if (response.bodyError) throw response.bodyError;
     if (response.body.length >= responseBytesMax) throw new EngineError('the response is larger than 16 MiB');
     this.isPodman ||= response.headers['libpod-api-version'] !== undefined;
     return response;
   }
+}
+
+function parseEvent(line: string): FollowedEvent {
+  type Row = { Action: string; timeNano: number; Actor?: { ID?: string; Attributes?: Labels } };
+  const { Action, timeNano, Actor } = parse<Row>(line);
+  const attributes = Actor?.Attributes ?? {};
+  return {
+    id: Actor?.ID ?? '',
+    name: attributes.name ?? '',
+    labels: attributes,
+    action: Action,
+    atWallMs: timeNano / 1e6,
+    exitCode: Number(attributes.exitCode),
+    signal: Number(attributes.signal) || null,
+  };
+}
+
+function ignoreFailedRequest(error: unknown): undefined {
+  if (!(error instanceof NetworkError || error instanceof EngineError)) throw error;
 }
 
 function jsonOf<Body>({ status, body }: HttpResponse): Body {

@@ -6,6 +6,7 @@
 import type { CheckMemory } from '../../proto/check-host.ts';
 import { recordsMax } from '../items/records.ts';
 import type { Container, ContainerEvent, ContainerState, Engine } from './engine.ts';
+import { type RecordedEvent, recordedEventsOf } from './event-recorder.ts';
 import { isUnhealthy } from './health.ts';
 import { isEnabled, restartPolicyOf } from './purpose.ts';
 
@@ -20,6 +21,14 @@ export type ExitCause =
   | 'restart'
   /** The engine no longer has the events of the exit. */
   | 'unknown';
+
+/** The sources from which a run of a check finds the cause of an exit. */
+export interface ExitContext {
+  readonly engine: Engine;
+  readonly memory: CheckMemory;
+  /** When the check ran for the first time, also if the agent has restarted since. */
+  readonly firstRunWallMs: number;
+}
 
 /** The last exit of a container, identified by the time at which its run began. */
 interface KnownExit {
@@ -53,26 +62,23 @@ const successfulRunMsMin = 10_000;
  * the engine loses its events.
  */
 export async function exitCauseOf(
-  engine: Engine,
-  container: Container,
-  ageMs: number,
-  memory: CheckMemory,
-): Promise<ExitCause> {
+container: Container, ageMs: number, context: ExitContext): Promise<ExitCause> {
+  const { engine, memory } = context;
   const { Id, State } = container;
   const stored = memory.get(Id) as KnownExit | undefined;
   const earlier = stored?.startedAt === State.StartedAt ? stored : undefined;
   if (earlier?.isFinal) return earlier.cause;
   // At a shutdown, units stop their containers with the same commands as a person.
   if ((await engine.hostState())?.isShuttingDown) return earlier?.cause ?? 'restart';
-  let logged = await loggedCause(engine, container);
+  let logged = await loggedCause(container, context);
   if (logged !== 'stopped' && ageMs < stopEventsDelayMs) {
     await engine.wait(stopEventsDelayMs - Math.max(0, ageMs));
-    logged = await loggedCause(engine, container);
+    logged = await loggedCause(container, context);
   }
   const cause =
     earlier && logged !== 'stopped' && earlier.cause !== 'unknown'
       ? earlier.cause
-      : await causeAfterRestarts(engine, container, logged);
+      : await causeAfterRestarts(container, logged, context);
   const isFinal = cause === 'stopped' || ageMs > lateEventsMsMax;
   if (stored !== undefined || memory.size < recordsMax)
     memory.set(Id, { startedAt: State.StartedAt, cause, isFinal } satisfies KnownExit);
@@ -97,36 +103,40 @@ export function hasRecordedExit({ StartedAt, FinishedAt, Status }: ContainerStat
 
 /** Corrects the cause that the events show, if the host or the engine has restarted since the exit. */
 async function causeAfterRestarts(
-  engine: Engine,
   container: Container,
   logged: ExitCause,
+  { engine, memory, firstRunWallMs }: ExitContext,
 ): Promise<ExitCause> {
   const { State } = container;
   const finishedWallMs = Date.parse(State.FinishedAt);
   const restartsAtBoot = restartPolicyOf(container) === 'always';
+  const wasRecorded = (wanted: string) => recordedEventsOf(container, memory).some(({ action }) => action === wanted);
   if (engine.isPodman) {
     const bootWallMs = (await engine.hostState())?.bootWallMs;
     const hasRebooted =
       bootWallMs === undefined ? !hasRecordedExit(State) : finishedWallMs < bootWallMs + 1_000;
-    if (!hasRebooted || logged === 'unhealthy') return logged;
+    if (!hasRebooted || logged === 'unhealthy' || (wasRecorded('die') && !restartsAtBoot)) return logged;
     // Podman keeps its events, but podman-restart.service runs `podman stop` at a shutdown.
     return logged === 'stopped' && !restartsAtBoot ? 'stopped' : 'restart';
   }
   if (logged !== 'unknown') return logged;
   const hasRestarted = finishedWallMs <= (engine.dockerService?.readyWallMs ?? 0);
   if (hasRestarted && (restartsAtBoot || State.ExitCode === lostExitCode)) return 'restart';
-  // Docker would have started this container again unless somebody had stopped it.
-  if (isEnabled(container)) return 'stopped';
+  // Docker would have started this container again unless somebody had stopped it. But any `docker kill`, even with
+  // SIGHUP, turns the restart policy off, and the agent misses that signal while the agent is not running.
+  const mayHaveCrashed = hasErrorCode(State) && finishedWallMs >= firstRunWallMs;
+  if (isEnabled(container) && !wasRecorded('kill') && !mayHaveCrashed) return 'stopped';
   return hasRestarted ? 'restart' : 'unknown';
 }
 
-/** Returns the cause that the engine's own records show. */
-async function loggedCause(engine: Engine, container: Container): Promise<ExitCause> {
+/** Returns the cause that the engine's own records and the recorded events show. */
+async function loggedCause(container: Container, { engine, memory }: ExitContext): Promise<ExitCause> {
   const { StartedAt, FinishedAt, ExitCode, OOMKilled } = container.State;
   const podman = await engine.podmanDetails(container.Id);
   const action = podman.Config?.HealthcheckOnFailureAction ?? '';
   if (isUnhealthy(container.State) && ['kill', 'stop'].includes(action)) return 'unhealthy';
-  const events = await engine.events(container.Id, Date.parse(StartedAt));
+  const logged = await engine.events(container.Id, Date.parse(StartedAt));
+  const events: RecordedEvent[] = [...recordedEventsOf(container, memory), ...logged];
   const finishedWallMs = Date.parse(FinishedAt);
   const timesOf = (wanted: string) =>
     events.filter(({ action }) => action === wanted).map(({ atWallMs }) => atWallMs);
@@ -139,8 +149,8 @@ async function loggedCause(engine: Engine, container: Container): Promise<ExitCa
     if (podman.State?.StoppedByUser) return 'stopped';
   } else if (Math.abs(finishedWallMs - kill.atWallMs) <= killToExitMsMax && !OOMKilled) {
     // Podman does not log which signal it has sent.
-    const isStop = Number.isNaN(kill.signal) ? ExitCode === 0 : stopSignals.includes(kill.signal);
-    if (isStop || stopExitCodes.includes(ExitCode)) return 'stopped';
+    const isStop = kill.signal === null ? [0, ...stopExitCodes].includes(ExitCode) : stopSignals.includes(kill.signal);
+    if (isStop) return 'stopped';
   }
   // Recognize `podman stop` by two `cleanup` events in quick succession, because Podman 4.3.1 often logs no
   // `stop` event. Every exit causes one `cleanup` event, and `podman stop` causes a second.

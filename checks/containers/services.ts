@@ -15,7 +15,7 @@ export interface Membership {
   readonly kind: 'container' | 'command' | 'swarm';
 }
 
-export function membershipOf({ name, labels }: ListedContainer): Membership {
+export function membershipOf({ name, labels }: Pick<ListedContainer, 'name' | 'labels'>): Membership {
   const swarmService = labels['com.docker.swarm.service.name'];
   if (swarmService !== undefined)
     return { item: swarmService, replica: name.replace(/\.[^.]+$/, ''), name, kind: 'swarm' };

@@ -1,11 +1,11 @@
 /** Observes whether one container works. Remembers its restarts between runs, because Docker and Podman forget them. */
-import type { CheckMemory } from '../../proto/check-host.ts';
 import type { Clock } from '../../proto/host.ts';
 import type { Observation } from '../items/verdict.ts';
 import { loopWindowMs, RestartHistory, restartsInLoopMin } from '../types/restart-history.ts';
 import type { Container, ContainerState, Engine } from './engine.ts';
 import {
   type ExitCause,
+  type ExitContext,
   exitCauseOf,
   exitsOf,
   hasErrorCode,
@@ -26,11 +26,7 @@ import {
 export const startMsMax = 60_000;
 
 /** What all containers of one run of a check share. */
-export interface ContainerRun {
-  readonly engine: Engine;
-  readonly memory: CheckMemory;
-  /** When the check ran for the first time, also if the agent has restarted since. */
-  readonly firstRunWallMs: number;
+export interface ContainerRun extends ExitContext {
   /** Whether the check has a name, and not a pattern. */
   readonly isNamed: boolean;
 }
@@ -165,24 +161,25 @@ export class WatchedContainer {
   }
 
   async #observeExit(container: Container, run: ContainerRun): Promise<Observation | null> {
-    const { engine, memory } = run;
+    const { engine } = run;
     const { State } = container;
     // Only with Docker does `State.Error` mean that the start has failed. Podman also stores the errors
     // of other commands in that field.
     if (State.Error && !engine.isPodman) return broken(`could not be started: ${State.Error}`);
     const ageMs = this.#clock.wallMs() - Date.parse(State.FinishedAt);
-    const cause = await exitCauseOf(engine, container, ageMs, memory);
+    const cause = await exitCauseOf(container, ageMs, run);
     if (cause === 'stopped')
       return { state: 'stopped', output: `was stopped on purpose (exit code ${State.ExitCode})` };
-    if (ageMs < stopEventsDelayMs) {
-      // Podman shows a container as exited for a moment while it restarts or removes the container.
+    if (cause === 'restart' && (await engine.isHostBootingOrShuttingDown()))
+      return undecided('is not running while the host boots or shuts down');
+    if (ageMs < stopEventsDelayMs || cause === 'restart') {
+      // Podman shows a container as exited for a moment while it restarts or removes the container. And the last unit
+      // of a boot may have started the container since it was inspected.
       const latest = await engine.inspect(container.Id);
       if (latest === null) return null;
       if (latest.RestartCount > container.RestartCount || latest.State.StartedAt !== State.StartedAt)
         return this.#observeRestarting(engine, container);
     }
-    if (cause === 'restart' && (await engine.isHostBootingOrShuttingDown()))
-      return undecided('is not running while the host boots or shuts down');
     return observeUnwantedExit(container, cause, run);
   }
 }

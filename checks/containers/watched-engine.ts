@@ -6,6 +6,7 @@ import type { ItemRecords } from '../items/records.ts';
 import type { ItemResult } from '../types/check-type.ts';
 import { selectorOf } from '../types/items.ts';
 import type { Engine, ListedContainer } from './engine.ts';
+import { EventRecorder, forgetEventsExcept } from './event-recorder.ts';
 import { forgetExitsExcept } from './exits.ts';
 import { currentOf, groupBy, type Membership, membershipOf } from './services.ts';
 import { type Task, WatchedSwarm } from './swarm.ts';
@@ -28,6 +29,7 @@ export class WatchedEngine {
   readonly #spec: SpecOf<'container'>;
   readonly #clock: Clock;
   readonly #swarm: WatchedSwarm;
+  readonly #recorder: EventRecorder;
   readonly #isSelected: (...names: string[]) => boolean;
   /** By container id. A new container with an old name therefore starts without a history of restarts. */
   #containers = new Map<string, WatchedContainer>();
@@ -37,6 +39,10 @@ export class WatchedEngine {
     this.#clock = clock;
     this.#swarm = new WatchedSwarm(clock);
     this.#isSelected = spec.pattern ? selectorOf(spec.pattern) : (...names) => names.includes(spec.name);
+    this.#recorder = new EventRecorder(clock, (event) => {
+      const { name, item } = membershipOf(event);
+      return this.#isSelected(name, item);
+    });
   }
 
   /** Updates `records`. Rejects if the containers cannot be listed. */
@@ -62,7 +68,10 @@ export class WatchedEngine {
     // Search the list even for a single name, instead of asking the engine for that name. The engine would
     // also accept a name such as `db` as the beginning of another container's id.
     const listed = await engine.list();
-    forgetExitsExcept(new Set(listed.map(({ id }) => id)), memory);
+    const ids = new Set(listed.map(({ id }) => id));
+    forgetExitsExcept(ids, memory);
+    forgetEventsExcept(ids, memory);
+    this.#recorder.start(engine, memory);
     const matching = listed
       .map((container) => ({ ...container, ...membershipOf(container) }))
       .filter(({ name, item }) => this.#isSelected(name, item));

@@ -71,6 +71,11 @@ export interface RunContext {
   /** What this check remembers from its earlier runs. Missing if the check runs only once, as in `rollcall check test`. */
   readonly memory?: CheckMemory | undefined;
   /**
+   * Ends work that continues between runs. Aborts when the agent stops, or the check is changed or removed. Missing if the
+   * check runs only once.
+   */
+  readonly stopSignal?: LightAbortSignal | undefined;
+  /**
    * Stops counting this run against the limits for concurrent checks, so that another check can start. Call
    * it while waiting for a file system that hangs, so that healthy checks are not delayed. Returns a function
    * that makes the run count again.

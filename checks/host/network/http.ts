@@ -189,6 +189,10 @@ async function exchangeHttp1(
   if (request.body.length > 0) socket.write(request.body);
 
   const head = await reader.head(request.method);
+  if (request.onBodyPart !== undefined) {
+    for await (const part of reader.body(head.bodyLength)) if (!(await request.onBodyPart(part))) break;
+    return { ...head, body: new Uint8Array(), bodyError: null };
+  }
   const encoding = head.headers['content-encoding'];
   // Fast path: most bodies arrive together with the headers.
   const arrived = encoding === undefined ? reader.arrivedBody(head.bodyLength) : null;
