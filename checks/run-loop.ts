@@ -132,7 +132,11 @@ export class RunLoop {
     const startedAtMs = clock.nowMs();
     const result = signal.aborted
       ? null
-      : await runOnce(this.#options, definition, outputBytesMax(), run.abort, { memory, freeSlot, stopSignal: this.#stopping.signal });
+      : await runOnce(this.#options, definition, outputBytesMax(), run.abort, {
+          memory,
+          freeSlot,
+          stopSignal: this.#stopping.signal,
+        });
     freeSlot();
     this.#run = null;
     if (result === null || this.#stopping.aborted) return null;

@@ -43,7 +43,15 @@ export function runOnce(
       abortTimer?.cancel();
       resolve(result);
     };
-    const context = { checkId: id, timeoutMs, outputBytesMax, signal: abort.signal, memory, freeSlot, stopSignal };
+    const context = {
+      checkId: id,
+      timeoutMs,
+      outputBytesMax,
+      signal: abort.signal,
+      memory,
+      freeSlot,
+      stopSignal,
+    };
     void run(host.checkTypes, spec, context).then(finish);
   });
 }

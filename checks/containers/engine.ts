@@ -1,5 +1,10 @@
 /** Reads containers and their events through Docker's HTTP API, which Podman offers too. It only sends GET requests. */
-import { type HttpClient, type HttpRequest, type HttpResponse, NetworkError } from '../../proto/check-host.ts';
+import {
+  type HttpClient,
+  type HttpRequest,
+  type HttpResponse,
+  NetworkError,
+} from '../../proto/check-host.ts';
 import type { Clock } from '../../proto/host.ts';
 import { formatDuration } from '../../proto/text/duration.ts';
 import { textOf } from '../output-buffer.ts';
@@ -48,7 +53,9 @@ export interface Container {
     readonly AttachStdout?: boolean;
     readonly Labels?: Labels | null;
     /** The durations are in nanoseconds. */
-    readonly Healthcheck?: Readonly<Partial<Record<'Interval' | 'Timeout' | 'StartPeriod', number>>> | null;
+    readonly Healthcheck?: Readonly<
+      Partial<Record<'Interval' | 'Timeout' | 'StartPeriod' | 'Retries', number>>
+    > | null;
   };
   readonly HostConfig?: {
     readonly AutoRemove?: boolean;
@@ -273,7 +280,9 @@ export class Engine {
       for (const line of lines) if (!(await onEvent(parseEvent(line)))) return false;
       return incomplete.length < responseBytesMax;
     };
-    await this.#get(`/events?${query}`, { timeoutMs: followMsMax, signal, onBodyPart }).catch(ignoreFailedRequest);
+    await this.#get(`/events?${query}`, { timeoutMs: followMsMax, signal, onBodyPart }).catch(
+      ignoreFailedRequest,
+    );
   }
 
   /** Whether neither the host nor Docker has begun to shut down since the run. False if that cannot be found out. */
@@ -288,7 +297,11 @@ export class Engine {
     if (this.isPodman) return host !== null;
     // A Docker that became ready later is another process. The first process may still have been starting in the run.
     if (before?.downReason === null)
-      return host !== null && service?.isReady === true && (!before.isReady || service.readyWallMs === before.readyWallMs);
+      return (
+        host !== null &&
+        service?.isReady === true &&
+        (!before.isReady || service.readyWallMs === before.readyWallMs)
+      );
     // Without its unit, ask Docker itself, which closes its socket before it stops the containers.
     const { timeoutMs, signal } = context;
     return (await this.#get('/version', { timeoutMs, signal }).catch(ignoreFailedRequest)) !== undefined;

@@ -66,7 +66,8 @@ function record({ id, action, atWallMs, signal }: FollowedEvent, memory: CheckMe
   const key = keyPrefix + id;
   const others = eventsAt(key, memory).filter((event) => event.action !== action);
   if (!['kill', 'die', 'stop'].includes(action)) memory.delete(key);
-  else if (memory.has(key) || memory.size < recordsMax) memory.set(key, [...others, { action, atWallMs, signal }]);
+  else if (memory.has(key) || memory.size < recordsMax)
+    memory.set(key, [...others, { action, atWallMs, signal }]);
 }
 
 function eventsAt(key: string, memory: CheckMemory): RecordedEvent[] {

@@ -62,7 +62,10 @@ const successfulRunMsMin = 10_000;
  * the engine loses its events.
  */
 export async function exitCauseOf(
-container: Container, ageMs: number, context: ExitContext): Promise<ExitCause> {
+  container: Container,
+  ageMs: number,
+  context: ExitContext,
+): Promise<ExitCause> {
   const { engine, memory } = context;
   const { Id, State } = container;
   const stored = memory.get(Id) as KnownExit | undefined;
@@ -110,7 +113,8 @@ async function causeAfterRestarts(
   const { State } = container;
   const finishedWallMs = Date.parse(State.FinishedAt);
   const restartsAtBoot = restartPolicyOf(container) === 'always';
-  const wasRecorded = (wanted: string) => recordedEventsOf(container, memory).some(({ action }) => action === wanted);
+  const wasRecorded = (wanted: string) =>
+    recordedEventsOf(container, memory).some(({ action }) => action === wanted);
   if (engine.isPodman) {
     const bootWallMs = (await engine.hostState())?.bootWallMs;
     const hasRebooted =
@@ -134,7 +138,8 @@ async function loggedCause(container: Container, { engine, memory }: ExitContext
   const { StartedAt, FinishedAt, ExitCode, OOMKilled } = container.State;
   const podman = await engine.podmanDetails(container.Id);
   const action = podman.Config?.HealthcheckOnFailureAction ?? '';
-  if (isUnhealthy(container.State) && ['kill', 'stop'].includes(action)) return 'unhealthy';
+  // With `restart`, Podman 4.3.1 stops the container and then fails to start it again.
+  if (isUnhealthy(container.State) && ['kill', 'stop', 'restart'].includes(action)) return 'unhealthy';
   const logged = await engine.events(container.Id, Date.parse(StartedAt));
   const events: RecordedEvent[] = [...recordedEventsOf(container, memory), ...logged];
   const finishedWallMs = Date.parse(FinishedAt);
@@ -149,7 +154,8 @@ async function loggedCause(container: Container, { engine, memory }: ExitContext
     if (podman.State?.StoppedByUser) return 'stopped';
   } else if (Math.abs(finishedWallMs - kill.atWallMs) <= killToExitMsMax && !OOMKilled) {
     // Podman does not log which signal it has sent.
-    const isStop = kill.signal === null ? [0, ...stopExitCodes].includes(ExitCode) : stopSignals.includes(kill.signal);
+    const isStop =
+      kill.signal === null ? [0, ...stopExitCodes].includes(ExitCode) : stopSignals.includes(kill.signal);
     if (isStop) return 'stopped';
   }
   // Recognize `podman stop` by two `cleanup` events in quick succession, because Podman 4.3.1 often logs no
@@ -160,17 +166,24 @@ async function loggedCause(container: Container, { engine, memory }: ExitContext
 }
 
 /**
- * Returns the exits among the events of a container. An exit is clean if it has the code 0 and follows a run of at least
+ * Returns the exits of a container since a time. An exit is clean if it has the code 0 and follows a run of at least
  * 10 seconds, as with a worker that ends after each job and is restarted by design.
  */
-export function exitsOf(
-  events: readonly ContainerEvent[],
-): Array<ContainerEvent & { readonly isClean: boolean }> {
+export async function exitsOf(
+  engine: Engine,
+  container: Container,
+  sinceWallMs: number,
+): Promise<Array<ContainerEvent & { readonly isClean: boolean }>> {
+  const events = await engine.events(container.Id, sinceWallMs);
+  // `--health-on-failure restart` stops the container in the normal way, so the exit code is often 0.
+  const wasUnhealthy =
+    (await engine.podmanDetails(container.Id)).Config?.HealthcheckOnFailureAction === 'restart' &&
+    (!isEnabled(container) || events.some(({ action }) => action === 'stop'));
   const runs = events.filter(({ action }) => action === 'start' || action === 'die');
   return runs.flatMap((event, index) => {
     if (event.action !== 'die') return [];
     const before = runs[index - 1];
     const isShort = before?.action === 'start' && event.atWallMs - before.atWallMs < successfulRunMsMin;
-    return [{ ...event, isClean: event.exitCode === 0 && !isShort }];
+    return [{ ...event, isClean: event.exitCode === 0 && !isShort && !wasUnhealthy }];
   });
 }

@@ -3,10 +3,19 @@ import type { Container, ContainerState } from './engine.ts';
 
 /** How much later than planned a probe may end on a busy host. */
 const probeDelayMsMax = 30_000;
+const retriesDefault = 3;
 
 /** Whether probes have failed. Docker also says `unhealthy` after a pause or an exit, but then counts no failure. */
 export function isUnhealthy({ Health }: ContainerState): boolean {
   return Health?.Status === 'unhealthy' && Health.FailingStreak !== 0;
+}
+
+/** Whether Podman has restarted an unhealthy container, and the probes have failed again. A restart keeps their count. */
+export function failsAcrossRestarts({ Config, State: { Health } }: Container): boolean {
+  return (
+    Health?.Status === 'starting' &&
+    (Health.FailingStreak ?? 0) > (Config?.Healthcheck?.Retries || retriesDefault)
+  );
 }
 
 /** Appends the output of the newest probe to a text. */

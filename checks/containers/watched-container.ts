@@ -12,7 +12,13 @@ import {
   hasRecordedExit,
   stopEventsDelayMs,
 } from './exits.ts';
-import { betweenProbesMsMax, isUnhealthy, lastProbeWallMs, withProbeOutput } from './health.ts';
+import {
+  betweenProbesMsMax,
+  failsAcrossRestarts,
+  isUnhealthy,
+  lastProbeWallMs,
+  withProbeOutput,
+} from './health.ts';
 import {
   isAnonymous,
   isEnabled,
@@ -69,6 +75,9 @@ export class WatchedContainer {
       case 'dead':
         return broken(`is dead: the engine could not remove it. ${error}`.trim());
       default:
+        // Podman says `stopping` while it ends an unhealthy container. In a loop of restarts, that can be most of the time.
+        if (Status === 'stopping' && isUnhealthy(container.State))
+          return broken(withProbeOutput('is unhealthy', container.State));
         return undecided(`is in the state ${Status}`);
     }
   }
@@ -78,6 +87,8 @@ export class WatchedContainer {
     const loop = await this.#findLoop(engine, container);
     if (loop !== null) return broken(loop);
     if (isUnhealthy(State)) return broken(withProbeOutput('is unhealthy', State));
+    if (engine.isPodman && failsAcrossRestarts(container))
+      return broken(withProbeOutput('was restarted, but has not become healthy', State));
     if (await this.#isProbeOverdue(engine, container))
       return broken('is running, but its health check hangs or is no longer started');
     const health = State.Health?.Status ?? '';
@@ -126,11 +137,11 @@ export class WatchedContainer {
    * counter still reveals the loop when the engine has lost the events.
    */
   async #findLoop(engine: Engine, container: Container): Promise<string | null> {
-    const { Id, RestartCount, State } = container;
+    const { RestartCount, State } = container;
     const needsEvents =
       this.#hasRestartedLately(container) || (this.#restarts > 0 && RestartCount > this.#restarts);
     const exits = needsEvents
-      ? exitsOf(await engine.events(Id, Date.parse(State.StartedAt) - loopWindowMs))
+      ? await exitsOf(engine, container, Date.parse(State.StartedAt) - loopWindowMs)
       : [];
     this.#restarts = RestartCount;
     const last = exits.at(-1);

@@ -6,7 +6,7 @@ import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { text } from 'node:stream/consumers';
 import { vi } from 'vitest';
 import { attempt, type Outcome, run, stdoutOf } from './commands.ts';
-import { engineFiles } from './engines.ts';
+import { disabledEngineUnits, engineFiles } from './engines.ts';
 import { type Interfaces, internetAddress, ip, type Router } from './router.ts';
 
 export interface HostOptions {
@@ -171,8 +171,10 @@ export class Host {
     this.#hasDisk = true;
     await writeFile(`${this.disk}/etc/hostname`, `${this.name}\n`);
     await writeFile(`${this.disk}/etc/machine-id`, `${randomBytes(16).toString('hex')}\n`);
-    if (this.#hasEngines)
+    if (this.#hasEngines) {
       for (const [path, content] of Object.entries(engineFiles)) await writeFile(this.disk + path, content);
+      await run(['systemctl', `--root=${this.disk}`, 'disable', ...disabledEngineUnits]);
+    }
     const names = [
       '127.0.0.1 localhost',
       `127.0.1.1 ${this.name}`,

@@ -1,7 +1,7 @@
 /** Replays what Docker 20.10.24, Podman 4.3.1 and systemd 252 answered in the situations of `situations.ts`. */
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import type { HttpClient } from '../../../proto/check-host.ts';
+import type { HttpClient, HttpRequest } from '../../../proto/check-host.ts';
 import type { Clock } from '../../../proto/host.ts';
 import { hostClock } from '../../../proto/host-clock.ts';
 import {
@@ -24,15 +24,26 @@ test.each(engines)('the recorded answers of %s give the right status in each sit
     after: (_delayMs, run) => hostClock().after(0, run),
   };
   const headers: Record<string, string> = engine === 'podman' ? { 'libpod-api-version': '4.3.1' } : {};
-  const request: HttpClient['request'] = async ({ url }) => {
+  const recorderAnswers: Record<string, string> = {};
+  let sendEvent: HttpRequest['onBodyPart'];
+  const request: HttpClient['request'] = async ({ url, onBodyPart }) => {
+    if (onBodyPart) {
+      sendEvent = onBodyPart;
+      return new Promise(() => {});
+    }
     const [status, ...lines] = answerTo(requestKey(url)) as [number, ...unknown[]];
     const body = Buffer.from(lines.map((line) => JSON.stringify(line)).join('\n'));
     return { status, statusText: '', headers, body, certificate: null };
   };
-  const check = situationChecker(engine, { request }, clock, async (args) =>
-    String(answerTo(args.join(' '))),
+  const check = situationChecker(engine, { request }, clock, async (args, { signal, stopSignal }) =>
+    signal === stopSignal ? recorderAnswers[args.join(' ')]! : String(answerTo(args.join(' '))),
   );
   for (const [index, situation] of situations.entries()) {
+    for (const line of recordings[index]!.followed) {
+      wallMs = line.wallMs;
+      Object.assign(recorderAnswers, line.answers);
+      if (!(await sendEvent?.(Buffer.from(`${JSON.stringify(line.event)}\n`)))) sendEvent = undefined;
+    }
     wallMs = recordings[index]!.wallMs;
     Object.assign(answers, recordings[index]!.answers);
     await check(situation);

@@ -1,7 +1,7 @@
 /**
  * Situations of Docker and Podman, with the right status of each container. `container-situations.release.hosts.ts` causes
- * them with the real engines, and `replay.test.ts` replays the answers that were recorded there. Compose itself does not run:
- * the commands set its labels, and follow the order in which it replaces a container.
+ * them with the real engines, and `replay.test.ts` replays the answers that were recorded there. Compose itself runs the
+ * project `blog`. For `shop`, the commands set the labels of Compose, so that a check can run in the middle of a replacement.
  */
 import { expect } from 'vitest';
 import type { ShowProperties } from '../../../checks/containers/engine-service.ts';
@@ -38,6 +38,14 @@ compose() { for label in project=shop service=$1 container-number=$2 oneoff=\${3
 probed() { start "$@" --health-interval=4s --health-timeout=5s --health-retries=1 \\
   --health-cmd='[ ! -e /hang ] || sleep 9999; [ ! -e /sick ] || { echo no database; exit 1; }'; }
 service() { docker service create --detach --no-resolve-image --network=host --restart-delay=1s --name "$@"; }
+discard_events() { for _ in $(seq 260); do echo 'url=http://docker/images/box/tag?repo=copy'; done | curl -fsS -X POST --unix-socket /run/docker.sock -K -; }
+blog() { docker-compose --project-name blog --file - "$@" <<END
+x-box: &box {image: box, command: serve, network_mode: host, environment: [VERSION=$VERSION]}
+services:
+  db: {<<: *box, healthcheck: {test: "[ $VERSION = 1 -o -e /ready ]", interval: 1s, retries: 1}}
+  web: {<<: *box, depends_on: {db: {condition: service_healthy}}}
+END
+}
 tasks() { until [ $(docker ps -aq --filter name=$1 --filter status=$2 | wc -l) -ge $3 ]; do sleep 0.5; done; }
 `;
 
@@ -53,8 +61,10 @@ export const situations: readonly Situation[] = [
         start always --restart=always; start unless --restart=unless-stopped
         start shop-web-1 $(compose web 1); start shop-api-1 $(compose api 1); start shop-api-2 $(compose api 2)
         probed sick; probed fine; await sick Health.Status healthy; await fine Health.Status healthy`,
-      docker: `docker swarm init --advertise-addr 127.0.0.1; service once box serve; tasks once running 1`,
-      podman: 'probed hangs; probed ended --health-on-failure=kill; await hangs Health.Status healthy',
+      docker: `docker swarm init --advertise-addr 127.0.0.1; service once box serve; tasks once running 1
+        VERSION=1 blog up --detach`,
+      podman: `probed hangs; probed ended --health-on-failure=kill; probed restarted --health-on-failure=restart
+        await hangs Health.Status healthy`,
     },
     failing: { both: { retried: 'exited with code 2' } },
     named: { old: 'critical', 'shop-web': 'passing' },
@@ -69,8 +79,12 @@ export const situations: readonly Situation[] = [
         $E run --network=host box sh -c 'exit 1' || true
         $E run --network=host --name shop-init-run-1 $(compose init 1 True) box sh -c 'exit 1' || true
         $E exec sick touch /sick; await sick Health.Status unhealthy; $E pause fine`,
-      docker: 'signal $(docker ps -q --filter name=once) USR1; tasks once running 1',
-      podman: 'podman exec hangs touch /hang; podman exec ended touch /sick; await ended Status exited',
+      docker: `signal $(docker ps -q --filter name=once) USR1; tasks once running 1
+        VERSION=1 blog run -T --no-deps web sh -c 'exit 1' || true`,
+      podman: `podman exec hangs touch /hang; podman exec ended touch /sick; podman exec restarted touch /sick
+        start looping --health-on-failure=restart --health-interval=disable --health-retries=1 --health-cmd='exit 1'
+        for _ in 1 2 3; do podman healthcheck run looping || true; done
+        await ended Status exited; await restarted Status exited`,
     },
     failing: {
       both: {
@@ -79,7 +93,11 @@ export const situations: readonly Situation[] = [
         'shop-api': 'shop-api-2 exited',
         sick: 'unhealthy: no database',
       },
-      podman: { ended: 'because it was unhealthy: no database' },
+      podman: {
+        ended: 'because it was unhealthy: no database',
+        restarted: 'because it was unhealthy',
+        looping: 'has not become healthy',
+      },
     },
     named: { job: 'critical', stopped: 'passing', killed: 'passing', 'shop-web-1': 'passing' },
   },
@@ -92,34 +110,54 @@ export const situations: readonly Situation[] = [
     title: 'a replacement that never starts, a probe that hangs and a crash loop in Swarm fail',
     commands: {
       both: '$E unpause sick; $E rm -f fine crash shop-api-1 shop-api-2',
-      docker: `service loop --restart-max-attempts=2 box sh -c 'sleep 1; exit 1'; sleep 60; tasks loop exited 3`,
+      docker: `VERSION=2 blog up --detach || docker exec blog-db-1 touch /ready
+        service loop --restart-max-attempts=2 box sh -c 'sleep 1; exit 1'; sleep 60; tasks loop exited 3`,
       podman: 'sleep 60',
     },
     failing: {
       both: { 'shop-api': null, 'shop-web': 'has not been started', sick: 'is unhealthy' },
-      docker: { loop: 'keeps restarting' },
+      docker: { loop: 'keeps restarting', 'blog-web': 'has not been started' },
       podman: { hangs: 'health check hangs' },
     },
     named: { 'shop-web-1': 'critical' },
   },
   {
-    title: 'what does not come back after a reboot fails',
+    title: 'a removal ends a problem',
     commands: {
-      both: '$E rm shop-web-1',
-      docker:
-        'docker service rm once loop; while docker ps -a | grep -E "once|loop"; do sleep 0.5; done; docker swarm leave --force',
-      podman: 'podman rm -f hangs ended',
+      both: '$E rm shop-web-1; start late-job',
+      docker: `blog down; docker service rm once loop; while docker ps -a | grep -E "once|loop"; do sleep 0.5; done
+        docker swarm leave --force; start late-stop; docker run -d --network=host --name busy-stop box sleep 9999
+        for name in reloaded reloaded-exit; do start $name --restart=unless-stopped; done`,
+      podman: 'podman rm -f hangs ended restarted looping',
     },
-    restart: 'reboot',
     failing: {
       both: {
         'shop-web': null,
+        'blog-web': null,
         loop: null,
         hangs: null,
         ended: null,
-        plain: afterRestart,
-        sick: afterRestart,
+        restarted: null,
+        looping: null,
       },
+    },
+  },
+  {
+    title: 'a stop and an exit after a reload are told apart when Docker has discarded their events',
+    commands: {
+      docker: `docker stop --time 0 busy-stop; docker kill --signal HUP reloaded reloaded-exit
+        signal reloaded-exit TERM; discard_events`,
+    },
+    failing: { docker: { 'reloaded-exit': 'exited with code 0$' } },
+  },
+  {
+    title: 'what does not come back after a reboot fails, unless it was stopped or has finished just before',
+    // The events of Podman pass through the journal, which delays them by a quarter of a second.
+    commands: { both: 'signal late-job TERM', docker: 'docker stop late-stop', podman: 'sleep 1' },
+    restart: 'reboot',
+    failing: {
+      both: { plain: afterRestart, sick: afterRestart },
+      docker: { reloaded: afterRestart },
       podman: { unless: afterRestart },
     },
     named: { plain: 'critical', always: 'passing' },
@@ -155,6 +193,12 @@ export const situations: readonly Situation[] = [
 export interface Recording {
   readonly wallMs: number;
   readonly answers: Record<string, unknown>;
+  /** The lines of the event stream since the previous situation. `answers` has the changed answers of systemd to the recorder. */
+  readonly followed: Array<{
+    readonly wallMs: number;
+    readonly event: unknown;
+    readonly answers: Record<string, string>;
+  }>;
 }
 
 export const recordingUrl = (engine: EngineName) =>
@@ -170,16 +214,19 @@ export function requestKey(url: string): string {
 /** Returns a function that runs the checks and compares their results. Call it for each situation in order. */
 export function situationChecker(engine: EngineName, http: HttpClient, clock: Clock, show: ShowProperties) {
   let memory: CheckMemory = new Map();
+  let stopping = new AbortController();
   const failing: Record<string, string | null> = {};
   // Each run has a new check type, so the results also hold if the agent restarts between any two situations.
-  const run = (container: string, memory: CheckMemory) => {
+  const run = (container: string, memory: CheckMemory, stopSignal?: AbortSignal) => {
     const spec = define({ container, interval: '30s' }).spec as SpecOf<'container'>;
-    return containerCheck(http, clock, [sockets[engine]], show).run(spec, context({ memory }));
+    return containerCheck(http, clock, [sockets[engine]], show).run(spec, context({ memory, stopSignal }));
   };
   return async (situation: Situation) => {
     const title = `${engine}: ${situation.title}`;
+    stopping.abort();
+    stopping = new AbortController();
     memory = new Map(JSON.parse(JSON.stringify([...memory])));
-    const result = await run('*', memory);
+    const result = await run('*', memory, situation === situations.at(-1) ? undefined : stopping.signal);
     if (engine === 'docker' && situation.isDockerStopped) {
       expect
         .soft(result, title)

@@ -7,7 +7,7 @@ import type { ContainerState } from '../../../checks/containers/engine.ts';
 import { hostLookup } from '../../../checks/host/dns/lookup.ts';
 import { hostHttp } from '../../../checks/host/network/http.ts';
 import { containerCheck } from '../../../checks/types/container.ts';
-import { type HttpClient, NetworkError } from '../../../proto/check-host.ts';
+import { type HttpClient, type HttpRequest, NetworkError } from '../../../proto/check-host.ts';
 import type { Clock } from '../../../proto/host.ts';
 import { hostClock } from '../../../proto/host-clock.ts';
 import type { SpecOf } from '../../../proto/schema/definitions.ts';
@@ -23,6 +23,7 @@ interface Scene {
   readonly state?: Partial<ContainerState> & { StoppedByUser?: boolean };
   readonly restarts?: number;
   readonly policy?: string;
+  readonly onUnhealthy?: string;
   readonly events?: readonly Event[];
   /** The code of the network error with which inspecting the container fails. */
   readonly fails?: string;
@@ -46,6 +47,7 @@ class Host implements HttpClient, Clock {
   system = '';
   /** Null unless the host is a Swarm manager. */
   services: object[] | null = null;
+  readonly streams: HttpRequest[] = [];
 
   nowMs = () => this.seconds * 1_000;
   wallMs = () => epochWallMs + this.nowMs();
@@ -60,10 +62,21 @@ class Host implements HttpClient, Clock {
       args.includes('docker.socket') ? this.units : this.system,
     );
     const spec = specOf({ container });
-    return () => checkType.run(spec, context({ memory }));
+    return () => checkType.run(spec, context({ memory, stopSignal: new AbortController().signal }));
   }
 
-  request: HttpClient['request'] = async ({ url, socketPath }) => {
+  /** Sends the events of `docker stop web` at second 100, in parts that end in the middle of a line. */
+  async streamStop(): Promise<void> {
+    const Actor = { ID: 'web', Attributes: { name: 'web', signal: '15' } };
+    const timeNano = Date.parse(timeAt(100)) * 1e6;
+    const text = ['kill', 'die', 'stop'].map((Action) => `${JSON.stringify({ Action, timeNano, Actor })}\n`);
+    for (const part of text.join('').match(/.{1,50}/gs)!)
+      if (!(await this.streams[0]!.onBodyPart!(Buffer.from(part)))) return;
+  }
+
+  request: HttpClient['request'] = async (request) => {
+    if (request.onBodyPart) return new Promise(() => this.streams.push(request));
+    const { url, socketPath } = request;
     const code = this.socketErrors[socketPath!];
     if (code !== undefined) throw new NetworkError(code, code);
     const body = Buffer.from(
@@ -98,7 +111,14 @@ class Host implements HttpClient, Clock {
         }));
     }
     const Id = pathname.split('/').at(-2)!;
-    const { state, restarts = 0, policy = 'no', fails, isRemovedOnInspect } = this.containers[Id]!;
+    const {
+      state,
+      restarts = 0,
+      policy = 'no',
+      fails,
+      isRemovedOnInspect,
+      onUnhealthy,
+    } = this.containers[Id]!;
     if (isRemovedOnInspect) delete this.containers[Id];
     if (fails !== undefined) throw new NetworkError(fails, fails);
     const State = {
@@ -110,7 +130,15 @@ class Host implements HttpClient, Clock {
       FinishedAt: '0001-01-01T00:00:00Z',
       ...state,
     };
-    return [{ Id, State, RestartCount: restarts, HostConfig: { RestartPolicy: { Name: policy } } }];
+    return [
+      {
+        Id,
+        State,
+        Config: { HealthcheckOnFailureAction: onUnhealthy },
+        RestartCount: restarts,
+        HostConfig: { RestartPolicy: { Name: policy } },
+      },
+    ];
   }
 }
 
@@ -219,6 +247,61 @@ test.each([
   host.units = dockerUnits('active', timeAt(readySeconds));
   expect((await run()).items).toMatchObject([{ status }]);
 });
+
+test.each([
+  ['the host and Docker keep running', 'SystemState=running', dockerUnits('active', timeAt(-10)), 'passing'],
+  ['the host shuts down', 'SystemState=stopping', dockerUnits('active', timeAt(-10)), 'critical'],
+  ['Docker stops', 'SystemState=running', dockerUnits('deactivating', timeAt(-10)), 'critical'],
+  ['Docker starts again', 'SystemState=running', dockerUnits('activating', timeAt(-10)), 'critical'],
+  ['Docker has restarted', 'SystemState=running', dockerUnits('active', timeAt(101)), 'critical'],
+  ['systemd does not answer', '', '', 'critical'],
+])('a stop that only the event stream shows, when %s', async (_title, system, units, status) => {
+  const host = Object.assign(hostWith({}), { units: dockerUnits('active', timeAt(-10)) });
+  const memory = new Map<string, unknown>();
+  const run = host.check('web', memory);
+  await run();
+  await Object.assign(host, { system, units }).streamStop();
+  Object.assign(host, { system: 'SystemState=running', units: dockerUnits('active', timeAt(190)) });
+  host.containers.web = exited(143);
+  expect((await run()).status).toBe(status);
+  host.containers = {};
+  await run();
+  expect([...memory.keys()]).toEqual(['engine:first-run', 'engine:socket']);
+  expect(host.streams).toHaveLength(1);
+});
+
+test('a restart policy does not excuse a new error that happened while the agent was not running', async () => {
+  const host = Object.assign(hostWith({}), { seconds: 50 });
+  const run = host.check();
+  await run();
+  host.seconds = 200;
+  host.containers.web = exited(3, [], { policy: 'unless-stopped' });
+  expect((await run()).status).toBe('critical');
+});
+
+test.each([
+  ['no', 'cleanup', 'critical'],
+  ['always', 'stop', 'critical'],
+  ['always', 'cleanup', 'passing'],
+])(
+  'exits with 0 under --health-on-failure restart, the policy %s and %s events are %s',
+  async (policy, action, status) => {
+    const events = [60, 120, 180].flatMap((at): Event[] => [
+      [at, 'die', 0],
+      [at, action],
+      [at + 1, 'start'],
+    ]);
+    const host = hostWith({
+      policy,
+      events,
+      restarts: 3,
+      onUnhealthy: 'restart',
+      state: { StartedAt: timeAt(181) },
+    });
+    host.isPodman = true;
+    expect((await host.check()()).status).toBe(status);
+  },
+);
 
 test('a container that is started and then killed by a reboot between two runs is critical', async () => {
   const host = Object.assign(new Host(), { seconds: -10 });

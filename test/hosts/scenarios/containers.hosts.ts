@@ -1,6 +1,7 @@
 /** The packaged agent on a host with Debian's Docker and Podman, through a reboot and a power cut. */
 import { expect } from 'vitest';
-import { checksOf, eventLog, failuresIn, init } from '../cluster.ts';
+import { checksOf, eventLog, failuresIn, init, put } from '../cluster.ts';
+import type { Outcome } from '../commands.ts';
 import { documentedBlock } from '../documents.ts';
 import { importImage } from '../engines.ts';
 import { install } from '../packages.ts';
@@ -10,10 +11,12 @@ const scenario = new Scenario('containers');
 const { step } = scenario;
 const host = scenario.host('single', { interfaces: { eth0: '10.20.0.11' }, hasEngines: true });
 
+/** The steps start each run themselves, so that no run overlaps with a command. */
+const timing = 'interval: 24h, timeout: 5m, start_period: 0s';
 const checks = `
 checks:
-  - {id: docker, container: "*", interval: 5s, start_period: 0s}
-  - {id: podman, container: "*", container_socket: /run/podman-api.sock, interval: 5s, start_period: 0s}
+  - {id: docker, container: "*", ${timing}}
+  - {id: podman, container: "*", container_socket: /run/podman-api.sock, ${timing}}
 `;
 const failedJob = 'host-units:backup.service';
 const lostContainers = ['docker:app', 'podman:app'];
@@ -35,18 +38,21 @@ step('builds, commands, a stop and a container that is not healthy yet cause no 
     '/etc/systemd/system/backup.timer',
     '[Timer]\nOnActiveSec=1d\n[Install]\nWantedBy=timers.target\n',
   );
-  await host.run('systemctl stop podman.socket podman; systemctl enable --now podman.socket backup.timer');
+  await host.run('systemctl stop podman.socket; systemctl enable --now podman.socket backup.timer');
+  // A slow machine must not make the packaged checks time out.
+  await host.run(`sed -i '/^    interval:/a\\    timeout: 5m' /etc/rollcall.d/checks.yaml`);
   await host.write('/etc/rollcall.d/containers.yaml', checks);
   await init(host);
+  await expectFailing([]);
   await withEachEngine(`
     $E run -d --network=host --name app box serve
     $E run -d --network=host --name stopped box serve
-    $E run -d --network=host --name slow --restart=always --health-cmd='exit 1' --health-start-period=1h box serve
+    $E run -d --network=host --name slow --restart=always --health-cmd='exit 1' --health-interval=1h --health-start-period=1h box serve
     $E run --network=host box sh -c 'exit 1' || true`);
   await host.run(
     `printf 'FROM box\\nRUN exit 1' | docker build --network=host - 2>&1 | grep 'non-zero code'`,
   );
-  await runChecks();
+  await expectFailing([]);
   await withEachEngine('$E stop stopped');
   await expectFailing([]);
 });
@@ -73,8 +79,8 @@ step('nothing else has failed at any time', async () => {
 });
 
 step('the check does not start a stopped Docker', async () => {
-  const output = await host.run('systemctl stop docker; rollcall check run docker || true');
-  expect(output).toContain('docker.service was stopped');
+  await host.run('systemctl stop docker');
+  await expect.poll(async () => (await runCheck('docker')).output).toContain('docker.service was stopped');
   expect(await host.run('systemctl is-active docker.socket docker.service')).toBe('active\ninactive');
 });
 
@@ -87,15 +93,19 @@ function isWatched(id: string): boolean {
   return /^(docker|podman|host-units|host-disks)/.test(id);
 }
 
-async function runChecks(): Promise<void> {
-  await Promise.all(['docker', 'podman', 'host-units'].map((id) => host.attempt(`rollcall check run ${id}`)));
+function runCheck(id: string): Promise<Outcome> {
+  return put(host, `/v1/agent/check/run/${id}`);
 }
 
 async function expectFailing(ids: readonly string[]): Promise<void> {
   const failing = async () => {
-    await runChecks();
+    for (const { exitCode, output } of await Promise.all(['docker', 'podman', 'host-units'].map(runCheck)))
+      expect(exitCode, output).toBe(0);
     const statuses = Object.entries(await checksOf(host, host.name));
+    expect(statuses.map(([id]) => id)).toContain('podman');
     return Object.fromEntries(statuses.filter(([id, status]) => isWatched(id) && status !== 'passing'));
   };
-  await expect.poll(failing).toEqual(Object.fromEntries(ids.map((id) => [id, 'critical'])));
+  await expect
+    .poll(failing, { interval: 2_000 })
+    .toEqual(Object.fromEntries(ids.map((id) => [id, 'critical'])));
 }
