@@ -30,7 +30,6 @@ import { Scenario } from '../scenario.ts';
 
 const scenario = new Scenario('container-situations');
 const host = scenario.host('engines', { interfaces: { eth0: '10.20.0.11' }, hasEngines: true });
-let isRestarting = false;
 
 /** Recordings leave out all other fields, which are large or describe the machine. */
 const recordedFields = new Set(
@@ -70,10 +69,8 @@ scenario.step('each situation has the right status', async () => {
     const cause = (engine: EngineName) =>
       host.run([`E=${engine}`, shellFunctions, commands.both, commands[engine]].join('\n'));
     if (restart !== undefined) await Promise.all(engines.map(cause));
-    isRestarting = true;
     if (restart === 'reboot') await host.reboot();
     if (restart === 'power cut') await host.powerOff().then(() => host.boot());
-    isRestarting = false;
     await Promise.all(
       engines.map(async (engine, index) => {
         if (restart === undefined) await cause(engine);
@@ -149,8 +146,8 @@ function recordingChecker(engine: EngineName) {
   };
   const check = situationChecker(engine, { request }, hostClock(), async (args, { signal, stopSignal }) => {
     const key = args.join(' ');
-    // The end of a shutdown sends SIGSTOP to all processes. nsenter would then stop too, and block the reboot.
-    const text = isRestarting ? '' : await host.run(`TZ=UTC systemctl show ${key}`).catch(() => '');
+    // The command fails late in a shutdown.
+    const text = await host.run(`TZ=UTC systemctl show ${key}`).catch(() => '');
     if (signal !== stopSignal) record(key, text);
     else if (recorderAnswers.get(key) !== text) {
       recorderAnswers.set(key, text);

@@ -38,6 +38,8 @@ step('builds, commands, a stop and a container that is not healthy yet cause no 
     '/etc/systemd/system/backup.timer',
     '[Timer]\nOnActiveSec=1d\n[Install]\nWantedBy=timers.target\n',
   );
+  // The unit's command for a shutdown fails if no container runs.
+  await host.write('/etc/systemd/system/podman-restart.service.d/stop.conf', '[Service]\nExecStop=\n');
   await host.run('systemctl stop podman.socket; systemctl enable --now podman.socket backup.timer');
   // A slow machine must not make the packaged checks time out.
   await host.run(`sed -i '/^    interval:/a\\    timeout: 5m' /etc/rollcall.d/checks.yaml`);
@@ -60,6 +62,8 @@ step('builds, commands, a stop and a container that is not healthy yet cause no 
 step('a reboot does not end the failure of a job, and containers that stay down are critical', async () => {
   await host.attempt('systemctl start backup');
   await expectFailing([failedJob]);
+  // Podman 4.3.1 sometimes tries for 90 seconds to restart a container during a shutdown. The boot starts it again.
+  await host.run('podman stop slow');
   await host.reboot();
   await expectFailing([failedJob, ...lostContainers]);
 });
