@@ -47,7 +47,7 @@ export function cutToLength(text: string, lengthMax = textLengthMax): string {
 }
 
 /** Maximum number of services and checks that one request of a comparison with the catalog carries or removes. */
-export const comparedRowsMax = 250;
+export const comparedRowsMax = 125;
 /**
  * Maximum number of queued changes (journal records) that an agent sends to the servers in one request. Such a batch is
  * about a megabyte if all check outputs have their default maximum size.
