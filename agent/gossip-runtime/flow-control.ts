@@ -9,7 +9,7 @@ import { slicedListener } from './sliced-listener.ts';
 import type { FromThread } from './thread-messages.ts';
 
 /** Maximum number of unacknowledged messages of one queue. */
-export const inFlightMax = 256;
+const inFlightMax = 256;
 const messagesPerAck = 64;
 /** Maximum size of a queue of user events, queries or reports, in bytes. */
 const queueBytesMax = 4 * 1024 * 1024;

@@ -6,7 +6,7 @@ import type { MembershipChange } from '../gossip/membership.ts';
 import type { FromThread } from './thread-messages.ts';
 
 /** Number of waiting messages beyond which the changes of one member are merged. */
-export const unmergedMax = 4_096;
+const unmergedMax = 4_096;
 
 export class MemberBacklog {
   readonly #queue: FromThread[] = [];

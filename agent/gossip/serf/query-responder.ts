@@ -24,7 +24,7 @@ interface Slot {
 /** Maximum number of queries that are accepted with the same Lamport time. */
 const idsPerSlotMax = 256;
 /** Maximum number of queries per second whose tag filters are evaluated. Each can take milliseconds, in which no probe is answered. */
-export const tagQueriesPerSecondMax = 32;
+const tagQueriesPerSecondMax = 32;
 const nanosecondsPerMs = 1_000_000;
 
 export interface QueryResponderOptions extends GossipCore {

@@ -19,3 +19,17 @@ test('repeated changes of a member are summarized, and do not hide its failure',
     'did not log 95 more changes of members in the last minute; the last one: member web updated',
   ]);
 });
+
+test('500 changes of different members are logged per minute, and one line counts the others', () => {
+  const clock = new VirtualClock();
+  const lines: string[] = [];
+  const onChange = (listener: (change: MembershipChange) => void) => {
+    const join = (name: string) => listener({ kind: 'joined', member: { name } as Member, evidence: null });
+    for (let i = 0; i < 600; i++) join(`x${i}`);
+    clock.after(61_000, () => join('web'));
+    return () => {};
+  };
+  logMemberChanges({ onChange }, clock, { info: (text) => void lines.push(text) });
+  clock.runFor(61_000);
+  expect(lines.slice(500)).toEqual([expect.stringContaining('did not log 100 more'), 'member web joined']);
+});

@@ -228,27 +228,38 @@ test('an address that Node.js refuses is a failed exchange or an unsendable pack
   expect(transport.counters.packetsUnsendable).toBe(1);
 });
 
-test('unread replies for one address leave room for the replies to another', async () => {
-  const reply = new Uint8Array(16 * 1024 * 1024);
+/** Returns a function that asks for a reply from the address `from`, never reads the reply, and resolves with whether it was sent. */
+async function withUnreadReplies() {
+  const largest = new Uint8Array(16 * 1024 * 1024);
   const refused: string[] = [];
-  let onRequest = () => {};
+  let onRequest = () => largest;
   const { local } = await open({
     streamTimeoutMs: 600_000,
     onRefused: (source) => refused.push(source),
-    onStream: () => ({
-      ...silent,
-      receive() {
-        onRequest();
-        return { done: true, reply };
-      },
-    }),
+    onStream: () => ({ ...silent, receive: () => ({ done: true, reply: onRequest() }) }),
   });
-  for (const from of [...Array<string>(8).fill('127.0.0.2'), '127.0.0.1']) {
+  return async (from: string, bytes = largest.length) => {
     const { socket } = await openClient(local.port, '', from);
     await new Promise<void>((resolve) => {
-      onRequest = resolve;
+      onRequest = () => {
+        resolve();
+        return largest.subarray(0, bytes);
+      };
       socket.pause().write('?');
     });
-  }
-  expect(refused).toEqual(Array(4).fill('127.0.0.2'));
+    return refused.pop() !== from;
+  };
+}
+
+test('unread replies for one address leave room for the replies to another', async () => {
+  const isSent = await withUnreadReplies();
+  for (let n = 0; n < 8; n++) expect(await isSent('127.0.0.2')).toBe(n < 4);
+  expect(await isSent('127.0.0.1')).toBe(true);
+});
+
+test('beyond 128 MiB of unread replies, only replies of up to 4 KiB are sent', async () => {
+  const isSent = await withUnreadReplies();
+  for (let n = 2; n < 10; n++) expect(await isSent(`127.0.0.${n}`)).toBe(true);
+  expect(await isSent('127.0.0.1', 4_097)).toBe(false);
+  expect(await isSent('127.0.0.1', 4_096)).toBe(true);
 });

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { RespondToQuery } from '../../../../agent/gossip/gossip-event.ts';
 import { LamportClock } from '../../../../agent/gossip/serf/lamport.ts';
-import { QueryResponder, tagQueriesPerSecondMax } from '../../../../agent/gossip/serf/query-responder.ts';
+import { QueryResponder } from '../../../../agent/gossip/serf/query-responder.ts';
 import type { SerfMessage, SerfQuery } from '../../../../proto/gossip/messages.ts';
 import { encodeFilter } from '../../../../proto/gossip/serf/query-filter.ts';
 import { decodeSerf } from '../../../../proto/gossip/serf/serf-codec.ts';
@@ -130,8 +130,10 @@ test('the tag filters of a query share one limit', () => {
 test('the number of queries with tag filters is limited per second', () => {
   const { answers, clock, requests, query } = make();
   const filters = [encodeFilter({ kind: 'tag', tag: 'id', expression: 'my' })];
-  for (let id = 0; id <= tagQueriesPerSecondMax; id++) answers.receive({ ...query, id, filters });
-  expect(requests.splice(0)).toHaveLength(tagQueriesPerSecondMax);
+  for (let id = 0; id < 32; id++) answers.receive({ ...query, id, filters });
+  const isGossipedOn = answers.receive({ ...query, id: 32, filters });
+  expect(isGossipedOn).toBe(true);
+  expect(requests.splice(0)).toHaveLength(32);
   answers.receive(query);
   clock.runFor(1_000);
   answers.receive({ ...query, id: 100, filters });
