@@ -12,7 +12,7 @@ import { noEvidence } from '../../proto/text/failure-sentence.ts';
 import { isEnrolledAgent } from '../enrollment/verified-address.ts';
 import type { CommandBody } from '../fsm/command.ts';
 import type { GossipMember } from '../gossip-view.ts';
-import { bestEvidence, currentExits, type Facts, needsOwnAgent, type RowFacts } from './facts.ts';
+import { bestEvidence, currentExits, exitMs, type Facts, needsOwnAgent, type RowFacts } from './facts.ts';
 import { isOwnLeave, saysGone, saysUp, wallMsOf } from './observation.ts';
 
 /** The type of evidence in a command. Evidence arrives over the network as plain data, so a cast to this type is safe. */
@@ -112,20 +112,26 @@ export function hasLeft(facts: RowFacts, exits: readonly Observation[]): boolean
 export function hasProofOfLeave(facts: RowFacts, exits: readonly Observation[]): boolean {
   return (
     isEnrolledAgent(facts.row) &&
-    (exits.some(isOwnLeave) || hasConfirmedLeave(facts) || hasConfirmedEarlier(facts))
+    (exits.some((exit) => isCurrentOwnLeave(facts, exit)) ||
+      hasConfirmedLeave(facts) ||
+      hasConfirmedEarlier(facts))
   );
 }
 
 /**
- * Whether the leave of an enrolled agent counts only because the servers were down, and could not ask the agent. That includes a
- * confirmation from before a server's restart, because the agent may have started again and crashed while that server was down.
+ * Whether the leave of an enrolled agent counts only because the servers were down and could not ask the agent, or only because of a
+ * confirmation after which the agent may have started again and crashed. That is possible if the confirming server has restarted, or if any
+ * server has received data from the agent much later. Such data does not prove a start, because TCP can deliver data after an exit.
  */
 function isLeaveUnconfirmed(facts: RowFacts, exits: readonly Observation[]): boolean {
+  const contactAgoMs = newestAgoMs(facts, 'contactAgoMs');
+  const isCertain = (agoMs?: number | null) =>
+    typeof agoMs === 'number' && facts.verifiedAgoMs + agoMs <= contactAgoMs + exitMs;
   const verification = facts.verification && {
     ...facts.verification,
     answers: facts.verification.answers.map((each) => ({
       ...each,
-      leaveAgoMs: each.leaveAgoMs ?? undefined,
+      leaveAgoMs: isCertain(each.leaveAgoMs) ? each.leaveAgoMs : undefined,
     })),
   };
   return hasLeft(facts, exits) && !hasLeft({ ...facts, verification, isAfterRestart: false }, exits);
@@ -160,7 +166,7 @@ export const catchUpMs = 120_000;
  * the election, when the agent had no leader to tell.
  */
 function isLeaveBelieved(facts: RowFacts, leave: Observation): boolean {
-  return !needsOwnAgent(facts) || isOwnLeave(leave) || isBeforeElection(facts, leave);
+  return !needsOwnAgent(facts) || isCurrentOwnLeave(facts, leave) || isBeforeElection(facts, leave);
 }
 
 /** Whether the agent left when it could not yet tell this leader, which was elected less than 2 minutes ago. */
@@ -170,11 +176,30 @@ function isBeforeElection(facts: RowFacts, leave: Observation): boolean {
   return leadingMs < catchUpMs && leave.fromAgoMs > leadingMs - newLeaderMs;
 }
 
-/** Whether an enrolled agent has told a server that it leaves, and has not answered this leader since; see `confirmed-leaves.ts`. */
-function hasConfirmedEarlier({ reachedAgoMs, verification, verifiedAgoMs }: RowFacts): boolean {
-  return (verification?.answers ?? []).some(
-    ({ leaveAgoMs }) => leaveAgoMs !== undefined && verifiedAgoMs + (leaveAgoMs ?? Infinity) <= reachedAgoMs,
-  );
+/**
+ * Whether an enrolled agent has told a server that it leaves, and has not returned in the catalog, started or answered this leader since;
+ * see `confirmed-leaves.ts`.
+ */
+function hasConfirmedEarlier(facts: RowFacts): boolean {
+  const { row, reachedAgoMs, verification, verifiedAgoMs } = facts;
+  return (verification?.answers ?? []).some(({ leaveAgoMs, leaveLife = row.life }) => {
+    if (leaveAgoMs === undefined || leaveLife < row.life) return false;
+    if (leaveAgoMs === null) return !Number.isFinite(reachedAgoMs);
+    return verifiedAgoMs + leaveAgoMs <= Math.min(reachedAgoMs, newestAgoMs(facts, 'startAgoMs'));
+  });
+}
+
+/** Whether the agent itself has reported this leave, and has not started since. A former leader may hand over an old report. */
+function isCurrentOwnLeave(facts: RowFacts, leave: Observation): boolean {
+  return isOwnLeave(leave) && leave.fromAgoMs <= newestAgoMs(facts, 'startAgoMs');
+}
+
+/** The time since the newest start of the agent, or contact with the agent, that any server reports. Infinity if none does. */
+function newestAgoMs(
+  { verification, verifiedAgoMs }: RowFacts,
+  field: 'startAgoMs' | 'contactAgoMs',
+): number {
+  return verifiedAgoMs + Math.min(...(verification?.answers ?? []).flatMap((answer) => answer[field] ?? []));
 }
 
 /**

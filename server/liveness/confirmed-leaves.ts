@@ -1,7 +1,7 @@
 /**
  * Lets every server keep proof for the next leader that an enrolled agent has left, because any member can forge a leave in gossip. A client
  * agent tells the server to which it is connected. In addition, each server that hears of a leave pings the agent, which runs for one more
- * second.
+ * second. Each server also notes when agents have started, which disproves the older confirmation of a server that was cut off.
  *
  * The server may restart before there is a leader, so each answer is saved as the name of an empty file, which needs no free space. Disk
  * errors are ignored: the answer is then only known until the restart.
@@ -19,7 +19,7 @@ interface Ports extends Pick<LivenessContext, 'clock' | 'gossip' | 'state'> {
   hasLeader(): boolean;
 }
 
-/** With more confirmed leaves, the oldest is dropped. */
+/** With more confirmed leaves, or more starts, the oldest is dropped. */
 const leavesMax = 10_000;
 /** Maximum number of pings in progress. A leader needs the rest of gossip's limit for direct pings to verify failures. */
 const pingsMax = { withLeader: 15, withoutLeader: 200 };
@@ -31,6 +31,8 @@ export class ConfirmedLeaves {
   readonly #lives = new Map<string, number>();
   /** By node id: the monotonic time of the latest answer. Answers that were loaded from disk have no entry. */
   readonly #answeredMs = new Map<string, number>();
+  /** By node id, least recently reported first: the monotonic time at which the agent's process started. */
+  readonly #startedMs = new Map<string, number>();
   /** Node ids. */
   readonly #queued = new Set<string>();
   readonly #pinging = new Set<string>();
@@ -61,6 +63,21 @@ export class ConfirmedLeaves {
   confirm(node: string, nodeId: string): void {
     const row = this.#ports.state().catalog.node(node);
     if (isEnrolledAgent(row) && row.id === nodeId && row.state === 'alive') this.#addAnswer(row);
+  }
+
+  /** Notes that an agent started `agoMs` ago. The caller has verified that the agent itself says so. */
+  noteStart(node: string, nodeId: string, agoMs: number): void {
+    const { clock, state } = this.#ports;
+    if (state().catalog.node(node)?.id !== nodeId) return;
+    this.#startedMs.delete(nodeId);
+    this.#startedMs.set(nodeId, clock.nowMs() - agoMs);
+    if (this.#startedMs.size > leavesMax) this.#startedMs.delete(this.#startedMs.keys().next().value!);
+  }
+
+  /** The time since the agent's last start; undefined if the agent has not told this server. */
+  startAgoMs(nodeId: string): number | undefined {
+    const startedMs = this.#startedMs.get(nodeId);
+    return startedMs === undefined ? undefined : this.#ports.clock.nowMs() - startedMs;
   }
 
   /** Whether the agent has told this server that it leaves, and has not returned since. */

@@ -83,7 +83,7 @@ export function needsOwnAgent({
 }
 
 /** How long an agent may still answer pings after it has announced its exit. */
-const exitMs = 10_000;
+export const exitMs = 10_000;
 
 /**
  * Returns the reports that the node has failed or left, except outdated ones. A report is outdated if the node has since refuted the

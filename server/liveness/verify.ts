@@ -77,7 +77,7 @@ export function askServers(
     ? ({ ping: verifiedAddress(row), only: isAddressTaken ? 'connection' : 'address' } as const)
     : { ping: address };
   const params = { node: row.name, nodeId: row.id, ...target };
-  const answers: NodeProbe[] = [];
+  const replies: Array<{ answer: NodeProbe; receivedMs: number }> = [];
   const waitMs =
     isEnrolledAgent(row) && gossip.member(row.name)?.state === 'left' ? othersAfterLeaveMs : othersMs;
   let missing = Math.ceil(voters.length / 2);
@@ -86,13 +86,14 @@ export function askServers(
     const finish = () => {
       deadline.cancel();
       others?.cancel();
-      resolve({ answers: [...answers], isEnough: missing <= 0 });
+      const answers = replies.map(({ answer, receivedMs }) => agedAnswer(answer, clock.nowMs() - receivedMs));
+      resolve({ answers, isEnough: missing <= 0 });
     };
     const deadline = clock.after(timeoutMs, finish);
     const ask = async (server: string) => {
       try {
         const answer = await probe(server, params, timeoutMs);
-        answers.push(answer);
+        replies.push({ answer, receivedMs: clock.nowMs() });
         if (voters.includes(server)) missing -= 1;
         if (isFinal?.(answer)) finish();
       } catch (error) {
@@ -104,4 +105,9 @@ export function askServers(
     };
     for (const server of [...waiting]) void ask(server);
   });
+}
+
+/** Adds `byMs` to the age of the agent's start. Otherwise a start could seem to follow a leave that a slower server reports. */
+function agedAnswer(answer: NodeProbe, byMs: number): NodeProbe {
+  return answer.startAgoMs === undefined ? answer : { ...answer, startAgoMs: answer.startAgoMs + byMs };
 }

@@ -91,6 +91,10 @@ export interface NodeProbe {
   readonly contactAgoMs?: number | undefined;
   /** How long ago the enrolled agent told this server that it leaves, if it did. Null if the server has restarted since. */
   readonly leaveAgoMs?: number | null | undefined;
+  /** The `life` of the node's row at that leave. It is outdated if this server has missed a return of the node. */
+  readonly leaveLife?: number | undefined;
+  /** How long ago the agent started, if it has told this server. Set only in an enrolled cluster. */
+  readonly startAgoMs?: number | undefined;
 }
 
 const port = z.int().min(1).max(65_535);

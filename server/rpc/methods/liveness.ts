@@ -79,12 +79,18 @@ export const livenessMethods = defineMethods(livenessRpc, {
         { node, nodeId, address: ping, mayHaveMoved, only },
       );
       const member = gossip.member(node);
-      const leaveAgoMs = context.leaderTasks()?.confirmedLeaves?.agoMs(node);
+      const leaves = context.leaderTasks()?.confirmedLeaves;
+      const leaveAgoMs = leaves?.agoMs(node);
+      const startAgoMs = leaves?.startAgoMs(nodeId);
       const contactAgoMs = context.contactAgoMs(node, nodeId);
       return {
         result,
         ...(contactAgoMs !== undefined && { contactAgoMs }),
-        ...(leaveAgoMs !== undefined && { leaveAgoMs }),
+        ...(leaveAgoMs !== undefined && {
+          leaveAgoMs,
+          leaveLife: context.consensus()?.fsm.state.catalog.node(node)?.life,
+        }),
+        ...(startAgoMs !== undefined && { startAgoMs }),
         server: name,
         observation: member === undefined ? null : observationOf(member, name, clock.wallMs()),
       };

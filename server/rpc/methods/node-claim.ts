@@ -25,6 +25,7 @@ export const nodeClaimMethods = defineMethods(nodeClaimRpc, {
     runsOn: 'any',
     idempotency: 'read',
     handle: async (params, request) => {
+      noteStart(params, request);
       const [byId, byName] = await Promise.all([
         findHolder(params, request),
         findNameHolder(params, request),
@@ -33,6 +34,12 @@ export const nodeClaimMethods = defineMethods(nodeClaimRpc, {
     },
   },
 });
+
+/** Every agent sends a claim when it starts, even without a leader. So the claim shows that an earlier leave of the agent is over. */
+function noteStart({ claim }: Claim['params'], { context, caller }: MethodRequest): void {
+  if (caller.kind !== 'server' && ownsNode(context, caller, claim))
+    context.leaderTasks()?.confirmedLeaves?.noteStart(claim.node, claim.nodeId, claim.runningMs);
+}
 
 /**
  * Finds a running, enrolled agent that has the claimed name and another node id. The claiming agent is then a copy that has already

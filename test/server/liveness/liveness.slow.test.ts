@@ -751,3 +751,31 @@ test.each([
     expect(proposed).toEqual([kind]);
   },
 );
+
+test.each([
+  ['left', { startAgoMs: 61_000, contactAgoMs: 59_000 }, 1],
+  ['failed', { startAgoMs: 55_000 }, 1],
+  ['failed', {}, 0],
+  ['unconfirmed', { contactAgoMs: 20_000 }, 1],
+])(
+  'a host that confirmed a leave a minute ago is %s if other servers know %j and the leave is of life %i',
+  async (outcome, known, leaveLife) => {
+    addEnrolled(harness, 'web-1');
+    gossip.setMember('web-1', { state: 'left' });
+    lead({
+      hasAccessControl: true,
+      isAfterRestart: () => false,
+      probe: async (server) => ({
+        server,
+        result: 'refused',
+        observation: null,
+        ...(server === 's3' ? { leaveAgoMs: 60_000, leaveLife } : known),
+      }),
+    });
+    await clock.settleFor(10_000);
+    const { absentNodes, catalog } = harness.fsm.state;
+    expect(absentNodes.get('web-1')?.isUnconfirmed ? 'unconfirmed' : catalog.node('web-1')?.state).toBe(
+      outcome,
+    );
+  },
+);
