@@ -24,13 +24,13 @@ import type { CheckHint, GossipMember } from '../gossip-view.ts';
 import type { LeaderContext } from './context.ts';
 
 const tickMs = 10_000;
-/** Extra time for an agent's retries before it is reported as not syncing. */
-const graceMs = 30_000;
 /**
- * How long a status change seen in gossip may take to reach the catalog, including the time for the agent to switch to
- * another server.
+ * Number of ticks at which an agent must be overdue and running before it is reported as not syncing. That gives the agent 30 s for its
+ * retries or a switch to another server. One tick proves nothing, because the host may have been down until a moment ago.
  */
-const hintMs = 50_000;
+const overdueTicksMin = 4;
+/** How long a status change seen in gossip may take to reach the catalog before its agent is overdue. */
+const hintMs = 20_000;
 /**
  * Number of calls to an agent that must time out before the leader concludes that the agent's main thread is blocked. A
  * single call may time out just because this server was paused.
@@ -43,8 +43,10 @@ export class AgentWatch {
   readonly #answersPing: (row: NodeRow) => Promise<boolean>;
   /** Agents cannot sync while this server is paused, so that time does not count against them. */
   readonly #running: RunningClock;
-  /** Time that each agent has left to sync before it is reported, by node name. */
+  /** Time that each agent has left to sync before it is overdue, by node name. */
   readonly #remainingMs = new Map<string, number>();
+  /** By node name: the number of ticks since the last sync at which the agent was overdue and running. */
+  readonly #overdueTicks = new Map<string, number>();
   /**
    * The check status changes that agents have announced by gossip but that have not reached the catalog, by node.
    * `waitedMs` is how long the change has been missing. It becomes null once the agent has synced, which shows that the
@@ -55,7 +57,7 @@ export class AgentWatch {
   readonly #verifying = new Set<string>();
   /** The nodes whose agents have compared all their checks with the catalog in this term. */
   readonly #compared = new Set<string>();
-  /** The nodes that get `_agent_sync` if they answer a ping. They are pinged one at a time, because all agents can stop syncing together. */
+  /** The overdue nodes that wait for a ping. They are pinged one at a time, because all agents can stop syncing together. */
   readonly #queued = new Set<string>();
   #lastPing = Promise.resolve(false);
 
@@ -70,6 +72,7 @@ export class AgentWatch {
   start(signal: AbortSignal): void {
     const { clock, gossip } = this.#leader;
     this.#remainingMs.clear();
+    this.#overdueTicks.clear();
     this.#hints.clear();
     this.#queued.clear();
     this.#compared.clear();
@@ -84,6 +87,7 @@ export class AgentWatch {
    */
   synced(node: string): void {
     this.#remainingMs.delete(node);
+    this.#overdueTicks.delete(node);
     this.#queued.delete(node);
     const missing = this.#hints.get(node);
     if (missing !== undefined) missing.waitedMs = null;
@@ -116,7 +120,7 @@ export class AgentWatch {
     const names = enrollment ? state().catalog.names() : [...members.keys()];
     // Agents sync less often in larger clusters. Compute the timeout for twice the cluster size, because an agent may
     // know more gossip members than this server does.
-    const timeoutMs = 2 * compareIntervalMs * scaleFactor(2 * names.length) + graceMs;
+    const timeoutMs = 2 * compareIntervalMs * scaleFactor(2 * names.length);
     const passedMs = this.#running.lapMs();
     const watched = new Set<string>();
     yield* forEachSliced(names, (name) => {
@@ -126,11 +130,11 @@ export class AgentWatch {
       const remainingMs = (this.#remainingMs.get(row.name) ?? timeoutMs) - passedMs;
       this.#remainingMs.set(row.name, remainingMs);
       watched.add(row.name);
-      if (remainingMs < 0) void this.#writeUnsynced(row);
+      if (remainingMs < 0) void this.#countOverdue(row);
       else if (member && this.#countMissingChange(member, passedMs) >= hintMs)
         void this.#verifyUnsynced(row.name);
     });
-    for (const byNode of [this.#remainingMs, this.#hints, this.#compared])
+    for (const byNode of [this.#remainingMs, this.#overdueTicks, this.#hints, this.#compared])
       yield* forEachSliced(byNode.keys(), (node) => watched.has(node) || byNode.delete(node));
   }
 
@@ -158,7 +162,7 @@ export class AgentWatch {
       if (!isExpected(error)) throw error;
       const row = this.#aliveRow(node);
       if (row !== undefined && (this.#hints.get(node)?.waitedMs ?? 0) >= hintMs)
-        await this.#writeUnsynced(row);
+        await this.#countOverdue(row);
     }
   }
 
@@ -170,7 +174,8 @@ export class AgentWatch {
     return !isEnrolledAgent(row) || (await this.#answersPing(row));
   }
 
-  async #writeUnsynced(row: NodeRow): Promise<void> {
+  /** Counts this tick against an overdue agent if the agent is running, and adds `_agent_sync` after enough ticks. */
+  async #countOverdue(row: NodeRow): Promise<void> {
     if (this.#leader.state().catalog.check(row.name, builtInChecks.sync.id)?.status === 'warning') return;
     if (this.#queued.has(row.name)) return;
     this.#queued.add(row.name);
@@ -180,6 +185,9 @@ export class AgentWatch {
     const isRunning = await this.#lastPing;
     // `synced` removes an agent that has synced in the meantime.
     if (!this.#queued.delete(row.name) || !isRunning) return;
+    const ticks = (this.#overdueTicks.get(row.name) ?? 0) + 1;
+    this.#overdueTicks.set(row.name, ticks);
+    if (ticks < overdueTicksMin) return;
     const output = `The agent of ${row.name} is alive but does not sync with the servers, so its checks may be out of date. Run \`rollcall doctor\` on that host.`;
     // Use `warning`, because with `critical` a single expired token that all agents share would make all their
     // nodes critical.
@@ -194,7 +202,7 @@ export class AgentWatch {
     const suspected = this.#aliveRow(node);
     if (suspected === undefined || this.#verifying.has(node)) return;
     this.#verifying.add(node);
-    const isStalled = (await this.#isStalled(suspected)) && (await this.#isRunning(suspected));
+    const isStalled = await this.#isStalled(suspected);
     this.#verifying.delete(node);
     const row = this.#aliveRow(node);
     if (!isStalled || row === undefined || signal.aborted) return;
@@ -214,6 +222,8 @@ export class AgentWatch {
       const serverPings = servers.map((id) => rpc(id).call('status', {}, { timeoutMs: serverTimeoutMs }));
       const [ofAgent, ...ofServers] = await Promise.all([pingAgent(node.name), ...serverPings].map(timesOut));
       if (!ofAgent || ofServers.includes(true)) return false;
+      // A ping after each call shows that the host was running both before and after the last call.
+      if (!(await this.#isRunning(node))) return false;
     }
     return true;
   }
