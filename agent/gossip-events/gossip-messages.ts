@@ -9,7 +9,7 @@ import type { Logger } from '../../proto/logger.ts';
 import type { JournalDraft } from '../../proto/schema/journal.ts';
 import type { ConflictingNode } from '../gossip/gossip-event.ts';
 import type { GossipThreadMessage } from '../gossip-runtime/thread-messages.ts';
-import { type AgentChecks, nameConflictMs } from '../local/agent-checks.ts';
+import type { AgentChecks } from '../local/agent-checks.ts';
 
 type EventDraft = Extract<JournalDraft, { kind: 'event' }>;
 
@@ -63,7 +63,6 @@ export class GossipThreadMessages {
   readonly #ports: GossipThreadMessagesPorts;
   readonly #observedAddresses = new Map<string, ObservedAddress>();
   readonly #droppedLoggedMs = { error: Number.NEGATIVE_INFINITY, overload: Number.NEGATIVE_INFINITY };
-  #secondAgentMs = Number.NEGATIVE_INFINITY;
   #claimReportedMs = Number.NEGATIVE_INFINITY;
   #addressLoggedMs = Number.NEGATIVE_INFINITY;
 
@@ -144,7 +143,6 @@ export class GossipThreadMessages {
 
   /** Reports that a second agent runs with this node's name. */
   reportSecondAgent(other: ConflictingNode): void {
-    this.#secondAgentMs = this.#ports.clock.nowMs();
     this.#ports.logger.warn('another agent uses the name of this node', { ...other });
     this.#reportConflict(
       other,
@@ -166,8 +164,7 @@ export class GossipThreadMessages {
     const text = `gossip says that an agent at ${other.address} also uses the node name ${other.name}. Any host with the gossip key can say that, so this agent keeps running. If that address is not a copy of this host, find the host that sends it, revoke that host, and run \`rollcall keyring rotate\``;
     logger.warn(text);
     // Gossip must not replace the report of a real copy.
-    if (clock.nowMs() - this.#secondAgentMs >= nameConflictMs)
-      this.#reportConflict(other, text, { source: 'gossip' });
+    if (!this.#ports.checks.hasSecondAgent()) this.#reportConflict(other, text, { source: 'gossip' });
   }
 
   #reportConflict(

@@ -3,11 +3,10 @@
  * passes once the problem is solved.
  */
 import type { Clock, Timer } from '../../proto/host.ts';
-import { builtInChecks, builtInRow } from '../../proto/schema/built-in-checks.ts';
+import { builtInChecks, builtInRow, isAboutSecondAgent } from '../../proto/schema/built-in-checks.ts';
+import { labelsOf } from '../../proto/schema/check-labels.ts';
 import type { LocalState } from './local-state.ts';
 import type { LocalCheck } from './types.ts';
-
-export const nameConflictMs = 10 * 60_000;
 
 /**
  * How each check recovers. `output` is its text when it passes. If `afterMs` is set, the check passes by itself that
@@ -24,7 +23,7 @@ const recoveries = {
   stalled: { output: 'The agent runs again.', afterMs: 60_000 },
   // A name conflict counts as solved only after 10 minutes. The other agent with this node name fails to start, and may
   // only be restarted every few minutes, so a shorter quiet period would prove nothing.
-  nameConflict: { output: 'No other agent has used this node name for 10 minutes.', afterMs: nameConflictMs },
+  nameConflict: { output: 'No other agent has used this node name for 10 minutes.', afterMs: 10 * 60_000 },
 };
 
 const outputLengthMax = 4_096;
@@ -42,6 +41,20 @@ export class AgentChecks {
   constructor(clock: Clock, state: LocalState) {
     this.#clock = clock;
     this.#state = state;
+  }
+
+  /** Continues the report of a second agent after a restart. The 10 minutes begin again, because a stopped agent notices no attempts. */
+  restore(): void {
+    if (!this.hasSecondAgent()) return;
+    const { output, status } = this.#state.check(builtInChecks.nameConflict.id)!;
+    this.report('nameConflict', output, status === 'warning' ? status : 'critical');
+  }
+
+  /** Whether a second agent with this node's name is being reported. */
+  hasSecondAgent(): boolean {
+    const row = this.#state.check(builtInChecks.nameConflict.id);
+    const isFailing = row?.status === 'warning' || row?.status === 'critical';
+    return isFailing && isAboutSecondAgent(row.id, labelsOf(row));
   }
 
   /** Reports a problem on a built-in check. Pass null as `problem` when the problem is solved. */

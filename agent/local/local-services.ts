@@ -124,6 +124,7 @@ export class LocalServices {
       if (!checked.has(service.id)) state.putService(rowOf(service));
     this.apply(settings);
     this.setFleetChecks(fleet);
+    this.agentChecks.restore();
     this.#removeUnregistered();
     this.#maintenance.restore();
   }

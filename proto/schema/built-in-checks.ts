@@ -218,3 +218,8 @@ export function checkRowError(
     return `the reserved check "${id}" needs the Status "critical"`;
   return null;
 }
+
+/** Whether a check reports a second agent with its node's name. In an enrolled cluster, a conflict that only gossip reports does not count. */
+export function isAboutSecondAgent(id: string, labels: Readonly<Record<string, string>>): boolean {
+  return id === builtInChecks.nameConflict.id && labels.source !== 'gossip';
+}

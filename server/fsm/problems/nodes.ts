@@ -3,7 +3,11 @@
  * rollcall instead expects a failed or stopped node back until the node is retired, for example with `rollcall force-leave`.
  */
 import type { AbsenceEvidence } from '../../../proto/schema/absence.ts';
-import { isMaintenanceId, isReservedServiceId } from '../../../proto/schema/built-in-checks.ts';
+import {
+  isAboutSecondAgent,
+  isMaintenanceId,
+  isReservedServiceId,
+} from '../../../proto/schema/built-in-checks.ts';
 import type { NodeRow } from '../../../proto/schema/catalog.ts';
 import { missingAfterDefaultMs } from '../../../proto/schema/constants.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
@@ -156,6 +160,8 @@ function withRealStart(problem: ProblemRow, { Evidence }: HealthEvent, returnedW
 /** Keeps the problems of a node's checks open while the node is away, because a reboot is no proof that they are repaired. */
 function pauseChecks(change: ProblemChange, event: HealthEvent): void {
   for (const row of rowsOf(change.state, event.Node)) {
+    // A copy of the host is still not monitored when the original stops, so that problem must still be notified.
+    if (isAboutSecondAgent(row.subject.check, row.subject.labels)) continue;
     if (row.subject.check !== '' && row.paused !== 'deregistered')
       pause(change, row, 'left', momentOf(change, event));
   }

@@ -38,3 +38,13 @@ test('the start removes checks of the last run, and keeps those that were report
   local.start(noFiles);
   expect(local.checks()).toMatchObject([{ id: '_agent_name_conflict', status: 'critical' }]);
 });
+
+test('the report of a second agent lasts for 10 minutes after a restart', async () => {
+  const { local, state, clock, status } = localHost();
+  state.putCheck(builtInRow(builtInChecks.nameConflict, 'warning', 'a copy'));
+  local.start(noFiles);
+  await clock.settleFor(599_000);
+  expect(status('_agent_name_conflict')).toBe('warning');
+  await clock.settleFor(1_000);
+  expect(status('_agent_name_conflict')).toBe('passing');
+});

@@ -44,6 +44,14 @@ const left = (node: string): PacketMessage => ({
   incarnation: incarnationMax,
 });
 const selfOf = ({ api }: SystemHost) => api!.membership.self();
+const claimOfCopy = ({ clock }: WholeSystem, { name, api }: SystemHost) => ({
+  node: name,
+  nodeId: api!.facts.nodeId,
+  address: '10.8.8.8',
+  instance: 'copy',
+  atWallMs: clock.wallMs(),
+  runningMs: 0,
+});
 const times = <T>(length: number, make: (n: number) => T) => Array.from({ length }, (_, n) => make(n));
 
 /** The forger answers every ping that it receives, and every push/pull with `listed`. */
@@ -278,14 +286,7 @@ test('claimed names cause one notification and no alert event, and a real copy c
   await settle(20_000);
   expect(told()).toEqual(['firing']);
   expect(await events('alert.opened')).toEqual([]);
-  const claim = {
-    node: 'a1',
-    nodeId: agent.api!.facts.nodeId,
-    address: '10.8.8.8',
-    instance: 'copy',
-    atWallMs: system.clock.wallMs(),
-    runningMs: 0,
-  };
+  const claim = claimOfCopy(system, agent);
   await wait(agent.api!.rpc.call('node.claim', { claim, isVerified: true }));
   await settle(10_000);
   expect(await events('alert.opened')).toMatchObject([
@@ -440,4 +441,65 @@ test('the last voter sends the alarm before it exits, although gossip says that 
   api!.rpc.call('catalog.write', { body, idempotencyKey: null }).catch(() => {});
   await settle(15_000);
   expect(told()).toEqual(['quorum_lost']);
+});
+
+function checkFailure(Node: string): PacketMessage {
+  const change = { Node, Check: 'shop', From: 'passing', To: 'critical', Cause: 'check', At: 0 };
+  const payload = Buffer.from(JSON.stringify(change));
+  const event = { name: 'rollcall:check', payload, ltime: 99, cc: false };
+  return { type: 'user', payload: encodeSerf({ type: 'serf.userEvent', ...event }) };
+}
+
+test('a host that gossip has kept alive while it was down has time to sync when it returns', async () => {
+  const { system, agent, settle, tell, events } = await startCluster();
+  const { tags } = selfOf(agent);
+  tell(checkFailure('a1'));
+  await settle(15_000);
+  agent.end('power');
+  tell(alive('a1', tags, incarnationMax));
+  await settle(45_000);
+  expect(await events('node.failed')).toEqual([]);
+  const repair = system.split([agent], { traffic: ['rpc'] });
+  agent.start();
+  await settle(15_000);
+  repair();
+  await settle(30_000);
+  expect((await events('check.added')).map(({ Check }) => Check)).not.toContain('_agent_sync');
+});
+
+test('the old confirmation of a server that was cut off does not hide a later crash', async () => {
+  const { system, agent, settle, events } = await startCluster({
+    servers: 3,
+    file: { missing_after: 'never' },
+  });
+  const repairRaft = system.cut(system.servers, system.servers, { traffic: ['rpc'] });
+  await settle(5_000);
+  agent.stop();
+  await settle(5_000);
+  const repairServer = system.split([system.servers[2]!]);
+  agent.start();
+  await settle(8_000);
+  agent.end('kill');
+  repairServer();
+  await settle(10_000);
+  repairRaft();
+  await settle(20_000);
+  expect(await events('node.failed')).toMatchObject([{ Node: 'a1' }]);
+});
+
+test('a real copy is notified although the original stops at once, and the warning outlasts the restart', async () => {
+  const { system, agent, settle, wait, checkOf, told } = await startCluster({ hasReceiver: true });
+  const claim = claimOfCopy(system, agent);
+  await wait(agent.api!.rpc.call('node.claim', { claim, isVerified: true }));
+  await settle(500);
+  agent.stop();
+  await settle(15_000);
+  expect(told()).toEqual(['firing']);
+  agent.start();
+  await settle(10_000);
+  expect(await checkOf('a1', '_agent_name_conflict')).toMatchObject({
+    status: 'warning',
+    output: expect.stringContaining(claim.address),
+  });
+  expect(told()).toEqual(['firing']);
 });
