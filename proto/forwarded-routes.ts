@@ -12,6 +12,7 @@ const catalog = { filtered: ['node:read', 'service:read'] } as const;
 export const forwardedRoutes = {
   'GET /v1/enrollment/services': 'acl:read',
   'PUT /v1/enrollment/services/{node}': 'acl:write',
+  'GET /v1/enrollment/revoked-members': nodes,
   'GET /v1/join-tokens': 'acl:read',
   'DELETE /v1/join-tokens/{id}': 'acl:write',
   'GET /v1/lists/checks': catalog,

@@ -4,6 +4,7 @@
  */
 import type { ListedNode } from '../../proto/schema/lists.ts';
 import { type NodeKind, nodeKindNames } from '../../proto/schema/node-kind.ts';
+import { shutdownText } from '../../proto/text/shutdown-text.ts';
 import type { Api, Query } from './http-api.ts';
 import { unknownName, unlessFailed } from './names.ts';
 import { ago, clockTime, relativeTime } from './output/age.ts';
@@ -74,7 +75,7 @@ const awayHostsMax = 10;
 /** Returns a sentence about each of the first 10 hosts, and one that counts the others. */
 export function awaySentences(hosts: readonly ListedNode[]): string[] {
   const others = hosts.length - awayHostsMax;
-  const more = others > 0 ? [`Other hosts that were shut down: ${others}.`] : [];
+  const more = others > 0 ? [`Other hosts that are away: ${others}.`] : [];
   return [...hosts.slice(0, awayHostsMax).map(awaySentence), ...more];
 }
 
@@ -84,12 +85,13 @@ export function readExpectedHosts(api: Api): Promise<ListedNode[]> {
 }
 
 /** For example: `web-1 was shut down at 08:51:07 (3m ago) and is expected back. It is reported as missing in 6m.` */
-function awaySentence({ Name, Status, Since, ExpectedBy }: ListedNode): string {
+function awaySentence({ Name, Status, Since, ExpectedBy, ShutdownUnconfirmed }: ListedNode): string {
   const name = stripControlChars(Name);
   const when = Since === '' ? '' : ` at ${clockTime(Since)} (${ago(Since)})`;
   if (Status === 'failed') return `${name} failed${when}. Its checks have had no results since then.`;
+  const shutDown = `${name} ${shutdownText(ShutdownUnconfirmed)}${when}`;
   if (Status === 'missing')
-    return `${name} was shut down${when} and is missing. If it will not return, run \`rollcall force-leave ${name}\`.`;
+    return `${shutDown} and is missing. If it will not return, run \`rollcall force-leave ${name}\`.`;
   const due = Date.parse(ExpectedBy) > Date.now() ? relativeTime(ExpectedBy) : 'soon';
-  return `${name} was shut down${when} and is expected back. Otherwise it is reported as missing ${due}.`;
+  return `${shutDown} and is expected back. Otherwise it is reported as missing ${due}.`;
 }

@@ -40,9 +40,11 @@ export interface KeyRotationPorts {
   readonly random: Random;
   /** Runs a key operation on all members, see `HttpContext.keys`. */
   keys(operation: KeyringOperation, key: string, token?: string): Promise<KeyReport>;
-  members(): ReadonlyArray<Pick<Member, 'name' | 'state' | 'tags'>>;
+  members(): ReadonlyArray<Pick<Member, 'name' | 'state'>>;
   /** Whether the cluster was set up with `rollcall init`. */
   readonly isEnrolled: boolean;
+  /** The setting `enrollment.allow_gossip_members` of this agent. Default: false. */
+  readonly allowsGossipMembers?: boolean;
   /** The rotation as saved on disk; `null` if no rotation is running or interrupted. */
   readonly saved: StoredValue<SavedRotation | null>;
 }
@@ -239,18 +241,17 @@ export class KeyRotation {
    * Returns the final advice for the operator: what to do about members that missed the rotation, and about new agents.
    */
   #closingAdvice({ rings }: KeyReport): string {
-    const { members, isEnrolled } = this.#ports;
-    const missed = members().filter(({ name }) => !Object.hasOwn(rings, name));
-    // Only rollcall agents that were enrolled with a join token fetch the new key from the servers. Consul and Serf
-    // agents cannot enroll.
-    const fetching = missed.filter(({ tags }) => isEnrolled && tags.rc_gossip !== undefined);
-    const lockedOut = missed.filter((member) => !fetching.includes(member));
-    const namesOf = (some: typeof missed) => joinNames(some.map(({ name }) => name));
+    const { members, isEnrolled, allowsGossipMembers } = this.#ports;
+    const missed = members().flatMap(({ name }) => (Object.hasOwn(rings, name) ? [] : [name]));
+    // Gossip cannot tell the operator's own hosts from a stranger or a stolen host, so the advice never says to give the key to all of them.
+    const advice = isEnrolled
+      ? `Without the new key: ${joinNames(missed)}. Each enrolled host gets the key from the servers when it reaches one. Revoked hosts and strangers are locked out: do not give them the key.`
+      : `Locked out: ${joinNames(missed)}. Do not give the key to a stolen or unknown host. On each host that you trust, set the key as "encrypt", delete the keyring file (local/gossip.keyring in the data directory of rollcall), and start the agent again.`;
     const sentences = [
-      fetching.length > 0 &&
-        `Down, unreachable or removed: ${namesOf(fetching)}. Each enrolled host gets the key from the servers when it reaches one.`,
-      lockedOut.length > 0 &&
-        `Locked out: ${namesOf(lockedOut)}. On each, set the key as "encrypt", delete the keyring file (local/gossip.keyring in the data directory of rollcall), and start the agent again.`,
+      missed.length > 0 && advice,
+      missed.length > 0 &&
+        allowsGossipMembers &&
+        'On your own agents of Consul or Serf, set the key as "encrypt", delete the keyring file, and start the agent again.',
       !isEnrolled && 'Set it as "encrypt" in the configuration of new agents.',
     ];
     return sentences.filter(Boolean).join(' ');

@@ -58,6 +58,7 @@ function httpContext(context: AgentContext, parts: Parts, agent: Commands): Http
     keys,
     members: () => gossip.members(),
     isEnrolled: config.enrollment !== null,
+    allowsGossipMembers: config.enrollment?.allowGossipMembers === true,
   });
   running.onStop(() => keyRotation.halt());
   const stored = local.store.value<SavedCronReports>('cron-reports');

@@ -33,7 +33,7 @@ export function expectedText({ Expected }: ProblemCounts): string {
 
 const pauseTexts = {
   deregistered: 'The check was deregistered',
-  left: 'No result since the last shutdown of the agent',
+  left: 'No result since the agent last stopped',
   pending: 'The check has no new result yet',
 };
 

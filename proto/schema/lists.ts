@@ -49,6 +49,10 @@ export const listedNode = z.object({
   ExpectedBy: text.describe(
     "With the status `shutdown`: when the host will be reported as missing. Otherwise ''.",
   ),
+  ShutdownUnconfirmed: z
+    .boolean()
+    .optional()
+    .describe('True if no server could confirm the shutdown of this host, so it may have crashed.'),
   Maintenance: maintenance,
   Services: names.describe('The first 100 names. Of a host that is away: those that it had.'),
   ServiceCount: count,

@@ -99,6 +99,7 @@ const nodeList: List<Host, ListedNode> = {
       Since: nodeSinceOf(host),
       Status: nodeStatus(host),
       ExpectedBy: isoTime(host.absence?.dueWallMs ?? null),
+      ...(host.absence?.isUnconfirmed && { ShutdownUnconfirmed: true }),
       Maintenance: maintenanceOf(host, ''),
       Services: services.slice(0, nodeServicesMax),
       ServiceCount: services.length,

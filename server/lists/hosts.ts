@@ -35,6 +35,8 @@ interface Absence {
   readonly sinceWallMs: number | null;
   /** When the host will be reported as missing, in Unix milliseconds; null unless the status is `shutdown`. */
   readonly dueWallMs: number | null;
+  /** Whether no server could confirm the shutdown. */
+  readonly isUnconfirmed: boolean;
   /** The names of the services that the host had. */
   readonly services: readonly string[];
 }
@@ -92,14 +94,19 @@ function namesWithService({ catalog, absentNodes }: Readonly<State>, service: st
   return absent.length === 0 ? present : [...new Set([...present, ...absent])].sort();
 }
 
-function absenceOf(state: Readonly<State>, { subject, missingClusterMs, services }: AbsentNode): Absence {
+function absenceOf(
+  state: Readonly<State>,
+  { subject, missingClusterMs, services, isUnconfirmed = false }: AbsentNode,
+): Absence {
   const problem = state.problems.get(subject.node)?.get('');
   const open = problem?.ended === null ? problem : undefined;
   const sinceWallMs = state.nodeExits.get(subject.node)?.current?.goneWallMs ?? open?.sinceWallMs ?? null;
-  if (open?.status === 'failed') return { status: 'failed', sinceWallMs, dueWallMs: null, services };
-  if (missingClusterMs === null) return { status: 'missing', sinceWallMs, dueWallMs: null, services };
+  if (open?.status === 'failed')
+    return { status: 'failed', sinceWallMs, dueWallMs: null, services, isUnconfirmed };
+  if (missingClusterMs === null)
+    return { status: 'missing', sinceWallMs, dueWallMs: null, services, isUnconfirmed };
   const dueWallMs = missingClusterMs + state.events.wallMs - state.clusterMs;
-  return { status: 'shutdown', sinceWallMs, dueWallMs, services };
+  return { status: 'shutdown', sinceWallMs, dueWallMs, services, isUnconfirmed };
 }
 
 function* readable(hosts: readonly Host[], access: Access): Generator<Host> {

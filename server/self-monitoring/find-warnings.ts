@@ -54,7 +54,8 @@ function voterWarning(
   const applies = isOpen ? result.successes < 2 : result.problem !== '' && result.failingMs >= voterDownMs;
   if (!applies) return null;
   const member = memberWithId(leader.gossip, id, draft.node);
-  const reason = member?.exitReason ?? (member?.state === 'left' ? 'it was shut down' : result.problem);
+  const reason =
+    member?.exitReason ?? (member?.state === 'left' ? 'gossip says that it was shut down' : result.problem);
   const working = [...probes.results.values()].filter(({ problem }) => problem === '').length;
   const tolerance = failureTolerance(probes.results.size, working);
   const output = [

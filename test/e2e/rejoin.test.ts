@@ -27,9 +27,7 @@ test('hosts that were shut down, killed or not started yet during two rotations 
   await Promise.all([stopped.agent!.stop(), killed.agent!.kill()]);
   await expectState(s1, 'web-2', 'failed');
   await rotate();
-  expect(await rotate()).toContain(
-    'Down, unreachable or removed: web-1, web-2. Each enrolled host gets the key',
-  );
+  expect(await rotate()).toContain('Without the new key: web-1, web-2. Each enrolled host gets the key');
   expect(await stopped.run('doctor')).toMatch(/^1 critical +agent.*passing +servers.*passing +reachability/s);
   for (const host of [stopped, killed, unstarted]) host.start();
   for (const host of [stopped, killed, unstarted]) {
@@ -54,11 +52,12 @@ test('a host that was removed while it runs can neither change the gossip key no
   try {
     expect(await intruder.join([`127.0.0.1:${s1.ports.serf}`])).toEqual({ joined: 1, failures: [] });
     await expect.poll(() => web.runInProcess('members')).toContain('intruder');
+    await expect.poll(() => s1.runInProcess('members')).toMatch(/^web-2 .* revoked /m);
     for (const operation of ['install', 'use', 'list'] as const) {
       const { failures } = await intruder.keys(operation, operation === 'use' ? oldKey : ownKey);
       expect(Object.keys(failures)).toEqual(expect.arrayContaining(['s1', 'web-1']));
     }
-    expect(await rotate()).toMatch(/removed: .*web-2/);
+    expect(await rotate()).toMatch(/Without the new key: .*web-2.*do not give them the key/);
     expect(intruder.ring().keys.map(keyToBase64)).toEqual([oldKey, ownKey]);
   } finally {
     await intruder.stop();

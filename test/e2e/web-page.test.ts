@@ -344,7 +344,7 @@ notify: {page_url: "${pageUrl}", receivers: [{name: ops, type: exec, args: [tee,
     web.process.signal('SIGTERM');
     await fleet.until('the agent has stopped', async () => !web.process.running);
     await page.goto(`${server.url}/ui`);
-    await page.getByText('No result since the last shutdown of the agent. Last output: 503').waitFor();
+    await page.getByText('No result since the agent last stopped. Last output: 503').waitFor();
     await page.getByText('1 of 2 hosts alive, 1 expected back').waitFor();
     await page.getByRole('link', { name: 'web: shut down' }).waitFor();
     await page.getByRole('link', { name: /shop 0 of 1/ }).waitFor();

@@ -2,15 +2,21 @@
 
 import { Command, Option } from 'commander';
 import { formatAddress } from '../../../proto/text/address.ts';
+import { joinNames } from '../../../proto/text/join-names.ts';
 import { versionWarnings } from '../../doctor/versions.ts';
 import type { ApiMember } from '../../http/consul/row-schemas.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
+import type { Api } from '../http-api.ts';
 import { nodesHidden } from '../names.ts';
 import { printTable } from '../output/table.ts';
 import { type Io, stripControlChars } from '../terminal.ts';
 import { type WatchOptions, watch, withWatch } from '../watch.ts';
 
 const states = ['none', 'alive', 'leaving', 'left', 'failed'];
+/** How long the list waits for a server to name the revoked hosts. The list is most needed while no server responds. */
+const revokedTimeoutMs = 1_000;
+
+export type ListedMember = ApiMember & { readonly Revoked?: true };
 
 interface Options extends SharedOptions, WatchOptions {
   readonly status?: string;
@@ -24,7 +30,7 @@ export function command(io: Io): Command {
 
 async function show(options: Options, io: Io): Promise<void> {
   const api = apiOf(options, io, 'recovery');
-  const all = (await api.json('/v1/agent/members')) ?? [];
+  const all = await markRevoked((await api.json('/v1/agent/members')) ?? [], apiOf(options, io));
   if (all.length === 0) await io.printError(`rollcall: ${nodesHidden}\n`);
   const members = all
     .filter((member) => options.status === undefined || stateOf(member) === options.status)
@@ -42,12 +48,28 @@ async function show(options: Options, io: Io): Promise<void> {
   await printTable(io, ['Node', 'Address', 'State', 'Type', 'DC', 'Build', 'Id'], rows, {
     optional: ['Id', 'Build'],
   });
+  const revoked = members.filter((member) => member.Revoked && stateOf(member) === 'alive');
+  if (revoked.length > 0) {
+    const names = stripControlChars(joinNames(revoked.map(({ Name }) => Name)));
+    await io.printError(
+      `Revoked and not monitored, but still in gossip: ${names}. \`rollcall keyring rotate\` locks such hosts out.\n`,
+    );
+  }
   // The member list is most needed while no server responds, so this request may fail.
   const upgrade = await api.json('/v1/status/upgrade').catch(() => null);
   const tagged = all.map((member) => ({ name: member.Name, state: stateOf(member), tags: member.Tags }));
   // These notes go to standard error, so that scripts can count the lines of the table.
   for (const { Message, Advice } of versionWarnings(tagged, upgrade))
     await io.printError(`${stripControlChars(`${Message} ${Advice}`)}\n`);
+}
+
+/** Marks the members that an operator has revoked, which gossip does not know. Marks none if no server answers. */
+export async function markRevoked(members: readonly ApiMember[], api: Api): Promise<ListedMember[]> {
+  const request = api
+    .inBackground(AbortSignal.timeout(revokedTimeoutMs))
+    .json('/v1/enrollment/revoked-members');
+  const revoked = await request.then((names) => new Set(names)).catch(() => null);
+  return members.map((member) => (revoked?.has(member.Name) ? { ...member, Revoked: true } : member));
 }
 
 export function stateOf(member: ApiMember): string {
@@ -63,10 +85,11 @@ function buildOf({ Tags: { build = '' } }: ApiMember): string {
 }
 
 /**
- * Returns "server", "agent" or '' from a member's tags. rollcall servers have the tag `rc_port`, and Consul agents have
+ * Returns "revoked", or else "server", "agent" or '' from a member's tags. rollcall servers have the tag `rc_port`, and Consul agents have
  * the tag `role`. Plain Serf agents have neither.
  */
-export function typeOf(member: ApiMember): string {
+export function typeOf(member: ListedMember): string {
+  if (member.Revoked) return 'revoked';
   if (member.Tags.rc_port !== undefined || member.Tags.role === 'consul') return 'server';
   return member.Tags.role === 'node' ? 'agent' : '';
 }

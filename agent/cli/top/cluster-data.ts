@@ -9,9 +9,9 @@ import type { ApiProblemPage } from '../../../proto/schema/api/lists.ts';
 import { kindsWithoutProblems } from '../../../proto/schema/constants.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import type { ListedCheck, ListPage } from '../../../proto/schema/lists.ts';
-import type { ApiMember } from '../../http/consul/row-schemas.ts';
 import type { ClusterStatus } from '../../http/ui/cluster-status-schemas.ts';
 import type { GossipStatus } from '../../http/ui/gossip-status-schemas.ts';
+import { type ListedMember, markRevoked } from '../commands/members.ts';
 import type { Api } from '../http-api.ts';
 
 export type TabName = 'problems' | 'checks' | 'members' | 'events';
@@ -40,7 +40,7 @@ export class ClusterData {
   readonly gossip = emptySource<GossipStatus>();
   readonly problems = emptySource<ApiProblemPage>();
   readonly checks = emptySource<ListPage<ListedCheck>>();
-  readonly members = emptySource<readonly ApiMember[]>();
+  readonly members = emptySource<readonly ListedMember[]>();
   /** The most recent events, newest first. */
   readonly events = emptySource<readonly HealthEvent[]>();
   readonly #api: Api;
@@ -82,7 +82,7 @@ export class ClusterData {
     };
     const pageOf = (tab: TabName) =>
       tab === this.#tab ? { q: this.#filter, limit: `${rowsMax}`, output: `${outputMax}` } : { limit: '0' };
-    const readMembers = async () => (await api.json('/v1/agent/members')) ?? [];
+    const readMembers = async () => markRevoked((await api.json('/v1/agent/members')) ?? [], api);
     const readEvents = async () =>
       (
         await api.json('/v1/events/search', {

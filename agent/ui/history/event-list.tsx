@@ -157,7 +157,7 @@ function sentenceOf({ Event: event, CheckName }: FoundEvent): ComponentChild[] {
         ? ['An operator removed ', node, '.']
         : ['The agent on ', node, ' was shut down.'];
     case 'node.missing':
-      return [node, ' did not return from its shutdown in time.'];
+      return [node, ' did not return in time.'];
     case 'node.retired':
       return [node, ' was retired.'];
     case 'node.reaped':

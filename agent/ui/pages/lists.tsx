@@ -33,7 +33,7 @@ export function Nodes() {
       keyOf={({ Name }) => Name}
       columns={{
         Status: (node) => <Status status={node.Status} />,
-        Name: ({ Name, Status: status, Since: since }) => (
+        Name: ({ Name, Status: status, Since: since, ShutdownUnconfirmed }) => (
           <>
             <a href={nodeHref(Name)}>{Name}</a>
             {status === 'shutdown' && (
@@ -44,7 +44,7 @@ export function Nodes() {
                     since <When ms={Date.parse(since)} />,{' '}
                   </>
                 )}
-                expected back
+                expected back{ShutdownUnconfirmed && ' (shutdown unconfirmed)'}
               </span>
             )}
           </>

@@ -1,4 +1,5 @@
 import type { ListedNode } from '../../../proto/schema/lists.ts';
+import { shutdownText } from '../../../proto/text/shutdown-text.ts';
 import { kindTitles } from '../../text/report.ts';
 import { useList } from '../data/lists.ts';
 import { FailureStorySection } from '../history/failure.tsx';
@@ -84,7 +85,11 @@ function Summary({ node }: { node: ListedNode }) {
   );
 }
 
-function Absence({ node: { Name, Status: status, Since: since, ExpectedBy } }: { node: ListedNode }) {
+function Absence({
+  node: { Name, Status: status, Since: since, ExpectedBy, ShutdownUnconfirmed },
+}: {
+  node: ListedNode;
+}) {
   const when = since !== '' && (
     <>
       {' '}
@@ -94,12 +99,14 @@ function Absence({ node: { Name, Status: status, Since: since, ExpectedBy } }: {
   if (status === 'missing')
     return (
       <p class="banner bad">
-        {Name} was shut down{when}, and has not returned.
+        {Name} {shutdownText(ShutdownUnconfirmed)}
+        {when}, and has not returned.
       </p>
     );
   return (
     <p class="banner">
-      {Name} was shut down{when}, and is expected back. Otherwise it is reported as missing at{' '}
+      {Name} {shutdownText(ShutdownUnconfirmed)}
+      {when}, and is expected back. Otherwise it is reported as missing at{' '}
       <When ms={Date.parse(ExpectedBy)} isAhead />. If it will not return, run{' '}
       <code>rollcall force-leave {Name}</code>.
     </p>

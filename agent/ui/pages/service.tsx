@@ -1,5 +1,6 @@
 import { consulServiceName } from '../../../proto/schema/constants.ts';
 import type { ListedInstance } from '../../../proto/schema/lists.ts';
+import { shutdownText } from '../../../proto/text/shutdown-text.ts';
 import { useList } from '../data/lists.ts';
 import { AvailabilityHistory } from '../history/history.tsx';
 import { RecordedEvents } from '../history/recorded-events.tsx';
@@ -72,16 +73,14 @@ function AbsentHosts({ service }: { service: string }) {
   if (found === undefined || found.Matching === 0) return null;
   return (
     <ul class="banner">
-      {found.Rows.map(({ Name, Status: status, Since: since }) => (
+      {found.Rows.map(({ Name, Status: status, Since: since, ShutdownUnconfirmed }) => (
         <li key={Name}>
-          Its host <a href={nodeHref(Name)}>{Name}</a> was shut down, and{' '}
+          Its host <a href={nodeHref(Name)}>{Name}</a> {shutdownText(ShutdownUnconfirmed)}, and{' '}
           {status === 'missing' ? 'has not returned' : 'is expected back'}.{' '}
           <Since ms={Date.parse(since)} word="Away for" />
         </li>
       ))}
-      {found.Matching > found.Rows.length && (
-        <li>{found.Matching - found.Rows.length} more are shut down.</li>
-      )}
+      {found.Matching > found.Rows.length && <li>{found.Matching - found.Rows.length} more are away.</li>}
     </ul>
   );
 }

@@ -1,4 +1,4 @@
-/** The endpoints that list and revoke join tokens. */
+/** The endpoints that list and revoke join tokens, and that list revoked hosts. */
 
 import { z } from 'zod';
 import { roles } from '../../enrollment/join-token.ts';
@@ -36,6 +36,10 @@ const revokedHosts = z.object({
 export type ApiRevokedHosts = JsonOf<typeof revokedHosts>;
 
 export const joinTokenOperations = {
+  'GET /v1/enrollment/revoked-members': operation({
+    summary: 'Lists the names of the gossip members whose certificates are revoked. Needs no leader.',
+    answer: z.array(text),
+  }),
   'GET /v1/join-tokens': operation({
     summary:
       'Lists the join tokens, without their secrets. A new host needs a join token for `rollcall enroll`.',

@@ -106,21 +106,26 @@ export function hasParent(catalog: Catalog, { node, check }: Failure): boolean {
  * host with an instance was shut down and no other instance is up. Unlike a failed dependency, such a dependency does
  * not suppress the notifications of its dependents, unless it is in maintenance.
  */
-export function stoppedParents(state: DependencyState, failure: Failure): string[] {
+export function stoppedParents(
+  state: DependencyState,
+  failure: Failure,
+): Array<[name: string, isUnconfirmed: boolean]> {
   const { catalog, absentNodes } = state;
   const isStopped = (name: string) => name !== failure.node && catalog.node(name)?.state === 'left';
-  const names = dependenciesOfFailure(catalog, failure).flatMap(({ node, service }) => {
-    if (isStopped(node)) return `node ${node}`;
-    if (service === '' || node !== '') return [];
-    const hasStoppedHost = [...absentNodes].some(
+  const parents = new Map<string, boolean>();
+  for (const { node, service } of dependenciesOfFailure(catalog, failure)) {
+    if (isStopped(node)) parents.set(`node ${node}`, absentNodes.get(node)?.isUnconfirmed === true);
+    if (service === '' || node !== '') continue;
+    const stopped = [...absentNodes].filter(
       ([name, { services }]) => services.includes(service) && isStopped(name),
     );
-    if (!hasStoppedHost) return [];
+    if (stopped.length === 0) continue;
     const hasInstances = catalog.nodesWithService(service).length > 0;
     const isUp = hasInstances && serviceFailures(state, service, '').length === 0;
-    return isUp ? [] : `service ${service}`;
-  });
-  return [...new Set(names)];
+    const isUnconfirmed = stopped.some(([, host]) => host.isUnconfirmed);
+    if (!isUp) parents.set(`service ${service}`, isUnconfirmed);
+  }
+  return [...parents];
 }
 
 function isInMaintenance(state: DependencyState, node: string, service: string): boolean {

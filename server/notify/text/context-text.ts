@@ -5,6 +5,7 @@
 
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import { durationText } from '../../../proto/text/duration.ts';
+import { shutdownText } from '../../../proto/text/shutdown-text.ts';
 import type { Catalog } from '../../catalog/catalog.ts';
 import { metaPair } from '../../catalog/lookups.ts';
 import { nodeDependenciesKey, stoppedParents } from '../../fsm/problems/dependencies.ts';
@@ -72,16 +73,19 @@ function explainingParents(
 
 const pausedLines = {
   deregistered: 'The check is not registered at the moment',
-  left: 'Its node was shut down',
   pending: 'The check has no new result yet',
 };
 
 /** Returns the additional context lines for a notification about a single problem. `wallMs` is in Unix milliseconds. */
 export function problemLines(state: Readonly<State>, problem: Problem, wallMs: number): string[] {
   const { catalog, problems } = state;
-  const lines = stoppedParents(state, problem).map((name) => `Depends on ${name}, which was shut down`);
+  const lines = stoppedParents(state, problem).map(
+    ([name, isUnconfirmed]) => `Depends on ${name}, which ${shutdownText(isUnconfirmed)}`,
+  );
   if (problem.ended !== null) return lines;
-  if (problem.paused !== '') lines.push(pausedLines[problem.paused]);
+  if (problem.paused === 'left')
+    lines.push(`Its node ${shutdownText(state.absentNodes.get(problem.node)?.isUnconfirmed)}`);
+  else if (problem.paused !== '') lines.push(pausedLines[problem.paused]);
   if (problem.kind === 'check' && problem.service === '') {
     // Name the services that this node check takes down, because they get no notification of their own and would not be
     // mentioned anywhere else. A service that was down before has another cause.

@@ -71,6 +71,18 @@ export const enrollmentMethods = defineMethods(enrollmentRpc, {
       return { Revoked: revoked, RevokedCount: revokedCount, Servers: servers };
     },
   },
+  'GET /v1/enrollment/revoked-members': {
+    runsOn: 'any',
+    idempotency: 'read',
+    handle: (_, { context, consensus, caller }) => {
+      const { revokedNames } = consensus.fsm.state;
+      const access = caller.access();
+      return context.gossip
+        .members()
+        .filter(({ name }) => revokedNames.has(name) && access.allows('node:read', name))
+        .map(({ name }) => name);
+    },
+  },
   'GET /v1/enrollment/services': {
     ...leaderRead,
     handle: (_, { consensus }) =>

@@ -25,7 +25,7 @@ class Cluster {
   }
 
   /** The `KeyRotation` of a new agent. */
-  agent(isEnrolled = false): KeyRotation {
+  agent(isEnrolled = false, allowsGossipMembers = false): KeyRotation {
     return new KeyRotation({
       clock: this.clock,
       random: new SeededRandom('keys'),
@@ -34,9 +34,9 @@ class Cluster {
         [...new Set([...this.rings.keys(), ...this.failed, ...this.left])].map((name) => ({
           name,
           state: this.failed.has(name) ? 'failed' : this.left.has(name) ? 'left' : 'alive',
-          tags: (name === 'consul' ? {} : { rc_gossip: '1' }) as Record<string, string>,
         })),
       isEnrolled,
+      allowsGossipMembers,
       saved: {
         read: () => this.stored.value,
         write: (value) => {
@@ -138,7 +138,7 @@ test('a member that was shut down is named, because it will be locked out', asyn
   await cluster.clock.settleFor(0);
   expect(cluster.rotation.status()).toMatchObject({
     state: 'done',
-    reason: expect.stringContaining('Locked out: c.'),
+    reason: expect.stringContaining('Locked out: c. Do not give the key to a stolen or unknown host.'),
   });
 });
 
@@ -158,7 +158,7 @@ test('an enrolled cluster waits for a leader, but not for failed hosts, and name
   await cluster.clock.settleFor(2_000);
   expect(cluster.rotation.status()).toMatchObject({
     state: 'done',
-    reason: expect.stringMatching(/^Down, unreachable or removed: s3, web\..* Locked out: consul\./),
+    reason: expect.stringMatching(/^Without the new key: s3, web, consul\..* do not give them the key\.$/),
   });
 });
 
@@ -260,3 +260,15 @@ test('a rotation needs responses from all members and a common primary key', asy
   await expect(silent.rotation.abort()).rejects.toThrow('no key rotation to abort');
   expect(() => silent.rotation.resume()).toThrow('no key rotation to resume');
 });
+
+test.each([true, false])(
+  'an enrolled cluster explains how to set the key by hand only with allow_gossip_members (%s)',
+  async (isAllowed) => {
+    const cluster = new Cluster(['s1']);
+    cluster.failed.add('consul');
+    const rotation = cluster.agent(true, isAllowed);
+    await rotation.start(target);
+    await cluster.clock.settleFor(2_000);
+    expect(rotation.status().reason.includes('set the key')).toBe(isAllowed);
+  },
+);

@@ -40,7 +40,7 @@ test.each([
 
 test('the output of a host that was shut down is marked as old', () => {
   expect(outputOf(problem({ Paused: 'left', Output: 'full' }))).toBe(
-    'No result since the last shutdown of the agent. Last output: full',
+    'No result since the agent last stopped. Last output: full',
   );
 });
 

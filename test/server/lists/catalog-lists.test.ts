@@ -182,6 +182,13 @@ test('a host that was shut down is listed with its metadata until it is retired,
   expect(rows()).toEqual([]);
 });
 
+test.each([true, undefined])('the list says whether a shutdown is unconfirmed (%s)', (isUnconfirmed) => {
+  const { harness, read } = cluster();
+  harness.alive('db-1');
+  harness.commit({ kind: 'node.left', v: 1, node: 'db-1', life: 1, cause: 'leave', isUnconfirmed });
+  expect(read(listNodes, { node: 'db-1' }).Rows[0]!.ShutdownUnconfirmed).toBe(isUnconfirmed);
+});
+
 /** Adds a host with an agent and one service. Its function `shutDown` stops the agent. */
 function addHost(
   { harness }: ReturnType<typeof cluster>,

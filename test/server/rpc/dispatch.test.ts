@@ -136,6 +136,7 @@ const table: { [M in RpcMethod]: [allowed: Who[], params: ParamsOf<M>] } = {
     { filter, text: '', after: 0, before: null, limit: 1 },
   ],
   'joinToken.create': [managers, { ...joinTokenOf('join'), ttlMs: 1_000 }],
+  'GET /v1/enrollment/revoked-members': [validTokens, forwarded()],
   'GET /v1/enrollment/services': [managers, forwarded()],
   'PUT /v1/enrollment/services/{node}': [managers, forwarded('service=shop', node)],
   'GET /v1/join-tokens': [managers, forwarded()],

@@ -75,3 +75,15 @@ test('members names the hosts of each version, and says that the upgrade is not 
     /^The upgrade is not finalized: .* in 1 h 30 min, or at once by `rollcall operator finalize-upgrade`.\n$/,
   );
 });
+
+test('a revoked host that still gossips is marked', async () => {
+  const routes = {
+    'GET /v1/agent/members': { body: members },
+    'GET /v1/enrollment/revoked-members': { body: ['server-1'] },
+  };
+  const { out, error } = await ask(routes, ['members']);
+  expect(out).toMatch(/^server-1 .* alive +revoked /m);
+  expect(error).toContain('still in gossip: server-1.');
+  const listed = JSON.parse((await ask(routes, ['members', '--format', 'json'])).out);
+  expect(listed).toEqual([{ ...members[1], Revoked: true }, members[0], members[2]]);
+});

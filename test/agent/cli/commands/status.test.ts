@@ -51,8 +51,11 @@ test('without a leader, status shows the servers and no counts, and fails', asyn
   expect([code, error]).toEqual([1, expect.stringContaining('`rollcall doctor` shows the cause')]);
 });
 
-test('status and problems name a host that is expected back', async () => {
-  const Rows = [{ Name: 'web-2', Status: 'shutdown', Since: '', ExpectedBy: '' }];
+test.each([
+  ['was shut down', undefined],
+  ['was reported as shut down (unconfirmed)', true],
+])('status and problems name a host that %s', async (text, ShutdownUnconfirmed) => {
+  const Rows = [{ Name: 'web-2', Status: 'shutdown', Since: '', ExpectedBy: '', ShutdownUnconfirmed }];
   const answers = {
     ...cluster('s1', 'alive'),
     'GET /v1/lists/nodes': {
@@ -63,6 +66,6 @@ test('status and problems name a host that is expected back', async () => {
   };
   const { out } = await ask(answers, ['status']);
   expect(out).toMatch(/^Hosts +1: 1 shut down$/m);
-  expect(out).toContain('web-2 was shut down and is expected back');
-  expect((await ask(answers, ['problems'])).out).toContain('web-2 was shut down and is expected back');
+  expect(out).toContain(`web-2 ${text} and is expected back`);
+  expect((await ask(answers, ['problems'])).out).toContain(`web-2 ${text} and is expected back`);
 });

@@ -155,14 +155,14 @@ test('a route for services gets the service, although another route escalates th
   ]);
 });
 
-function withStoppedParent(parent: object, isInMaintenance: boolean): Scenario {
+function withStoppedParent(parent: object, isInMaintenance: boolean, isUnconfirmed = false): Scenario {
   const run = new Scenario();
   const definition = withLabels({ dependsOn: [{ node: '', service: '', check: '', ...parent }] });
   run.check('app', { definition });
   run.record({ kind: 'service.put', service: serviceOf('postgres') }, 'db');
   run.check('tcp', {}, 'db');
   if (isInMaintenance) run.check('_node_maintenance', { status: 'critical', type: 'maintenance' }, 'db');
-  run.write({ kind: 'node.left', v: 1, node: 'db', life: 1, cause: 'leave' });
+  run.write({ kind: 'node.left', v: 1, node: 'db', life: 1, cause: 'leave', isUnconfirmed });
   run.check('app', { definition, status: 'critical' });
   run.seconds(isInMaintenance ? 1_200 : 10);
   return run;
@@ -186,5 +186,8 @@ test.each([
 ])('a notification names the parent %j that was shut down without maintenance', (parent, name) => {
   expect(withStoppedParent(parent, false).sent).toMatchObject([
     { context: `Depends on ${name}, which was shut down` },
+  ]);
+  expect(withStoppedParent(parent, false, true).sent).toMatchObject([
+    { context: `Depends on ${name}, which was reported as shut down (unconfirmed)` },
   ]);
 });
