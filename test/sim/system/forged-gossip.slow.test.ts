@@ -503,3 +503,14 @@ test('a real copy is notified although the original stops at once, and the warni
   });
   expect(told()).toEqual(['firing']);
 });
+
+test('a forged event and a failed call do not cause _agent_sync on a healthy server', async () => {
+  const { system, settle, tell, events } = await startCluster({ servers: 3 });
+  tell(checkFailure('s2'));
+  await settle(48_000);
+  const repair = system.cut([system.leader!], [system.servers[1]!], { traffic: ['rpc'] });
+  await settle(15_000);
+  repair();
+  await settle(10_000);
+  expect((await events('check.added')).map(({ Check }) => Check)).not.toContain('_agent_sync');
+});
