@@ -215,13 +215,22 @@ export class PeerConnection {
   }
 
   async #connectTo(address: Endpoint): Promise<RpcConnection> {
-    const connection = await connectRpc(address, this.#host, { signal: this.#abort.signal });
+    const wrongPeer = (id: string) =>
+      new ExpectedError(
+        'CONNECTION_LOST',
+        `rpc error: ${address.host}:${address.port} is server ${id}, not ${this.#id}`,
+      );
+    // Gossip can announce any id at the address of a real server. If the handshake were completed, that server would replace its
+    // working connection to this server with the new one.
+    const admit = async (id: string, nonce: string) => {
+      if (id !== this.#id) throw wrongPeer(id);
+      await this.#host.admit?.(id, nonce);
+    };
+    const connection = await connectRpc(address, { ...this.#host, admit }, { signal: this.#abort.signal });
+    // `admit` is not called for a peer that says that it is a client agent.
     if (connection.peer.nodeId === this.#id) return connection;
     void connection.close();
-    throw new ExpectedError(
-      'CONNECTION_LOST',
-      `rpc error: ${address.host}:${address.port} is server ${connection.peer.nodeId}, not ${this.#id}`,
-    );
+    throw wrongPeer(connection.peer.nodeId);
   }
 
   #dialLater(): void {

@@ -226,3 +226,14 @@ test('calls to invented server ids leave room for a real server', async () => {
   await clock.settleFor(1_000);
   expect(a.peerConnections.isConnected('b')).toBe(true);
 });
+
+test('an invented server at the address of a real one does not break the connection to the real one', async () => {
+  const { clock, a, b } = await pair();
+  a.peerConnections.setAddress('b', at('b'));
+  await clock.settleFor(1_000);
+  a.peerConnections.setAddress('invented', at('b'));
+  for (let step = 0; step < 100; step++) {
+    await clock.settleFor(10);
+    expect(b.peerConnections.connected()).toEqual(['a']);
+  }
+});
