@@ -19,7 +19,13 @@ const problem = (node: string, status: string, isStarting = false) =>
 
 test('tiles follow the problems; targets are only counted; groups with problems are first', () => {
   const [a, b] = [{ meta: { rack: 'a' } }, { meta: { rack: 'b' } }];
-  const absence = { status: 'shutdown', sinceWallMs: 0, dueWallMs: 1, services: [], isUnconfirmed: false } as const;
+  const absence = {
+    status: 'shutdown',
+    sinceWallMs: 0,
+    dueWallMs: 1,
+    services: [],
+    isUnconfirmed: false,
+  } as const;
   const nodes = [
     host('new', a, 'critical'),
     { ...host('off', { ...a, state: 'left' }), absence },
