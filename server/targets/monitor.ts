@@ -84,11 +84,14 @@ export class TargetMonitor {
   }
 
   #noteRefusals({ node, results }: ParamsOf<'targets.report'>): void {
-    const { fleet, agentTargets, catalog } = this.#leader.state();
-    for (const { target, revision, status } of results) {
+    const { fleet, agentTargets, targetAgents, catalog } = this.#leader.state();
+    for (const result of results) {
+      const { target, check, revision, status } = result;
       const isCurrent =
         agentTargets.get(node)?.has(target) && fleet.targets.get(target)?.revision === revision;
       if (!isCurrent || status === 'pending') continue;
+      if (catalog.check(target, check) !== undefined)
+        this.#reports.noteResult(node, result, targetAgents.get(target) ?? []);
       const isRefused = ({ id }: CheckRow) =>
         this.#reports.resultOf(node, target, id, revision)?.status === 'refused';
       this.#reports.noteRefusal(target, revision, node, catalog.checksOf(target).some(isRefused));

@@ -33,6 +33,8 @@ interface Reporter {
 interface Refusals {
   readonly revision: number;
   readonly agents: Set<string>;
+  /** For each assigned agent, the ids of the checks that the agent has run since the first refusal. */
+  readonly checksRun: Map<string, Set<string>>;
   /** The value of `refusalChanges` after the last change of `agents`. */
   readonly change: number;
 }
@@ -42,7 +44,7 @@ export class Reports {
   readonly #silent = new Set<string>();
   /**
    * For each target (a host or URL to check), the agents that have refused to run one of its checks. An agent stays
-   * listed after another agent has replaced it.
+   * listed after another agent has replaced it, until `noteResult` finds the refusal outdated.
    */
   readonly #refusals = new Map<string, Refusals>();
   /** Counter that rises whenever an agent starts or stops refusing to run a check that it was assigned. */
@@ -81,7 +83,31 @@ export class Reports {
     if (agents.has(node) === isRefusing || (isRefusing && agents.size >= refusalsMax)) return;
     if (!agents.delete(node)) agents.add(node);
     this.refusalChanges += 1;
-    this.#refusals.set(target, { revision, agents, change: this.refusalChanges });
+    const known = this.#refusals.get(target);
+    const checksRun = known?.revision === revision ? known.checksRun : new Map();
+    this.#refusals.set(target, { revision, agents, checksRun, change: this.refusalChanges });
+  }
+
+  /**
+   * Forgets the refusals of replaced agents when `node`, one of the `assigned` agents, refuses a check that it could run
+   * before. That is a new fault. The earlier refusals may be due to an outage that has ended, so the leader must try
+   * those agents again before it counts the fault as a failure of the target.
+   */
+  noteResult(
+    node: string,
+    { target, check, revision, status }: TargetResult,
+    assigned: readonly string[],
+  ): void {
+    const known = this.#refusals.get(target);
+    if (known?.revision !== revision || status === 'pending' || status === 'stale') return;
+    for (const name of known.checksRun.keys()) if (!assigned.includes(name)) known.checksRun.delete(name);
+    const checks = known.checksRun.get(node) ?? new Set();
+    if (status !== 'refused') known.checksRun.set(node, checks.add(check));
+    else if (checks.delete(check)) {
+      const agents = new Set(assigned.filter((name) => known.agents.has(name)));
+      this.refusalChanges += 1;
+      this.#refusals.set(target, { ...known, agents, change: this.refusalChanges });
+    }
   }
 
   refusing(target: string, revision: number): ReadonlySet<string> {

@@ -84,3 +84,19 @@ test('a privilege that all agents lack is not a failure of the target', async ()
   const { run } = await passingTarget(3);
   expect(await run(30, () => [3, 'UNKNOWN: Operation not permitted'])).toEqual(['stale']);
 });
+
+test.each([
+  [4, 30],
+  [6, 2],
+  [20, 30],
+])(
+  'the leader tries %i agents again that said UNKNOWN in an earlier outage of %i s',
+  async (agents, seconds) => {
+    const { run, state } = await passingTarget(agents);
+    await run(seconds, () => unknown);
+    await run(10, () => ok);
+    const assigned = state.targetAgents.get('ntp')!;
+    expect(await run(30, (node) => (assigned.includes(node) ? unknown : ok))).toEqual([]);
+    expect(await run(40, () => unknown)).toEqual(['critical']);
+  },
+);
