@@ -17,6 +17,7 @@ import { fingerprintOf, recordOf, restoreState, type SavedCheck } from './saved-
 import { type CheckSchedule, scheduleOf, staleAtMs } from './schedule.ts';
 import type { SharedTimers } from './shared-timers.ts';
 import {
+  acceptsInconclusive,
   applyResult,
   type CheckState,
   correctStatus,
@@ -25,6 +26,7 @@ import {
   markStale,
   type Now,
   type ResultStatus,
+  renewResult,
   type StatusThresholds,
 } from './status-machine.ts';
 import { type SavedTtl, TtlDeadline } from './ttl-deadline.ts';
@@ -131,7 +133,8 @@ export class ScheduledCheck {
   restore(saved: SavedCheck, afterRestart: boolean): void {
     this.#state = restoreState(saved, saved.fingerprint === this.fingerprint, this.#now());
     for (const [key, value] of saved.memory ?? []) this.#memory.set(key, value);
-    this.#ttl = this.#newTtl(saved.ttl);
+    // A new definition takes over from a running check, but loses no report.
+    this.#ttl = this.#newTtl(afterRestart ? saved.ttl : saved.ttl && { ...saved.ttl, keptRunning: false });
     this.#isRestarting = afterRestart;
     this.#restored = afterRestart && saved.resultWallMs !== null;
   }
@@ -191,7 +194,7 @@ export class ScheduledCheck {
   save(): SavedCheck {
     const record = recordOf(this.#state, this.#now().nowMs);
     const saved = withKeys(record, { id: this.definition.id, fingerprint: this.fingerprint });
-    if (this.#ttl !== null) return withKeys(saved, { ttl: this.#ttl.save(this.#now()) });
+    if (this.#ttl !== null) return withKeys(saved, { ttl: this.#ttl.save(this.#now(), !this.#stopped) });
     return this.#memory.size === 0 ? saved : withKeys(saved, { memory: [...this.#memory] });
   }
 
@@ -206,9 +209,9 @@ export class ScheduledCheck {
       this.#host.onRun(report);
       return;
     }
-    // An inconclusive result, such as the first reading of a rate, must not make a failing check pass. A pending check
-    // does accept such a result. Otherwise its service would stay out of service discovery for a whole interval.
-    if (!isInconclusive || ['pending', 'passing'].includes(this.#state.status)) {
+    if (isInconclusive && !acceptsInconclusive(this.#state)) {
+      this.#state = renewResult(this.#state, this.#now());
+    } else {
       this.#apply(
         this.definition,
         status,

@@ -104,6 +104,20 @@ function nextStatus({ status, result, successes, failures }: CheckState, thresho
   return status === 'passing' && failures >= thresholds.failuresBeforeWarning ? 'warning' : status;
 }
 
+/**
+ * Whether an inconclusive result, such as the first reading of a rate, may be applied. Such a result must not end a
+ * failure. A pending check accepts the result, or its service would stay out of service discovery for a whole interval.
+ */
+export function acceptsInconclusive({ status, result }: CheckState): boolean {
+  return status === 'pending' || (status === 'stale' ? result : status) === 'passing';
+}
+
+/** Keeps the newest result current after an inconclusive run. A check that still runs must not become stale. */
+export function renewResult(state: CheckState, now: Now): CheckState {
+  if (state.resultAtMs === null || state.status === 'stale') return state;
+  return { ...state, resultAtMs: now.nowMs, resultWallMs: now.wallMs };
+}
+
 /** Marks a check as stale because its newest result is too old. A check without any result stays pending. */
 export function markStale(state: CheckState, now: Now): CheckState {
   if (state.status === 'pending' || state.status === 'stale') return state;

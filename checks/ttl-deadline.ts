@@ -13,6 +13,8 @@ export interface SavedTtl {
   readonly ageMs: number;
   /** The rest of a grace time that has begun. Repeated restarts share one grace time, so that the check does expire. */
   readonly graceLeftMs?: number;
+  /** Whether the check kept running after this save. An agent that starts with such a state has crashed. */
+  readonly keptRunning?: boolean;
 }
 
 export class TtlDeadline {
@@ -29,11 +31,7 @@ export class TtlDeadline {
     this.#reportedAtMs = nowMs - (saved?.ageMs ?? 0);
     if (saved === undefined) return;
     this.#stop = { lengthMs: Math.max(0, wallMs - saved.savedWallMs), wallOffsetMs: wallMs - nowMs };
-    const graceMs = Math.min(ttlMs, saved.graceLeftMs ?? ttlGraceMsMax);
-    const leftAtStopMs = ttlMs - saved.ageMs;
-    const hasPassed = leftAtStopMs <= this.#stop.lengthMs;
-    // Shortly before the deadline, the program gets back only the time in which it could not report.
-    this.#graceEndMs = nowMs + (hasPassed ? graceMs : Math.min(graceMs, leftAtStopMs));
+    this.#graceEndMs = nowMs + graceMsOf(ttlMs, saved, this.#stop.lengthMs);
   }
 
   recordReport(nowMs: number): void {
@@ -46,8 +44,8 @@ export class TtlDeadline {
     return Math.max(this.#graceEndMs, this.#beginMs(now) + this.#ttlMs);
   }
 
-  save(now: Now): SavedTtl {
-    const saved = { savedWallMs: now.wallMs, ageMs: now.nowMs - this.#beginMs(now) };
+  save(now: Now, keptRunning: boolean): SavedTtl {
+    const saved = { savedWallMs: now.wallMs, ageMs: now.nowMs - this.#beginMs(now), keptRunning };
     const graceLeftMs = this.#graceEndMs - now.nowMs;
     return saved.ageMs >= this.#ttlMs && graceLeftMs > 0 ? { ...saved, graceLeftMs } : saved;
   }
@@ -58,4 +56,19 @@ export class TtlDeadline {
     const setBackMs = Math.max(0, wallOffsetMs - (wallMs - nowMs));
     return this.#reportedAtMs - Math.max(0, lengthMs - setBackMs);
   }
+}
+
+/** Returns for how long a check cannot expire after it was restored from a state that is `sinceSaveMs` old. */
+function graceMsOf(
+  ttlMs: number,
+  { ageMs, graceLeftMs, keptRunning }: SavedTtl,
+  sinceSaveMs: number,
+): number {
+  const graceMs = Math.min(ttlMs, graceLeftMs ?? ttlGraceMsMax);
+  // A crash can lose the newest reports, so the saved deadline may be too early. The time of the crash is unknown, so a
+  // grace time that has begun runs on. Otherwise the check would never expire in a crash loop.
+  if (keptRunning) return graceLeftMs === undefined ? graceMs : graceMs - sinceSaveMs;
+  const leftAtStopMs = ttlMs - ageMs;
+  // Shortly before the deadline, the program gets back only the time in which it could not report.
+  return leftAtStopMs <= sinceSaveMs ? graceMs : Math.min(graceMs, leftAtStopMs);
 }

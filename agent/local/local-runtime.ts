@@ -206,6 +206,8 @@ export class LocalRuntime {
       ({ file }) => `${file} was damaged and is not used.${adviceByFile[basename(file)] ?? ''}`,
     );
     if (losses.length > 0) this.services.agentChecks.report('data', losses.join('\n'), 'warning');
+    // Save that the TTL checks run again, and which grace times have begun, in case the agent crashes soon.
+    if (this.#states.read()?.some(({ ttl }) => ttl !== undefined)) this.#saveSoon();
     void every({ clock: this.#clock, signal: this.#stopping.signal, intervalMs: saveMs }, () => this.#save());
   }
 

@@ -57,7 +57,10 @@ export interface LocalServicesPorts {
   isOutage(): Promise<boolean>;
   /** Called before a service is removed because of `deregister_critical_service_after`. */
   onServiceRemoved(serviceId: string, checkId: string, criticalMs: number): void;
-  /** Called after a report for a TTL check. `pauseMs` is the time since its last result; Infinity for the first report. */
+  /**
+   * Called after a report for a TTL check. `pauseMs` is the time since its last result; Infinity for the first result
+   * since the agent started.
+   */
   onTtlReport?(pauseMs: number): void;
   /** Resolves the token of an alias check to its permissions. Undefined while access control is off. */
   readonly accessOf?: AliasAccessHost['accessOf'] | undefined;
@@ -322,7 +325,8 @@ export class LocalServices {
     const definition = this.#ports.registrations.check(id);
     if (definition === undefined) return 'unknown';
     if (definition.spec.type !== 'ttl') return 'not a TTL check';
-    const lastWallMs = this.#runner.view(id)?.resultWallMs ?? Number.NEGATIVE_INFINITY;
+    const before = this.#runner.view(id);
+    const lastWallMs = (before?.restored ? null : before?.resultWallMs) ?? Number.NEGATIVE_INFINITY;
     this.#runner.setStatus(id, status, output, 'ttl');
     this.#ports.onTtlReport?.(Math.abs(this.#ports.clock.wallMs() - lastWallMs));
     return 'updated';

@@ -103,7 +103,7 @@ export function reconcileCheckStates(
     const counts = { result: null, successes: 0, failures: 0, statusForMs: 0 };
     // Only a report gives a TTL check another status than critical, so a report has arrived since the state was saved.
     const report = state.ttl &&
-      status !== 'critical' && { ttl: { savedWallMs: state.ttl.savedWallMs, ageMs: 0 } };
+      status !== 'critical' && { ttl: { savedWallMs: state.ttl.savedWallMs, ageMs: 0, keptRunning: true } };
     return { ...state, status, output, ...counts, ...report };
   });
 }

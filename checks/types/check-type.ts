@@ -20,7 +20,7 @@ export interface CheckResult {
   readonly output: string;
   /**
    * Whether the run could not judge the health yet, such as on the first reading of a rate. Such a result does not make
-   * a failing check recover.
+   * a failing check recover, but keeps the check from becoming stale.
    */
   readonly isInconclusive?: boolean;
   /**

@@ -1,7 +1,7 @@
 /** Checks the difference between the wall clocks of this host and of the leader. */
 import { messageOf } from '../../proto/errors.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
-import { type CheckType, critical, warning } from './check-type.ts';
+import { type CheckType, critical, passing } from './check-type.ts';
 import { compareToThresholds, metric } from './thresholds.ts';
 
 export interface ClockOffset {
@@ -22,7 +22,7 @@ export function clockCheck(leader: LeaderClock): CheckType<SpecOf<'clock'>> {
       try {
         const measured = await leader.measure(timeoutMs);
         if (measured === null)
-          return warning('Clock: not compared, because no leader has answered', { isInconclusive: true });
+          return passing('Clock: not compared, because no leader has answered', { isInconclusive: true });
         const { offsetMs, certainMs } = measured;
         const thresholds = { warning: warningMs, critical: criticalMs };
         const differenceMs = Math.abs(offsetMs);

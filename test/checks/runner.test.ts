@@ -93,6 +93,19 @@ test('an inconclusive result makes a new check passing, but ends no failure', as
   expect(changeTexts()).toEqual(['web: pending → passing (check)', 'web: passing → critical (check)']);
 });
 
+test.each(['passing', 'warning', 'critical'] as const)(
+  'a %s check does not become stale while its results are inconclusive',
+  async (status) => {
+    const { clock, checkTypes, runner, changeTexts } = host();
+    checkTypes.status = status;
+    runner.put(every10s());
+    await clock.settleFor(15_000);
+    Object.assign(checkTypes, { status: 'passing', isInconclusive: true });
+    await clock.settleFor(600_000);
+    expect(changeTexts()).toEqual([`web: pending → ${status} (check)`]);
+  },
+);
+
 test('a run that takes longer than its interval does not overlap with the next one', async () => {
   const { clock, checkTypes, runner } = host();
   checkTypes.tookMs = 25_000;

@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
+  acceptsInconclusive,
   applyResult,
   type CheckState,
   immediate,
@@ -168,4 +169,10 @@ test('fewer than failures_before_critical failures never make a passing check cr
       }
     }),
   );
+});
+
+test('a stale check accepts an inconclusive result only if its last result was passing', () => {
+  const stale = initialState(at(0), 'stale');
+  expect(acceptsInconclusive({ ...stale, result: 'passing' })).toBe(true);
+  expect(acceptsInconclusive({ ...stale, result: 'critical' })).toBe(false);
 });

@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest';
 import type { AgentConfig } from '../../../agent/config/agent-config.ts';
 import { LocalRuntime } from '../../../agent/local/local-runtime.ts';
+import type { Clock } from '../../../proto/host.ts';
 import { writeFileAtomically } from '../../../proto/store/atomic-file.ts';
 import type { DataFolder } from '../../../proto/store/data-dir.ts';
 import { withChecksum } from '../../../proto/store/json-checksum.ts';
@@ -29,10 +30,17 @@ class Host {
   readonly lines: string[] = [];
   runtime!: LocalRuntime;
   #starts = 0;
+  #crashes = 0;
 
   async start(files = checks): Promise<void> {
     const line = (text: string) => void this.lines.push(text);
-    const { clock, kinds, disk } = this;
+    const { kinds, disk } = this;
+    const crashes = this.#crashes;
+    const clock: Clock = {
+      nowMs: () => this.clock.nowMs(),
+      wallMs: () => this.clock.wallMs(),
+      after: (ms, run) => this.clock.after(ms, () => crashes === this.#crashes && run()),
+    };
     this.#starts += 1;
     const opening = LocalRuntime.open({
       config,
@@ -43,9 +51,15 @@ class Host {
       random: new SeededRandom(`start ${this.#starts}`),
       logger: { debug: line, info: line, warn: line, error: line },
     });
-    await clock.settleFor(1_000);
+    await this.clock.settleFor(1_000);
     this.runtime = await opening;
     this.runtime.start({ ...config, checks: files });
+  }
+
+  /** Crashes the disk, and ends the timers of the agent so that the agent saves nothing more. */
+  crash(): void {
+    this.#crashes += 1;
+    this.disk.crash('all');
   }
 
   /** The servers acknowledge all records. */
@@ -244,3 +258,32 @@ test('the deadline from a rare TTL report survives a crash just after the report
   await host.clock.settleFor(2_000);
   expect(host.row('job')!.status).toBe('critical');
 });
+
+/** Plays steps such as `report, 20, crash, start`, in which a number is a time in seconds. Returns the status at the end. */
+async function ttlStatusAfter(ttl: string, steps: string): Promise<string> {
+  const host = new Host();
+  for (const step of `start, ${steps}`.split(', ')) {
+    if (step === 'start') await host.start([define({ id: 'job', ttl })]);
+    else if (step === 'report') host.runtime.services.updateTtl('job', 'passing', '');
+    else if (step === 'crash') host.crash();
+    else await host.clock.settleFor(Number(step) * 1_000);
+  }
+  return host.row('job')!.status;
+}
+
+test.each([
+  ['30s', '11, report, 20, report, 1, crash, 2, start, 25', 'passing'],
+  ['30s', '11, report, 20, report, 1, crash, 2, start, 31', 'critical'],
+  ['10s', 'report, 1, crash, 12, start, 5, report, 5, report, 1, crash, start, 7', 'passing'],
+  ['150s', 'report, 20, crash, start, 130', 'critical'],
+])('a check with a TTL of %s, after %s, is %s', async (ttl, steps, status) => {
+  expect(await ttlStatusAfter(ttl, steps)).toBe(status);
+});
+
+test.each([4, 19])(
+  'a TTL check expires although the agent crashes %i s after each start',
+  async (seconds) => {
+    const loop = `, crash, start, ${seconds}`.repeat(80 / (seconds + 1));
+    expect(await ttlStatusAfter('30s', `report, 1${loop}`)).toBe('critical');
+  },
+);

@@ -115,7 +115,7 @@ test.each([
   [120, 'passing', 'Clock: 120.0 ms ahead of the leader'],
   [-700, 'warning', 'Clock: 700.0 ms behind the leader'],
   [90_000, 'critical', 'Clock: 90000.0 ms ahead of the leader'],
-  [null, 'warning', 'Clock: not compared, because no leader has answered'],
+  [null, 'passing', 'Clock: not compared, because no leader has answered'],
 ])('clock: %d ms is %s', async (offset, status, output) => {
   const measure = async () => (offset === null ? null : { offsetMs: offset, certainMs: Math.abs(offset) });
   const result = await clockCheck({ measure }).run(spec({ clock: true }), context());
