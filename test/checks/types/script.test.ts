@@ -91,6 +91,7 @@ test.each([
 });
 
 test('performance data after a tree of results, as in Monitoring Plugins 3.0.3, is parsed', async () => {
+  // This output is written by hand.
   const result = await run(`printf '%s\\n' '[OK] - ok=1' '\t\\_[OK] - 127.0.0.1' "|'127.0.0.1rta'=0.5s;;;"`);
   expect(result.metrics).toMatchObject([{ name: '127.0.0.1rta', value: 0.5 }]);
 });

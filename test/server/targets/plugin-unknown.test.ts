@@ -1,4 +1,4 @@
-/** A plugin's UNKNOWN on its way from the script to the catalog, in virtual time. The plugin's answers are written by hand. */
+/** A plugin's UNKNOWN on its way from the script to the catalog, in virtual time. */
 import { expect, onTestFinished, test } from 'vitest';
 import { TargetChecks } from '../../../agent/fleet/target-checks.ts';
 import { scriptCheck } from '../../../checks/types/script.ts';
@@ -9,8 +9,9 @@ import { VirtualClock } from '../../sim/machine/clock.ts';
 import { FsmHarness } from '../fsm-harness.ts';
 
 type Answer = readonly [exitCode: number, output: string];
-const ok: Answer = [0, 'NTP OK'];
-const unknown: Answer = [3, 'NTP UNKNOWN: Offset unknown'];
+// Recorded from check_ntp_time 2.4.0 of Debian 13. The other answers in this file are written by hand.
+const ok: Answer = [0, 'NTP OK: Offset 2.62260437e-06 secs|offset=0.000003s;60.000000;120.000000;\n'];
+const unknown: Answer = [3, 'NTP UNKNOWN: Offset unknown|\n'];
 
 async function passingTarget(agentCount: number) {
   const [clock, harness, term] = [new VirtualClock(), new FsmHarness(), new AbortController()];
