@@ -1,4 +1,4 @@
-/** A plugin's UNKNOWN on its way from the script to the catalog, in virtual time. The plugin's answers are written by hand. */
+/** A plugin's UNKNOWN on its way from the script to the catalog, in virtual time. */
 import { expect, onTestFinished, test } from 'vitest';
 import { TargetChecks } from '../../../agent/fleet/target-checks.ts';
 import { scriptCheck } from '../../../checks/types/script.ts';
@@ -9,8 +9,9 @@ import { VirtualClock } from '../../sim/machine/clock.ts';
 import { FsmHarness } from '../fsm-harness.ts';
 
 type Answer = readonly [exitCode: number, output: string];
-const ok: Answer = [0, 'NTP OK'];
-const unknown: Answer = [3, 'NTP UNKNOWN: Offset unknown'];
+// Recorded from check_ntp_time 2.4.0 of Debian 13. The other answers in this file are written by hand.
+const ok: Answer = [0, 'NTP OK: Offset 2.62260437e-06 secs|offset=0.000003s;60.000000;120.000000;\n'];
+const unknown: Answer = [3, 'NTP UNKNOWN: Offset unknown|\n'];
 
 async function passingTarget(agentCount: number) {
   const [clock, harness, term] = [new VirtualClock(), new FsmHarness(), new AbortController()];
@@ -84,3 +85,19 @@ test('a privilege that all agents lack is not a failure of the target', async ()
   const { run } = await passingTarget(3);
   expect(await run(30, () => [3, 'UNKNOWN: Operation not permitted'])).toEqual(['stale']);
 });
+
+test.each([
+  [4, 30],
+  [6, 2],
+  [20, 30],
+])(
+  'the leader tries %i agents again that said UNKNOWN in an earlier outage of %i s',
+  async (agents, seconds) => {
+    const { run, state } = await passingTarget(agents);
+    await run(seconds, () => unknown);
+    await run(10, () => ok);
+    const assigned = state.targetAgents.get('ntp')!;
+    expect(await run(30, (node) => (assigned.includes(node) ? unknown : ok))).toEqual([]);
+    expect(await run(40, () => unknown)).toEqual(['critical']);
+  },
+);
