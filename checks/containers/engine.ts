@@ -19,6 +19,7 @@ import {
 
 /** Maximum size of a response from Docker or Podman. This is enough for a list of about 5,000 containers. */
 const responseBytesMax = 16_777_216;
+const attemptsMax = 3;
 /** For how long a boot excuses what does not run. One unit that hangs keeps systemd in the state `starting` for ever. */
 const bootMsMax = 180_000;
 /** After this time, the stream of events is closed, and the next run opens a new stream. */
@@ -173,7 +174,7 @@ export class Engine {
   async list(): Promise<ListedContainer[]> {
     await this.#readDockerService();
     type Row = { Id?: string; Names?: string[]; Labels?: Labels | null; State: string; Created: number };
-    const rows = jsonOf<Array<Row | null>>(await this.#get('/containers/json?all=1'));
+    const rows = jsonOf<Array<Row | null>>(await this.#getWithRetries('/containers/json?all=1'));
     if (!Array.isArray(rows)) throw notTheApi();
     // The request has waited for a Docker that was starting, so the time at which Docker became ready has changed.
     if (this.dockerService?.isReady === false) await this.#readDockerService();
@@ -196,7 +197,7 @@ export class Engine {
    * inspected, because Podman's list of containers does not include their health.
    */
   async inspect(id: string): Promise<Container | null> {
-    const response = await this.#get(`/containers/${encodeURIComponent(id)}/json`);
+    const response = await this.#getWithRetries(`/containers/${encodeURIComponent(id)}/json`);
     if (response.status === 404) return null;
     const container = jsonOf<Container>(response);
     if (typeof container.State?.Status !== 'string') throw notTheApi();
@@ -331,6 +332,14 @@ export class Engine {
 
   #remainingContext(): RunContext {
     return { ...this.#context, timeoutMs: Math.max(1, Math.ceil(this.remainingMs)) };
+  }
+
+  /** Repeats a request after status 500, with which Podman answers if a container ends while Podman reads it. */
+  async #getWithRetries(path: string): Promise<HttpResponse> {
+    for (let attempt = 1; ; attempt++) {
+      const response = await this.#get(path);
+      if (response.status !== 500 || attempt === attemptsMax) return response;
+    }
   }
 
   async #get(path: string, options: Partial<HttpRequest> = {}): Promise<HttpResponse> {

@@ -470,3 +470,16 @@ test.each([
 ])('%j is refused', (keys, text) => {
   expect(() => specOf(keys)).toThrow(text);
 });
+
+test.each([
+  [2, 'passing'],
+  [3, 'critical'],
+])('after status 500 for %i requests in a row, the check is %s', async (failures, status) => {
+  const host = hostWith({});
+  const { request } = host;
+  let left = failures;
+  // Podman 4.3.1 gave this answer to a listing while a container ended.
+  const error = { status: 500, body: Buffer.from('{"message":"read /proc/848/cgroup: no such process"}') };
+  host.request = async (each) => ({ ...(await request(each)), ...(left-- > 0 && error) });
+  expect((await host.check()()).status).toBe(status);
+});
