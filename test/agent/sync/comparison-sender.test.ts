@@ -80,7 +80,7 @@ test('one request of a host changes a bounded number of rows', async () => {
   await expect(until(cluster, server.call('journal.compare', whole))).rejects.toMatchObject({
     code: 'TOO_LARGE',
   });
-  await register(ids('a'));
+  await register(ids('a', 251));
   const records = ids('', 20).map((_, at) => turned(at + 2, 'a0', at % 2 ? 'passing' : 'critical'));
   const deliver = async () =>
     (await until(cluster, server.call('journal.deliver', { ...head, records }))).revision;
