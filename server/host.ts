@@ -10,8 +10,8 @@ import type { Meta } from '../proto/store/data-dir.ts';
 
 /** Connections to the other servers (`rpc/peer-connections.ts`). */
 export interface ServerLinks {
-  /** With `fallback`, both addresses are dialed. */
-  setAddress(id: ServerId, address: Endpoint, fallback?: Endpoint): void;
+  /** With `trusted`, that address is dialed first. */
+  setAddress(id: ServerId, address: Endpoint, trusted?: Endpoint): void;
   forget(id: ServerId): void;
   send(to: ServerId, messages: readonly RaftMessage[]): void;
   isConnected(to: ServerId): boolean;

@@ -35,6 +35,9 @@ const waitingBytesMax = 16 * 1024 * 1024;
  */
 const answerMsMax = 1_000;
 
+/** For how long only the trusted address of a server is dialed, if gossip names another address. */
+const trustedAloneMs = 1_000;
+
 /** Time for pending calls on a connection that was replaced. */
 const drainMs = 2_000;
 
@@ -45,7 +48,7 @@ export class PeerConnection {
   readonly #host: RpcHost;
   readonly #onDialed: OnDialed;
   #address: Endpoint | undefined;
-  #fallback: Endpoint | undefined;
+  #trusted: Endpoint | undefined;
   #connection: RpcConnection | undefined;
   #dialing: Promise<RpcConnection> | undefined;
   #redial: Timer | undefined;
@@ -73,9 +76,9 @@ export class PeerConnection {
     return this.#dropped;
   }
 
-  /** With `fallback`, each attempt dials both addresses at once, so that a false address delays nothing. */
-  setAddress(address: Endpoint, fallback?: Endpoint): void {
-    this.#fallback = isSame(fallback, address) ? undefined : fallback;
+  /** With `trusted`, each attempt dials that address first, and `address` only if `trusted` fails or is slow. */
+  setAddress(address: Endpoint, trusted?: Endpoint): void {
+    this.#trusted = isSame(trusted, address) ? undefined : trusted;
     if (isSame(this.#address, address)) return;
     this.#address = address;
     this.#backoff.reset();
@@ -182,9 +185,7 @@ export class PeerConnection {
     const address = this.#address;
     if (address === undefined || this.#stopped || this.connected || this.#dialing !== undefined) return;
     this.#dialing =
-      this.#fallback === undefined
-        ? this.#connectTo(address)
-        : this.#connectToEither(address, this.#fallback);
+      this.#trusted === undefined ? this.#connectTo(address) : this.#connectToEither(address, this.#trusted);
     this.#dialing.then(
       (connection) => {
         this.#dialing = undefined;
@@ -204,8 +205,15 @@ export class PeerConnection {
     );
   }
 
-  async #connectToEither(address: Endpoint, fallback: Endpoint): Promise<RpcConnection> {
-    const attempts = [this.#connectTo(fallback), this.#connectTo(address)];
+  async #connectToEither(address: Endpoint, trusted: Endpoint): Promise<RpcConnection> {
+    // A false address can forward to the real server, and would then control the connection or make that server replace it.
+    const toTrusted = this.#connectTo(trusted);
+    const early = await new Promise<RpcConnection | null>((resolve) => {
+      const timer = afterRunning(this.#host.clock, trustedAloneMs, () => resolve(null));
+      void toTrusted.then(resolve, () => resolve(null)).finally(() => timer.cancel());
+    });
+    if (early !== null || this.#stopped) return toTrusted;
+    const attempts = [toTrusted, this.#connectTo(address)];
     const first = await Promise.any(attempts).catch(({ errors }: AggregateError) =>
       Promise.reject(errors[0]),
     );

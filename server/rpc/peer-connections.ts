@@ -23,8 +23,8 @@ export class PeerConnections {
   }
 
   /** Sets the address of a server and connects to it if necessary. Ignores our own id. */
-  setAddress(id: ServerId, address: Endpoint, fallback?: Endpoint): void {
-    if (id !== this.#host.identity().nodeId) this.#peer(id)?.setAddress(address, fallback);
+  setAddress(id: ServerId, address: Endpoint, trusted?: Endpoint): void {
+    if (id !== this.#host.identity().nodeId) this.#peer(id)?.setAddress(address, trusted);
   }
 
   /** Closes the connection to a removed server. */

@@ -237,3 +237,22 @@ test('an invented server at the address of a real one does not break the connect
     expect(b.peerConnections.connected()).toEqual(['a']);
   }
 });
+
+test.each([
+  ['works', ['host-b']],
+  ['refuses', ['host-b', 'host-proxy']],
+  ['hangs', ['host-b', 'host-proxy']],
+])('if the trusted address of a server %s, the dialed addresses are %j', async (state, expected) => {
+  const { clock, network, a, b } = await pair();
+  const dialed: string[] = [];
+  const dial = network.dial.bind(network);
+  network.dial = (to) => {
+    dialed.push(to.host);
+    if (to.host === 'host-proxy' || state === 'works') return dial(at('b'));
+    return state === 'refuses' ? dial(at('nobody')) : new Promise(() => {});
+  };
+  a.peerConnections.setAddress('b', at('proxy'), at('b'));
+  await clock.settleFor(3_000);
+  expect(dialed).toEqual(expected);
+  expect(b.peerConnections.connected()).toEqual(['a']);
+});
