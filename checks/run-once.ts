@@ -24,7 +24,7 @@ const abortTimeoutMs = 3_000;
 
 export function runOnce(
   host: { readonly clock: Clock; readonly checkTypes: CheckTypes },
-  { id, spec, timeoutMs }: CheckDefinition,
+  { id, serviceId, spec, timeoutMs }: CheckDefinition,
   outputBytesMax: number,
   abort: LightAbortController,
   { memory, freeSlot }: Pick<RunContext, 'memory' | 'freeSlot'> = {},
@@ -43,7 +43,15 @@ export function runOnce(
       abortTimer?.cancel();
       resolve(result);
     };
-    const context = { checkId: id, timeoutMs, outputBytesMax, signal: abort.signal, memory, freeSlot };
+    const context = {
+      checkId: id,
+      belongsToService: serviceId !== '',
+      timeoutMs,
+      outputBytesMax,
+      signal: abort.signal,
+      memory,
+      freeSlot,
+    };
     void run(host.checkTypes, spec, context).then(finish);
   });
 }

@@ -294,6 +294,8 @@ export type CheckMemory = Map<string, unknown>;
  * its file system until `signal` fires, and then reject with a `FileSystemHangError`.
  */
 export interface HostFacts {
+  /** Returns a text that differs in each boot, or '' if the system has none. */
+  bootId(): Promise<string>;
   /**
    * Lists the mounts as the host sees them, even if the agent runs in the sandbox of a systemd service. It does not
    * access the mounted file systems, so it also returns while one of them hangs. Both lists are empty on systems

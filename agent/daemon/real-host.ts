@@ -4,8 +4,8 @@
  */
 
 import { createHash } from 'node:crypto';
-import { readFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
+import { readBootId } from '../../checks/host/host-facts.ts';
 import { realCheckHost } from '../../checks/host/real-check-host.ts';
 import { isExpected } from '../../proto/errors.ts';
 import type { Clock } from '../../proto/host.ts';
@@ -85,17 +85,6 @@ async function askSystemd({ dataDir }: AgentConfig): Promise<ProcessKill | null>
   const previousKill = await takePreviousKill(folder, dataDir);
   await countSurvivedKills(folder);
   return previousKill;
-}
-
-/**
- * The systemd unit passes the boot id in a variable, because the service has its own /proc. If the host is a container, that /proc shows
- * the boot id of the physical machine, which stays the same when the container reboots. systemd writes the id without dashes.
- */
-async function readBootId(): Promise<string | null> {
-  const text =
-    process.env.ROLLCALL_BOOT_ID ??
-    (await readFile('/proc/sys/kernel/random/boot_id', 'utf8').catch(() => ''));
-  return text.trim().replaceAll('-', '') || null;
 }
 
 /**

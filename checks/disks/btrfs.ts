@@ -4,7 +4,7 @@ import type { DiskSpace, HostMount } from '../../proto/check-host.ts';
 import type { Observation } from '../items/verdict.ts';
 import type { ValueThresholds } from '../types/thresholds.ts';
 import { type DiskRun, noProblem, type Storage } from './run.ts';
-import { type Group, groupBy } from './selection.ts';
+import { type Group, groupBy, mustBeMeasured, type Selection } from './selection.ts';
 import { fullestLimit, observeSpace, type Space } from './space.ts';
 
 /** Btrfs reserves metadata space for the worst case of each change, and so refuses writes while about this much is free. */
@@ -20,6 +20,7 @@ interface Btrfs {
 /** Returns further aspects of the file system, and the quotas of its mounted subvolumes. `space` is null if it is unknown. */
 export async function observeBtrfs(
   run: DiskRun,
+  selection: Selection,
   mounts: Group<HostMount>,
   space: DiskSpace | null,
   thresholds: ValueThresholds,
@@ -31,10 +32,10 @@ export async function observeBtrfs(
     output: `The details of Btrfs at ${path} are unknown`,
   };
   if (btrfs === undefined) {
-    run.notes.add(
-      `The agent cannot see the devices, metadata and quotas of ${path}: let the agent read /sys/fs/btrfs`,
-    );
-    return { aspects: { devices: unknown, metadata: unknown }, quotas: [] };
+    const output = `The agent cannot see the devices, metadata and quotas of ${path}: let the agent read /sys/fs/btrfs`;
+    run.notes.add(output);
+    const devices = { ...unknown, output, isExpected: mustBeMeasured(selection, mounts) };
+    return { aspects: { devices, metadata: unknown }, quotas: [] };
   }
   const room = space && (await metadataSpace(run, btrfs, space));
   const metadata = room ? observeSpace(`Btrfs metadata of ${path}`, room, thresholds, 'metadata') : noProblem;

@@ -5,7 +5,7 @@ import type { Observation } from '../items/verdict.ts';
 import { observeBtrfs } from './btrfs.ts';
 import { isReadOnlyEverywhere, mountProblem } from './mount-state.ts';
 import { type AccessFailure, type DiskRun, noProblem, type Storage } from './run.ts';
-import { type Group, isDataset, type Selection } from './selection.ts';
+import { type Group, isDataset, mustBeMeasured, type Selection } from './selection.ts';
 import { observeSpace } from './space.ts';
 
 /** Maximum number of mount points of one file system that are tried. Each attempt may need a child process. */
@@ -25,7 +25,8 @@ export async function observeFileSystem(
   const canFill = isNamedShare || !isReadOnlyEverywhere(first, selection.table);
   const subject = canFill ? `Disk ${path}` : `Disk ${path} (read-only)`;
   const thresholds = canFill ? run.thresholds : noThresholds;
-  const btrfs = first.type === 'btrfs' ? await observeBtrfs(run, mounts, space, thresholds) : undefined;
+  const btrfs =
+    first.type === 'btrfs' ? await observeBtrfs(run, selection, mounts, space, thresholds) : undefined;
   const aspects = {
     mount,
     space: space ? observeSpace(subject, space, thresholds) : access,
@@ -51,9 +52,10 @@ interface AccessedFileSystem {
 /** Measures a file system at the first mount point that the agent can reach, and examines all its mounts. */
 export async function accessFileSystem(
   run: DiskRun,
-  { table, named }: Selection,
+  selection: Selection,
   mounts: Group<HostMount>,
 ): Promise<AccessedFileSystem> {
+  const { table, named } = selection;
   const paths = named === null ? mounts.map((mount) => mount.path) : [named];
   let path = paths[0]!;
   let measured = await run.measure(path);
@@ -67,10 +69,10 @@ export async function accessFileSystem(
   // Making a ZFS dataset, or only some mounts of a file system, read-only is a setting and no fault.
   const isSetting = named === null && (isDataset(mounts[0]) || mounts.some(({ isReadOnly }) => !isReadOnly));
   const problems = paths.map((each, at) => {
-    if (isSetting) run.memory.delete(each);
+    if (isSetting && at > 0) run.memory.delete(each);
     // One remembered mount is enough, and a file system can have thousands.
     const memory = at === 0 || run.memory.has(each) ? run.memory : undefined;
-    return mountProblem({ named: each, real: at === 0 ? real : each }, table, memory);
+    return mountProblem({ named: each, real: at === 0 ? real : each }, table, memory, isSetting);
   });
   const at = problems.findIndex((problem) => problem !== null);
   const mount: Observation =
@@ -78,7 +80,7 @@ export async function accessFileSystem(
 
   if ('freeBytes' in measured && measured.totalBytes > 0)
     return { path, mount, space: measured, access: noProblem };
-  const isExpected = named !== null || table.fstab.some((entry) => paths.includes(entry.path));
+  const isExpected = mustBeMeasured(selection, mounts);
   return { path, mount, space: null, access: observeFailure(path, mounts[0], measured, isExpected) };
 }
 

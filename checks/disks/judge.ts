@@ -5,7 +5,7 @@ import type { DiskRun, Storage } from './run.ts';
 import { groupBy, type Selection } from './selection.ts';
 
 /** A storage that failed in the previous run, and the name under which it was reported. */
-interface Failure extends Pick<Storage, 'kind' | 'id'> {
+interface Failure extends Pick<Storage, 'kind' | 'id' | 'holds'> {
   readonly name: string;
 }
 
@@ -26,10 +26,10 @@ export function judgeAsItems(
   const earlier = (run.memory.get(failuresKey) as Failure[] | undefined) ?? [];
   const before = earlier.filter(({ name }) => !selection.excludes(name));
   const named = found.map((storage) => ({ ...storage, name: nameOf(storage, before, selection) }));
-  const judged = judgeAspects(run, [...named, ...idleAutomounts(before, selection)]);
+  const judged = judgeAspects(run, [...mergeIntoArrays(named, before), ...idleAutomounts(before, selection)]);
   const failures = judged
     .filter(({ results }) => results.some(({ status }) => status !== 'passing'))
-    .map(({ kind, id, name }): Failure => ({ kind, id, name }));
+    .map(({ kind, id, name, holds }): Failure => ({ kind, id, name, ...(holds && { holds }) }));
   if (failures.length > 0) run.memory.set(failuresKey, failures);
   else run.memory.delete(failuresKey);
 
@@ -57,6 +57,27 @@ function nameOf({ kind, id, names }: Storage, before: readonly Failure[], { tabl
     ofKind.find(({ name }) => names.includes(name)) ??
     ofKind.find((each) => each.id === id && !table.mounts.some(({ path }) => path === each.name));
   return failure?.name ?? names[0]!;
+}
+
+/**
+ * Leaves out the file systems of a failed array, because the array is what somebody repairs. That includes those that
+ * were unmounted since. A file system that already has a problem keeps it.
+ */
+function mergeIntoArrays(found: readonly (Storage & Failure)[], before: readonly Failure[]) {
+  if (!found.some(({ holds }) => holds)) return found;
+  const failureOf = (name: string) => before.find((failure) => failure.name === name);
+  const all = found.map((storage) => {
+    const { holds, name } = storage;
+    return holds
+      ? { ...storage, holds: [...new Set([...holds, ...(failureOf(name)?.holds ?? [])])] }
+      : storage;
+  });
+  const held = all.flatMap(({ holds = [] }) => holds);
+  // A file system that is mounted again, on another device, is judged as usual.
+  const heldNow = found.flatMap(({ holds = [] }) => holds);
+  return all.filter(
+    ({ name, aspects }) => failureOf(name) || !(aspects.space ? heldNow : held).includes(name),
+  );
 }
 
 /** Returns the failing file systems that an automounter has unmounted, which neither repairs nor removes them. */

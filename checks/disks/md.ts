@@ -1,5 +1,6 @@
 /** Observes the arrays of Linux software RAID (md) in /proc/mdstat. An array is one item, however many file systems use it. */
 import type { HostMount } from '../../proto/check-host.ts';
+import { joinNames } from '../../proto/text/join-names.ts';
 import type { Observation } from '../items/verdict.ts';
 import { findBtrfs } from './btrfs.ts';
 import type { DiskRun, Storage } from './run.ts';
@@ -12,12 +13,27 @@ export async function observeArrays(run: DiskRun, selection: Selection): Promise
     mdstat.matchAll(/^(md\S+) : (.*(?:\n +\S.*)*)/gm),
     ([, name, text = '']): Storage => {
       const id = `/dev/${name}`;
-      return { kind: 'array', id, names: [id], aspects: { devices: observeArray(id, text) } };
+      const devices = observeArray(id, text);
+      const isUnusable = devices.severity === 'critical' || devices.state === 'undecided';
+      return { kind: 'array', id, names: [id], aspects: { devices }, ...(isUnusable && { holds: [] }) };
     },
   ).filter(({ id }) => !selection.excludes(id));
-  if (arrays.every(({ id }) => selection.selects(id))) return arrays;
-  const used = (await Promise.all(selection.fileSystems.map(([mount]) => devicesBelow(run, mount)))).flat();
-  return arrays.filter(({ id }) => selection.selects(id) || used.includes(id));
+  if (arrays.every((array) => selection.selects(array.id) && !isFailed(array))) return arrays;
+  const below = await Promise.all(selection.fileSystems.map(([mount]) => devicesBelow(run, mount)));
+  return arrays.flatMap((array) => {
+    const holds = selection.fileSystems
+      .filter((_, at) => below[at]!.includes(array.id))
+      .map(([{ path }]) => path);
+    if (holds.length === 0) return selection.selects(array.id) ? array : [];
+    if (!isFailed(array)) return array;
+    const devices = array.aspects.devices!;
+    const output = `${devices.output}. It holds ${joinNames(holds)}`;
+    return { ...array, holds, aspects: { devices: { ...devices, output } } };
+  });
+}
+
+function isFailed({ aspects }: Storage): boolean {
+  return aspects.devices?.severity === 'critical';
 }
 
 /** `text` is, for example, `active raid1 sdb1[1](F) sda1[0]`, followed by a line that ends in `[2/1] [U_]`. */

@@ -8,16 +8,19 @@ import { contains, innermost } from '../mount-points.ts';
  */
 interface SeenMount extends Pick<HostMount, 'path' | 'source'> {
   readonly isWritable: boolean;
+  readonly wasInFstab: boolean;
 }
 
 /**
  * Describes what is wrong with the mount that should contain a path, or returns null if nothing is wrong. `named` is the
  * absolute path as the check names it, and `real` is the same path with symbolic links resolved. Updates `memory`.
+ * With `mayBecomeReadOnly`, it does not matter that the mount was writable before.
  */
 export function mountProblem(
   { named, real }: { readonly named: string; readonly real: string },
   { mounts, fstab }: MountTable,
   memory: CheckMemory = new Map(),
+  mayBecomeReadOnly = false,
 ): string | null {
   const mount = innermost(mounts, real);
   if (mount === undefined) return null;
@@ -43,13 +46,14 @@ export function mountProblem(
     if (mount.isReadOnlyAfterError)
       return 'the file system has become read-only, probably after a disk error (see dmesg)';
     if (mode === 'rw') return 'the file system is mounted read-only, but /etc/fstab says read-write';
-    if (seen?.isWritable && seen.path === mount.path && seen.source === mount.source)
+    if (!mayBecomeReadOnly && seen?.isWritable && seen.path === mount.path && seen.source === mount.source)
       return 'the file system has become read-only';
   }
   memory.set(named, {
     path: mount.path,
     source: mount.source,
     isWritable: !mount.isReadOnly,
+    wasInFstab: entry?.path === mount.path || seen?.wasInFstab === true,
   } satisfies SeenMount);
   return null;
 }
@@ -62,6 +66,11 @@ function modeOf({ options }: FstabEntry): 'ro' | 'rw' | null {
   if (options.includes('ro')) return 'ro';
   const isBind = options.includes('bind') || options.includes('rbind');
   return isBind && !options.includes('rw') ? null : 'rw';
+}
+
+/** Whether /etc/fstab has listed this mount at some time. A person who removes the line wants the mount to end. */
+export function wasInFstab(memory: CheckMemory, path: string): boolean {
+  return (memory.get(path) as SeenMount | undefined)?.wasInFstab === true;
 }
 
 /** Forgets what `mountProblem` has remembered about all paths but `paths`. */

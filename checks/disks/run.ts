@@ -12,7 +12,7 @@ import type { ValueThresholds } from '../types/thresholds.ts';
 import { accessFiles } from '../types/timeout.ts';
 
 export interface DiskHost {
-  readonly facts: Pick<HostFacts, 'disk' | 'mounts' | 'kernelFile' | 'kernelFolders'>;
+  readonly facts: Pick<HostFacts, 'bootId' | 'disk' | 'mounts' | 'kernelFile' | 'kernelFolders'>;
   readonly sandbox: Pick<Sandbox, 'run'>;
   readonly clock: Clock;
 }
@@ -29,6 +29,8 @@ export interface Storage {
    * space does not end the problem of a mirror whose devices cannot be seen right now.
    */
   readonly aspects: Readonly<Record<string, Observation>>;
+  /** Only for an array that has failed or is inactive: the mount points of the file systems on it. */
+  readonly holds?: readonly string[];
 }
 
 /** The observation of an aspect that works, and that the output need not mention. */

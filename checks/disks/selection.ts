@@ -90,6 +90,11 @@ export function requiredMounts({ fstab }: MountTable): FstabEntry[] {
   return fstab.filter((entry) => isDisk(entry) && !entry.options.includes('noauto'));
 }
 
+/** Whether it is a warning if these mounts cannot be measured: the check names them, or /etc/fstab lists one of them. */
+export function mustBeMeasured({ named, table }: Selection, mounts: readonly HostMount[]): boolean {
+  return named !== null || table.fstab.some((entry) => mounts.some(({ path }) => path === entry.path));
+}
+
 /** Whether the mount is a ZFS dataset. The snapshots that ZFS mounts on access do not count. */
 export function isDataset({ type, source }: HostMount): boolean {
   return (type === 'zfs' || type === 'fuse.zfs') && !source.includes('@');

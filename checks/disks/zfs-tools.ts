@@ -9,6 +9,8 @@ const outputBytesMax = 8 * 1024 * 1024;
 export interface PoolFacts {
   /** A state such as `ONLINE` or `DEGRADED`, or '' if the state is unknown. */
   readonly state: string;
+  /** Why the programs gave no answer, and how to grant the rights. */
+  readonly note?: string;
   /** Texts such as `sdb is FAULTED`. */
   readonly faults: readonly string[];
   /** Numbers of bytes, by keys such as `tank/db used`. Empty if `zfs` did not answer. */
@@ -20,7 +22,7 @@ export function hasFailed(state: string): boolean {
   return !['', 'ONLINE', 'DEGRADED', 'TRANSITIONING'].includes(state);
 }
 
-/** Reads a pool and some of its datasets. Adds a note to the run if the agent cannot see everything. */
+/** Reads a pool and some of its datasets. */
 export async function readPool(run: DiskRun, pool: string, datasets: readonly string[]): Promise<PoolFacts> {
   const state = (await run.facts.kernelFile(`${poolsFolder}/${pool}/state`)).trim();
   const fromKernel: PoolFacts = { state, faults: [], properties: new Map() };
@@ -38,16 +40,13 @@ export async function readPool(run: DiskRun, pool: string, datasets: readonly st
       Number(value),
     ]),
   );
-  if (!properties.has(`${pool} available`)) {
-    run.notes.add(rightsNote(state, answer));
-    return fromKernel;
-  }
+  if (!properties.has(`${pool} available`)) return { ...fromKernel, note: rightsNote(state, answer) };
   if (state === 'ONLINE') return { ...fromKernel, properties };
 
   const status = await runTool(run, ['zpool', 'status', pool]);
   const shownState = /^ *state: (\w+)/m.exec(status)?.[1];
-  if (shownState === undefined) run.notes.add(rightsNote(state, status));
-  return { state: shownState ?? state, faults: faultsIn(status, pool), properties };
+  if (shownState === undefined) return { ...fromKernel, properties, note: rightsNote(state, status) };
+  return { state: shownState, faults: faultsIn(status, pool), properties };
 }
 
 function rightsNote(state: string, answer: string): string {

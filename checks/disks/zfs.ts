@@ -3,15 +3,12 @@ import type { HostMount } from '../../proto/check-host.ts';
 import { joinNames } from '../../proto/text/join-names.ts';
 import type { Observation } from '../items/verdict.ts';
 import { accessFileSystem } from './file-system.ts';
+import { lostAfterReboot } from './lost-after-reboot.ts';
 import { type DiskRun, noProblem, type Storage } from './run.ts';
-import { type Group, isDataset, type Selection } from './selection.ts';
+import { type Group, isDataset, mustBeMeasured, type Selection } from './selection.ts';
 import { fullestLimit, observeSpace, type Space } from './space.ts';
 import { estimateSpace, keepEstimates, withAncestors } from './zfs-estimate.ts';
 import { hasFailed, type PoolFacts, poolsFolder, readPool } from './zfs-tools.ts';
-
-/** The key in the check's memory for the pools that a pattern has found, each with the boot in which it was last seen. */
-const seenPoolsKey = 'zfs-pools';
-type SeenPool = readonly [pool: string, bootId: string];
 
 /** Returns the pools of the selected datasets with their quotas, and the selected pools that have no mounted dataset. */
 export async function observePools(run: DiskRun, selection: Selection): Promise<Storage[]> {
@@ -31,26 +28,17 @@ export async function observePools(run: DiskRun, selection: Selection): Promise<
   return [...found.flat(), ...lost];
 }
 
-/**
- * Returns the pools that have not come back after a reboot, which /etc/fstab usually does not show. A pool that
- * disappears while the host runs was exported or destroyed by a person.
- */
 async function observeLostPools(
-  { facts, memory }: DiskRun,
+  run: DiskRun,
   selection: Selection,
   selected: readonly string[],
   present: readonly string[],
 ): Promise<Storage[]> {
-  const seen = (memory.get(seenPoolsKey) as SeenPool[] | undefined) ?? [];
-  if (seen.length === 0 && selected.length === 0) return [];
-  const bootId = await facts.kernelFile('/proc/sys/kernel/random/boot_id');
-  const lost = seen.filter(
-    ([pool, seenBootId]) => seenBootId !== bootId && !present.includes(pool) && !selection.excludes(pool),
-  );
-  memory.set(seenPoolsKey, [...lost, ...selected.map((pool) => [pool, bootId])]);
+  const isMissing = (pool: string) => !present.includes(pool) && !selection.excludes(pool);
+  const lost = await lostAfterReboot(run, 'zfs-pools', selected, isMissing);
   return lost
-    .filter(([pool]) => !selection.unmounted.some(([entry]) => poolOf(entry) === pool))
-    .map(([pool]) => {
+    .filter((pool) => !selection.unmounted.some(([entry]) => poolOf(entry) === pool))
+    .map((pool) => {
       const output = `ZFS pool ${pool} has not come back after a reboot. Import it, or add ${pool} to "exclude"`;
       return {
         kind: 'pool',
@@ -68,6 +56,7 @@ async function observePool(run: DiskRun, selection: Selection, pool: string): Pr
     readPool(run, pool, names),
     Promise.all(datasets.map((mounts) => accessFileSystem(run, selection, mounts))),
   ]);
+  if (facts.note) run.notes.add(facts.note);
   const isExact = facts.properties.size > 0;
   const failures = accessed.map(({ access }) => access).filter(({ state }) => state !== 'working');
   const broken = failures.find(({ state }) => state === 'broken');
@@ -94,7 +83,7 @@ async function observePool(run: DiskRun, selection: Selection, pool: string): Pr
     mount: accessed.find(({ mount }) => mount.state === 'broken')?.mount ?? noProblem,
     access: broken ?? failures.find(({ isExpected }) => isExpected && !isExact) ?? noProblem,
     ...spaceAspects(pool, `ZFS pool ${pool}`, 'used'),
-    devices: observeHealth(pool, facts),
+    devices: observeHealth(pool, facts, facts.state === '' && mustBeMeasured(selection, datasets.flat())),
   };
   const mountsOf = new Map<string, Group<HostMount>>(datasets.map((mounts) => [mounts[0].source, mounts]));
   const quotas = names
@@ -132,10 +121,14 @@ async function measureDatasets(
   return new Map(spaces.flatMap((space, at) => ('freeBytes' in space ? [[mounts[at]!.source, space]] : [])));
 }
 
-function observeHealth(pool: string, { state, faults }: PoolFacts): Observation {
+function observeHealth(pool: string, { state, faults, note }: PoolFacts, isExpected: boolean): Observation {
   if (state === 'ONLINE') return noProblem;
   if (state !== 'DEGRADED' && !hasFailed(state))
-    return { state: 'unmeasurable', output: `The health of ${pool} is unknown` };
+    return {
+      state: 'unmeasurable',
+      isExpected,
+      output: `The health of ${pool} is unknown${isExpected ? `. ${note}` : ''}`,
+    };
   const devices =
     faults.join(', ') || `the agent cannot see which device has failed (run: zpool status ${pool})`;
   return {

@@ -11,7 +11,12 @@ import { accessPath, firstLine, isDirectlyAccessible, type PathOperation } from 
 import type { HostProcesses } from './process/processes.ts';
 
 export function hostFacts(processes: Pick<HostProcesses, 'list'>): HostFacts {
+  let bootId: string | null = null;
   return {
+    async bootId() {
+      bootId ??= await readBootId();
+      return bootId ?? '';
+    },
     mounts: hostMounts(),
     disk: (path, signal) => accessPath(path, diskSpace, signal),
     // Most hosts lack the files of md and ZFS. `existsSync` takes far less CPU time than a read that fails.
@@ -27,6 +32,17 @@ export function hostFacts(processes: Pick<HostProcesses, 'list'>): HostFacts {
     user,
     group,
   };
+}
+
+/**
+ * The systemd unit passes the boot id in a variable, because the service has its own /proc. If the host is a container, that /proc shows
+ * the boot id of the physical machine, which stays the same when the container reboots. systemd writes the id without dashes.
+ */
+export async function readBootId(): Promise<string | null> {
+  const text =
+    process.env.ROLLCALL_BOOT_ID ??
+    (await readFile('/proc/sys/kernel/random/boot_id', 'utf8').catch(() => ''));
+  return text.trim().replaceAll('-', '') || null;
 }
 
 async function kernelFolders(path: string): Promise<string[]> {

@@ -58,6 +58,8 @@ export interface ItemResult extends Omit<CheckResult, 'items'> {
 
 export interface RunContext {
   readonly checkId: string;
+  /** Whether the check belongs to a service, and not to the node. Default: false. */
+  readonly belongsToService?: boolean;
   readonly timeoutMs: number;
   readonly outputBytesMax: number;
   /** Aborts when the agent stops or the check is removed. The result is then ignored. */

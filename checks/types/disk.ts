@@ -10,6 +10,7 @@ import type { SpecOf } from '../../proto/schema/definitions.ts';
 import { joinNames } from '../../proto/text/join-names.ts';
 import { observeFileSystem, observeUnmounted } from '../disks/file-system.ts';
 import { judgeAsItems, judgeAsOne } from '../disks/judge.ts';
+import { observeLostMounts } from '../disks/lost-after-reboot.ts';
 import { observeArrays } from '../disks/md.ts';
 import { keepSeenMounts } from '../disks/mount-state.ts';
 import { type DiskHost, DiskRun, type Storage } from '../disks/run.ts';
@@ -43,7 +44,8 @@ async function checkPath(run: DiskRun, named: string): Promise<CheckResult> {
   keepSeenMounts(run.memory, [named]);
   const found = await observe(run, selectMount(table, mount, named));
   const result = judgeAsOne(run, found);
-  return { ...result, output: [result.output, ...run.notes].join('. ') };
+  const notes = [...run.notes].filter((note) => !result.output.includes(note));
+  return { ...result, output: [result.output, ...notes].join('. ') };
 }
 
 /** Stands for the mount of a path on a system without /proc. */
@@ -73,6 +75,7 @@ async function checkPattern(run: DiskRun, pattern: ItemPattern): Promise<CheckRe
       found = await observe(run, selection);
     }
   }
+  found.push(...(await observeLostMounts(run, selection)));
   // Forget mounts that are gone. Otherwise a disk that is later mounted read-only on purpose would be reported.
   keepSeenMounts(
     run.memory,

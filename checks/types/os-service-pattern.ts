@@ -5,11 +5,11 @@ import type { ItemPattern } from '../../proto/schema/definitions/pattern.ts';
 import { requiredMounts } from '../disks/selection.ts';
 import { truncateOutput } from '../output-buffer.ts';
 import type { Sandbox } from '../script/sandbox.ts';
-import { showWithTimers } from '../units/read-units.ts';
+import { showWithRelated } from '../units/read-units.ts';
 import { WatchedUnits } from '../units/watched-units.ts';
 import { type CheckResult, type CheckType, passing, type RunContext, warning } from './check-type.ts';
 import { foundItems } from './items.ts';
-import { listUnits } from './systemctl.ts';
+import { listUnits, show, showWithoutPartsArguments } from './systemctl.ts';
 
 export function osServicePatternCheck(
   sandbox: Sandbox,
@@ -27,7 +27,9 @@ export function osServicePatternCheck(
       // The units that a shutdown stops look as if a person had stopped them.
       if (watched.isShuttingDown) return passing('The host is shutting down', { isInconclusive: true });
 
-      const units = await showWithTimers(watched.namesToRead(clock.nowMs()), sandbox, context);
+      const units = await showWithRelated(watched.namesToRead(clock.nowMs()), (names) =>
+        show(names, sandbox, context, showWithoutPartsArguments),
+      );
       if (typeof units === 'string') return listingFailure(units, facts, context);
       // A missing file system is one problem, which the `disk` check reports, unless this pattern asks for mounts.
       const skipsMounts = !pattern.include.endsWith('.mount') && units.some(({ Where }) => Where !== '');

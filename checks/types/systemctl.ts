@@ -27,6 +27,8 @@ const properties = [
   'InactiveExitTimestampMonotonic',
   'ConditionTimestampMonotonic',
   'InactiveEnterTimestampMonotonic',
+  'StateChangeTimestampMonotonic',
+  'BindsTo',
   'Job',
   'RemainAfterExit',
   'UnitFileState',
@@ -56,6 +58,8 @@ export type Unit = Pick<ShownUnit, 'Id' | 'LoadState' | 'ActiveState' | 'SubStat
 const outputBytesMax = 8 * 1024 * 1024;
 
 export const showArguments = ['show', `--property=${properties.join(',')}`, '--'];
+/** A pattern finds the parts of a unit in the list, and so need not read them in every run. */
+export const showWithoutPartsArguments = showArguments.map((text) => text.replace(',ConsistsOf,Wants', ''));
 export const listArguments = ['list-units', '--all', '--full', '--plain', '--no-legend'];
 
 /** Reads the properties of units with `systemctl show`. Returns at least one unit, or an error text. */
@@ -63,8 +67,9 @@ export async function show(
   names: readonly string[],
   sandbox: Sandbox,
   context: RunContext,
+  args = showArguments,
 ): Promise<ShownUnit[] | string> {
-  const { text, isComplete } = await systemctl([...showArguments, ...names], sandbox, context);
+  const { text, isComplete } = await systemctl([...args, ...names], sandbox, context);
   const units = text
     .split('\n\n')
     .map(parseUnit)

@@ -3,43 +3,78 @@
  * a person has stopped, and a service that never started because of a dependency.
  */
 import { describe, type Unit } from '../types/systemctl.ts';
-import { hasEndedByItself, lifetimeMsOf, wasKilled } from './exits.ts';
+import { endedWhileStopping, hasEndedByItself, lifetimeMsOf, wasKilled, wasReset } from './exits.ts';
 import type { HostState, UnitHistory, UnitObservation } from './observation.ts';
-import { isEnabled, isJob, isWanted, runsOnDemand, shouldStayActive } from './purpose.ts';
+import {
+  isDaemonLifetime,
+  isEnabled,
+  isJob,
+  isManagedByHand,
+  isWanted,
+  runsOnDemand,
+  shouldStayActive,
+} from './purpose.ts';
 import { timeSpanMs } from './timer-period.ts';
 
-/** A service that exits with 0 within this time is a task of the boot without `Type=oneshot`, such as e2scrub_reap. */
-const bootTaskMsMax = 30_000;
-
 export function observeInactive(unit: Unit, host: HostState, history: UnitHistory): UnitObservation {
-  const { record, lastSeen } = history;
+  const { lastSeen } = history;
   const output = describe(unit);
   const hasStarted = Number(unit.InactiveExitTimestampMonotonic) > 0;
   const hasBooted = lastSeen !== undefined && lastSeen.bootId !== host.bootId;
-  const notStarted = `${output}; it has not started since the boot`;
 
   if (!isEnabled(unit) && !unit.TriggeredBy && !isWanted(unit, host)) {
-    // systemd unloads such a unit when it stops, with all times. So only a reboot shows that no person has stopped it.
-    const wasStartedByHand = record !== undefined && record.was !== 'stopped' && !lastSeen?.wasEnabled;
-    const isLost = wasStartedByHand && hasBooted && !hasStarted && shouldStayActive(unit, host);
-    const hasSucceeded = hasStarted && observeEnd(unit, host, history).state === 'finished';
-    if (!isLost) return { state: hasSucceeded ? 'finished' : 'removed', output };
-    return { state: 'down', output: `${notStarted}, because it is not enabled` };
+    if (!hasStarted) return observeUnloaded(unit, host, history);
+    const end = observeEnd(unit, host, history);
+    return host.isNamed || end.state === 'finished' ? end : { state: 'removed', output };
   }
+  if (hasBooted && lastSeen.mustFinish && !hasStarted)
+    return {
+      state: 'broken',
+      output: `${output}; it was still running when it was last seen before the reboot`,
+    };
   if (hasMissedTimer(unit, host.timers))
     return {
       state: 'down',
       isExpected: true,
       output: `${output}; its timer has fired, but it did not start`,
     };
-  if (wasSkipped(unit)) return { state: 'undecided', output: `${output}; a condition is not met` };
+  if (wasSkipped(unit))
+    return {
+      state: lastSeen?.isDaemon && !hasStarted ? 'down' : 'undecided',
+      output: `${output}; a condition is not met`,
+    };
   if (hasStarted) return observeEnd(unit, host, history);
 
   // Packages enable oneshot services that are meant to run only at the next boot.
   const startsLater =
     unit.LoadState === 'loaded' && (Boolean(unit.TriggeredBy) || (unit.Type === 'oneshot' && !hasBooted));
   if (startsLater || !isEnabled(unit) || !isWanted(unit, host)) return { state: 'undecided', output };
-  return { state: 'down', isExpected: true, output: `${notStarted}, although it is enabled` };
+  return {
+    state: 'down',
+    isExpected: true,
+    output: `${output}; it has not started since the boot, although it is enabled`,
+  };
+}
+
+/** systemd unloads a unit that nothing asks for, with all times. So only a reboot shows that no person has ended it. */
+function observeUnloaded(unit: Unit, host: HostState, { record, lastSeen }: UnitHistory): UnitObservation {
+  const output = describe(unit);
+  if (
+    !record ||
+    record.was === 'stopped' ||
+    !lastSeen ||
+    lastSeen.wasEnabled ||
+    lastSeen.bootId === host.bootId
+  )
+    return { state: 'removed', output };
+  if (shouldStayActive(unit, host))
+    return {
+      state: 'down',
+      output: `${output}; it has not started since the boot, because it is not enabled`,
+    };
+  // The instances of packaged templates belong to a login or device that may never come back.
+  const canRunAgain = isManagedByHand(unit) || (unit.Type === 'oneshot' && !unit.Id.includes('@'));
+  return { state: record.was === 'broken' && canRunAgain ? 'undecided' : 'removed', output };
 }
 
 /** Finds out how the last run of a unit in this boot has ended. */
@@ -47,8 +82,12 @@ function observeEnd(unit: Unit, host: HostState, { lastSeen }: UnitHistory): Uni
   const output = describe(unit);
   const stopped = { state: 'stopped', output, runId: host.bootId } as const;
   // After a failure, only a stop or `systemctl reset-failed` makes a unit inactive.
-  const wasReset = lastSeen?.failedStart === unit.InactiveExitTimestampMonotonic;
-  if (unit.Result !== 'success' || wasReset) return stopped;
+  if (unit.Result !== 'success') return stopped;
+  if (wasReset(unit)) {
+    if (endedWhileStopping(unit) || !unit.Id.endsWith('.service')) return stopped;
+    const isExpected = host.timers.length > 0 || isEnabled(unit);
+    return { state: 'down', isExpected, output: `${output}; it has failed, and the failure was reset` };
+  }
   const isJobUnit = isJob(unit, host.timers);
   // A job of `Type=forking` or `Type=notify` may leave the state `active` before its end, or never enter it.
   const isFinished =
@@ -56,7 +95,13 @@ function observeEnd(unit: Unit, host: HostState, { lastSeen }: UnitHistory): Uni
     (isJobUnit && !wasKilled(unit) && !['simple', 'exec'].includes(unit.Type ?? ''));
   const isIdle = !isJobUnit && runsOnDemand(unit) && (Boolean(unit.TriggeredBy) || !wasKilled(unit));
   if (isFinished || isIdle) return { state: 'finished', output };
-  if (!hasEndedByItself(unit) || ['always', 'on-success'].includes(unit.Restart ?? '')) return stopped;
+  // With these settings, the end of the process alone does not make a service inactive.
+  if (
+    !hasEndedByItself(unit) ||
+    unit.RemainAfterExit === 'yes' ||
+    ['always', 'on-success'].includes(unit.Restart ?? '')
+  )
+    return stopped;
 
   if (wasKilled(unit)) {
     const isExpected = isJobUnit || isEnabled(unit);
@@ -66,7 +111,8 @@ function observeEnd(unit: Unit, host: HostState, { lastSeen }: UnitHistory): Uni
       output: `${output}; signal ${unit.ExecMainStatus} from outside systemd has ended it`,
     };
   }
-  if (isJobUnit || lifetimeMsOf(unit) < bootTaskMsMax) return { state: 'finished', output };
+  if (isJobUnit || !(lastSeen?.isDaemon || isDaemonLifetime(unit, lifetimeMsOf(unit))))
+    return { state: 'finished', output };
   return { state: 'down', output: `${output}; it has exited, and nobody stopped it through systemd` };
 }
 

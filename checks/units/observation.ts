@@ -2,6 +2,9 @@
 import type { ItemRecord, ItemState, Observation } from '../items/verdict.ts';
 import type { Unit } from '../types/systemctl.ts';
 
+/** This target is reached once in each boot, so its start time in microseconds identifies the boot. */
+export const bootTarget = 'sysinit.target';
+
 /** What the rules need to know about the rest of the host. */
 export interface HostState {
   /** The monotonic clock, which systemd's timestamps use too. */
@@ -10,6 +13,10 @@ export interface HostState {
   readonly bootId: string;
   /** The timers that start the unit. */
   readonly timers: readonly Unit[];
+  /** The units whose properties this run has read. */
+  readonly units: readonly Unit[];
+  /** Whether the check names the unit. Default: false. */
+  readonly isNamed?: boolean;
   /** Whether another unit is active, or is a target that systemd is about to reach. */
   isActive(name: string): boolean;
 }
@@ -19,8 +26,10 @@ export interface LastSeen {
   readonly bootId: string;
   /** Whether the unit was enabled at some time in that boot. */
   readonly wasEnabled: boolean;
-  /** The start time of the run that has failed, or ''. After `systemctl reset-failed`, that run looks like a success. */
-  readonly failedStart: string;
+  /** Whether the service has ever run for longer than a task of the boot, so that a quick exit is no success. */
+  readonly isDaemon: boolean;
+  /** Whether a timer's job was running whose interruption would be a problem. */
+  readonly mustFinish: boolean;
 }
 
 export interface UnitHistory {

@@ -3,6 +3,13 @@ import { namesIn, type Unit } from '../types/systemctl.ts';
 import type { HostState } from './observation.ts';
 import { periodMsOf } from './timer-period.ts';
 
+/** Some tasks of the boot lack `Type=oneshot`. A service that exits with 0 within this time counts as such a task. */
+const taskMsMax = 30_000;
+/** The tasks of packages, such as e2scrub_reap and apt-daily-upgrade, may take this long on a healthy host. */
+const packagedTaskMsMax = 15 * 60_000;
+/** A job with at most this period often runs just before a reboot, and its next run soon replaces the lost one. */
+const frequentJobPeriodMsMax = 15 * 60_000;
+
 export function timerNamesOf(unit: Unit): string[] {
   return namesIn(unit.TriggeredBy).filter((name) => name.endsWith('.timer'));
 }
@@ -37,6 +44,30 @@ export function shouldStayActive(unit: Unit, host: HostState): boolean {
   if (runsOnDemand(unit) || unit.SubState === 'elapsed') return false;
   if (unit.Type === 'oneshot' && unit.RemainAfterExit !== 'yes') return false;
   if (isEnabled(unit)) return true;
-  const isWrittenByAdmin = unit.FragmentPath?.startsWith('/etc/') === true;
-  return (unit.UnitFileState === 'disabled' || isWrittenByAdmin) && !isWanted(unit, host);
+  return isManagedByHand(unit) && !isWanted(unit, host);
+}
+
+/** Whether a unit that is not enabled is one that a person starts. */
+export function isManagedByHand(unit: Unit): boolean {
+  return unit.UnitFileState === 'disabled' || unit.FragmentPath?.startsWith('/etc/') === true;
+}
+
+/** Whether a process of the service that lives for `lifetimeMs` is too long-lived for a task of the boot. */
+export function isDaemonLifetime(unit: Unit, lifetimeMs: number): boolean {
+  const mayBePackagedTask =
+    unit.Restart === 'no' && ['simple', 'idle'].includes(unit.Type ?? '') && isPackaged(unit);
+  return lifetimeMs >= (mayBePackagedTask ? packagedTaskMsMax : taskMsMax);
+}
+
+/** Whether the unit is a running job of a timer, and a reboot at this moment would be a problem. */
+export function mustFinish(unit: Unit, { timers, nowMs, isNamed }: HostState): boolean {
+  if (timers.length === 0 || !['start-pre', 'start', 'running'].includes(unit.SubState)) return false;
+  if (!isJob(unit, timers) || periodMsOf(timers) <= frequentJobPeriodMsMax) return false;
+  // The jobs for automatic upgrades reboot the host themselves.
+  const runningMs = nowMs - Number(unit.InactiveExitTimestampMonotonic) / 1_000;
+  return isNamed || !isPackaged(unit) || runningMs >= packagedTaskMsMax;
+}
+
+function isPackaged({ FragmentPath = '' }: Unit): boolean {
+  return /^(?:\/usr)?\/lib\//.test(FragmentPath);
 }

@@ -1,18 +1,26 @@
-/** Reads the properties of systemd units together with those of their timers, without which a job cannot be judged. */
-import type { Sandbox } from '../script/sandbox.ts';
-import type { RunContext } from '../types/check-type.ts';
-import { type ShownUnit, show } from '../types/systemctl.ts';
+/** Reads the properties of systemd units together with those of the units without which they cannot be judged. */
+import { namesIn, type ShownUnit } from '../types/systemctl.ts';
 import { timerNamesOf } from './purpose.ts';
 
-/** Returns the named units, followed by their timers that are not among them, or an error text. */
-export async function showWithTimers(
+/** Returns the named units, followed by their timers and the units that may have stopped them, or an error text. */
+export async function showWithRelated(
   names: readonly string[],
-  sandbox: Sandbox,
-  context: RunContext,
+  show: (names: readonly string[]) => Promise<ShownUnit[] | string>,
 ): Promise<ShownUnit[] | string> {
-  const units = names.length === 0 ? [] : await show(names, sandbox, context);
-  if (typeof units === 'string') return units;
-  const missing = units.flatMap(timerNamesOf).filter((name) => !names.includes(name));
-  const timers = missing.length === 0 ? [] : await show(missing, sandbox, context);
-  return typeof timers === 'string' ? timers : [...units, ...timers];
+  const units: ShownUnit[] = [];
+  const asked: string[] = [];
+  let missing = names;
+  while (missing.length > 0) {
+    const shown = await show(missing);
+    if (typeof shown === 'string') return shown;
+    units.push(...shown);
+    asked.push(...missing);
+    missing = shown.flatMap(relatedNamesOf).filter((name) => !asked.includes(name));
+  }
+  return units;
+}
+
+function relatedNamesOf(unit: ShownUnit): string[] {
+  const timers = timerNamesOf(unit);
+  return unit.ActiveState === 'active' ? timers : [...timers, ...namesIn(unit.BindsTo)];
 }

@@ -3,8 +3,8 @@ import type { CheckMemory } from '../../proto/check-host.ts';
 import { ItemRecords, recordsMax } from '../items/records.ts';
 import type { RunContext } from '../types/check-type.ts';
 import type { Unit } from '../types/systemctl.ts';
-import type { LastSeen, UnitHistory, UnitObservation } from './observation.ts';
-import { isEnabled } from './purpose.ts';
+import type { HostState, LastSeen, UnitHistory, UnitObservation } from './observation.ts';
+import { isDaemonLifetime, isEnabled, mustFinish } from './purpose.ts';
 
 const prefix = 'unit-seen:';
 
@@ -24,20 +24,23 @@ export class UnitMemory {
     };
   }
 
-  /** Updates `LastSeen`. A unit that is inactive for no known reason keeps its earlier facts. */
-  remember(name: string, unit: Unit, { state }: UnitObservation, bootId: string): void {
-    const before = this.of(name).lastSeen;
+  /** Updates `LastSeen`. A unit that is inactive for no known reason keeps its facts from an earlier boot. */
+  remember(name: string, unit: Unit, { state }: UnitObservation, host: HostState): void {
+    const before = this.#memory.get(prefix + name) as LastSeen | undefined;
+    const isSameBoot = before?.bootId === host.bootId;
     const isUnexplained = unit.ActiveState === 'inactive' && (state === 'undecided' || state === 'down');
-    if (before !== undefined && isUnexplained) return;
-    const isSameBoot = before?.bootId === bootId;
-    const wasEnabled = isEnabled(unit) || (isSameBoot && before.wasEnabled);
-    const earlierFailure = isSameBoot ? before.failedStart : '';
-    const failedStart =
-      unit.ActiveState === 'failed' ? (unit.InactiveExitTimestampMonotonic ?? '') : earlierFailure;
-    if (isSameBoot && wasEnabled === before.wasEnabled && failedStart === before.failedStart) return;
-    const isNeeded = wasEnabled || state === 'working' || state === 'broken';
+    if (before !== undefined && !isSameBoot && isUnexplained) return;
+    const seen: LastSeen = {
+      bootId: host.bootId,
+      wasEnabled: (isSameBoot && before.wasEnabled) || isEnabled(unit),
+      isDaemon: before?.isDaemon || (state === 'working' && runsAsDaemon(unit, host)),
+      mustFinish: mustFinish(unit, host),
+    };
+    if (isSameBoot && haveSameFlags(seen, before)) return;
+    const isNeeded =
+      host.isNamed || seen.wasEnabled || seen.mustFinish || state === 'working' || state === 'broken';
     if (before !== undefined || (isNeeded && this.#memory.size < recordsMax))
-      this.#memory.set(prefix + name, { bootId, wasEnabled, failedStart } satisfies LastSeen);
+      this.#memory.set(prefix + name, seen);
   }
 
   forget(name: string): void {
@@ -52,4 +55,13 @@ export class UnitMemory {
       if (key.startsWith(prefix) && !kept.has(key.slice(prefix.length))) this.#memory.delete(key);
     }
   }
+}
+
+function runsAsDaemon(unit: Unit, { nowMs }: HostState): boolean {
+  const startedMs = Number(unit.ExecMainStartTimestampMonotonic) / 1_000;
+  return unit.SubState === 'running' && startedMs > 0 && isDaemonLifetime(unit, nowMs - startedMs);
+}
+
+function haveSameFlags(a: LastSeen, b: LastSeen): boolean {
+  return a.wasEnabled === b.wasEnabled && a.isDaemon === b.isDaemon && a.mustFinish === b.mustFinish;
 }

@@ -2,10 +2,10 @@
 import { formatDuration } from '../../proto/text/duration.ts';
 import { describe, type Unit, waitsForRestart } from '../types/systemctl.ts';
 import { Crashes, lifetimeInLoopMsMax } from './crashes.ts';
-import { failedWhileStopped } from './exits.ts';
+import { failedWhileStopped, lostDependencyOf } from './exits.ts';
 import { observeInactive } from './inactive-unit.ts';
 import type { HostState, UnitHistory, UnitObservation } from './observation.ts';
-import { isEnabled, isJob, shouldStayActive } from './purpose.ts';
+import { isEnabled, isJob, isWanted, shouldStayActive } from './purpose.ts';
 import { periodMsOf } from './timer-period.ts';
 
 /** How long a unit may be down before that counts. For example, a package enables its service before it starts it. */
@@ -88,9 +88,23 @@ function observeEnded(unit: Unit, host: HostState, history: UnitHistory): UnitOb
   const output = describe(unit);
   // systemd keeps showing the old state `failed` of a unit that was deleted or masked.
   if (['not-found', 'masked'].includes(unit.LoadState)) return { state: 'removed', output };
+  const lost = unit.BindsTo ? lostDependencyOf(unit, host.units) : undefined;
+  if (lost && isMissed(unit, host, history))
+    return {
+      state: 'broken',
+      output: `${output}; it is bound to ${lost.Id}, which has failed or disappeared`,
+    };
   if (unit.ActiveState === 'inactive') return observeInactive(unit, host, history);
   if (!failedWhileStopped(unit)) return { state: 'broken', output };
   return { state: 'stopped', output: `${output}, after it was told to stop`, runId: host.bootId };
+}
+
+/** Whether a unit that has ended should still run. Many units, such as ifup@eth1, are meant to end with their device. */
+function isMissed(unit: Unit, host: HostState, { record, lastSeen }: UnitHistory): boolean {
+  if (record?.was === 'stopped') return false;
+  if (host.isNamed) return true;
+  const isAskedFor = isEnabled(unit) ? isWanted(unit, host) : record !== undefined && !lastSeen?.wasEnabled;
+  return isAskedFor && shouldStayActive(unit, host);
 }
 
 /** A job that hangs keeps its timer from firing again. `waitingMs` counts for a job that still waits for other units. */

@@ -9,8 +9,9 @@ import type { ItemPattern } from '../../proto/schema/definitions/pattern.ts';
 import { type ItemResult, passing, type RunContext } from '../types/check-type.ts';
 import { selectorOf } from '../types/items.ts';
 import { describe, parseUnitTable, pendingTargetsIn, type Unit } from '../types/systemctl.ts';
+import { withAdvice } from './advice.ts';
 import { hasIgnoredName, possibleSocketOf } from './ignored-units.ts';
-import type { HostState } from './observation.ts';
+import { bootTarget, type HostState } from './observation.ts';
 import { timerNamesOf } from './purpose.ts';
 import { periodMsOf } from './timer-period.ts';
 import { UnitMemory } from './unit-memory.ts';
@@ -19,8 +20,6 @@ import { WatchedUnit } from './watched-unit.ts';
 /** The list of units does not show that a timer could not start its job, or that a listed unit was enabled. */
 const readJobAgainMsMax = 30 * 60_000;
 const readInactiveAgainMs = 60 * 60_000;
-/** This target is reached once in each boot, so its start time in microseconds identifies the boot. */
-const bootTarget = 'sysinit.target';
 
 interface Entry {
   /** The states of the unit in the list, or '' if systemd has unloaded the unit. */
@@ -89,11 +88,13 @@ export class WatchedUnits {
       if (entry === undefined) continue;
       const isConnection = byName.get(entry.socket ?? '')?.Accept === 'yes';
       const timers = timerNamesOf(unit).flatMap((name) => byName.get(name) ?? []);
-      if (isConnection || (unit.Id.endsWith('.mount') && diskPaths.includes(unit.Where ?? ''))) {
+      // The `disk` check does not trigger an automount, and so cannot see it fail.
+      const isDisk = unit.Id.endsWith('.mount') && !unit.TriggeredBy && diskPaths.includes(unit.Where ?? '');
+      if (isConnection || isDisk) {
         this.#memory.forget(unit.Id);
         entry.item = null;
         entry.readAtMs = nowMs + readInactiveAgainMs;
-      } else this.#judgeUnit(entry, unit, { nowMs, bootId: this.#bootId, timers, isActive });
+      } else this.#judgeUnit(entry, unit, { nowMs, bootId: this.#bootId, timers, units, isActive });
     }
     return Array.from(this.#entries.values(), ({ item }) => item).filter((item) => item !== null);
   }
@@ -132,8 +133,9 @@ export class WatchedUnits {
       entry.item =
         history.record?.was === 'broken' || entry.listed === '' ? null : { name, ...passing(output) };
     } else {
-      this.#memory.remember(name, unit, observation, host.bootId);
-      const item = { name, ...this.#memory.records.judge(name, { ...observation, state, output }) };
+      this.#memory.remember(name, unit, observation, host);
+      const result = this.#memory.records.judge(name, { ...observation, state, output });
+      const item = { name, ...withAdvice(result, unit, host) };
       if (!isSameResult(item, entry.item)) entry.item = item;
     }
     // The unit may have changed between the list and its properties, and may change back before the next list.

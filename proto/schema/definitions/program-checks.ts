@@ -152,7 +152,7 @@ export const osService = checkTypeSchema({
       .string()
       .optional()
       .describe(
-        'Name of a systemd unit that must be active, and must not keep restarting. The same applies to the instances of the unit. If the name contains `*`, the check reports each matching unit that has failed, keeps restarting, or should run and does not.',
+        'Name of a systemd unit that must be active, and must not keep restarting. The same applies to the instances of the unit. A stop through systemd is critical only if the check belongs to a service. If the name contains `*`, the check reports each matching unit that has failed, keeps restarting, or should run and does not.',
       ),
     exclude: excludeKey,
   },

@@ -94,3 +94,45 @@ test('an estimate does not end a problem that exact numbers have shown', async (
   await run(answering('tank\tused\t450\ntank\tavailable\t50\n'));
   expect(problemsOf(await run(answering('connect: Permission denied')))).toEqual(['tank warning']);
 });
+
+const inFstab = (host: Answers, line: string): Answers => ({
+  ...host,
+  table: { ...host.table, fstab: tableOf([], [line]).fstab },
+});
+
+test.each([
+  ['/t fuse.zfs tank', 'tank', 'To grant the rights'],
+  ['/t btrfs', '/t', 'let the agent read'],
+])(
+  'the unknown health of %s is a warning if a check names it or /etc/fstab lists it',
+  async (mount, name, advice) => {
+    const host = hostWith([mount], { programs: { zfs: 'connect: Permission denied' } });
+    const warning = { status: 'warning', output: expect.stringContaining(advice) };
+    expect(problemsOf(await runsOf('*')(host))).toEqual([]);
+    expect(await runsOf('/t')(host)).toMatchObject(warning);
+    expect((await runsOf('*')(inFstab(host, mount))).items!.at(-1)).toMatchObject({ name, ...warning });
+  },
+);
+
+test('a failed array and its file system are one problem, until the array works again', async () => {
+  const run = runsOf('*');
+  const problemsWith = async (mdstat: string, mounts: string[]) => {
+    const files = { '/proc/mdstat': mdstat, '/sys/dev/block/9:0/uevent': 'DEVNAME=md0\n' };
+    return problemsOf(await run(inFstab(hostWith(mounts, { files }, ['/a']), '/a ext4')));
+  };
+  const recorded = (name: string) => mdstats.find((each) => each.startsWith(name))!;
+  expect(await problemsWith(recorded('failed-array'), ['/a ext4 9:0'])).toEqual(['/dev/md0 critical']);
+  expect(await problemsWith('md0 : inactive ram0[0](S)', [])).toEqual(['/dev/md0 critical']);
+  expect(await problemsWith(recorded('complete'), [])).toEqual(['/a critical']);
+});
+
+test('a mount outside /etc/fstab must come back after a reboot, unless it is temporary or was retired', async () => {
+  const run = runsOf('*');
+  const inBoot = (id: string, mounts: string[]) => hostWith(['/net autofs', ...mounts], { files: boot(id) });
+  const mounts = ['/data xfs', '/old xfs', '/media/usb vfat', '/var/lib/kubelet/pods/a xfs', '/net/a nfs'];
+  await run(inFstab(inBoot('1', [...mounts, '/unmounted xfs']), '/old xfs'));
+  await run(inBoot('1', mounts));
+  for (const id of ['2', '2', '3']) expect(problemsOf(await run(inBoot(id, [])))).toEqual(['/data critical']);
+  for (const host of [inBoot('3', ['/data xfs']), inBoot('3', []), inBoot('4', [])])
+    expect(problemsOf(await run(host))).toEqual([]);
+});

@@ -18,12 +18,18 @@ process.setuid!(Number(uid));
 const facts = hostFacts(hostProcesses());
 const { sandbox } = realSandbox();
 const { mounts, fstab } = await facts.mounts();
-const table = { mounts: mounts.filter(({ path }) => path === '/mnt' || path.startsWith('/mnt/')), fstab };
+const table = {
+  mounts: mounts.filter(
+    ({ path, type }) => path === '/mnt' || (path.startsWith('/mnt/') && type !== 'tmpfs'),
+  ),
+  fstab,
+};
 const answers: Required<Answers> = { table, disks: {}, files: {}, folders: {}, programs: {} };
 
 const host: DiskHost = {
   clock: hostClock(),
   facts: {
+    bootId: facts.bootId,
     mounts: async () => table,
     async disk(path, signal) {
       const answer = facts.disk(path, signal);

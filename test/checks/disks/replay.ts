@@ -48,6 +48,7 @@ export function diskHost(
   return {
     clock,
     facts: {
+      bootId: async () => answers.files?.['/proc/sys/kernel/random/boot_id'] ?? '',
       mounts: async () => answers.table,
       async disk(path) {
         const answer = answers.disks[path] ?? { message: 'no such file', code: 'ENOENT' };

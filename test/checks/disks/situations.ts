@@ -129,6 +129,7 @@ export const situations: Readonly<Record<string, Situation>> = {
       {
         run: `${zfs}; for n in 1 2 3 4; do zfs create tank/$n; done`,
         ...healthy,
+        named: 'warning',
         says: /Watching 1 .*To grant the rights/,
       },
       { run: 'for n in 1 2 3 4; do fill data/$n 20; done; commit_zfs', ...fails('tank', 'warning') },
@@ -152,7 +153,12 @@ export const situations: Readonly<Record<string, Situation>> = {
   'zfs-mirror': {
     named,
     steps: [
-      { run: `${zfs}; zpool offline tank /mnt/z2`, ...healthy, says: /cannot see the health/ },
+      {
+        run: `${zfs}; zpool offline tank /mnt/z2`,
+        ...healthy,
+        named: 'warning',
+        says: /cannot see the health/,
+      },
       {
         run: 'chmod a+rx /run/zfs; chmod a+w /run/zfs/zfs_socket',
         ...fails('tank', 'warning'),

@@ -217,3 +217,28 @@ test('an enabled service that waits for other units for 15 minutes is critical',
   const queued = unit('inactive/dead', { UnitFileState: 'enabled', Job: 7 });
   expect(await statuses([queued, queued, queued], 450)).toEqual(['unknown', 'unknown', 'critical']);
 });
+
+test('a failed automount of /etc/fstab is reported, with the way to end the problem', async () => {
+  const { host, run } = check();
+  host.units = [unit('failed', { Id: 'srv.mount', Where: '/srv', TriggeredBy: 'srv.automount' })];
+  expect((await run()).items).toMatchObject([
+    { status: 'critical', output: expect.stringContaining('To end this problem') },
+  ]);
+});
+
+test.each([
+  ['/usr/lib', 'no', 'passing'],
+  ['/usr/lib', 'on-failure', 'critical'],
+  ['/etc', 'no', 'critical'],
+])(
+  'an enabled service in %s with Restart=%s that exits with 0 after a minute is %s',
+  async (folder, Restart, status) => {
+    const file = { UnitFileState: 'enabled', FragmentPath: `${folder}/systemd/system/a.service`, Restart };
+    const ended = unit('inactive/dead', {
+      ...file,
+      ...times(1, 61, 61),
+      InactiveExitTimestampMonotonic: 1e6,
+    });
+    expect((await statuses([unit('active/running', file), ended, ended], 70)).at(-1)).toBe(status);
+  },
+);

@@ -22,7 +22,7 @@ function program(name: string, script: string): void {
 
 program(
   'systemctl',
-  `[ "$1 $3" = "show --" ] || exit 9; shift 3; for unit; do cat "${folder}/$unit.unit"; echo; done`,
+  `[ "$1 $3" = "show --" ] || exit 9; shift 3; for unit; do [ "$unit" = sysinit.target ] || cat "${folder}/$unit.unit"; echo; done`,
 );
 program(
   'ping',

@@ -29,8 +29,10 @@ export class Replay {
   readonly #checks = [
     { os_service: '*', exclude },
     ...namedServices.map((name) => ({ os_service: name })),
+    { os_service: 'stopped', service_id: 'shop' },
   ].map((keys) => ({
     spec: define({ ...keys, interval: '30s' }).spec as SpecOf<'os_service'>,
+    belongsToService: 'service_id' in keys,
     memory: new Map() as CheckMemory,
   }));
 
@@ -46,9 +48,9 @@ export class Replay {
     this.read = [];
     const before = this.#statuses;
     const after = new Map<string, string>();
-    for (const { spec, memory } of this.#checks) {
-      const { status, items = [] } = await this.#type.run(spec, context({ memory }));
-      after.set(`os_service: ${spec.unit}`, status);
+    for (const { spec, memory, belongsToService } of this.#checks) {
+      const { status, items = [] } = await this.#type.run(spec, context({ memory, belongsToService }));
+      after.set(`${belongsToService ? 'instance' : 'os_service'}: ${spec.unit}`, status);
       for (const item of items) after.set(item.name.replace(/\.service$/, ''), item.status);
     }
     this.#statuses = after;

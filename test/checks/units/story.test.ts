@@ -19,7 +19,7 @@ test.each(steps.map((step, index) => [step.title, index] as const))('%s', async 
   expect((await replayUntil(index)).changes).toEqual(steps[index]!.changes);
 });
 
-test.each([2, 3, 6, 7, 8])('a restart of the agent after step %i changes no status', async (index) => {
+test.each([2, 3, 5, 7, 8, 9])('a restart of the agent after step %i changes no status', async (index) => {
   const { replay } = await replayUntil(index);
   replay.restartAgent();
   expect(await replay.changesAfter(snapshots[index]!)).toEqual({});

@@ -38,6 +38,16 @@ export const unitFiles: Readonly<Record<string, string>> = {
   'dump.service': `${needsDatabase}${oneshot}true`,
   'dump.timer': timer('OnActiveSec=1ms\nOnCalendar=yearly'),
   'retries.service': `${oneshot}sh -c 'mkdir /attempted && exit 1; sleep infinity'\nRestart=on-failure\nRestartSec=3`,
+  'migrate.service': `${oneshot}test -e /repaired`,
+  'archive.service': `${oneshot}sh -c 'test -e /repaired || sleep infinity'`,
+  'archive.timer': timer('OnCalendar=yearly'),
+  'tunnel.service': daemon + enabled,
+  'needs-tunnel.service': `[Unit]\nBindsTo=tunnel.service\nAfter=tunnel.service\n${daemon}${enabled}`,
+  'needs-stopped.service': `[Unit]\nBindsTo=stopped.service\n${daemon}${enabled}`,
+  'remains.service': `[Service]\nExecStart=true\nRemainAfterExit=yes${enabled}`,
+  'gives-up.service': `[Service]\nExecStart=sh -c 'test -e /no-firewall || sleep infinity'${enabled}`,
+  'on-demand.socket': `[Socket]\nListenStream=/run/on-demand.sock${enabled}`,
+  'on-demand.service': daemon,
   'tcp.socket': socket('127.0.0.1:2222'),
   'tcp@.service': '[Service]\nExecStart=false',
   'unix.socket': socket('/run/unix.sock'),
@@ -50,11 +60,14 @@ export interface Step {
   readonly script: string;
   /** Whether the host reboots before the script. Default: false. */
   readonly reboots?: boolean;
-  /** The services whose status changes. `os_service: NAME` stands for the check that names the service. */
+  /**
+   * The services whose status changes. `os_service: NAME` stands for the node's check that names the unit, and
+   * `instance: NAME` for such a check of a service.
+   */
   readonly changes: Readonly<Record<string, 'passing' | 'warning' | 'critical' | 'removed'>>;
 }
 
-export const namedServices = ['backup', 'report', 'stopped'];
+export const namedServices = ['backup', 'report', 'stopped', 'tried', 'killed', 'remains', 'on-demand'];
 const crashUpheld = 'systemctl kill --signal=KILL upheld; sleep 1; await upheld active';
 
 export const steps: readonly Step[] = [
@@ -72,14 +85,15 @@ export const steps: readonly Step[] = [
     changes: {},
   },
   {
-    title: 'a pattern accepts a stop, and reports failed jobs',
-    script: `systemctl stop stopped tried; systemctl start backup report || await report failed; ${crashUpheld}`,
+    title: 'a stop is critical only for the check of a service, and failed jobs are critical',
+    script: `systemctl stop stopped tried remains; systemctl start backup report migrate || await report failed; ${crashUpheld}`,
     changes: {
       backup: 'critical',
       report: 'critical',
       'os_service: backup': 'critical',
       'os_service: report': 'critical',
-      'os_service: stopped': 'critical',
+      'instance: stopped': 'critical',
+      migrate: 'critical',
     },
   },
   {
@@ -93,15 +107,21 @@ export const steps: readonly Step[] = [
     changes: {},
   },
   {
-    title: 'reset-failed is no success, and a service may be down for a moment',
-    script: `systemctl reset-failed backup report
+    title: 'a stop by BindsTo= after a crash is critical, even if the other unit runs again',
+    script: 'systemctl kill --signal=KILL tunnel; await needs-tunnel inactive; systemctl start tunnel',
+    changes: { 'needs-tunnel': 'critical' },
+  },
+  {
+    title: 'reset-failed is no success, and a service that no check names may be down for a moment',
+    script: `systemctl start backup || systemctl reset-failed backup report
       kill "$(systemctl show --value --property=MainPID killed)"; touch /quit; await killed inactive; await quits inactive`,
-    changes: {},
+    changes: { 'os_service: killed': 'critical' },
   },
   {
     title:
       'services that ended without a stop are critical, a hung job is a warning, and a long second attempt passes',
-    script: 'sleep 62; touch /no-firewall; systemctl disable retired',
+    script:
+      'systemctl start --no-block archive; sleep 62; touch /no-firewall; systemctl disable retired; systemctl daemon-reexec',
     changes: { killed: 'critical', quits: 'critical', hangs: 'warning' },
   },
   {
@@ -111,19 +131,27 @@ export const steps: readonly Step[] = [
     changes: {
       killed: 'passing',
       quits: 'passing',
-      'os_service: stopped': 'passing',
+      'instance: stopped': 'passing',
+      'os_service: killed': 'passing',
+      'needs-tunnel': 'passing',
+      'os_service: tried': 'critical',
+      archive: 'critical',
+      'gives-up': 'critical',
       'by-hand': 'critical',
       firewall: 'critical',
     },
   },
   {
     title: 'a success or a removal ends a problem',
-    script: `touch /repaired; systemctl start web dump backup report by-hand
+    script: `touch /repaired; systemctl start web dump backup report by-hand archive
+      systemd-run -p Wants=migrate.service sleep 1h
       systemctl disable --now firewall upholder; systemctl stop upheld
       rm /etc/systemd/system/misspelled.service; systemctl daemon-reload; sleep 10; systemctl stop hangs.timer; await hangs inactive`,
     changes: {
       database: 'passing',
       web: 'passing',
+      archive: 'passing',
+      migrate: 'passing',
       dump: 'passing',
       backup: 'passing',
       report: 'passing',

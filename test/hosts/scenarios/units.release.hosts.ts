@@ -40,7 +40,7 @@ async function takeSnapshot(): Promise<Snapshot> {
     host.run(`systemctl '${args.join("' '")}'`, { user: 'admin' });
   const list = (await systemctl(listArguments)).replace(/ +/g, ' ');
   const listed = parseUnitTable(list).filter(
-    ({ Id, LoadState }) => LoadState !== 'not-found' && !/\.(device|slice)$/.test(Id),
+    ({ Id, LoadState }) => LoadState !== 'not-found' && !Id.endsWith('.slice'),
   );
   const names = [...new Set([...lastShown.keys(), ...listed.map(({ Id }) => Id)])];
   const texts = (await systemctl([...showArguments, ...names])).split('\n\n');
