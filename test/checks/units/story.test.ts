@@ -19,10 +19,16 @@ test.each(steps.map((step, index) => [step.title, index] as const))('%s', async 
   expect((await replayUntil(index)).changes).toEqual(steps[index]!.changes);
 });
 
-test.each([2, 3, 5, 7, 8, 9])('a restart of the agent after step %i changes no status', async (index) => {
+test.each([2, 3, 5, 8, 9])('a restart of the agent after step %i changes no status', async (index) => {
   const { replay } = await replayUntil(index);
   replay.restartAgent();
   expect(await replay.changesAfter(snapshots[index]!)).toEqual({});
+});
+
+test('a restart of the agent ends only the problem of a service that has run for 100 s since its crash loop', async () => {
+  const { replay } = await replayUntil(7);
+  replay.restartAgent();
+  expect(await replay.changesAfter(snapshots[7]!)).toEqual({ upheld: 'passing' });
 });
 
 test('a run without changes does not read healthy units that have no process', async () => {

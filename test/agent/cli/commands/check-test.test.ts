@@ -48,7 +48,7 @@ printf 'a.mount loaded failed failed A\\nb.timer loaded active waiting B\\nsys-k
   onTestFinished(() => void vi.unstubAllEnvs());
   const { code, out } = await rollcall(['check', 'test', 'agent/package/etc/checks.yaml#host-units']);
   expect(out).toContain(
-    '  | Watching 2 units\n  passing   Unit b.timer: active (waiting)\n  critical  Unit a.mount: failed (failed)\n',
+    '  | Watching 2 units\n  passing   Unit b.timer: active (waiting)\n  critical  Unit a.mount: failed (failed). To end this problem, run the unit successfully, or mask, delete or exclude it\n',
   );
   expect(code).toBe(1);
 });
