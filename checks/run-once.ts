@@ -24,7 +24,7 @@ const abortTimeoutMs = 3_000;
 
 export function runOnce(
   host: { readonly clock: Clock; readonly checkTypes: CheckTypes },
-  { id, spec, timeoutMs }: CheckDefinition,
+  { id, serviceId, spec, timeoutMs }: CheckDefinition,
   outputBytesMax: number,
   abort: LightAbortController,
   { memory, freeSlot, stopSignal }: Pick<RunContext, 'memory' | 'freeSlot' | 'stopSignal'> = {},
@@ -45,6 +45,7 @@ export function runOnce(
     };
     const context = {
       checkId: id,
+      belongsToService: serviceId !== '',
       timeoutMs,
       outputBytesMax,
       signal: abort.signal,
