@@ -67,8 +67,9 @@ export function osServiceNamedCheck(
       });
       if (down.length > 0) return judge({ state: 'broken', output: `${own.output}, but ${down.join('; ')}` });
       const result = withAdvice(judge(own), unit, host);
-      return result.status === 'passing'
-        ? { status: statusWithoutProblem(unit, host, context), output: result.output }
+      const status = statusWithoutProblem(unit, host, context);
+      return result.status === 'passing' || status === 'critical'
+        ? { status, output: result.output }
         : result;
     },
   };
@@ -92,9 +93,15 @@ function asExpected(
   )
     return broken;
   if (state === 'removed') {
-    // systemd unloads a unit that is not enabled when it stops.
-    const wasStopped = lastSeen?.bootId === host.bootId && unit.LoadState !== 'not-found';
-    return wasStopped ? { state: 'stopped', output, runId: host.bootId } : broken;
+    if (lastSeen?.bootId !== host.bootId || unit.LoadState === 'not-found') return broken;
+    // systemd unloads a unit that is not enabled as soon as the unit ends, whether by a stop, by SIGTERM or by an exit with 0.
+    const isUnexplained = unit.LoadState === 'loaded' && !lastSeen.wasEnabled && !isJob(unit, host.timers);
+    return isUnexplained
+      ? {
+          state: 'unmeasurable',
+          output: `${output}; systemd does not show whether somebody stopped it, because it is not enabled`,
+        }
+      : { state: 'stopped', output, runId: host.bootId };
   }
   if (unit.ActiveState !== 'inactive' || unit.Job !== '') {
     const isCrashing =

@@ -93,6 +93,8 @@ export const steps: readonly Step[] = [
       'os_service: backup': 'critical',
       'os_service: report': 'critical',
       'instance: stopped': 'critical',
+      // This unit is not enabled, so its stop looks like an end by SIGTERM.
+      'os_service: tried': 'warning',
       migrate: 'critical',
     },
   },
