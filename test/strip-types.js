@@ -11,13 +11,18 @@ if (isMainThread && !process.features.typescript) register(import.meta.url);
 
 let stripper;
 
-export async function load(url, context, nextLoad) {
+export function load(url, context, nextLoad) {
   const file = new URL(url);
   if (!file.pathname.endsWith('.ts')) return nextLoad(url, context);
+  return withoutTypes(file, readFileSync(file, 'utf8'));
+}
+
+/** Returns the result of a `load` hook for the TypeScript `source`. The URL `file` is for error messages. */
+export async function withoutTypes(file, source) {
   stripper ??= import('@swc/wasm-typescript');
   const { transformSync } = await stripper;
   try {
-    const { code } = transformSync(readFileSync(file, 'utf8'), { mode: 'strip-only' });
+    const { code } = transformSync(source, { mode: 'strip-only' });
     return { format: 'module', source: code, shortCircuit: true };
   } catch (error) {
     // The library throws a plain object for a syntax error.

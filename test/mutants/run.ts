@@ -5,7 +5,7 @@
 import { failedTest } from './failed-test.ts';
 import type { Mutant } from './mutant.ts';
 import { mutants } from './mutants.ts';
-import { MutantTree } from './tree.ts';
+import { violatedRule } from './violated-rule.ts';
 
 const seedsMax = 100;
 const historiesMax = 1_000;
@@ -18,22 +18,17 @@ if (unknown !== undefined) {
   process.exit(2);
 }
 const chosen = names.length === 0 ? mutants : mutants.filter(({ name }) => names.includes(name));
-const tree = await MutantTree.copy(process.cwd());
 let missed = 0;
-try {
-  for (const mutant of chosen) {
-    const result = await find(mutant);
-    if (result === null) missed += 1;
-    console.log(`| ${mutant.name} | ${mutant.bug} | ${result ?? '**not found**'} |`);
-  }
-} finally {
-  await tree.remove();
+for (const mutant of chosen) {
+  const result = await find(mutant);
+  if (result === null) missed += 1;
+  console.log(`| ${mutant.name} | ${mutant.bug} | ${result ?? '**not found**'} |`);
 }
 process.exitCode = missed === 0 ? 0 : 1;
 
 async function find(mutant: Mutant): Promise<string | null> {
   if (mutant.test !== undefined) return failedTest(process.cwd(), mutant, mutant.test);
-  const detection = await tree.detect(mutant, {
+  const detection = await violatedRule(process.cwd(), mutant, {
     first: 1,
     count: mutant.history ? historiesMax : seedsMax,
     minutes,

@@ -1,20 +1,12 @@
-/** Runs tests with the mutant that ROLLCALL_MUTANT names. Processes that a test starts from `dist` do not have it. */
-import { join } from 'node:path';
+/** Runs tests with the mutant that `failed-test.ts` passes. Processes that a test starts from `dist` do not have it. */
 import { defineConfig } from 'vitest/config';
-import { mutants } from './mutants.ts';
-import { mutated } from './tree.ts';
-
-const root = process.cwd();
-const mutant = mutants.find(({ name }) => name === process.env.ROLLCALL_MUTANT);
-if (mutant === undefined) throw new Error('ROLLCALL_MUTANT must be the name of a mutant');
 
 export default defineConfig({
-  root,
-  plugins: [
-    { name: 'mutant', load: (path) => (path === join(root, mutant.file) ? mutated(root, mutant) : null) },
-  ],
+  root: process.cwd(),
   test: {
     include: ['test/**/*.test.ts'],
+    experimental: { viteModuleRunner: false, nodeLoader: false },
+    execArgv: ['--import', new URL('load-mutant.js', import.meta.url).href],
     globalSetup: ['test/global-setup.js'],
     setupFiles: ['test/setup.ts'],
     testTimeout: 60_000,
