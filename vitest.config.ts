@@ -62,6 +62,7 @@ export default defineConfig({
           name: 'e2e',
           include: [realProcesses],
           exclude: [release],
+          setupFiles: ['test/save-compile-cache.ts'],
           // These tests wait about half of the time. Vitest runs a project with its own number of workers only as a separate group.
           maxWorkers: workers(2),
           sequence: { groupOrder: 1 },

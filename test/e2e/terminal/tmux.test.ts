@@ -18,6 +18,7 @@ async function tmux(...args: string[]): Promise<string> {
     SHELL: '/bin/sh',
     LANG: 'C.UTF-8',
     ROLLCALL_HTTP_ADDR: agent.url,
+    NODE_COMPILE_CACHE: process.env.NODE_COMPILE_CACHE,
   };
   return (
     await execa('tmux', ['-u', '-S', `${folder}/tmux-${terminals}`, ...args], {
