@@ -1,12 +1,21 @@
 /** HTTP client of the commands. Every failure is an `Exit` with a one-line message. */
 
+import type { Agent } from 'node:http';
+import type { Socket } from 'node:net';
 import type { Readable } from 'node:stream';
-import type { buildConnector, Dispatcher } from 'undici';
+import { text as readText } from 'node:stream/consumers';
 import { messageOf } from '../../proto/errors.ts';
 import type { TlsSettings } from '../../proto/schema/definitions.ts';
 import { parseAddress, urlHost } from '../../proto/text/address.ts';
 import type { GetPath, JsonAt } from '../http/routes.ts';
-import { NoProofError, type OwnAgent, withProof } from './enrollment/own-agent.ts';
+import { NoProofError, type OwnAgent, ownAgentHost, requireProof } from './enrollment/own-agent.ts';
+import {
+  connectionPool,
+  type HttpRequest,
+  type HttpResponse,
+  openConnection,
+  sendRequest,
+} from './http-request.ts';
 import { defaultTls, tlsConnectOptions, tlsProblem } from './https.ts';
 import { withoutProgress } from './output/progress.ts';
 import { Exit, exitFailed, exitUsage, type Io, stripControlChars } from './terminal.ts';
@@ -52,22 +61,10 @@ export interface ApiOptions {
   readonly progress?: Io['progress'];
 }
 
-type SendOptions = Omit<Dispatcher.RequestOptions, 'origin' | 'path' | 'signal'> & {
-  readonly signal: AbortSignal | undefined;
-};
-
-/** `connect` opens one connection, with TLS if the address asks for it. `pool` keeps such connections for later requests. */
+/** `open` opens one connection, with TLS if the address asks for it. `pool` keeps such connections for later requests. */
 interface Connections {
-  readonly connect: buildConnector.connector;
-  readonly pool: Dispatcher;
-}
-
-async function openConnections(base: string, tls: TlsSettings): Promise<Connections> {
-  const { Agent, buildConnector } = await import('undici');
-  const connect = buildConnector(
-    base.startsWith('https:') ? await tlsConnectOptions(tls, new URL(base).hostname) : {},
-  );
-  return { connect, pool: new Agent({ connect }) };
+  open(): Promise<Socket>;
+  readonly pool: Agent;
 }
 
 export class Api {
@@ -102,20 +99,33 @@ export class Api {
     return this.#wasFiltered;
   }
 
-  /** Sends one request, and returns the response whatever its status is. Rejects with the error of undici, or with `Exit` for wrong TLS files. */
-  async send(url: string, options: SendOptions): Promise<Dispatcher.ResponseData> {
-    // Import undici on demand, because the agent also imports this file and should not spend memory on undici.
-    const { Client, request } = await import('undici');
-    this.#connections ??= openConnections(this.base, this.#tls);
-    const { connect, pool } = await this.#connections;
-    if (this.#ownAgent === undefined) return request(url, { ...options, dispatcher: pool });
+  /**
+   * Sends one request, and returns the response whatever its status is. Rejects with an error for `unreachable`, or with `Exit`
+   * for wrong TLS files.
+   */
+  async send(url: string, request: HttpRequest): Promise<HttpResponse> {
+    this.#connections ??= this.#prepareConnections();
+    const { open, pool } = await this.#connections;
+    if (this.#ownAgent === undefined) return sendRequest(pool, new URL(url), request);
     // Use a new connection for each request, so that the request's AbortSignal can also end the wait for the agent's
-    // proof of identity. undici does not cancel a request that is still waiting for a pooled connection, so `rollcall
-    // lock` would notice too late that its agent is frozen.
-    const limits = { signal: options.signal, timeoutMs: responseTimeoutMs };
-    const client = new Client(this.base, { connect: withProof(connect, this.#ownAgent, limits) });
-    // `close` lets the response finish before it closes the connection.
-    return request(url, { ...options, dispatcher: client }).finally(() => void client.close());
+    // proof of identity.
+    const socket = await open();
+    try {
+      await requireProof(socket, this.#ownAgent, request.signal, responseTimeoutMs);
+      return await sendRequest(socket, new URL(url), request);
+    } catch (error) {
+      socket.destroy();
+      throw error;
+    }
+  }
+
+  async #prepareConnections(): Promise<Connections> {
+    const url = new URL(this.base);
+    const isTls = url.protocol === 'https:';
+    const { host, port } = parseAddress(url.host, isTls ? 443 : 80);
+    const tls = isTls ? await tlsConnectOptions(this.#tls, host) : null;
+    const open = () => openConnection(this.#ownAgent === undefined ? host : ownAgentHost(host), port, tls);
+    return { open, pool: connectionPool(open) };
   }
 
   /** Returns a client for the same agent and connections that shows no progress line. `signal` cancels its requests. */
@@ -125,7 +135,7 @@ export class Api {
       ownAgent: this.#ownAgent,
       ...(signal && { signal }),
     });
-    this.#connections ??= openConnections(this.base, this.#tls);
+    this.#connections ??= this.#prepareConnections();
     api.#connections = this.#connections;
     return api;
   }
@@ -156,7 +166,7 @@ export class Api {
 
   /** Returns the response body as a stream. It fails if no data arrives for `idleTimeoutMs`. */
   async download(path: string, query: Query, idleTimeoutMs: number): Promise<Readable> {
-    return (await this.#request('GET', path, query, { bodyTimeout: idleTimeoutMs })).body;
+    return (await this.#request('GET', path, query, { bodyTimeoutMs: idleTimeoutMs })).body;
   }
 
   async #requestText(
@@ -164,10 +174,10 @@ export class Api {
     path: string,
     query: Query,
     body: Body | null = null,
-    headersTimeout = responseTimeoutMs,
+    headersTimeoutMs = responseTimeoutMs,
   ): Promise<string> {
-    const response = await this.#request(method, path, query, { body, headersTimeout });
-    return response.body.text().catch((error) => {
+    const response = await this.#request(method, path, query, { body, headersTimeoutMs });
+    return readText(response.body).catch((error) => {
       throw new Exit(exitFailed, `the response of ${this.base} was cut off: ${messageOf(error)}`);
     });
   }
@@ -177,9 +187,9 @@ export class Api {
     method: Method,
     path: string,
     query: Query,
-    options: { body?: Body | null; headersTimeout?: number; bodyTimeout?: number },
-  ): Promise<Dispatcher.ResponseData> {
-    const timeouts = { headersTimeout: responseTimeoutMs, bodyTimeout: responseTimeoutMs };
+    options: { body?: Body | null; headersTimeoutMs?: number; bodyTimeoutMs?: number },
+  ): Promise<HttpResponse> {
+    const timeouts = { headersTimeoutMs: responseTimeoutMs, bodyTimeoutMs: responseTimeoutMs };
     const send = () =>
       this.send(`${this.base}${path}${formatQuery(query)}`, {
         method,
@@ -193,7 +203,7 @@ export class Api {
     });
     this.#wasFiltered ||= response.headers['x-consul-results-filtered-by-acls'] === 'true';
     if (response.statusCode < 400) return response;
-    throw new HttpError(response.statusCode, await response.body.text());
+    throw new HttpError(response.statusCode, await readText(response.body));
   }
 }
 
@@ -246,8 +256,8 @@ const reasons: Readonly<Record<string, string>> = {
   EHOSTUNREACH: 'no route to host',
   ENETUNREACH: 'network is unreachable',
   ECONNRESET: 'connection reset',
-  UND_ERR_CONNECT_TIMEOUT: 'connection timed out',
-  UND_ERR_HEADERS_TIMEOUT: 'the response timed out',
+  CONNECT_TIMEOUT: 'connection timed out',
+  RESPONSE_TIMEOUT: 'the response timed out',
 };
 
 function problemOf(error: unknown, isTls: boolean): { readonly reason: string; readonly advice: string } {
@@ -262,13 +272,14 @@ function problemOf(error: unknown, isTls: boolean): { readonly reason: string; r
   }
   const problem = isTls ? tlsProblem(code, messageOf(error)) : null;
   if (problem !== null) return problem;
-  if (messageOf(error).includes('HTTP/1.1 protocol')) {
+  // These are the codes of the HTTP parser. The code of a cancelled request is a number.
+  if (/^HPE_/.test(code)) {
     return {
       reason: 'the response is not HTTP',
       advice: `use the port of ports.http, ${defaultPort} by default`,
     };
   }
-  if (code === 'UND_ERR_SOCKET') {
+  if (code === 'CONNECTION_LOST') {
     return {
       reason: 'the connection was lost',
       advice: 'check that the agent runs and that this is its HTTP port; a port with TLS needs https://',

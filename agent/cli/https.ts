@@ -1,5 +1,5 @@
 /** HTTPS connections of the commands to an agent, and what to do when they fail. */
-import type { buildConnector } from 'undici';
+import type { ConnectionOptions } from 'node:tls';
 import { messageOf } from '../../proto/errors.ts';
 import type { TlsSettings } from '../../proto/schema/definitions.ts';
 import { Exit, exitUsage } from './terminal.ts';
@@ -16,14 +16,10 @@ export const defaultTls: TlsSettings = {
  * Returns the TLS options for connecting to `host`. Without a CA file, the authorities that this host trusts are used.
  * Throws `Exit` if a file cannot be read.
  */
-export async function tlsConnectOptions(
-  tls: TlsSettings,
-  host: string,
-): Promise<buildConnector.BuildOptions> {
+export async function tlsConnectOptions(tls: TlsSettings, host: string): Promise<ConnectionOptions> {
   const { tlsOptions } = await import('../../checks/host/network/tls-options.ts');
   try {
-    const { host: _, ...connect } = await tlsOptions(tls, host);
-    return connect;
+    return await tlsOptions(tls, host);
   } catch (error) {
     throw new Exit(exitUsage, `cannot use --ca-file, --client-cert or --client-key: ${messageOf(error)}`);
   }
@@ -55,7 +51,7 @@ const problems: Readonly<Record<string, { readonly reason: string; readonly advi
   ERR_SSL_TLSV13_ALERT_CERTIFICATE_REQUIRED: closed,
   ERR_SSL_TLSV1_ALERT_UNKNOWN_CA: closed,
   // Node.js can also reject a client certificate by closing the connection after the handshake, without a TLS alert.
-  UND_ERR_SOCKET: closed,
+  CONNECTION_LOST: closed,
 };
 
 /** Explains a failed connection to an https:// address. Returns null if TLS is not the cause. */

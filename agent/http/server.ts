@@ -1,11 +1,11 @@
 /** Opens the port of the HTTP API, sets its limits, and passes requests to the routes. */
 
 import { once } from 'node:events';
-import { createServer } from 'node:http';
 import type { AddressInfo, Socket } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Endpoint } from '../../proto/host.ts';
 import { ConnectionBudget, type OnRefused, reportTo } from '../../proto/listeners/connection-budget.ts';
+import { nodeHttp } from '../../proto/node-http.ts';
 import { openFilesMax } from '../../proto/open-files.ts';
 import { KeyWrites } from '../../proto/slices/key-writes.ts';
 import { TableReader } from '../reads/table-reader.ts';
@@ -87,7 +87,7 @@ export async function startHttp(
   // Import the HTTPS code on demand, which saves memory on the many agents that do not use it.
   const server =
     https === undefined
-      ? createServer(options)
+      ? nodeHttp.createServer(options)
       : (await import('./https.ts')).createHttpsServer(options, https, budget);
   server.maxConnections = connectionsMax;
   // Limit the number of headers, because each needs more memory than its bytes. Keeping one extra header lets the

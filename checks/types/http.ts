@@ -1,5 +1,5 @@
 /** Sends an HTTP request. As in Consul, 2xx is passing, 429 is warning and the rest critical, unless `assert` says otherwise. */
-import { STATUS_CODES } from 'node:http';
+
 import {
   type HttpClient,
   type HttpRequest,
@@ -7,6 +7,7 @@ import {
   NetworkError,
 } from '../../proto/check-host.ts';
 import type { Clock } from '../../proto/host.ts';
+import { nodeHttp } from '../../proto/node-http.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
 import { firstBytes } from '../output-buffer.ts';
 import type { ResultStatus } from '../status-machine.ts';
@@ -100,7 +101,7 @@ function resultOf(
   const body = response.body.length >= outputBytesMax ? redact(kept, /$/g) : kept;
   const lines = [
     ...failures.map((failure) => redact(failure.text, /….*/g)),
-    `HTTP ${method} ${url}: ${status} ${statusText || STATUS_CODES[status] || ''} Output: ${body}`,
+    `HTTP ${method} ${url}: ${status} ${statusText || nodeHttp.STATUS_CODES[status] || ''} Output: ${body}`,
     ...(bodyError ? [`The body is incomplete: ${bodyError.message}`] : []),
   ];
   const statuses: ResultStatus[] = failures.map((failure) => failure.status);

@@ -88,6 +88,7 @@ test('a client agent does not load the large libraries that only other commands 
   );
   expect(all.join('\n')).toContain('/node_modules/zod/');
   expect(scripts).toContain('/node_modules/commander/');
+  expect(scripts).not.toContain('node:internal/deps/undici');
   const heavy = /\/node_modules\/(zod|yaml|ajv|execa|ws|undici|modern-tar|dns-packet|jose|age-encryption)\//;
   expect(scripts.split('\n').filter((url) => heavy.test(url))).toEqual([]);
 });

@@ -1,8 +1,8 @@
-/** Opens connections on which the other side has proved to be the agent of this host. `agent-proof.ts` explains the proof. */
+/** Verifies that the other side of a connection is the agent of this host. `agent-proof.ts` explains the proof. */
 import { randomBytes } from 'node:crypto';
 import type { Socket } from 'node:net';
-import type { buildConnector } from 'undici';
 import { challengeHeader, proofFor, proofHeader } from '../../http/access/agent-proof.ts';
+import { connectionError } from '../http-request.ts';
 
 const headerCharsMax = 64 * 1024;
 
@@ -29,32 +29,18 @@ export class NoProofError extends Error {
 }
 
 /**
- * Wraps an undici connector, so that undici gets a connection only after the agent's proof has been verified. `signal`
- * and `timeoutMs` end the wait for the proof. A wrong or missing proof is a `NoProofError`.
+ * Replaces `localhost` with 127.0.0.1, the address for which the token was found. `localhost` may also resolve to ::1, where any
+ * user could listen on the agent's port.
  */
-export function withProof(
-  connect: buildConnector.connector,
-  agent: OwnAgent,
-  { signal, timeoutMs }: { readonly signal: AbortSignal | undefined; readonly timeoutMs: number },
-): buildConnector.connector {
-  return (options, callback) => {
-    // Replace `localhost` with 127.0.0.1, the address for which the token was found. `localhost` may also resolve to
-    // ::1, where any user could listen on the agent's port.
-    const hostname = options.hostname === 'localhost' ? '127.0.0.1' : options.hostname;
-    connect({ ...options, hostname }, (error, socket) => {
-      if (error !== null) return callback(error, null);
-      requireProof(socket, agent, signal, timeoutMs).then(
-        () => callback(null, socket),
-        (failure: Error) => {
-          socket.destroy();
-          callback(failure, null);
-        },
-      );
-    });
-  };
+export function ownAgentHost(host: string): string {
+  return host === 'localhost' ? '127.0.0.1' : host;
 }
 
-async function requireProof(
+/**
+ * Asks for the agent's proof on a new connection. `signal` and `timeoutMs` end the wait. Rejects with `NoProofError` if the proof
+ * is wrong or missing.
+ */
+export async function requireProof(
   socket: Socket,
   agent: OwnAgent,
   signal: AbortSignal | undefined,
@@ -69,13 +55,14 @@ async function requireProof(
   if (lines.includes(`${proofHeader}: ${expected}`)) return;
   // Even the real agent sends no proof with status 429 (too many connections), because it sends that response before it
   // reads the request.
-  if (lines[0]!.startsWith('http/1.1 429 ')) throw failure('TOO_MANY_CONNECTIONS', 'too many connections');
+  if (lines[0]!.startsWith('http/1.1 429 '))
+    throw connectionError('TOO_MANY_CONNECTIONS', 'too many connections');
   throw new NoProofError(agent);
 }
 
 /**
  * Reads the response headers from the socket. Its errors carry codes that `unreachable` in `http-api.ts` turns into
- * advice. It never uses the code UND_ERR_SOCKET, which would make undici reconnect forever.
+ * advice.
  */
 function readHeaders(socket: Socket, signal: AbortSignal | undefined, timeoutMs: number): Promise<string> {
   return new Promise((resolve, reject) => {
@@ -84,9 +71,9 @@ function readHeaders(socket: Socket, signal: AbortSignal | undefined, timeoutMs:
       text += socket.read()?.toString('latin1') ?? '';
       if (text.includes('\r\n\r\n') || text.length > headerCharsMax) finish();
     };
-    const onClose = () => finish(failure('ECONNRESET', 'the connection was closed'));
+    const onClose = () => finish(connectionError('ECONNRESET', 'the connection was closed'));
     const onAbort = () => finish(signal!.reason);
-    const timer = setTimeout(() => finish(failure('UND_ERR_HEADERS_TIMEOUT', 'timed out')), timeoutMs);
+    const timer = setTimeout(() => finish(connectionError('RESPONSE_TIMEOUT', 'timed out')), timeoutMs);
     const finish = (error?: Error) => {
       clearTimeout(timer);
       signal?.removeEventListener('abort', onAbort);
@@ -97,8 +84,4 @@ function readHeaders(socket: Socket, signal: AbortSignal | undefined, timeoutMs:
     signal?.addEventListener('abort', onAbort);
     socket.on('readable', onReadable).on('close', onClose).on('error', finish);
   });
-}
-
-function failure(code: string, message: string): Error {
-  return Object.assign(new Error(message), { code });
 }

@@ -31,13 +31,13 @@ async function fetchAnyPort(
   { method = 'GET', headers, body, signal }: RequestInit = {},
 ): Promise<Response> {
   const response = await api.send(url, {
-    method: method as 'GET',
+    method,
     headers: headers as Record<string, string>,
     body: (body as string | undefined) ?? null,
     signal: signal ?? undefined,
-    // Turn off undici's timeouts, because the client library has its own.
-    headersTimeout: 0,
-    bodyTimeout: 0,
+    // Turn off the timeouts, because the client library has its own.
+    headersTimeoutMs: 0,
+    bodyTimeoutMs: 0,
   });
   const web = Readable.toWeb(response.body) as ReadableStream<Uint8Array>;
   return new Response(web, {

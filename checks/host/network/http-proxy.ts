@@ -4,10 +4,11 @@
  */
 
 import { once } from 'node:events';
-import http from 'node:http';
+import type { IncomingMessage } from 'node:http';
 import { BlockList, isIP, type Socket } from 'node:net';
 import { NetworkError } from '../../../proto/check-host.ts';
 import type { LightAbortSignal } from '../../../proto/light-abort.ts';
+import { nodeHttp } from '../../../proto/node-http.ts';
 import { unlessAborted } from './deadline.ts';
 
 /** Returns the proxy to use for a URL, or null to connect directly. */
@@ -102,10 +103,10 @@ export async function openTunnel(
   signal: LightAbortSignal,
 ): Promise<void> {
   const headers = { Host: target, ...proxyHeaders(proxy) };
-  const request = http.request({ method: 'CONNECT', path: target, headers, createConnection: () => socket });
+  const request = nodeHttp.request({ method: 'CONNECT', path: target, headers, createConnection: () => socket });
   request.on('error', () => {});
   request.end();
-  const [response] = (await unlessAborted(signal, once(request, 'connect'))) as [http.IncomingMessage];
+  const [response] = (await unlessAborted(signal, once(request, 'connect'))) as [IncomingMessage];
   if (response.statusCode === 200) return;
   const { statusCode, statusMessage } = response;
   // The statuses 403 and 407 mean that the proxy refuses this host, which says nothing about the checked
