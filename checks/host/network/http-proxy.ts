@@ -103,7 +103,12 @@ export async function openTunnel(
   signal: LightAbortSignal,
 ): Promise<void> {
   const headers = { Host: target, ...proxyHeaders(proxy) };
-  const request = nodeHttp.request({ method: 'CONNECT', path: target, headers, createConnection: () => socket });
+  const request = nodeHttp.request({
+    method: 'CONNECT',
+    path: target,
+    headers,
+    createConnection: () => socket,
+  });
   request.on('error', () => {});
   request.end();
   const [response] = (await unlessAborted(signal, once(request, 'connect'))) as [IncomingMessage];
