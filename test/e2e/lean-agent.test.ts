@@ -45,9 +45,12 @@ test('a client agent does not load the large libraries that only other commands 
     { name: 'disks', disk: '*', interval: '1s' },
     { name: 'units', os_service: '*', interval: '1s' },
   ];
-  await writeFile(join(folder, 'systemctl'), '#!/bin/sh\necho a.mount loaded active mounted\n', {
-    mode: 0o755,
-  });
+  const systemctl = `#!/bin/sh
+    case "$*" in
+      *list-units*) echo a.mount loaded active mounted ;;
+      *) printf '%s\\n' Id=a.mount LoadState=loaded ActiveState=active SubState=mounted ;;
+    esac`;
+  await writeFile(join(folder, 'systemctl'), systemctl, { mode: 0o755 });
   await writeFile(join(folder, 'recorder.cjs'), recorder);
   await writeFile(join(folder, 'checks.json'), JSON.stringify({ checks }));
   const [http, serf] = [`${ports.http}`, `${ports.serf}`];
