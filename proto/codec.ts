@@ -34,7 +34,6 @@ for (const type of foreignExtensions) {
 }
 
 const packr = new Packr({ useRecords: false, int64AsType: 'number', copyBuffers: false });
-const recordPackr = new Packr({ useRecords: true });
 
 const byteOrderMark = Buffer.from('\ufeff');
 
@@ -43,20 +42,8 @@ const byteOrderMark = Buffer.from('\ufeff');
  * bytes.
  */
 export function encode(value: unknown, limit?: CodecLimit): Uint8Array {
-  return encodeWith(packr, value, limit);
-}
-
-/**
- * Encodes like `encode`, but with msgpackr's record extension, which writes the keys of similar objects only once. For a long list of such
- * objects, encoding and decoding take about a third of the time. `decode` reads the result, and `decodeUntrusted` refuses it.
- */
-export function encodeWithSharedKeys(value: unknown, limit?: CodecLimit): Uint8Array {
-  return encodeWith(recordPackr, value, limit);
-}
-
-function encodeWith(encoder: Packr, value: unknown, limit: CodecLimit | undefined): Uint8Array {
-  let bytes = encoder.pack(value);
-  if (bytes.includes(byteOrderMark)) bytes = encoder.pack(withDoubledMarks(value));
+  let bytes = packr.pack(value);
+  if (bytes.includes(byteOrderMark)) bytes = packr.pack(withDoubledMarks(value));
   refuseOversize(bytes.length, limit, 'encoded value');
   return bytes;
 }

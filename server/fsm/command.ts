@@ -4,7 +4,7 @@
  * because the state machine must not read a clock.
  */
 
-import { type CodecLimit, decode, encode, encodeWithSharedKeys } from '../../proto/codec.ts';
+import { type CodecLimit, decode, encode } from '../../proto/codec.ts';
 import { ExpectedError } from '../../proto/errors.ts';
 import { type PackedRegister, packRegister, unpackRegister } from './catalog/register-encoding.ts';
 import type { Change } from './change.ts';
@@ -81,7 +81,6 @@ export function applyBody(change: Change<State>, body: CommandBody): object {
 /** Encodes a command for the Raft log. Throws TOO_LARGE if the result exceeds the limit. */
 export function encodeCommand(command: Command, limit?: CodecLimit): Uint8Array {
   const { body } = command;
-  if (body.kind === 'notify.save') return encodeWithSharedKeys(command, limit);
   return encode(body.kind === 'catalog.register' ? { ...command, body: packRegister(body) } : command, limit);
 }
 

@@ -2,7 +2,7 @@ import { createRequire } from 'node:module';
 import fc from 'fast-check';
 import * as codecPackage from 'msgpackr/pack';
 import { expect, test } from 'vitest';
-import { decode, decodeUntrusted, encode, encodeWithSharedKeys } from '../../proto/codec.ts';
+import { decode, encode } from '../../proto/codec.ts';
 import { isExpected } from '../../proto/errors.ts';
 
 /** A second copy of msgpackr, which takes its native helper when it is installed. */
@@ -128,23 +128,4 @@ test.each([0, 13, 58, 59, 61, 62, 63, 300, 70_000])(
 test('a map keeps its entries when a value has a byte order mark', () => {
   const payload = Buffer.from('\ufefftext');
   expect(decode(encode(new Map([['p', payload]])))).toEqual({ p: payload });
-});
-
-test('a value with shared keys decodes like a plain one, however many different objects it has', () => {
-  const unusualKeys = ['constructor', 'hasOwnProperty', 'toJSON', 'a b', '"', '7', ''];
-  for (const shapes of [1, 10, 70, 500]) {
-    const value = Array.from({ length: shapes * 4 }, (_, at) => ({
-      numbers: [at % 200, Number.POSITIVE_INFINITY, 2 ** 40, null, undefined],
-      labels: Object.assign(Object.create(null), { [`key${at % shapes}`]: 'ü' }),
-      inner: { [unusualKeys[at % unusualKeys.length]!]: 'text' },
-    }));
-    expect(Buffer.compare(encode(decode(encodeWithSharedKeys(value))), encode(value))).toBe(0);
-    // The bytes from 64 to 127 name records. In the next value they must be numbers again.
-    expect(decode(encode([64, 65, 127]))).toEqual([64, 65, 127]);
-  }
-});
-
-test('shared keys are refused from a sender that is not trusted', () => {
-  const bytes = encodeWithSharedKeys({ key: 1 });
-  expect(() => decodeUntrusted(bytes, { bytesMax: 100, valuesMax: 100 })).toThrow();
 });
