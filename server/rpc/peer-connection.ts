@@ -50,6 +50,8 @@ export class PeerConnection {
   #address: Endpoint | undefined;
   #trusted: Endpoint | undefined;
   #connection: RpcConnection | undefined;
+  /** The address of each connection that this side has opened. */
+  readonly #dialedAt = new WeakMap<RpcConnection, Endpoint>();
   #dialing: Promise<RpcConnection> | undefined;
   #redial: Timer | undefined;
   readonly #backoff = new Backoff({ firstMs: redialMsMin, maxMs: redialMsMax });
@@ -78,7 +80,7 @@ export class PeerConnection {
 
   /** With `trusted`, each attempt dials that address first, and `address` only if `trusted` fails or is slow. */
   setAddress(address: Endpoint, trusted?: Endpoint): void {
-    this.#trusted = isSame(trusted, address) ? undefined : trusted;
+    this.#trusted = trusted;
     if (isSame(this.#address, address)) return;
     this.#address = address;
     this.#backoff.reset();
@@ -181,16 +183,27 @@ export class PeerConnection {
     this.#dialLater();
   }
 
+  /** A connection through an address from gossip may pass a stolen host, so it lasts only until the trusted address works. */
+  #needsDial(): boolean {
+    if (!this.#connection?.usable) return true;
+    const dialedAt = this.#dialedAt.get(this.#connection);
+    return dialedAt !== undefined && this.#trusted !== undefined && !isSame(this.#trusted, dialedAt);
+  }
+
   #dial(): void {
     const address = this.#address;
-    if (address === undefined || this.#stopped || this.connected || this.#dialing !== undefined) return;
+    if (address === undefined || this.#stopped || !this.#needsDial() || this.#dialing !== undefined) return;
+    const trusted = this.#trusted ?? address;
     this.#dialing =
-      this.#trusted === undefined ? this.#connectTo(address) : this.#connectToEither(address, this.#trusted);
+      this.connected || isSame(trusted, address)
+        ? this.#connectTo(trusted)
+        : this.#connectToEither(address, trusted);
     this.#dialing.then(
       (connection) => {
         this.#dialing = undefined;
         this.#onDialed(connection);
         this.use(connection);
+        if (this.#needsDial()) this.#dialLater();
       },
       (error: unknown) => {
         this.#dialing = undefined;
@@ -200,7 +213,7 @@ export class PeerConnection {
         // Only react if the peer rejected this server's id. A `HandshakeError` means the opposite: this server rejected
         // the peer.
         if (error.code === 'NODE_ID_IN_USE' && !(error instanceof HandshakeError)) this.#host.onIdInUse?.();
-        if (!this.connected) this.#dialLater();
+        if (this.#needsDial()) this.#dialLater();
       },
     );
   }
@@ -235,6 +248,7 @@ export class PeerConnection {
       await this.#host.admit?.(id, nonce);
     };
     const connection = await connectRpc(address, { ...this.#host, admit }, { signal: this.#abort.signal });
+    this.#dialedAt.set(connection, address);
     // `admit` is not called for a peer that says that it is a client agent.
     if (connection.peer.nodeId === this.#id) return connection;
     void connection.close();

@@ -253,6 +253,25 @@ test.each([
   };
   a.peerConnections.setAddress('b', at('proxy'), at('b'));
   await clock.settleFor(3_000);
-  expect(dialed).toEqual(expected);
+  expect([...new Set(dialed)]).toEqual(expected);
+  expect(b.peerConnections.connected()).toEqual(['a']);
+});
+
+test('a connection through an address from gossip is replaced once the trusted address works', async () => {
+  const { clock, network, a, b } = await pair();
+  let trustedPlace = 'nobody';
+  const dial = network.dial.bind(network);
+  network.dial = ({ host }) => dial(at(host === 'host-proxy' ? 'b' : trustedPlace));
+  a.peerConnections.setAddress('b', at('proxy'), at('b'));
+  await clock.settleFor(3_000);
+  expect(network.pairs).toHaveLength(1);
+  // The liar takes its announcement back, and keeps forwarding.
+  a.peerConnections.setAddress('b', at('b'), at('b'));
+  trustedPlace = 'b';
+  await clock.settleFor(5_000);
+  expect(network.pairs).toHaveLength(2);
+  for (const stream of network.pairs[0]!) stream.destroy();
+  await clock.settleFor(5_000);
+  expect(network.pairs).toHaveLength(2);
   expect(b.peerConnections.connected()).toEqual(['a']);
 });
