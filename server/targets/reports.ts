@@ -177,7 +177,9 @@ export class Reports {
     const mayTryOthers = (this.#refusals.get(target)?.change ?? 0) > this.plannedRefusalChanges;
     if (mayTryOthers || !results.every(isAbstention)) return results;
     return results.map((result) =>
-      result?.fallbackStatus ? { ...result, status: result.fallbackStatus } : result,
+      result?.status === 'refused' && result.fallbackStatus
+        ? { ...result, status: result.fallbackStatus }
+        : result,
     );
   }
 

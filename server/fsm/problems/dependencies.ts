@@ -21,10 +21,10 @@ export const nodeDependenciesKey = 'depends_on';
  */
 const visitsMax = 500;
 /**
- * Maximum number of entries of `depends_on` on the failure's own node that are examined, with the same result. Without this limit, one
+ * Maximum number of entries of `depends_on` on one node that are examined, with the same result. Without this limit, one
  * host whose checks all depend on each other could keep the leader from notifying anything for minutes.
  */
-const ownEntriesMax = 300;
+const entriesPerNodeMax = 300;
 
 /** Identifies a failed check, or a node if `check` is ''. */
 export interface Failure {
@@ -51,20 +51,26 @@ const caches = new WeakMap<
 /**
  * Follows `depends_on` to the root cause of a failure: a dependency that is down and does not itself depend on anything
  * that is down. Returns null if there is no such cause, which includes failures that only depend on each other in a
- * cycle. If `inputs` is given, adds the names of the nodes and services whose state the search has read.
+ * cycle. If `inputs` is given, adds the names of the nodes and services whose state the search has read. A failure on
+ * a node for which `isFollowed` returns false counts as a root cause.
  */
-export function causeOf(state: DependencyState, failure: Failure, inputs?: Inputs): Cause | null {
+export function causeOf(
+  state: DependencyState,
+  failure: Failure,
+  inputs?: Inputs,
+  isFollowed = (_node: string) => true,
+): Cause | null {
   const { catalog } = state;
   // Fast path for the usual case of no dependencies, because this function is called for every open problem.
   if (catalog.node(failure.node)?.state === 'alive' && !hasParent(catalog, failure)) return null;
   if (caches.get(state)?.index !== state.index)
     caches.set(state, { index: state.index, serviceFailures: new Map() });
   const seen = new Set([keyOf(failure)]);
-  let ownEntries = 0;
+  const entriesByNode = new Map<string, number>();
   const causesOf = (each: Failure) => {
     inputs?.nodes.add(each.node);
-    const dependencies = dependenciesOfFailure(catalog, each);
-    if (each.node === failure.node) ownEntries += dependencies.length;
+    const dependencies = isFollowed(each.node) ? dependenciesOfFailure(catalog, each) : [];
+    entriesByNode.set(each.node, (entriesByNode.get(each.node) ?? 0) + dependencies.length);
     return dependencies
       .map((dependency) => {
         const causes = failuresOf(state, dependency, each.node, inputs);
@@ -77,7 +83,7 @@ export function causeOf(state: DependencyState, failure: Failure, inputs?: Input
   for (const { dependency, causes } of open) {
     for (const cause of causes) {
       if (seen.has(keyOf(cause))) continue;
-      if (seen.size >= visitsMax || ownEntries > ownEntriesMax) return null;
+      if (seen.size >= visitsMax || (entriesByNode.get(cause.node) ?? 0) > entriesPerNodeMax) return null;
       seen.add(keyOf(cause));
       const next = causesOf(cause);
       if (next.length === 0) return { ...cause, dependency };
@@ -142,7 +148,9 @@ function keyOf({ node, check }: Failure): string {
  */
 function dependenciesOfFailure(catalog: Catalog, { node, check }: Failure): readonly Dependency[] {
   const row = catalog.node(node);
-  const names = (row?.meta?.[nodeDependenciesKey] ?? '').split(',', ownEntriesMax).map((name) => name.trim());
+  const names = (row?.meta?.[nodeDependenciesKey] ?? '')
+    .split(',', entriesPerNodeMax)
+    .map((name) => name.trim());
   if (check !== '' && row?.external === false) names.push(node);
   const nodes = names.filter((name) => name !== '').map((name) => ({ node: name, service: '', check: '' }));
   return check === '' ? nodes : [...dependenciesOf(catalog.check(node, check)), ...nodes];

@@ -80,3 +80,11 @@ test('a stale parent is the cause of a stale target, but not of a critical targe
   play('blog critical');
   expect(cause()).toBeNull();
 });
+
+test("the names in a host's own depends_on are not stored for a target", () => {
+  const { harness, play } = started({ node: 'proxy' });
+  harness.fail('proxy');
+  Object.assign(harness.fsm.state.catalog.node('proxy')!, { meta: { depends_on: 'invented' } });
+  expect(play('blog critical, 60')).toBe('unknown 60');
+  expect(harness.fsm.state.failingDependents.get('blog')?.nodes).toEqual(['blog', 'proxy']);
+});
