@@ -125,9 +125,13 @@ function isCausedByParent(pass: Pass, problem: Problem | undefined): boolean {
 }
 
 /** Builds the content of a `firing` or `outage` notification, including what is known about the cause. */
-export function failingContent(pass: Pass, { scope }: Incident, failing: readonly Member[]): Content {
+export function failingContent(pass: Pass, incident: Incident, failing: readonly Member[]): Content {
+  return contentWithCauses(pass, incident, confirmedMembers(pass.input.state, failing));
+}
+
+/** Like `failingContent`, but also lists the members that no agent has confirmed since a restore. */
+export function contentWithCauses(pass: Pass, { scope }: Incident, members: readonly Member[]): Content {
   const { state } = pass.input;
-  const members = confirmedMembers(state, failing);
   const only = members.length === 1 ? pass.problem(members[0]!.problem) : undefined;
   const causes = causeLines({
     failures: members.map(({ problem, alert }) => {

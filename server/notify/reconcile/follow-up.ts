@@ -11,7 +11,16 @@ import { activeRecipients } from '../routing.ts';
 import { lastingMs } from '../suppression/flapping.ts';
 import { confirmedMembers } from '../suppression/lost-history.ts';
 import { stillFailingText } from '../text/context-text.ts';
-import { alertOf, asListed, contentOf, failingContent, noticeOf, notify, shortOutput } from './content.ts';
+import {
+  alertOf,
+  asListed,
+  contentOf,
+  contentWithCauses,
+  failingContent,
+  noticeOf,
+  notify,
+  shortOutput,
+} from './content.ts';
 import type { IndexedIncident } from './incident-index.ts';
 import { inputOf } from './inputs.ts';
 import type { MemberSummary } from './member-summary.ts';
@@ -388,6 +397,7 @@ function refresh(pass: Pass, { refreshMs }: ReceiverInput, incident: Incident): 
   const { notifiedClusterMs, hasEnded, members } = incident;
   const count = Math.floor((pass.input.previous.atClusterMs - notifiedClusterMs) / refreshMs);
   if (!pass.hasReached(notifiedClusterMs + (count + 1) * refreshMs)) return;
-  const content = hasEnded ? contentOf('resolved', members) : failingContent(pass, incident, members);
+  // Alertmanager resolves every alert that the repeats leave out.
+  const content = hasEnded ? contentOf('resolved', members) : contentWithCauses(pass, incident, members);
   pass.refreshes.push(noticeOf(pass, incident, content));
 }
