@@ -64,13 +64,16 @@ export class StoreObserver {
   }
 
   #observeSessions({ events }: Applied, { state }: Fsm): void {
+    // The leader announces problems and alerts in a later entry, when a new session may already use the recovered check.
+    const changes = events.filter(({ Kind }) => !/^(problem|alert)\./.test(Kind));
     for (const session of this.sessions.alive) {
       const { id, draft } = session;
       const hasFailedCheck = draft.nodeChecks.some(
         (check) =>
           // One entry can have the failure of a check and its recovery.
-          events.some(({ Node, Check, To }) => Node === draft.node && Check === check && To === 'critical') ||
-          !['passing', 'warning'].includes(state.catalog.check(draft.node, check)?.status ?? ''),
+          changes.some(
+            ({ Node, Check, To }) => Node === draft.node && Check === check && To === 'critical',
+          ) || !['passing', 'warning'].includes(state.catalog.check(draft.node, check)?.status ?? ''),
       );
       this.sessions.observe(session, state.sessions.has(id), hasFailedCheck);
       if (session.endedMs === null) continue;
