@@ -3,7 +3,14 @@
  * a person has stopped, and a service that never started because of a dependency.
  */
 import { describe, type Unit } from '../types/systemctl.ts';
-import { endedWhileStopping, hasEndedByItself, lifetimeMsOf, wasKilled, wasReset } from './exits.ts';
+import {
+  endedWhileStopping,
+  failedWhileStopped,
+  hasEndedByItself,
+  lifetimeMsOf,
+  wasKilled,
+  wasReset,
+} from './exits.ts';
 import type { HostState, UnitHistory, UnitObservation } from './observation.ts';
 import {
   isDaemonLifetime,
@@ -81,12 +88,16 @@ function observeUnloaded(unit: Unit, host: HostState, { record, lastSeen }: Unit
 function observeEnd(unit: Unit, host: HostState, { lastSeen }: UnitHistory): UnitObservation {
   const output = describe(unit);
   const stopped = { state: 'stopped', output, runId: host.bootId } as const;
-  // After a failure, only a stop or `systemctl reset-failed` makes a unit inactive.
-  if (unit.Result !== 'success') return stopped;
+  const isService = unit.Id.endsWith('.service');
+  const failed = { state: 'down', isExpected: host.timers.length > 0 || isEnabled(unit) } as const;
+  if (unit.Result !== 'success') {
+    if (!isService || unit.Result === 'exec-condition' || failedWhileStopped(unit)) return stopped;
+    // A failed service becomes inactive when its restart is cancelled, for example because a dependency fails.
+    return { ...failed, output: `${output}; it has failed, and was not started again` };
+  }
   if (wasReset(unit)) {
-    if (endedWhileStopping(unit) || !unit.Id.endsWith('.service')) return stopped;
-    const isExpected = host.timers.length > 0 || isEnabled(unit);
-    return { state: 'down', isExpected, output: `${output}; it has failed, and the failure was reset` };
+    if (endedWhileStopping(unit) || !isService) return stopped;
+    return { ...failed, output: `${output}; it has failed, and the failure was reset` };
   }
   const isJobUnit = isJob(unit, host.timers);
   // A job of `Type=forking` or `Type=notify` may leave the state `active` before its end, or never enter it.
@@ -113,7 +124,11 @@ function observeEnd(unit: Unit, host: HostState, { lastSeen }: UnitHistory): Uni
   }
   if (isJobUnit || !(lastSeen?.isDaemon || isDaemonLifetime(unit, lifetimeMsOf(unit))))
     return { state: 'finished', output };
-  return { state: 'down', output: `${output}; it has exited, and nobody stopped it through systemd` };
+  const advice = 'If it is meant to exit, set Type=oneshot and run "systemctl daemon-reload"';
+  return {
+    state: 'down',
+    output: `${output}; it has exited, and nobody stopped it through systemd. ${advice}`,
+  };
 }
 
 /** `ConditionResult` is also `no` if systemd has never tested the conditions. */

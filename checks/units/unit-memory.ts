@@ -33,7 +33,8 @@ export class UnitMemory {
     const seen: LastSeen = {
       bootId: host.bootId,
       wasEnabled: (isSameBoot && before.wasEnabled) || isEnabled(unit),
-      isDaemon: before?.isDaemon || (state === 'working' && runsAsDaemon(unit, host)),
+      isDaemon:
+        unit.Type !== 'oneshot' && (before?.isDaemon || (state === 'working' && runsAsDaemon(unit, host))),
       mustFinish: mustFinish(unit, host),
     };
     if (isSameBoot && haveSameFlags(seen, before)) return;

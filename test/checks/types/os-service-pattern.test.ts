@@ -242,3 +242,30 @@ test.each([
     expect((await statuses([unit('active/running', file), ended, ended], 70)).at(-1)).toBe(status);
   },
 );
+
+const enabledAndStarted = { UnitFileState: 'enabled', InactiveExitTimestampMonotonic: 1e6 };
+
+test.each([
+  ['a crash', 'critical', crashed],
+  ['a watchdog timeout', 'critical', { ...stopped, Result: 'watchdog' }],
+  ['a failed start', 'critical', { ...crashed, ...times(10, 20, 0) }],
+  ['an error in a stop', 'passing', stopped],
+])('a service with Restart=always that stays inactive after %s is %s', async (_title, status, end) => {
+  const ended = unit('inactive/dead', { ...enabledAndStarted, Restart: 'always', ...end });
+  expect(await statuses([ended])).toEqual([status]);
+});
+
+test('a long boot script gets the advice Type=oneshot, which ends its problem', async () => {
+  const { host, run } = check();
+  const ended = unit('inactive/dead', { ...enabledAndStarted, ...times(1, 61, 61) });
+  for (const state of [unit('active/running', enabledAndStarted), ended]) {
+    host.units = [state];
+    await run();
+    host.nowMs += 70_000;
+  }
+  expect((await run()).items).toMatchObject([
+    { status: 'critical', output: expect.stringContaining('Type=oneshot') },
+  ]);
+  host.units = [{ ...ended, Type: 'oneshot' }];
+  expect((await run()).items).toMatchObject([{ status: 'passing' }]);
+});
