@@ -1,5 +1,6 @@
 /** Turns the observations of a `disk` check into results, and keeps the name of an item for as long as the item fails. */
 import { ItemRecords } from '../items/records.ts';
+import { innermost } from '../mount-points.ts';
 import type { CheckResult, ItemResult } from '../types/check-type.ts';
 import type { DiskRun, Storage } from './run.ts';
 import { groupBy, type Selection } from './selection.ts';
@@ -83,14 +84,15 @@ function mergeIntoArrays(found: readonly (Storage & Failure)[], before: readonly
 /** Returns the failing file systems that an automounter has unmounted, which neither repairs nor removes them. */
 function idleAutomounts(before: readonly Failure[], { table }: Selection): (Storage & Failure)[] {
   return before
-    .filter(({ name }) => table.mounts.some(({ path, type }) => path === name && type === 'autofs'))
-    .map((failure) => ({
-      ...failure,
-      names: [failure.name],
-      aspects: {
-        space: { state: 'unmeasurable', output: `Disk ${failure.name} is mounted at its next use` },
-      },
-    }));
+    .filter(({ name }) => innermost(table.mounts, name)?.type === 'autofs')
+    .map((failure) => {
+      const idle = {
+        state: 'unmeasurable',
+        output: `Disk ${failure.name} is mounted at its next use`,
+      } as const;
+      const aspects = { mount: idle, space: idle, estimate: idle, devices: idle, metadata: idle };
+      return { ...failure, names: [failure.name], aspects };
+    });
 }
 
 /** Adds the result of each aspect, and forgets the records of everything else. */

@@ -28,16 +28,24 @@ export async function lostAfterReboot(
   return lost.map(([name]) => name);
 }
 
-export async function observeLostMounts(run: DiskRun, selection: Selection): Promise<Storage[]> {
+/** Whether a mount must come back after a reboot without a line in /etc/fstab. */
+export function mustComeBack({ memory }: DiskRun, path: string): boolean {
+  return path !== '/' && !wasInFstab(memory, path) && !temporaryPaths.test(path);
+}
+
+/** Whether nothing is mounted at `path`, and no automounter, line of /etc/fstab or exclusion covers the path. */
+export function isMountMissing(selection: Selection, path: string): boolean {
   const { mounts, fstab } = selection.table;
-  const present = selection.fileSystems
-    .map(([{ path }]) => path)
-    .filter((path) => path !== '/' && !wasInFstab(run.memory, path) && !temporaryPaths.test(path));
-  const lost = await lostAfterReboot(run, 'mounts-outside-fstab', present, (path) => {
-    const mount = innermost(mounts, path);
-    const isListed = fstab.some((entry) => entry.path === path);
-    return mount?.path !== path && mount?.type !== 'autofs' && !isListed && !selection.excludes(path);
-  });
+  const mount = innermost(mounts, path);
+  const isListed = fstab.some((entry) => entry.path === path);
+  return mount?.path !== path && mount?.type !== 'autofs' && !isListed && !selection.excludes(path);
+}
+
+export async function observeLostMounts(run: DiskRun, selection: Selection): Promise<Storage[]> {
+  const present = selection.fileSystems.map(([{ path }]) => path).filter((path) => mustComeBack(run, path));
+  const lost = await lostAfterReboot(run, 'mounts-outside-fstab', present, (path) =>
+    isMountMissing(selection, path),
+  );
   return lost.map((path) => {
     const output = `Disk ${path} has not come back after a reboot. Mount it and add it to /etc/fstab, or add ${path} to "exclude"`;
     return { kind: 'file system', id: path, names: [path], aspects: { mount: { state: 'broken', output } } };

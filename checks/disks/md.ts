@@ -14,7 +14,7 @@ export async function observeArrays(run: DiskRun, selection: Selection): Promise
     ([, name, text = '']): Storage => {
       const id = `/dev/${name}`;
       const devices = observeArray(id, text);
-      const isUnusable = devices.severity === 'critical' || devices.state === 'undecided';
+      const isUnusable = devices.severity === 'critical' || devices.state === 'down';
       return { kind: 'array', id, names: [id], aspects: { devices }, ...(isUnusable && { holds: [] }) };
     },
   ).filter(({ id }) => !selection.excludes(id));
@@ -39,8 +39,11 @@ function isFailed({ aspects }: Storage): boolean {
 /** `text` is, for example, `active raid1 sdb1[1](F) sda1[0]`, followed by a line that ends in `[2/1] [U_]`. */
 function observeArray(name: string, text: string): Observation {
   const subject = `RAID array ${name}`;
-  // The container of a firmware RAID is always inactive.
-  if (text.startsWith('inactive')) return { state: 'undecided', output: `${subject} is inactive` };
+  if (text.startsWith('inactive')) {
+    // The container of a firmware RAID is always inactive, and can get the name of its array in a reboot.
+    const isContainer = /\bsuper external:\w/.test(text);
+    return { state: isContainer ? 'undecided' : 'down', output: `${subject} is inactive` };
+  }
   const slots = [...(/\[([U_]+)\]/.exec(text)?.[1] ?? '')];
   const empty = slots.flatMap((slot, number) => (slot === '_' ? number : []));
   const level = /\braid(\d+)/.exec(text)?.[1] ?? '';

@@ -3,7 +3,7 @@ import type { HostMount } from '../../proto/check-host.ts';
 import { joinNames } from '../../proto/text/join-names.ts';
 import type { Observation } from '../items/verdict.ts';
 import { accessFileSystem } from './file-system.ts';
-import { lostAfterReboot } from './lost-after-reboot.ts';
+import { isMountMissing, lostAfterReboot, mustComeBack } from './lost-after-reboot.ts';
 import { type DiskRun, noProblem, type Storage } from './run.ts';
 import { type Group, isDataset, mustBeMeasured, type Selection } from './selection.ts';
 import { fullestLimit, observeSpace, type Space } from './space.ts';
@@ -22,8 +22,14 @@ export async function observePools(run: DiskRun, selection: Selection): Promise<
     (pool) => !selection.excludes(pool),
   );
   const found = await Promise.all(pools.map((pool) => observePool(run, selection, pool)));
+  const present = [...new Set([...mounted, ...imported])];
   const lost =
-    selection.named === null ? await observeLostPools(run, selection, pools, [...mounted, ...imported]) : [];
+    selection.named === null
+      ? [
+          ...(await observeLostPools(run, selection, pools, present)),
+          ...(await observeLostDatasets(run, selection, present)),
+        ]
+      : [];
   keepEstimates(run.memory, [...pools, ...lost.map(({ id }) => id)]);
   return [...found.flat(), ...lost];
 }
@@ -47,6 +53,34 @@ async function observeLostPools(
         aspects: { mount: { state: 'down', isExpected: true, output } },
       };
     });
+}
+
+/** Returns those of the `pools` whose datasets were not all mounted again after a reboot, for example for lack of a key. */
+async function observeLostDatasets(
+  run: DiskRun,
+  selection: Selection,
+  pools: readonly string[],
+): Promise<Storage[]> {
+  // The name of a dataset cannot contain a tab.
+  const present = selection.datasets.flatMap(([{ source, path }]) =>
+    mustComeBack(run, path) ? `${source}\t${path}` : [],
+  );
+  const parse = (entry: string) => {
+    const at = entry.indexOf('\t');
+    return { source: entry.slice(0, at), path: entry.slice(at + 1) };
+  };
+  const lost = await lostAfterReboot(run, 'zfs-datasets', present, (entry) => {
+    const { source, path } = parse(entry);
+    const isExcluded = selection.excludes(source) || selection.excludes(poolOf({ source }));
+    const isMounted = selection.table.mounts.some((mount) => mount.source === source);
+    return !isExcluded && !isMounted && isMountMissing(selection, path);
+  });
+  return pools.flatMap((pool): Storage[] => {
+    const paths = lost.map(parse).flatMap((dataset) => (poolOf(dataset) === pool ? dataset.path : []));
+    if (paths.length === 0) return [];
+    const output = `ZFS pool ${pool}: nothing is mounted at ${joinNames(paths)} after a reboot. Run "zfs mount -a -l", or add each path to "exclude"`;
+    return [{ kind: 'pool', id: pool, names: [pool], aspects: { datasets: { state: 'broken', output } } }];
+  });
 }
 
 async function observePool(run: DiskRun, selection: Selection, pool: string): Promise<Storage[]> {

@@ -12,7 +12,7 @@ import { observeFileSystem, observeUnmounted } from '../disks/file-system.ts';
 import { judgeAsItems, judgeAsOne } from '../disks/judge.ts';
 import { observeLostMounts } from '../disks/lost-after-reboot.ts';
 import { observeArrays } from '../disks/md.ts';
-import { keepSeenMounts } from '../disks/mount-state.ts';
+import { keepSeenMounts, wasInFstab } from '../disks/mount-state.ts';
 import { type DiskHost, DiskRun, type Storage } from '../disks/run.ts';
 import { type Selection, selectByPattern, selectMount } from '../disks/selection.ts';
 import { observePools } from '../disks/zfs.ts';
@@ -77,9 +77,10 @@ async function checkPattern(run: DiskRun, pattern: ItemPattern): Promise<CheckRe
   }
   found.push(...(await observeLostMounts(run, selection)));
   // Forget mounts that are gone. Otherwise a disk that is later mounted read-only on purpose would be reported.
+  const listedDatasets = selection.datasets.flat().filter(({ path }) => wasInFstab(run.memory, path));
   keepSeenMounts(
     run.memory,
-    selection.fileSystems.flat().map(({ path }) => path),
+    [...selection.fileSystems.flat(), ...listedDatasets].map(({ path }) => path),
   );
 
   const { items, unmeasured } = judgeAsItems(run, selection, found);

@@ -136,3 +136,48 @@ test('a mount outside /etc/fstab must come back after a reboot, unless it is tem
   for (const host of [inBoot('3', ['/data xfs']), inBoot('3', []), inBoot('4', [])])
     expect(problemsOf(await run(host))).toEqual([]);
 });
+
+test.each(['*', '/t*'])(
+  'datasets that are not mounted after a reboot are one problem of their pool, with %s',
+  async (pattern) => {
+    const run = runsOf(pattern);
+    const lasting = ['/t zfs tank', '/t/a zfs tank/a'];
+    const all = withPool('ONLINE', [...lasting, '/t/old zfs tank/old', '/var/lib/docker/a zfs tank/layer']);
+    await run(inFstab(all, '/t/old zfs'));
+    await run(all);
+    for (const mounts of [[], ['/t zfs tank']])
+      expect(problemsOf(await run(withPool('ONLINE', mounts, '2')))).toEqual(['tank critical']);
+    for (const host of [
+      withPool('ONLINE', lasting, '2'),
+      withPool('ONLINE', [], '2'),
+      withPool('ONLINE', [], '3'),
+    ])
+      expect(problemsOf(await run(host))).toEqual([]);
+  },
+);
+
+test.each([
+  ['1.2', ['/dev/md0 critical']],
+  ['external:imsm', []],
+])(
+  'an inactive array with the metadata %s, whose name a working array had, causes %j',
+  async (metadata, problems) => {
+    const run = runsOf('*');
+    const problemsWith = async (mdstat: string) =>
+      problemsOf(await run(hostWith([], { files: { '/proc/mdstat': mdstat } })));
+    // This text is written by hand.
+    const inactive = `md0 : inactive ram0[0](S)\n      5201 blocks super ${metadata}`;
+    expect(await problemsWith(inactive)).toEqual([]);
+    await problemsWith(mdstats.find((each) => each.startsWith('complete'))!);
+    expect(await problemsWith(inactive)).toEqual(problems);
+  },
+);
+
+test.each(['/net/a', '/net'])('an idle automount at %s does not end the problem of a mount', async (path) => {
+  const run = runsOf('*');
+  const shutDown = hostWith(['/net/a ext4']);
+  Object.assign(shutDown.table.mounts[1]!, { fileSystemOptions: ['shutdown'] });
+  for (const host of [shutDown, hostWith([`${path} autofs`])])
+    expect(problemsOf(await run(host))).toEqual(['/net/a critical']);
+  expect(problemsOf(await run(hostWith(['/net/a ext4'])))).toEqual([]);
+});
