@@ -8,7 +8,7 @@ import { recordsMax } from '../items/records.ts';
 import type { Container, ContainerEvent, ContainerState, Engine } from './engine.ts';
 import { type RecordedEvent, recordedEventsOf } from './event-recorder.ts';
 import { isUnhealthy } from './health.ts';
-import { isEnabled, restartPolicyOf } from './purpose.ts';
+import { isEnabled, isService, restartPolicyOf } from './purpose.ts';
 
 export type ExitCause =
   /** Somebody has asked the engine to stop the container. */
@@ -36,6 +36,8 @@ interface KnownExit {
   readonly cause: ExitCause;
   /** Whether later events can no longer change the cause. */
   readonly isFinal: boolean;
+  /** When the run ended, if it ended by itself with an error. */
+  readonly failedAt?: string;
 }
 
 /** The events that prove a stop arrive up to this long after the exit. */
@@ -56,6 +58,10 @@ const killToExitMsMax = 10_000;
 const betweenCleanupsMsMax = 5_000;
 /** A run that is at least this long counts as a successful start. Docker's restart policies use the same time. */
 const successfulRunMsMin = 10_000;
+/** A container that has run for longer than this before its failure counts as a service. */
+const jobMsMax = 6 * 3_600_000;
+/** A container that is started again within this time after its failure counts as a service too. */
+const jobPauseMsMin = 60_000;
 
 /**
  * Returns why a container has exited `ageMs` ago. The cause is kept in `memory` under the id of the container, because
@@ -83,9 +89,35 @@ export async function exitCauseOf(
       ? earlier.cause
       : await causeAfterRestarts(container, logged, context);
   const isFinal = cause === 'stopped' || ageMs > lateEventsMsMax;
+  const hasFailed = (cause === 'exited' || cause === 'unknown') && hasErrorCode(State);
   if (stored !== undefined || memory.size < recordsMax)
-    memory.set(Id, { startedAt: State.StartedAt, cause, isFinal } satisfies KnownExit);
+    memory.set(Id, {
+      startedAt: State.StartedAt,
+      cause,
+      isFinal,
+      ...(hasFailed && { failedAt: State.FinishedAt }),
+    } satisfies KnownExit);
   return cause;
+}
+
+/** Whether `exitCauseOf` has examined an exit of the container. */
+export function hasKnownExit({ Id }: Container, memory: CheckMemory): boolean {
+  return memory.has(Id);
+}
+
+/**
+ * Whether a running container looks like a failed job that can still fail in the same way. The engines do not mark jobs,
+ * but a job waits for longer than it runs. A container that runs for twice as long as before counts as a repaired service.
+ */
+export function mayFailAgain(container: Container, memory: CheckMemory, nowWallMs: number): boolean {
+  const last = memory.get(container.Id) as KnownExit | undefined;
+  if (last?.failedAt === undefined || isService(container)) return false;
+  const failedWallMs = Date.parse(last.failedAt);
+  const startedWallMs = Date.parse(container.State.StartedAt);
+  const failedRunMs = failedWallMs - Date.parse(last.startedAt);
+  const isJob =
+    failedRunMs <= jobMsMax && Math.max(failedRunMs, jobPauseMsMin) < startedWallMs - failedWallMs;
+  return isJob && nowWallMs - startedWallMs < Math.max(successfulRunMsMin, 2 * failedRunMs);
 }
 
 /** Forgets the exits of removed containers. All other keys of the memory contain a colon. */
@@ -115,15 +147,19 @@ async function causeAfterRestarts(
   const restartsAtBoot = restartPolicyOf(container) === 'always';
   const wasRecorded = (wanted: string) =>
     recordedEventsOf(container, memory).some(({ action }) => action === wanted);
+  const bootWallMs = (await engine.hostState())?.bootWallMs;
+  const hasRebooted =
+    bootWallMs === undefined ? !hasRecordedExit(State) : finishedWallMs < bootWallMs + 1_000;
+  // At a shutdown, units stop containers as a person does, often after the agent has ended. So a stop before a reboot
+  // counts only if the check has recorded it, or did not exist yet.
+  const needsRecordedStop = hasRebooted && finishedWallMs >= firstRunWallMs;
   if (engine.isPodman) {
-    const bootWallMs = (await engine.hostState())?.bootWallMs;
-    const hasRebooted =
-      bootWallMs === undefined ? !hasRecordedExit(State) : finishedWallMs < bootWallMs + 1_000;
     if (!hasRebooted || logged === 'unhealthy' || (wasRecorded('die') && !restartsAtBoot)) return logged;
     // Podman keeps its events, but podman-restart.service runs `podman stop` at a shutdown.
-    return logged === 'stopped' && !restartsAtBoot ? 'stopped' : 'restart';
+    return logged === 'stopped' && !restartsAtBoot && !needsRecordedStop ? 'stopped' : 'restart';
   }
   if (logged !== 'unknown') return logged;
+  if (needsRecordedStop) return 'restart';
   const hasRestarted = finishedWallMs <= (engine.dockerService?.readyWallMs ?? 0);
   if (hasRestarted && (restartsAtBoot || State.ExitCode === lostExitCode)) return 'restart';
   // Docker would have started this container again unless somebody had stopped it. But any `docker kill`, even with

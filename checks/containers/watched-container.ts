@@ -9,7 +9,9 @@ import {
   exitCauseOf,
   exitsOf,
   hasErrorCode,
+  hasKnownExit,
   hasRecordedExit,
+  mayFailAgain,
   stopEventsDelayMs,
 } from './exits.ts';
 import {
@@ -58,7 +60,7 @@ export class WatchedContainer {
     const { Status, StartedAt, Error: error } = container.State;
     switch (Status) {
       case 'running':
-        return this.#observeRunning(run.engine, container);
+        return this.#observeRunning(run, container);
       case 'restarting':
         return this.#observeRestarting(run.engine, container);
       case 'paused':
@@ -82,7 +84,7 @@ export class WatchedContainer {
     }
   }
 
-  async #observeRunning(engine: Engine, container: Container): Promise<Observation> {
+  async #observeRunning({ engine, memory }: ContainerRun, container: Container): Promise<Observation> {
     const { State, RestartCount } = container;
     const loop = await this.#findLoop(engine, container);
     if (loop !== null) return broken(loop);
@@ -94,6 +96,8 @@ export class WatchedContainer {
     const health = State.Health?.Status ?? '';
     if (health === 'starting') return undecided('is running, but not healthy yet');
     if (health === 'unhealthy') return undecided('is running, and waits for its next health check');
+    if (health !== 'healthy' && mayFailAgain(container, memory, this.#clock.wallMs()))
+      return undecided('is running again');
     // A restart of the agent forgets the container's restarts, and must not end the problem of a crash loop.
     const mayBeLoop =
       this.#hasRestartedLately(container) && this.#clock.nowMs() - this.#firstSeenMs < loopWindowMs;
@@ -176,7 +180,13 @@ export class WatchedContainer {
     const { State } = container;
     // Only with Docker does `State.Error` mean that the start has failed. Podman also stores the errors
     // of other commands in that field.
-    if (State.Error && !engine.isPodman) return broken(`could not be started: ${State.Error}`);
+    if (State.Error && !engine.isPodman) {
+      const output = `could not be started: ${State.Error}`;
+      // Docker records no time for a failed start. The error is new if the check has seen the container without it.
+      return hasKnownExit(container, run.memory)
+        ? broken(output)
+        : failure(output, State.FinishedAt, container, run);
+    }
     const ageMs = this.#clock.wallMs() - Date.parse(State.FinishedAt);
     const cause = await exitCauseOf(container, ageMs, run);
     if (cause === 'stopped')

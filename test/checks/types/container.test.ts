@@ -483,3 +483,56 @@ test.each([
   host.request = async (each) => ({ ...(await request(each)), ...(left-- > 0 && error) });
   expect((await host.check()()).status).toBe(status);
 });
+
+describe.each([
+  ['Docker', exited(0, [], { policy: 'unless-stopped' })],
+  ['Podman', exited(0, [[100, 'stop']])],
+])('a container of %s that stays stopped after a reboot', (engine, scene) => {
+  test.each([
+    ['running', 'passing'],
+    ['stopping', 'critical'],
+    ['unknown to the agent', 'critical'],
+  ])('if the host was %s at the stop, is %s', async (state, status) => {
+    const host = Object.assign(hostWith({}), {
+      seconds: 50,
+      isPodman: engine === 'Podman',
+      units: dockerUnits('active', timeAt(-10)),
+    });
+    const run = host.check();
+    await run();
+    if (state !== 'unknown to the agent')
+      await Object.assign(host, { system: `SystemState=${state}` }).streamStop();
+    host.seconds = 200;
+    host.system = `SystemState=running\nUserspaceTimestamp=${timeAt(180)}`;
+    host.units = dockerUnits('active', timeAt(190));
+    host.containers.web = scene;
+    expect((await run()).status).toBe(status);
+    expect((await host.check()()).status).toBe('passing');
+  });
+});
+
+test.each([
+  ['no', 86_400, 150, 'critical'],
+  ['no', 86_400, 200, 'passing'],
+  ['no', 150, 1, 'passing'],
+  ['always', 86_400, 1, 'passing'],
+])(
+  'after an error at second 100 with the policy %s, a run from second %i that has lasted %i s is %s',
+  async (policy, start, age, status) => {
+    const host = Object.assign(hostWith(exited(1, [[100, 'die', 1]], { policy })), { seconds: 110 });
+    const memory = new Map<string, unknown>();
+    await host.check('web', memory)();
+    host.seconds = start + age;
+    host.containers.web = { policy, state: { StartedAt: timeAt(start) } };
+    expect((await host.check('web', memory)()).status).toBe(status);
+  },
+);
+
+test('a pattern reports a failed start of an old container only if the error is newer than the check', async () => {
+  const failed = exited(128, [], { state: { Error: 'port is taken' } });
+  const host = Object.assign(new Host(), { containers: { old: failed, web: exited(0) } });
+  const run = host.check('*');
+  await run();
+  host.containers.web = failed;
+  expect((await run()).items).toMatchObject([{ status: 'passing' }, { status: 'critical' }]);
+});
