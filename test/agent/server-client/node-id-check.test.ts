@@ -97,7 +97,7 @@ class Cluster {
         return agent.silent ? new Promise(() => {}) : agent.check.answer(params.claim);
       },
     }));
-    const context: Pick<MethodContext, 'clock' | 'otherServers' | 'tokens' | 'consensus'> & {
+    const context: Pick<MethodContext, 'clock' | 'otherServers' | 'tokens' | 'consensus' | 'leaderTasks'> & {
       agents: () => unknown;
     } = {
       clock: this.clock,
@@ -105,6 +105,7 @@ class Cluster {
       otherServers: () => [],
       tokens: null,
       consensus: () => null,
+      leaderTasks: () => null,
     };
     return context as unknown as MethodContext;
   }
