@@ -38,7 +38,11 @@ export interface ContainerState {
   readonly Health?: {
     readonly Status: string;
     readonly FailingStreak?: number;
-    readonly Log: ReadonlyArray<{ readonly Output: string; readonly End?: string }> | null;
+    readonly Log: ReadonlyArray<{
+      readonly Output: string;
+      readonly End?: string;
+      readonly ExitCode?: number;
+    }> | null;
   } | null;
 }
 

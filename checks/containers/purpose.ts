@@ -1,4 +1,4 @@
-/** Tells from the settings of a container whether it should keep running, or only runs one command. */
+/** Tells from the settings and the last run of a container whether it should keep running, or only runs one command. */
 import type { Container, Engine } from './engine.ts';
 
 /** The first words of the names that Docker and Podman generate, such as `happy_turing`. */
@@ -13,6 +13,11 @@ const generatedAdjectives = new Set(
   vigorous wizardly wonderful xenodochial youthful zealous zen`.split(/\s+/),
 );
 
+/** A container that runs for longer than this counts as a service. */
+const finishedJobMsMax = 86_400_000;
+/** A setup job of Compose may have a health check for which other containers wait, and may take this long. */
+const setupJobMsMax = 3_600_000;
+
 export function restartPolicyOf({ HostConfig }: Container): string {
   return HostConfig?.RestartPolicy?.Name || 'no';
 }
@@ -25,6 +30,18 @@ export function isEnabled(container: Container): boolean {
 /** Whether the container should keep running, so that even an exit with the code 0 is no success. */
 export function isService(container: Container): boolean {
   return isEnabled(container) || Object.keys(container.HostConfig?.PortBindings ?? {}).length > 0;
+}
+
+/**
+ * Whether the last run of an exited container looks like that of a service. Jobs such as migrations inherit `EXPOSE` and
+ * `HEALTHCHECK` from the image of a service, so these settings prove nothing, but a probe that has passed does.
+ */
+export function hasRunAsService(container: Container): boolean {
+  if (isAnonymous(container)) return false;
+  const { State, Config } = container;
+  const runMs = Date.parse(State.FinishedAt) - Date.parse(State.StartedAt);
+  if (!State.Health?.Log?.some(({ ExitCode }) => ExitCode === 0)) return runMs > finishedJobMsMax;
+  return !Config?.Labels?.['com.docker.compose.project'] || runMs > setupJobMsMax;
 }
 
 /** Whether Compose starts the container only after another container is healthy or has finished. */

@@ -22,6 +22,7 @@ import {
   withProbeOutput,
 } from './health.ts';
 import {
+  hasRunAsService,
   isAnonymous,
   isEnabled,
   isService,
@@ -64,7 +65,8 @@ export class WatchedContainer {
       case 'restarting':
         return this.#observeRestarting(run.engine, container);
       case 'paused':
-        return { state: 'stopped', output: 'is paused' };
+        // A pause does not excuse a later end, so a pattern must keep its record that the container was working.
+        return { state: run.isNamed ? 'stopped' : 'undecided', output: 'is paused' };
       // Podman says `stopped` until it has cleaned up after an exit, and can say `created` after a reboot.
       case 'exited':
       case 'stopped':
@@ -227,7 +229,7 @@ function observeUnwantedExit(container: Container, cause: ExitCause, run: Contai
   if (State.ExitCode === 0) {
     // Without systemd, the loss of Docker's events is the only sign of its restart.
     const mayBeRestart = cause === 'unknown' && !engine.isPodman && engine.dockerService === null;
-    return isNamed || isService(container) || mayBeRestart
+    return isNamed || isService(container) || hasRunAsService(container) || mayBeRestart
       ? down(output, container, isNamed)
       : { state: 'finished', output: exit };
   }

@@ -3,7 +3,7 @@ import type { DiskSpace, FstabEntry, HostMount } from '../../proto/check-host.ts
 import { joinNames } from '../../proto/text/join-names.ts';
 import type { Observation } from '../items/verdict.ts';
 import { observeBtrfs } from './btrfs.ts';
-import { isReadOnlyEverywhere, mountProblem } from './mount-state.ts';
+import { isReadOnlyEverywhere, mountProblem, nothingMounted } from './mount-state.ts';
 import { type AccessFailure, type DiskRun, noProblem, type Storage } from './run.ts';
 import { type Group, isDataset, mustBeMeasured, type Selection } from './selection.ts';
 import { observeSpace } from './space.ts';
@@ -78,6 +78,9 @@ export async function accessFileSystem(
   const mount: Observation =
     at === -1 ? noProblem : { state: 'broken', output: `Disk ${paths[at]}: ${problems[at]}` };
 
+  // The measured space is that of another file system, which holds the empty mount point.
+  if ('freeBytes' in measured && problems[0]?.startsWith(nothingMounted))
+    return { path, mount, space: null, access: mount };
   if ('freeBytes' in measured && measured.totalBytes > 0)
     return { path, mount, space: measured, access: noProblem };
   const isExpected = mustBeMeasured(selection, mounts);

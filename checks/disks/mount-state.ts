@@ -11,6 +11,9 @@ interface SeenMount extends Pick<HostMount, 'path' | 'source'> {
   readonly wasInFstab: boolean;
 }
 
+/** How `mountProblem` begins the description of a missing mount. */
+export const nothingMounted = 'nothing is mounted at';
+
 /**
  * Describes what is wrong with the mount that should contain a path, or returns null if nothing is wrong. `named` is the
  * absolute path as the check names it, and `real` is the same path with symbolic links resolved. Updates `memory`.
@@ -33,12 +36,11 @@ export function mountProblem(
   const seen = memory.get(named) as SeenMount | undefined;
   const isMissing = ({ path }: { readonly path: string }) =>
     contains(path, real) && path.length > mount.path.length;
-  if (entry && isMissing(entry))
-    return `nothing is mounted at ${entry.path}, but /etc/fstab has an entry for it`;
+  if (entry && isMissing(entry)) return `${nothingMounted} ${entry.path}, but /etc/fstab has an entry for it`;
   // Report a file system that was mounted here before and is gone now, unless an automounter manages it. An
   // automounter unmounts idle file systems, and mounts them again at the next access.
   if (seen && isMissing(seen) && mount.type !== 'autofs')
-    return `nothing is mounted at ${seen.path}, where ${seen.source} was mounted before`;
+    return `${nothingMounted} ${seen.path}, where ${seen.source} was mounted before`;
   // ext4 still answers `stat` and `statfs` after it has shut down.
   if (mount.fileSystemOptions.includes('shutdown')) return 'the file system has shut down (see dmesg)';
   const mode = entry?.path === mount.path ? modeOf(entry) : null;

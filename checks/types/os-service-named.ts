@@ -12,6 +12,7 @@ import { withAdvice } from '../units/advice.ts';
 import { bootTarget, type HostState, type UnitHistory, type UnitObservation } from '../units/observation.ts';
 import { isJob, runsOnDemand, timerNamesOf } from '../units/purpose.ts';
 import { showWithRelated } from '../units/read-units.ts';
+import { describeStall } from '../units/stalled-timer.ts';
 import { UnitMemory } from '../units/unit-memory.ts';
 import { WatchedUnit } from '../units/watched-unit.ts';
 import type { CheckType, RunContext } from './check-type.ts';
@@ -67,6 +68,10 @@ export function osServiceNamedCheck(
       });
       if (down.length > 0) return judge({ state: 'broken', output: `${own.output}, but ${down.join('; ')}` });
       const result = withAdvice(judge(own), unit, host);
+      const stalls = timers.map((timer) => describeStall(timer, host));
+      // This is not recorded as a failure of the job, so that a repair of the timer ends the problem at once.
+      if (result.status === 'passing' && stalls.length > 0 && !stalls.includes(null))
+        return { status: 'critical', output: `${result.output}; ${timers[0]!.Id} ${stalls[0]}` };
       const status = statusWithoutProblem(unit, host, context);
       return result.status === 'passing' || status === 'critical'
         ? { status, output: result.output }

@@ -42,6 +42,7 @@ const properties = [
   'ConflictedBy',
   'Accept',
   'Where',
+  'Unit',
   'TimersCalendar',
   'TimersMonotonic',
   'LastTriggerUSecMonotonic',

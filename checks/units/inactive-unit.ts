@@ -17,6 +17,7 @@ import {
   isEnabled,
   isJob,
   isManagedByHand,
+  isPackaged,
   isWanted,
   runsOnDemand,
   shouldStayActive,
@@ -47,7 +48,7 @@ export function observeInactive(unit: Unit, host: HostState, history: UnitHistor
     };
   if (wasSkipped(unit))
     return {
-      state: lastSeen?.isDaemon && !hasStarted ? 'down' : 'undecided',
+      state: wasDaemon(unit, history) ? 'down' : 'undecided',
       output: `${output}; a condition is not met`,
     };
   if (hasStarted) return observeEnd(unit, host, history);
@@ -129,6 +130,12 @@ function observeEnd(unit: Unit, host: HostState, { lastSeen }: UnitHistory): Uni
     state: 'down',
     output: `${output}; it has exited, and nobody stopped it through systemd. ${advice}`,
   };
+}
+
+/** Whether the service was running and meant to go on. Packages have tasks that a condition allows only in some boots. */
+function wasDaemon(unit: Unit, { record, lastSeen }: UnitHistory): boolean {
+  if (lastSeen?.isDaemon) return true;
+  return record?.was === 'working' && unit.RemainAfterExit === 'no' && !isPackaged(unit);
 }
 
 /** `ConditionResult` is also `no` if systemd has never tested the conditions. */

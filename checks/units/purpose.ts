@@ -68,6 +68,6 @@ export function mustFinish(unit: Unit, { timers, nowMs, isNamed }: HostState): b
   return isNamed || !isPackaged(unit) || runningMs >= packagedTaskMsMax;
 }
 
-function isPackaged({ FragmentPath = '' }: Unit): boolean {
+export function isPackaged({ FragmentPath = '' }: Unit): boolean {
   return /^(?:\/usr)?\/lib\//.test(FragmentPath);
 }

@@ -6,6 +6,7 @@ import { failedWhileStopped, lostDependencyOf } from './exits.ts';
 import { observeInactive } from './inactive-unit.ts';
 import type { HostState, UnitHistory, UnitObservation } from './observation.ts';
 import { isEnabled, isJob, isWanted, shouldStayActive } from './purpose.ts';
+import { describeStall } from './stalled-timer.ts';
 import { periodMsOf } from './timer-period.ts';
 
 /** How long a unit may be down before that counts. For example, a package enables its service before it starts it. */
@@ -54,6 +55,8 @@ export class WatchedUnit {
 
   #observeStarted(unit: Unit, host: HostState, history: UnitHistory): UnitObservation {
     const output = describe(unit);
+    const stall = describeStall(unit, host);
+    if (stall !== null) return { state: 'down', isExpected: true, output: `${output}; it ${stall}` };
     const crashes = this.#crashes?.update(unit, host.nowMs);
     if (crashes === 'loop') return { state: 'broken', output: `${output}; ${keepsRestarting}` };
     if (crashes === 'not-back')

@@ -13,6 +13,7 @@ import { withAdvice } from './advice.ts';
 import { hasIgnoredName, possibleSocketOf } from './ignored-units.ts';
 import { bootTarget, type HostState } from './observation.ts';
 import { timerNamesOf } from './purpose.ts';
+import { lacksNextTime } from './stalled-timer.ts';
 import { periodMsOf } from './timer-period.ts';
 import { UnitMemory } from './unit-memory.ts';
 import { WatchedUnit } from './watched-unit.ts';
@@ -151,6 +152,7 @@ function isSameResult(a: ItemResult, b: ItemResult | null): boolean {
 }
 
 function nextReadMs(unit: Unit, { nowMs, timers }: HostState): number {
+  if (lacksNextTime(unit)) return nowMs + Math.min(periodMsOf([unit]), readJobAgainMsMax);
   if (unit.ActiveState === 'active') return Number.POSITIVE_INFINITY;
   // A unit that has failed in a stop looks the same in the list when its next start fails.
   if (unit.ActiveState === 'failed') return 0;

@@ -118,6 +118,7 @@ class Host implements HttpClient, Clock {
       fails,
       isRemovedOnInspect,
       onUnhealthy,
+      labels,
     } = this.containers[Id]!;
     if (isRemovedOnInspect) delete this.containers[Id];
     if (fails !== undefined) throw new NetworkError(fails, fails);
@@ -134,7 +135,7 @@ class Host implements HttpClient, Clock {
       {
         Id,
         State,
-        Config: { HealthcheckOnFailureAction: onUnhealthy },
+        Config: { HealthcheckOnFailureAction: onUnhealthy, Labels: labels },
         RestartCount: restarts,
         HostConfig: { RestartPolicy: { Name: policy } },
       },
@@ -536,3 +537,40 @@ test('a pattern reports a failed start of an old container only if the error is 
   host.containers.web = failed;
   expect((await run()).items).toMatchObject([{ status: 'passing' }, { status: 'critical' }]);
 });
+
+test.each([
+  ['Docker', exited(255)],
+  ['Podman', { state: { Status: 'created' } }],
+])('a paused container that %s loses in a power cut is critical', async (engine, lost) => {
+  const host = Object.assign(hostWith({}), { seconds: 50, isPodman: engine === 'Podman' });
+  const run = host.check('*');
+  await run();
+  host.containers.web = { state: { Status: 'paused' } };
+  expect((await run()).items).toMatchObject([{ status: 'passing' }]);
+  host.seconds = 200;
+  host.containers.web = lost;
+  expect((await run()).items).toMatchObject([{ status: 'critical' }]);
+});
+
+test.each([
+  [100, [0], false, 'critical'],
+  [100, [1], false, 'passing'],
+  [100, [0], true, 'passing'],
+  [4_000, [0], true, 'critical'],
+  [80_000, [], false, 'passing'],
+  [90_000, [], false, 'critical'],
+])(
+  'an exit with 0 after %i s and the probe results %j (Compose: %s) is %s',
+  async (seconds, codes, isCompose, status) => {
+    const host = Object.assign(hostWith({}), { seconds: 50 });
+    const run = host.check('*');
+    await run();
+    const Health = { Status: '', Log: codes.map((ExitCode) => ({ ExitCode, Output: '' })) };
+    host.seconds = seconds + 10;
+    host.containers.web = exited(0, [[seconds, 'die', 0]], {
+      state: { FinishedAt: timeAt(seconds), Health },
+      labels: isCompose ? { 'com.docker.compose.project': 'shop' } : {},
+    });
+    expect((await run()).items).toMatchObject([{ status }]);
+  },
+);

@@ -89,3 +89,11 @@ test('more than 100 failing items make the check itself critical', async () => {
     output: expect.stringContaining('101 file systems'),
   });
 });
+
+test('a missing mount does not report the space of the file system that holds its mount point', async () => {
+  expect(await run([tableOf(['/ ext4'], ['/data ext4'])], { disk: '/data', warning: '40%' })).toMatchObject({
+    status: 'critical',
+    output: 'Disk /data: nothing is mounted at /data, but /etc/fstab has an entry for it',
+    metrics: [],
+  });
+});

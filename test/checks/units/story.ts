@@ -75,7 +75,15 @@ export const steps: readonly Step[] = [
     title: 'enabled services and jobs that never start are critical, unless a condition skips them',
     reboots: true,
     script: 'await database failed; await hangs active; systemctl start by-hand tried',
-    changes: { database: 'critical', web: 'critical', misspelled: 'critical', dump: 'critical' },
+    changes: {
+      database: 'critical',
+      web: 'critical',
+      misspelled: 'critical',
+      dump: 'critical',
+      // This timer counts from the last run of its job, and nothing starts the first run.
+      'backup.timer': 'critical',
+      'os_service: backup': 'critical',
+    },
   },
   {
     title: 'failed connections, commands and probes are ignored',
@@ -90,7 +98,7 @@ export const steps: readonly Step[] = [
     changes: {
       backup: 'critical',
       report: 'critical',
-      'os_service: backup': 'critical',
+      'backup.timer': 'passing',
       'os_service: report': 'critical',
       'instance: stopped': 'critical',
       // This unit is not enabled, so its stop looks like an end by SIGTERM.
@@ -138,6 +146,7 @@ export const steps: readonly Step[] = [
       'needs-tunnel': 'passing',
       'os_service: tried': 'critical',
       archive: 'critical',
+      'backup.timer': 'critical',
       'gives-up': 'critical',
       'by-hand': 'critical',
       firewall: 'critical',
@@ -156,6 +165,7 @@ export const steps: readonly Step[] = [
       migrate: 'passing',
       dump: 'passing',
       backup: 'passing',
+      'backup.timer': 'passing',
       report: 'passing',
       hangs: 'passing',
       'by-hand': 'passing',
