@@ -42,7 +42,7 @@ export async function observeFileSystem(
 interface AccessedFileSystem {
   /** The path that was measured. */
   readonly path: string;
-  /** Null if the measurement failed. `access` then says why. */
+  /** Null if nothing was measured. `access` or `mount` then says why. */
   readonly space: DiskSpace | null;
   readonly access: Observation;
   /** Whether the file system is mounted as it should be. */
@@ -80,7 +80,7 @@ export async function accessFileSystem(
 
   // The measured space is that of another file system, which holds the empty mount point.
   if ('freeBytes' in measured && problems[0]?.startsWith(nothingMounted))
-    return { path, mount, space: null, access: mount };
+    return { path, mount, space: null, access: noProblem };
   if ('freeBytes' in measured && measured.totalBytes > 0)
     return { path, mount, space: measured, access: noProblem };
   const isExpected = mustBeMeasured(selection, mounts);
