@@ -19,6 +19,7 @@ import { type DefinitionChange, diffDefinitions, type Registered } from '../conf
 import { AgentChecks } from './agent-checks.ts';
 import { AliasAccess, type AliasAccessHost } from './alias-access.ts';
 import { LocalAliases } from './alias-checks.ts';
+import { FailureOutputs } from './failure-outputs.ts';
 import { ItemChecks } from './item-checks.ts';
 import type { LocalState } from './local-state.ts';
 import { Maintenance, type MaintenanceReasons } from './maintenance.ts';
@@ -99,8 +100,10 @@ export class LocalServices {
       (report) => {
         this.values.record(report);
         this.#items.receive(report);
+        failureOutputs.update(report.definition);
       },
     );
+    const failureOutputs = new FailureOutputs(ports.clock, ports.state, this.#runner);
     this.#items = new ItemChecks({
       state: ports.state,
       runner: this.#runner,

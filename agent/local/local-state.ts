@@ -1,7 +1,7 @@
 /**
  * Holds this host's services and checks as they should appear in the catalog. Each change is appended to the journal,
  * the on-disk queue of changes to send to the servers. A result with the same status does not count as a change, even
- * if its output differs.
+ * if its output differs; `failure-outputs.ts` has the one exception.
  */
 
 import { isDeepStrictEqual } from 'node:util';
@@ -151,6 +151,15 @@ export class LocalState {
     const observedAtWallMs = this.#ports.wallMs();
     const change = { check, serviceName, from: before.status, to: status, output, cause, observedAtWallMs };
     for (const listener of this.#statusListeners) listener(change);
+    this.#notifyCheckListeners(id);
+  }
+
+  /** Replaces the output of a check that keeps its `status`. The servers write no event for that. */
+  changeOutput(id: string, status: CheckStatus, output: string): void {
+    const before = this.#checks.get(id);
+    assert(before?.status === status, `the check ${id} is ${status}`);
+    this.#checks.set(id, { ...before, output });
+    this.#record({ kind: 'check.output', check: id, status, output: cutToLength(output) });
     this.#notifyCheckListeners(id);
   }
 

@@ -56,6 +56,7 @@ export class JournalReplay {
 
   #apply(record: JournalRecord): void {
     switch (record.kind) {
+      case 'check.output':
       case 'check.status': {
         const check = this.#checks.get(record.check);
         if (check === undefined) return;

@@ -55,6 +55,14 @@ export const journalRecord = z.discriminatedUnion('kind', [
     sinceRestartMs: z.number().nonnegative().optional(),
   }),
   z.object({ kind: z.literal('check.put'), ...observed, check: ownCheck }),
+  /** A new output for a check that keeps its status. The servers ignore the record if they know another status. */
+  z.object({
+    kind: z.literal('check.output'),
+    ...observed,
+    check: boundedCheckId,
+    status: checkStatus,
+    output: shortenedText,
+  }),
   z.object({ kind: z.literal('check.remove'), ...observed, check: boundedCheckId }),
   z.object({ kind: z.literal('service.put'), ...observed, service: ownService }),
   z.object({ kind: z.literal('service.remove'), ...observed, service: boundedName }),

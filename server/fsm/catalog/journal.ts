@@ -13,6 +13,7 @@ import { boundedName } from '../../../proto/schema/bounded.ts';
 import {
   checkRowError,
   isMaintenanceId,
+  isReservedCheckId,
   isReservedServiceId,
   mayWriteCheckId,
 } from '../../../proto/schema/built-in-checks.ts';
@@ -256,6 +257,9 @@ function applyRecord(
         startedAgo(record.check, record.sinceRestartMs);
       }
       applyStatus(change, node, record, { Cause: record.cause, ...marks }, rows);
+      return;
+    case 'check.output':
+      if (!isReservedCheckId(record.check)) rows.putOutput(record.check, record.status, record.output);
       return;
     case 'check.put':
       if (checkRowError('agent', record.check) !== null) return;

@@ -22,7 +22,7 @@ import { type FleetSelectors, fleetCheckOf, isRemovedFleetCheck } from '../fleet
 import { type ApplyResult, unchanged } from '../outcome.ts';
 import { count } from '../table.ts';
 import { type AllowedServices, mayRegister, mayRegisterCheck, refusalText } from './allowed-services.ts';
-import { type CheckInput, checkInput, type EventMeta, putCheck, removeCheck } from './checks.ts';
+import { type CheckInput, checkInput, type EventMeta, putCheck, removeCheck, writeCheck } from './checks.ts';
 import { putService, removeService } from './services.ts';
 
 /**
@@ -180,6 +180,14 @@ export class LimitedRows {
     return (
       this.#isUnchecked(serviceId) && removeService(change, node, serviceId, { ...meta, Cause: 'limit' })
     );
+  }
+
+  /** Replaces the output of a check, if the check has this status and the output fits. */
+  putOutput(id: string, status: string, output: string): void {
+    const before = this.#change.catalog.check(this.#node, id);
+    if (before?.status !== status) return;
+    const input = { ...before, output };
+    if (this.#fits(checkGrowth(this.#change, input))) writeCheck(this.#change, input);
   }
 
   #shareOf({ id, serviceId, definition }: CheckInput): number {

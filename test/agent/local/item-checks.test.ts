@@ -183,3 +183,17 @@ test('a pattern affects service discovery only on request, and `exclude` needs a
   expect(() => units({ os_service: 'nginx', exclude: ['a'] })).toThrow('needs a pattern');
   expect(() => units({ id: '_service_maintenance' })).toThrow('reserved');
 });
+
+test('another reason for a failure is sent with growing pauses, and other numbers are not', async () => {
+  const { kinds, clock, records } = hostWith();
+  const failWith = (output: string) => {
+    kinds.items = [{ name: 'db', status: 'critical', output }];
+    return clock.settleFor(10_000);
+  };
+  const sent = () => records.flatMap((record) => (record.kind === 'check.output' ? record.output : []));
+  for (const output of ['is 99 % full', 'is 99.5 % full', 'is not mounted']) await failWith(output);
+  expect(sent()).toEqual(['is not mounted']);
+  for (let run = 1; run <= 50; run++) await failWith('x'.repeat(run));
+  // After 10, 30, 70, 150 and 310 seconds.
+  expect(sent()).toHaveLength(1 + 5);
+});

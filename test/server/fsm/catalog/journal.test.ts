@@ -222,3 +222,19 @@ test.each(['_node_maintenance', '_agent_sync'])('a status change does not create
   harness.journal('web-1', [turned(1, id, 'passing')]);
   expect(harness.fsm.state.catalog.check('web-1', id)).toBeUndefined();
 });
+
+test('a new output reaches the problem without an event, unless it is for another status or a built-in check', () => {
+  const harness = new FsmHarness();
+  harness.journal('web-1', [put(1, checkOf('db')), turned(2, 'db', 'critical')]);
+  harness.newEvents();
+  const record = { kind: 'check.output', observedAtWallMs: startMs, check: 'db' } as const;
+  harness.journal('web-1', [
+    { ...record, revision: 3, status: 'critical', output: 'is not running' },
+    { ...record, revision: 4, status: 'warning', output: 'outdated' },
+    { ...record, revision: 5, check: 'serfHealth', status: 'passing', output: 'forged' },
+  ]);
+  const { problems, catalog } = harness.fsm.state;
+  expect(problems.get('web-1')?.get('db')?.output).toBe('is not running');
+  expect(catalog.check('web-1', 'serfHealth')!.output).not.toBe('forged');
+  expect(harness.newEvents()).toEqual([]);
+});
