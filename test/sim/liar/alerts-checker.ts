@@ -8,6 +8,8 @@ import type { Subject, Truth } from './truth.ts';
 export const programMs = 30_000;
 /** The deadline for the failure of a host: the bound in docs/reference/liveness.md, and the delay of a route. */
 const hostMs = 125_000;
+/** The interval of the checks. */
+const intervalMs = 5_000;
 /** The warnings with which rollcall reports a lie. */
 const warningsAboutLies = ['_agent_name_conflict', '_agent_reachability', '_server_members'];
 
@@ -109,7 +111,12 @@ export class AlertsChecker {
     if (isOpen && !isResponsible && receiver !== 'everything')
       this.#violate('only the right receivers are told', tracked, text);
     // A message can still be about an earlier state.
-    if (isOpen && state === 'healthy' && nowMs > sinceMs + programMs)
+    if (
+      isOpen &&
+      state === 'healthy' &&
+      nowMs > sinceMs + programMs &&
+      !this.#hasOnlyUncheckedInstances(subject)
+    )
       this.#violate('no false alarm', tracked, text);
     if (
       !isOpen &&
@@ -119,6 +126,15 @@ export class AlertsChecker {
       nowMs > sinceMs + 5_000
     )
       this.#violate('no false recovery', tracked, text);
+  }
+
+  /** Whether all working instances of a service have returned so recently that no check need have seen them. */
+  #hasOnlyUncheckedInstances({ checks }: Subject): boolean {
+    const isUnchecked = (key: string) => {
+      const { state, sinceMs } = this.#tracked.get(key)!;
+      return state !== 'healthy' || this.#system.clock.nowMs() <= sinceMs + intervalMs;
+    };
+    return checks?.every(isUnchecked) ?? false;
   }
 
   /** Whether an alert about something that the truth does not list is allowed. */

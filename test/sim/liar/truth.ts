@@ -10,6 +10,8 @@ export interface Subject {
   readonly receivers: readonly string[];
   /** The hosts whose failure or return can change the state. */
   readonly nodes: readonly string[];
+  /** Of a service: the keys of the checks of its instances. */
+  readonly checks?: readonly string[];
   /** Time in which a failure need not be told, in addition to the usual deadline. */
   readonly extraMs: number;
   /** `either` if an alert is neither required nor wrong. `liar` if the operator lets the liar decide, even who is told. */
@@ -77,6 +79,7 @@ export class Truth {
     const { name, nodes, team } = service;
     return {
       key: `service ${name}`,
+      checks: nodes.map((node) => `check ${node}/${name}-port`),
       receivers: ['services', `${team}-services`],
       ...withParent(service, nodes),
       state: () => {
