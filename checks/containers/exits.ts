@@ -59,7 +59,7 @@ const betweenCleanupsMsMax = 5_000;
 /** A run that is at least this long counts as a successful start. Docker's restart policies use the same time. */
 const successfulRunMsMin = 10_000;
 /** A container that has run for longer than this before its failure counts as a service. */
-const jobMsMax = 6 * 3_600_000;
+const jobMsMax = 30 * 60_000;
 /** A container that is started again within this time after its failure counts as a service too. */
 const jobPauseMsMin = 60_000;
 

@@ -8,9 +8,15 @@ import { groupBy, type Selection } from './selection.ts';
 /** A storage that failed in the previous run, and the name under which it was reported. */
 interface Failure extends Pick<Storage, 'kind' | 'id' | 'holds'> {
   readonly name: string;
+  /** Whether the failure is that the file system is not mounted. */
+  readonly isMissing?: boolean;
+  /** When the check first saw that an automounter had unmounted the file system. */
+  readonly idleSinceWallMs?: number;
 }
 
 const failuresKey = 'failing-disks';
+/** Below an autofs mount, an idle file system looks like one that was removed from the map, so its problem must expire. */
+const idleMsMax = 24 * 3_600_000;
 
 /** Returns the result of a check that names a path. Everything on which the path depends counts. */
 export function judgeAsOne(run: DiskRun, found: readonly Storage[]): CheckResult {
@@ -27,10 +33,23 @@ export function judgeAsItems(
   const earlier = (run.memory.get(failuresKey) as Failure[] | undefined) ?? [];
   const before = earlier.filter(({ name }) => !selection.excludes(name));
   const named = found.map((storage) => ({ ...storage, name: nameOf(storage, before, selection) }));
-  const judged = judgeAspects(run, [...mergeIntoArrays(named, before), ...idleAutomounts(before, selection)]);
+  const absent = before.filter(({ name }) => !named.some((storage) => storage.name === name));
+  const judged = judgeAspects(run, [
+    ...mergeIntoArrays(named, before),
+    ...idleAutomounts(run, absent, selection),
+  ]);
   const failures = judged
     .filter(({ results }) => results.some(({ status }) => status !== 'passing'))
-    .map(({ kind, id, name, holds }): Failure => ({ kind, id, name, ...(holds && { holds }) }));
+    .map(
+      ({ kind, id, name, holds, aspects, idleSinceWallMs }): Failure => ({
+        kind,
+        id,
+        name,
+        ...(holds && { holds }),
+        ...(kind === 'file system' && !aspects.space && { isMissing: true }),
+        ...(idleSinceWallMs !== undefined && { idleSinceWallMs }),
+      }),
+    );
   if (failures.length > 0) run.memory.set(failuresKey, failures);
   else run.memory.delete(failuresKey);
 
@@ -82,16 +101,25 @@ function mergeIntoArrays(found: readonly (Storage & Failure)[], before: readonly
 }
 
 /** Returns the failing file systems that an automounter has unmounted, which neither repairs nor removes them. */
-function idleAutomounts(before: readonly Failure[], { table }: Selection): (Storage & Failure)[] {
-  return before
-    .filter(({ name }) => innermost(table.mounts, name)?.type === 'autofs')
+function idleAutomounts(
+  { host }: DiskRun,
+  absent: readonly Failure[],
+  { table }: Selection,
+): (Storage & Failure)[] {
+  const nowWallMs = host.clock.wallMs();
+  return absent
+    .filter(({ name, isMissing, idleSinceWallMs = nowWallMs }) => {
+      const mount = innermost(table.mounts, name);
+      if (isMissing || mount?.type !== 'autofs') return false;
+      return mount.path === name || nowWallMs - idleSinceWallMs < idleMsMax;
+    })
     .map((failure) => {
       const idle = {
         state: 'unmeasurable',
         output: `Disk ${failure.name} is mounted at its next use`,
       } as const;
       const aspects = { mount: idle, space: idle, estimate: idle, devices: idle, metadata: idle };
-      return { ...failure, names: [failure.name], aspects };
+      return { idleSinceWallMs: nowWallMs, ...failure, names: [failure.name], aspects };
     });
 }
 

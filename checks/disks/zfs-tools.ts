@@ -49,6 +49,16 @@ export async function readPool(run: DiskRun, pool: string, datasets: readonly st
   return { state: shownState, faults: faultsIn(status, pool), properties };
 }
 
+/** Returns the names of all datasets of a pool, or null if `zfs` cannot list them. */
+export async function listDatasets(run: DiskRun, pool: string): Promise<string[] | null> {
+  // `readPool` knows when the programs must not run.
+  const { state, properties } = await readPool(run, pool, []);
+  if (hasFailed(state) || properties.size === 0) return null;
+  const names = (await runTool(run, ['zfs', 'list', '-Hr', '-o', 'name', pool])).split('\n').filter(Boolean);
+  // Any other line is an error message, and the list may then be incomplete.
+  return names[0] === pool && names.slice(1).every((name) => name.startsWith(`${pool}/`)) ? names : null;
+}
+
 function rightsNote(state: string, answer: string): string {
   return (
     `The agent cannot see the ${state === '' ? 'health, ' : ''}devices and snapshots of ZFS pools (${answer.split('\n', 1)[0]!.slice(0, 200)}). ` +

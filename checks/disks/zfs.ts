@@ -8,7 +8,7 @@ import { type DiskRun, noProblem, type Storage } from './run.ts';
 import { type Group, isDataset, mustBeMeasured, type Selection } from './selection.ts';
 import { fullestLimit, observeSpace, type Space } from './space.ts';
 import { estimateSpace, keepEstimates, withAncestors } from './zfs-estimate.ts';
-import { hasFailed, type PoolFacts, poolsFolder, readPool } from './zfs-tools.ts';
+import { hasFailed, listDatasets, type PoolFacts, poolsFolder, readPool } from './zfs-tools.ts';
 
 /** Returns the pools of the selected datasets with their quotas, and the selected pools that have no mounted dataset. */
 export async function observePools(run: DiskRun, selection: Selection): Promise<Storage[]> {
@@ -69,16 +69,27 @@ async function observeLostDatasets(
     const at = entry.indexOf('\t');
     return { source: entry.slice(0, at), path: entry.slice(at + 1) };
   };
-  const lost = await lostAfterReboot(run, 'zfs-datasets', present, (entry) => {
+  const unmounted = await lostAfterReboot(run, 'zfs-datasets', present, (entry) => {
     const { source, path } = parse(entry);
     const isExcluded = selection.excludes(source) || selection.excludes(poolOf({ source }));
     const isMounted = selection.table.mounts.some((mount) => mount.source === source);
     return !isExcluded && !isMounted && isMountMissing(selection, path);
   });
+  const destroyed = new Set<string>();
+  for (const pool of pools) {
+    const entries = unmounted.filter((entry) => poolOf(parse(entry)) === pool);
+    const existing = entries.length > 0 ? await listDatasets(run, pool) : null;
+    for (const entry of entries)
+      if (existing && !existing.includes(parse(entry).source)) destroyed.add(entry);
+  }
+  const lost = unmounted.filter((entry) => !destroyed.has(entry));
+  // Forget the destroyed datasets, so that a later failure of `zfs` does not bring their problem back.
+  if (destroyed.size > 0)
+    await lostAfterReboot(run, 'zfs-datasets', present, (entry) => lost.includes(entry));
   return pools.flatMap((pool): Storage[] => {
     const paths = lost.map(parse).flatMap((dataset) => (poolOf(dataset) === pool ? dataset.path : []));
     if (paths.length === 0) return [];
-    const output = `ZFS pool ${pool}: nothing is mounted at ${joinNames(paths)} after a reboot. Run "zfs mount -a -l", or add each path to "exclude"`;
+    const output = `ZFS pool ${pool}: nothing is mounted at ${joinNames(paths)} after a reboot. Run "zfs mount -a -l". If a dataset was destroyed or is no longer needed, add its path to "exclude"`;
     return [{ kind: 'pool', id: pool, names: [pool], aspects: { datasets: { state: 'broken', output } } }];
   });
 }

@@ -181,3 +181,27 @@ test.each(['/net/a', '/net'])('an idle automount at %s does not end the problem 
     expect(problemsOf(await run(host))).toEqual(['/net/a critical']);
   expect(problemsOf(await run(hostWith(['/net/a ext4'])))).toEqual([]);
 });
+
+test('the problem of a missing mount below an autofs mount ends with its line in /etc/fstab', async () => {
+  const run = runsOf('*');
+  const host = hostWith(['/net autofs']);
+  for (let count = 0; count < 3; count++)
+    expect(problemsOf(await run(inFstab(host, '/net/a nfs')))).toEqual(['/net/a critical']);
+  expect(problemsOf(await run(host))).toEqual([]);
+});
+
+test('a missing dataset is forgotten once a complete list lacks it', async () => {
+  const run = runsOf('*');
+  await run(withPool('ONLINE'));
+  const problemsWith = async (list: string) => {
+    const programs = {
+      zfs: 'tank\tused\t1\ntank\tavailable\t9\n',
+      zpool: ' state: ONLINE',
+      'zfs list': list,
+    };
+    return problemsOf(await run(hostWith(['/t zfs tank'], { files: boot('2'), programs })));
+  };
+  for (const list of ['tank\ntank/a\n', 'tank\nI/O error\n', ''])
+    expect(await problemsWith(list)).toEqual(['tank critical']);
+  for (const list of ['tank\n', '']) expect(await problemsWith(list)).toEqual([]);
+});

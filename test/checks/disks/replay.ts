@@ -61,7 +61,7 @@ export function diskHost(
     },
     sandbox: {
       async run({ args }) {
-        const text = answers.programs?.[args[0]!];
+        const text = answers.programs?.[`${args[0]} ${args[1]}`] ?? answers.programs?.[args[0]!];
         if (text === undefined) throw new Error(`unexpected run of ${args[0]}`);
         return {
           ok: true,
