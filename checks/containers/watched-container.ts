@@ -33,6 +33,8 @@ import {
 
 /** How long a new container or a missing replica may take to start. */
 export const startMsMax = 60_000;
+/** How long a container may be `dead` without an error. */
+const removalMsMax = 20_000;
 
 /** What all containers of one run of a check share. */
 export interface ContainerRun extends ExitContext {
@@ -45,6 +47,7 @@ export class WatchedContainer {
   readonly #firstSeenMs: number;
   readonly #history = new RestartHistory();
   #restarts = 0;
+  #deadSinceMs: number | undefined;
   /** The newest health probe, and its end on the monotonic clock, so that a step of the wall clock does not age it. */
   #probe: { readonly endWallMs: number; readonly endMs: number } | undefined;
 
@@ -77,6 +80,10 @@ export class WatchedContainer {
           ? this.#observeExit(container, run)
           : this.#observeNew(container, run);
       case 'dead':
+        // Docker can also say `dead` for a moment during a removal that succeeds.
+        this.#deadSinceMs ??= this.#clock.nowMs();
+        if (!error && this.#clock.nowMs() - this.#deadSinceMs < removalMsMax)
+          return undecided('is being removed');
         return broken(`is dead: the engine could not remove it. ${error}`.trim());
       default:
         // Podman says `stopping` while it ends an unhealthy container. In a loop of restarts, that can be most of the time.

@@ -574,3 +574,13 @@ test.each([
     expect((await run()).items).toMatchObject([{ status }]);
   },
 );
+
+test('a dead container is critical only if its removal has failed or does not end', async () => {
+  const host = hostWith({ state: { Status: 'dead' } });
+  const run = host.check('*');
+  expect((await run()).items).toMatchObject([{ status: 'passing' }]);
+  host.seconds += 20;
+  expect((await run()).items).toMatchObject([{ status: 'critical' }]);
+  const failed = hostWith({ state: { Status: 'dead', Error: 'device or resource busy' } });
+  expect((await failed.check('*')()).items).toMatchObject([{ status: 'critical' }]);
+});
