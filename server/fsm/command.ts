@@ -12,6 +12,7 @@ import { type CommandError, type CommandResult, unchanged } from './outcome.ts';
 import { removeMapPrototypes } from './plain-data.ts';
 import { type Commands, type State, tables } from './state.ts';
 import type { CommandTime } from './table.ts';
+import { type PackedBatch, packBatch, unpackBatch } from './tables/notify-encoding.ts';
 
 export type CommandKind = keyof Commands;
 
@@ -81,13 +82,19 @@ export function applyBody(change: Change<State>, body: CommandBody): object {
 /** Encodes a command for the Raft log. Throws TOO_LARGE if the result exceeds the limit. */
 export function encodeCommand(command: Command, limit?: CodecLimit): Uint8Array {
   const { body } = command;
-  return encode(body.kind === 'catalog.register' ? { ...command, body: packRegister(body) } : command, limit);
+  if (body.kind === 'catalog.register') return encode({ ...command, body: packRegister(body) }, limit);
+  if (body.kind === 'notify.save')
+    return encode({ ...command, body: { ...body, ...packBatch(body) } }, limit);
+  return encode(command, limit);
 }
 
 /** Decodes a command without checking whether this server supports it. Throws PROTOCOL for bytes that are not a value. */
 export function readCommand(data: Uint8Array): Command {
   const command = decode(data) as { body: CommandBody | PackedRegister };
   if (Array.isArray(command.body)) command.body = unpackRegister(command.body as PackedRegister);
+  const { body } = command as Command;
+  if (body?.kind === 'notify.save' && body.v === 1)
+    Object.assign(body, unpackBatch(body as unknown as PackedBatch));
   return command as Command;
 }
 

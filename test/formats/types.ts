@@ -33,6 +33,7 @@ import type { FailedEntry } from '../../server/consensus/skipped-entries.ts';
 import type { PackedRegister } from '../../server/fsm/catalog/register-encoding.ts';
 import type { Body, Command, CommandKind } from '../../server/fsm/command.ts';
 import type { StateHead } from '../../server/fsm/core-state.ts';
+import type { PackedBatch, PackedMember } from '../../server/fsm/tables/notify-encoding.ts';
 import type { SegmentHead } from '../../server/storage/log-records.ts';
 
 type RaftCommands = { [Kind in CommandKind as `Raft command ${Kind}`]: Body<Kind> };
@@ -44,6 +45,8 @@ export interface Formats extends RaftCommands, RpcMethods {
   'Raft entry command': Omit<Command, 'body'>;
   'Raft entry membership': Membership;
   'Raft entry packed catalog.register': PackedRegister;
+  'Raft entry packed notify.save': PackedBatch;
+  'Raft entry packed member of an incident': PackedMember;
   'Raft message': RaftMessage;
   'snapshot header': SnapshotHeader;
   'snapshot record head': StateHead;
