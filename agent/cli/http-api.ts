@@ -78,7 +78,7 @@ export class Api {
   #connections: Promise<Connections> | undefined;
   #wasFiltered = false;
 
-  /** `address` is HOST[:PORT], http://HOST[:PORT] or https://HOST[:PORT]. Throws `Exit` if it is invalid. */
+  /** `address` is HOST[:PORT], or http[s]://HOST[:PORT][/PREFIX]. Throws `Exit` if it is invalid. */
   constructor(
     address: string,
     { tls = defaultTls, token = '', ownAgent, signal, progress = withoutProgress }: ApiOptions = {},
@@ -210,7 +210,13 @@ export class Api {
 /** Converts a connection error of the HTTP client to an `Exit` with the reason and advice. */
 export function unreachable(base: string, error: unknown): Exit {
   const { reason, advice } = problemOf(error, base.startsWith('https:'));
-  return new Exit(exitFailed, `cannot connect to the agent at ${base} (${reason}): ${advice}`);
+  // A browser would have used port 443 for an address without a port.
+  const isDefaultTlsPort = base.startsWith('https:') && URL.parse(base)?.port === String(defaultTlsPort);
+  const hint =
+    isDefaultTlsPort && Object.values(reasons).includes(reason)
+      ? '. For a reverse proxy, name its port, such as :443'
+      : '';
+  return new Exit(exitFailed, `cannot connect to the agent at ${base} (${reason}): ${advice}${hint}`);
 }
 
 /** Parses a response from the address `from` as JSON. Throws `Exit` if the text is not JSON. */
@@ -229,14 +235,18 @@ export function pathSegment(text: string): string {
 }
 
 /**
- * Converts an agent's address to a URL with scheme, host and port. The URL of the web page (`…/ui`) is accepted too.
+ * Converts an agent's address to a URL with scheme, host, port and the path prefix of a proxy, if any. The URL of the web
+ * page (`…/ui`) is accepted too.
  */
 export function baseUrl(address: string): string {
   const [, scheme = 'http', plain = ''] = /^(?:(https?):\/\/)?(.*?)(?:\/ui\b.*|\/*)$/i.exec(address) ?? [];
   const isTls = scheme.toLowerCase() === 'https';
+  // A path needs a scheme, so that `10.0.0.0/8` is an error. A path of the API (`/v1/…`) is an error too.
+  const prefix = /^https?:/i.test(address) ? (/^[^/]+((?:\/(?!v1\b)[\w.~-]+)+)$/.exec(plain)?.[1] ?? '') : '';
+  const authority = plain.slice(0, plain.length - prefix.length);
   try {
-    const { host, port } = parseAddress(plain, isTls ? defaultTlsPort : defaultPort);
-    return `${isTls ? 'https' : 'http'}://${urlHost(host)}:${port}`;
+    const { host, port } = parseAddress(authority, isTls ? defaultTlsPort : defaultPort);
+    return `${isTls ? 'https' : 'http'}://${urlHost(host)}:${port}${prefix}`;
   } catch (error) {
     throw new Exit(exitUsage, `--http-addr: ${messageOf(error)}`);
   }

@@ -15,7 +15,7 @@ export class RequestError extends Error {
   }
 }
 
-/** No agent responded. `cause` is the error of `fetch`. */
+/** No agent responded. `cause` is the error of `fetch`, if it has failed by itself. */
 export class ConnectionError extends Error {
   override readonly name = 'ConnectionError';
 }

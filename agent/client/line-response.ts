@@ -6,6 +6,7 @@ import { readLines } from './lines.ts';
 const headersTimeoutMs = 30_000;
 /** How long a stream may be silent before it counts as lost. An idle stream sends its position every 15 s. */
 const idleTimeoutMs = 45_000;
+const bufferingHint = 'the agent may hang, or a proxy in front of it may be buffering the response';
 
 export interface RequestOptions {
   readonly fetch: typeof fetch;
@@ -50,9 +51,10 @@ export async function requestLines(
   } catch (error) {
     close();
     if (error instanceof RequestError) throw error;
-    const isTimeout = connection.signal.aborted && !signal?.aborted;
-    const reason = isTimeout ? `no response within ${headersTimeoutMs / 1000} s` : reasonOf(error);
-    throw new ConnectionError(reason, { cause: error });
+    // The timeout has no `cause`, because callers would report that instead: "This operation was aborted".
+    if (connection.signal.aborted && !signal?.aborted)
+      throw new ConnectionError(`no response within ${headersTimeoutMs / 1000} s; ${bufferingHint}`);
+    throw new ConnectionError(reasonOf(error), { cause: error });
   }
 }
 

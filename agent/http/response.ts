@@ -49,6 +49,18 @@ export function stream(headers: Headers, write: (response: ServerResponse) => Pr
   return { status: 200, headers, write };
 }
 
+/**
+ * Builds a response that stays open, and whose parts must reach the client at once. Without `X-Accel-Buffering`, nginx
+ * holds back even the headers until it has 4 KB. `write` must send something at least every 45 s, because HAProxy on
+ * Debian closes a silent connection after 50 s, and nginx after 60 s.
+ */
+export function liveStream(
+  headers: Headers,
+  write: (response: ServerResponse) => Promise<void>,
+): ApiResponse {
+  return stream({ ...headers, 'Cache-Control': 'no-cache', 'X-Accel-Buffering': 'no' }, write);
+}
+
 const varyHeader = { Vary: 'Accept-Encoding' };
 
 /**

@@ -37,11 +37,19 @@ const pageHeaders: Headers = {
 const schemas = () => import('./root-schemas.ts');
 
 export const rootRoutes = defineRoutes(schemas, {
-  'GET /': { access: 'anyone', handler: () => text(200, 'Consul Agent') },
+  'GET /': { access: 'anyone', handler: bannerOrRedirect },
   'GET /ui': { access: 'anyone', handler: () => page('index.html') },
   'GET /ui/{any}': { access: 'anyone', handler: pageOrAsset },
   'GET /ui/assets/{file}': { access: 'anyone', anyHost: true, handler: ({ param }) => asset(param) },
 });
+
+/** Sends a browser to the web page. The address is relative, so that it keeps the path prefix of a proxy. */
+function bannerOrRedirect(request: ApiRequest): ApiResponse {
+  const headers = { Vary: 'Accept, Accept-Encoding' };
+  return request.header('accept').includes('text/html')
+    ? { status: 302, headers: { ...headers, Location: 'ui' } }
+    : text(200, 'Consul Agent', headers);
+}
 
 /**
  * Serves an asset if the path ends in `/ui/assets/FILE`, and otherwise the page, which does its own routing. Assets can

@@ -33,7 +33,7 @@ interface Value {
   readonly check: string;
   readonly name: string;
   readonly rings: readonly Ring[];
-  latest: Pick<Metric, 'unit' | 'warning' | 'critical'>;
+  latest: Pick<Metric, 'unit' | 'warning' | 'critical'> & { readonly last: number };
   /**
    * Whether a result has contradicted the thresholds in `latest`, which are then not shown. For example, check_disk 3.0.3
    * reports used bytes with thresholds for free bytes.
@@ -68,7 +68,7 @@ export class ValueHistory {
     const key = `${check}\n${name}`;
     const wallMs = this.#clock.wallMs();
     if (!this.#values.has(key) && !this.#hasRoom(wallMs)) return;
-    const latest = { unit, warning, critical };
+    const latest = { unit, warning, critical, last: value };
     const known = this.#values.get(key) ?? {
       check,
       name,
@@ -96,12 +96,13 @@ export class ValueHistory {
     return isOldestUnused();
   }
 
-  /** Returns all series of a check. The run duration comes first, and has the name `''`. */
+  /** Returns the 20 most recently measured series of a check. The run duration has the name `''`. */
   of(check: string): ValueSeries[] {
     const nowWallMs = this.#clock.wallMs();
     return [...this.#values.values()]
       .reverse()
       .filter((value) => value.check === check)
+      .slice(-valuesPerCheckMax)
       .map(({ name, latest, hasWrongThresholds, rings }) => ({
         name,
         ...latest,

@@ -18,7 +18,8 @@ import { type Selection, selectByPattern, selectMount } from '../disks/selection
 import { observePools } from '../disks/zfs.ts';
 import { innermost } from '../mount-points.ts';
 import { findOpenFileError } from '../open-file-limits.ts';
-import { type CheckResult, type CheckType, critical, warning } from './check-type.ts';
+import type { Metric } from '../perfdata.ts';
+import { type CheckResult, type CheckType, critical, type ItemResult, warning } from './check-type.ts';
 import { foundItems } from './items.ts';
 
 export function diskCheck(host: DiskHost): CheckType<SpecOf<'disk'>> {
@@ -86,10 +87,36 @@ async function checkPattern(run: DiskRun, pattern: ItemPattern): Promise<CheckRe
   const { items, unmeasured } = judgeAsItems(run, selection, found);
   if (unmeasured.length > 0) run.notes.add(`The agent cannot reach or measure ${joinNames(unmeasured)}`);
   const result = foundItems('file system', items);
-  const metrics = items.flatMap(({ name, metrics = [] }) =>
+  // The fullest come first, because the agent keeps the history of only the first values of a check.
+  const fullestFirst = items.toSorted(
+    (a, b) => (highestShare(b)?.value ?? -1) - (highestShare(a)?.value ?? -1),
+  );
+  const metrics = fullestFirst.flatMap(({ name, metrics = [] }) =>
     metrics.map((metric) => ({ ...metric, name: `${name} ${metric.name}` })),
   );
-  return { ...result, output: [result.output, ...run.notes].join('. '), metrics };
+  return {
+    ...result,
+    output: [result.output, ...describeFullest(fullestFirst), ...run.notes].join('. '),
+    metrics,
+  };
+}
+
+/** Returns the item's highest percentage: that of its space, inodes, quota or metadata. */
+function highestShare({ metrics = [] }: ItemResult): Metric | undefined {
+  return metrics.filter(({ unit }) => unit === '%').sort((a, b) => b.value - a.value)[0];
+}
+
+/**
+ * Returns a sentence about the first item, or none if nothing was measured. The figure causes no Raft writes, because the
+ * agent sends the output of a passing check to the servers only when the status changes.
+ */
+function describeFullest([fullest, ...others]: readonly ItemResult[]): string[] {
+  const share = fullest && highestShare(fullest);
+  if (!share) return [];
+  const used = `${share.value.toFixed(1)} % ${share.name === 'used' ? '' : `of its ${share.name} `}used`;
+  return [
+    others.length === 0 ? `${fullest.name} has ${used}` : `The fullest is ${fullest.name}, with ${used}`,
+  ];
 }
 
 /** Selects the mounts. A line of /etc/fstab may name a symbolic link, which then counts as a further mount point. */

@@ -28,11 +28,12 @@ const namesMax = 10_000;
 const namesPerStep = 256;
 
 export function listChecks(hosts: Iterable<Host>, query: ListQuery): Work<ListPage<ListedCheck>> {
-  const { service, check: id, named, recorded } = query;
+  const { service, check: id, named, types, recorded } = query;
   const isListed = (check: CheckRow) =>
     (recorded || isOrdinary(check)) &&
     (service === '' || check.serviceName === service) &&
     (id === '' || check.id === id) &&
+    (types.length === 0 || types.includes(check.type)) &&
     (named === '' || [check.id, check.serviceId, check.serviceName].includes(named));
   function* items() {
     for (const host of hosts) for (const check of host.checks) if (isListed(check)) yield { host, check };

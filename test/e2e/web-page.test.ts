@@ -7,12 +7,13 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import axe, { type AxeResults } from 'axe-core';
-import { type Browser, chromium, type Page } from 'playwright-core';
+import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test } from 'vitest';
 import type { ApiProblemList } from '../../agent/http/notify/problems-schemas.ts';
 import { rollcall } from '../agent/cli/harness.ts';
-import { describeWithPeers, findProgram } from '../peers.ts';
+import { describeWithPeers } from '../peers.ts';
 import { type TestAgent, TestFleet } from './agents.ts';
+import { launchChromium } from './chromium.ts';
 
 /** For every step: a busy machine may take long. */
 const timeout = 120_000;
@@ -49,18 +50,7 @@ describeWithPeers('the web page', ['chromium'], () => {
       const id = /"ID":"(.*)"/.exec(body)?.[1];
       return (await server.fetch('PUT', `/v1/kv/jobs/backup/.lock?acquire=${id}`)).body === 'true';
     });
-    browser = await chromium.launch({
-      executablePath: findProgram('chromium')!,
-      timeout,
-      // Containers often run as root and have little shared memory.
-      args: [
-        '--no-sandbox',
-        '--disable-dev-shm-usage',
-        '--disable-gpu',
-        '--host-resolver-rules=MAP mon.test 127.0.0.1',
-        '--no-proxy-server',
-      ],
-    });
+    browser = await launchChromium(timeout);
     page = await browser.newPage();
     page.setDefaultTimeout(timeout);
     page.on('pageerror', (error) => errors.push(error.message));
@@ -294,6 +284,10 @@ notify: {page_url: "${pageUrl}", receivers: [{name: ops, type: exec, args: [tee,
     expect(await page.locator('.problems .badge').allTextContents()).toEqual(['120 problems']);
     expect(await page.locator('.problems .output').textContent()).toMatch(/^host-\d+: x/);
     await page.getByText('All have zone=b').waitFor();
+    await page.setViewportSize({ width: 1440, height: 900 });
+    const card = (await page.locator('.problems').boundingBox())!;
+    const services = (await page.getByRole('heading', { name: 'Services' }).boundingBox())!;
+    expect(services.x).toBeGreaterThan(card.x + card.width);
     await page.getByLabel('Group by').selectOption('zone');
     await page.getByRole('heading', { name: 'zone b 120 of 120' }).waitFor();
     await page.getByLabel('Group by').selectOption('rack');
@@ -366,6 +360,28 @@ notify: {page_url: "${pageUrl}", receivers: [{name: ops, type: exec, args: [tee,
     web.restart();
     await page.getByText(/The agent on web restarted/).waitFor();
     await photograph('restarted');
+  });
+
+  test('the page of a host begins with its disks, memory and load', async () => {
+    const file = join(fleet.folder, 'resources.yaml');
+    await writeFile(
+      file,
+      `checks:
+  - {id: a, load: 5, warning: never, critical: never, interval: 1s}
+  - {id: b, memory: true, interval: 1s}
+  - {id: c, disk: /, interval: 1s}`,
+    );
+    const agent = await fleet.start('measured', ['--dev', '--config', file]);
+    await fleet.until('the agent responds', () => agent.get('/v1/agent/self'));
+    await page.goto(`${agent.url}/ui/nodes/measured`);
+    await expect
+      .poll(() => page.locator('main > section').first().locator('figcaption').allTextContents())
+      .toEqual(
+        [/Disks[\d.]+ %$/, /Memory[\d.]+ %$/, /Load[\d.]+$/].map((text) => expect.stringMatching(text)),
+      );
+    await photograph('host');
+    expect(await findBarriers('light')).toEqual([]);
+    await agent.process.kill();
   });
 
   test('a cron job has its schedule and its last runs', async () => {

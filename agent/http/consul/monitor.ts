@@ -8,7 +8,7 @@ import type { LogLevel } from '../../config/agent-config.ts';
 import type { LogRecord } from '../../logger.ts';
 import { authorize } from '../access/authorize.ts';
 import type { ApiRequest } from '../request.ts';
-import { type ApiResponse, stream } from '../response.ts';
+import { type ApiResponse, liveStream } from '../response.ts';
 import { defineRoutes, type RouteContext } from '../route.ts';
 
 const schemas = () => import('./monitor-schemas.ts');
@@ -19,6 +19,8 @@ export const monitorRoutes = defineRoutes(schemas, {
 
 /** Interval at which an open log stream checks again that its ACL token is valid and has the permission. */
 const recheckMs = 5_000;
+/** Time without a message after which the stream sends white space, so that proxies keep the connection open. */
+const keepaliveMs = 40_000;
 
 const levels = new Map<string, LogLevel>([
   ['trace', 'trace'],
@@ -35,12 +37,23 @@ function monitor(request: ApiRequest, { followLog, clock, facts }: RouteContext)
   const level = levels.get(name.toLowerCase());
   if (level === undefined) throw new ExpectedError('BAD_REQUEST', `Bad request: Unknown log level: ${name}`);
   const format = request.has('logjson') ? jsonLine : textLine;
-  return stream({ 'Content-Type': 'text/plain; charset=utf-8' }, async (response) => {
+  // A program that parses each line as JSON accepts a leading space, but may fail on an empty line.
+  const keepalive = request.has('logjson') ? ' ' : '\n';
+  return liveStream({ 'Content-Type': 'text/plain; charset=utf-8' }, async (response) => {
     response.flushHeaders();
-    const end = followLog(level, lineWriter(response, format));
+    const writeLine = lineWriter(response, format);
+    let writtenMs = clock.nowMs();
+    const end = followLog(level, (record) => {
+      writtenMs = clock.nowMs();
+      writeLine(record);
+    });
     try {
       while (!request.signal.aborted) {
         authorize('agent:read', request, { facts });
+        if (clock.nowMs() - writtenMs >= keepaliveMs && !response.writableNeedDrain) {
+          writtenMs = clock.nowMs();
+          response.write(keepalive);
+        }
         await sleep(clock, recheckMs, request.signal);
         if (!request.signal.aborted) await request.renewAccess();
       }

@@ -29,7 +29,7 @@ export function textForm(request: ApiRequest): { readonly form: TextForm; readon
   const type = isLines ? 'application/x-ndjson' : 'text/event-stream';
   return {
     form: isLines ? 'lines' : 'server-sent',
-    headers: { 'Content-Type': type, 'Cache-Control': 'no-cache' },
+    headers: { 'Content-Type': type },
   };
 }
 

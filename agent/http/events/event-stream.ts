@@ -7,7 +7,7 @@ import { requireEventRead } from '../../../proto/acl/event-access.ts';
 import { eventLogStatus, followEvents } from '../../server-client/event-feed.ts';
 import type { HttpContext } from '../context.ts';
 import type { ApiRequest } from '../request.ts';
-import { type ApiResponse, stream } from '../response.ts';
+import { type ApiResponse, liveStream, text } from '../response.ts';
 import type { RouteContext } from '../route.ts';
 import { textForm } from './event-encoding.ts';
 import { futureOffsetTimeoutMs, parseEventRequest, positionHeaders, resolveStart } from './event-request.ts';
@@ -17,11 +17,16 @@ import { EventSubscriber, type SubscriberStart } from './event-subscriber.ts';
 /** Delay before a browser reconnects to the stream. It is sent in the `retry:` field of server-sent events. */
 const reconnectMs = 1_000;
 
+const lostUpgrade =
+  'This WebSocket request arrived without the header "Upgrade: websocket" or "Connection: upgrade". Let the proxy in front of the agent pass on both headers, with HTTP/1.1.';
+
 export async function streamEvents(request: ApiRequest, context: RouteContext): Promise<ApiResponse> {
+  // A complete WebSocket request goes to `event-websocket.ts`, and never arrives here.
+  if (request.header('sec-websocket-key') !== '') return text(426, lostUpgrade, { Upgrade: 'websocket' });
   const { signal } = request;
   const start = await startSubscription(request, context, signal);
   const { form, headers } = textForm(request);
-  return stream({ ...headers, ...positionHeaders(start.logId, start.position) }, async (response) => {
+  return liveStream({ ...headers, ...positionHeaders(start.logId, start.position) }, async (response) => {
     // Send the headers at once, so that the client knows that its request was accepted even if no event happens.
     if (form === 'lines') response.flushHeaders();
     else response.write(`retry: ${reconnectMs}\n\n`);

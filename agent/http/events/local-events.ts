@@ -9,7 +9,7 @@ import { compileEventFilter, kindsOf } from '../../../proto/filter/event-filter.
 import type { LocalEvent, LocalRecord } from '../../../proto/schema/local-event.ts';
 import { localEventsKept, localKinds } from '../../gossip-events/local-events.ts';
 import type { ApiRequest } from '../request.ts';
-import { type ApiResponse, json, stream } from '../response.ts';
+import { type ApiResponse, json, liveStream } from '../response.ts';
 import { defineRoutes, type RouteContext } from '../route.ts';
 import { textForm } from './event-encoding.ts';
 import { parseEventRequest } from './event-request.ts';
@@ -38,7 +38,7 @@ function streamLocalEvents(request: ApiRequest, { clock, localEvents }: RouteCon
   const matches = compileFilter(request);
   const { form, headers } = textForm(request);
   const events = localEvents.follow(request.signal);
-  return stream(headers, async (response) => {
+  return liveStream(headers, async (response) => {
     response.flushHeaders();
     const sink = new TextSink(response, form);
     // Events received by gossip have no event log offsets, so the keepalive message always has position 0.

@@ -8,6 +8,7 @@ const values = z.object({
   Unit: text,
   Warning: text,
   Critical: text,
+  Last: z.number().describe('The newest measurement.'),
   Periods: z.array(
     z.object({
       StepSeconds: z.number(),

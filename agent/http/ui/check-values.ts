@@ -33,12 +33,13 @@ async function values(
   return json({ Node: node, Check: check, Values: found.map(valueJson) });
 }
 
-function valueJson({ name, unit, warning, critical, periods }: ValueSeries): ApiValue {
+function valueJson({ name, unit, warning, critical, last, periods }: ValueSeries): ApiValue {
   return {
     Name: name,
     Unit: unit,
     Warning: warning,
     Critical: critical,
+    Last: last,
     Periods: periods.map(({ stepMs, points }) => ({
       StepSeconds: stepMs / 1_000,
       Points: points.map(([atMs, low, mean, high]) => [atMs / 1_000, low, mean, high]),

@@ -31,3 +31,11 @@ checks:
     memory: true
     critical: 98%
     interval: 30s
+
+  # Only measures the load for the web page, because a busy host has not failed. Thresholds such as 2 and 4 are per CPU.
+  - id: host-load
+    name: load average
+    load: 5
+    warning: never
+    critical: never
+    interval: 1m

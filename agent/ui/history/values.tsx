@@ -6,7 +6,8 @@ import type { ListedCheck } from '../../../proto/schema/lists.ts';
 import type { ApiValue, CheckValues } from '../../http/ui/check-values-schemas.ts';
 import { hasRuns } from '../data/lists.ts';
 import { usePolled } from '../data/polled.ts';
-import { drawChart, formatValue, height, width } from '../text/chart.ts';
+import { type Chart, drawChart, formatValue, height, width } from '../text/chart.ts';
+import { resourceRank } from '../text/resources.ts';
 import { formatTime } from '../text/time.ts';
 
 const everyMs = 30_000;
@@ -14,7 +15,7 @@ const everyMs = 30_000;
 /** Shows the measured values of one selectable check at a time, because each check costs a request to its agent. */
 export function Values({ checks }: { checks: readonly ListedCheck[] }) {
   const [chosen, setChosen] = useState('');
-  const measuring = checks.filter(hasRuns);
+  const measuring = checks.filter(hasRuns).sort((a, b) => resourceRank(a) - resourceRank(b));
   const keyOf = ({ Node, ID }: ListedCheck) => `${Node} ${ID}`;
   const check = measuring.find((one) => keyOf(one) === chosen) ?? measuring[0] ?? checks[0];
   if (check === undefined) return null;
@@ -34,17 +35,18 @@ export function Values({ checks }: { checks: readonly ListedCheck[] }) {
   return <Charts check={check} choice={choice} />;
 }
 
-function Charts({
-  check: { Node: node, ID: id },
-  choice,
-}: {
-  check: ListedCheck;
-  choice: ComponentChildren;
-}) {
+/** Polls the values that a check has measured, also when `version` changes. An error is returned as a string. */
+export function useValues({ Node, ID }: ListedCheck, version?: string): CheckValues | string | undefined {
+  const path = `/v1/health/values/${encodeURIComponent(Node)}?${new URLSearchParams({ check: ID })}`;
+  return usePolled<CheckValues>(path, everyMs, version)[0];
+}
+
+function Charts({ check, choice }: { check: ListedCheck; choice: ComponentChildren }) {
   const [isLong, setLong] = useState(false);
-  const path = `/v1/health/values/${encodeURIComponent(node)}?${new URLSearchParams({ check: id })}`;
-  const [found] = usePolled<CheckValues>(path, everyMs);
-  const values = typeof found === 'object' ? found.Values : [];
+  const found = useValues(check);
+  // What a check has measured matters more than how long that took, so the duration, which has no name, comes last.
+  const values =
+    typeof found === 'object' ? found.Values.toSorted((a, b) => Number(!a.Name) - Number(!b.Name)) : [];
   if (values.length === 0 && !choice) return null;
   return (
     <section>
@@ -75,22 +77,35 @@ function Charts({
 function ValueChart({ value, period }: { value: ApiValue; period: number }) {
   const { StepSeconds = 60, Points = [] } = value.Periods[period] ?? {};
   const chart = drawChart(value, Points, StepSeconds);
-  const last = Points.at(-1);
-  if (chart === null || last === undefined) return null;
+  if (chart === null) return null;
   const name = value.Name || 'Duration of a run';
   const format = (number: number) => formatValue(number, value.Unit);
   const highest = Math.max(...Points.map(([, , , high]) => high));
   return (
     <figure>
       <figcaption>
-        {name} <strong>{format(last[2])}</strong> <span class="quiet">highest {format(highest)}</span>
+        {name} <strong>{format(value.Last)}</strong> <span class="quiet">highest {format(highest)}</span>
       </figcaption>
+      <Plot
+        chart={chart}
+        unit={value.Unit}
+        label={`${name}: now ${format(value.Last)}, highest ${format(highest)}`}
+      />
+    </figure>
+  );
+}
+
+/** Draws a chart with its thresholds, period and scale. `label` is for screen readers. */
+export function Plot({ chart, unit, label }: { chart: Chart; unit: string; label: string }) {
+  const format = (number: number) => formatValue(number, unit);
+  return (
+    <>
       <svg
         viewBox={`0 0 ${width} ${height}`}
         preserveAspectRatio="none"
         class="chart"
         role="img"
-        aria-label={`${name}: now ${format(last[2])}, highest ${format(highest)}`}
+        aria-label={label}
       >
         <path class="area" d={chart.area} />
         <path class="line" d={chart.line} />
@@ -105,6 +120,6 @@ function ValueChart({ value, period }: { value: ApiValue; period: number }) {
         <span>0 to {format(chart.top)}</span>
         <span>{formatTime(chart.toWallMs, chart.toWallMs)}</span>
       </div>
-    </figure>
+    </>
   );
 }

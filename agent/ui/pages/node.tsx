@@ -11,6 +11,7 @@ import { CheckList } from '../parts/check-list.tsx';
 import { Job } from '../parts/job.tsx';
 import { usePager } from '../parts/pager.tsx';
 import { ProblemList } from '../parts/problem-list.tsx';
+import { Resources } from '../parts/resources.tsx';
 import { SilenceNote } from '../parts/silence-note.tsx';
 import { Since, When } from '../parts/since.tsx';
 import { Status } from '../parts/status.tsx';
@@ -34,6 +35,7 @@ export function NodePage({ name }: { name: string }) {
       ) : (
         <Summary node={node} />
       )}
+      {node?.State === 'alive' && node.Kind === 'host' && <Resources host={name} />}
       <ProblemList selection={{ node: name }} />
       {node?.State === 'failed' && <FailureStorySection node={name} isFailed />}
       {node?.Kind === 'job' && <Job name={name} />}

@@ -1,6 +1,6 @@
-/** The notifications page: the receivers, the notifications that were sent or have failed, and the silences. */
+/** The notifications page: the receivers, the silences, and the notifications that were sent or have failed. */
 
-import type { NotifyStatus } from '../../../proto/schema/api/notify.ts';
+import type { ApiNotification, NotifyStatus } from '../../../proto/schema/api/notify.ts';
 import type { ApiSilence } from '../../http/notify/silences-schemas.ts';
 import { request } from '../data/api.ts';
 import { usePolled } from '../data/polled.ts';
@@ -10,6 +10,7 @@ import { EndSilence } from '../parts/silence-note.tsx';
 import { When } from '../parts/since.tsx';
 import { Status } from '../parts/status.tsx';
 import { href } from '../route.ts';
+import { notificationLines } from '../text/notification-lines.ts';
 
 const everyMs = 5_000;
 const overviewEveryMs = 30_000;
@@ -20,8 +21,9 @@ export function Notifications() {
     <>
       <h1 tabIndex={-1}>Notifications</h1>
       {typeof status === 'string' && <p class="quiet">They cannot be loaded: {status}</p>}
-      {typeof status === 'object' && <Sent status={status} reload={reload} />}
+      {typeof status === 'object' && <ReceiverList status={status} reload={reload} />}
       <Silences />
+      {typeof status === 'object' && status.Configured && <Latest recent={status.Recent} />}
     </>
   );
 }
@@ -40,8 +42,8 @@ export function BrokenReceivers() {
   ));
 }
 
-function Sent({ status, reload }: { status: NotifyStatus; reload: () => void }) {
-  const { Configured, Receivers, Recent } = status;
+function ReceiverList({ status, reload }: { status: NotifyStatus; reload: () => void }) {
+  const { Configured, Receivers } = status;
   if (!Configured) {
     return (
       <p>
@@ -53,7 +55,7 @@ function Sent({ status, reload }: { status: NotifyStatus; reload: () => void }) 
   const retry = () => request('/v1/notify/retry', { method: 'PUT' }).then(reload);
   return (
     <>
-      <ul class="checks">
+      <ul class="checks receivers">
         {Receivers.map((receiver) => (
           <li key={receiver.Name} class={!receiver.Reachable ? 'bad' : 'good'}>
             <div class="what">
@@ -68,26 +70,31 @@ function Sent({ status, reload }: { status: NotifyStatus; reload: () => void }) 
         ))}
       </ul>
       {failed > 0 && <ChangeButton change={retry}>Send the failed ones again</ChangeButton>}
-      <section>
-        <h2>Latest notifications</h2>
-        {Recent.length === 0 && <p class="quiet">Nothing was sent yet.</p>}
-        <ol class="changes events">
-          {Recent.map((each) => (
-            <li key={`${each.Time} ${each.Receiver} ${each.Number} ${each.Title}`}>
-              <Status status={each.Result === 'delivered' ? 'passing' : 'failed'} short />
-              <span>
-                {each.Title}{' '}
-                <span class="quiet">
-                  · to {each.Receiver}
-                  {each.Result === 'delivered' ? '' : `: ${each.Result}, ${each.Detail}`}
-                </span>
-              </span>
-              <When ms={Date.parse(each.Time)} />
-            </li>
-          ))}
-        </ol>
-      </section>
     </>
+  );
+}
+
+function Latest({ recent }: { recent: readonly ApiNotification[] }) {
+  return (
+    <section>
+      <h2>Latest notifications</h2>
+      {recent.length === 0 && <p class="quiet">Nothing was sent yet.</p>}
+      <ol class="changes events">
+        {notificationLines(recent).map(({ first: each, receivers }) => (
+          <li key={`${each.Time} ${each.Receiver} ${each.Number} ${each.Title}`}>
+            <Status status={each.Result === 'delivered' ? 'passing' : 'failed'} short />
+            <span>
+              {each.Title}{' '}
+              <span class="quiet">
+                · to {receivers.toSorted().join(', ')}
+                {each.Result === 'delivered' ? '' : `: ${each.Result}, ${each.Detail}`}
+              </span>
+            </span>
+            <When ms={Date.parse(each.Time)} />
+          </li>
+        ))}
+      </ol>
+    </section>
   );
 }
 

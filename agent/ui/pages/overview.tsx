@@ -21,6 +21,9 @@ import { BrokenReceivers } from './notifications.tsx';
 const registrations = /^(problem\.|alert\.|check\.(added|removed)|service\.(?!changed)|node\.evidence)/;
 const shownKinds = eventKinds.filter((kind) => !registrations.test(kind));
 
+/** Up to this number of cards, the events fit below the problems on the first screen. */
+const fewCardsMax = 3;
+
 export function Overview() {
   const pager = usePager(problemsPerPage);
   const problems = useAllProblems({ expected: false, grouped: true, ...pager.page });
@@ -30,6 +33,10 @@ export function Overview() {
   const map = useFleetMap();
   const counts = problemCounts.value;
   const { text, tone } = headline();
+  const cards = problems?.Rows.length ?? 0;
+  const layout = cards === 0 ? 'no-cards' : cards <= fewCardsMax ? 'few-cards' : 'many-cards';
+  // A card is about as high as two events.
+  const eventLines = { 'no-cards': 12, 'few-cards': 6, 'many-cards': 2 * cards }[layout];
   return (
     <>
       <h1 tabIndex={-1} class={tone}>
@@ -42,8 +49,8 @@ export function Overview() {
       <FleetCounts map={map} />
       {map !== undefined && <MapSummary map={map} />}
       <BrokenReceivers />
-      <div class="overview">
-        <div>
+      <div class={`overview ${layout}`}>
+        <div class="failures">
           {problems === undefined && isStale.value && <LastFailures />}
           <ProblemEntries page={problems} selection={{ expected: false }} />
           {pager.buttons(problems?.Matching)}
@@ -54,8 +61,8 @@ export function Overview() {
             </details>
           )}
         </div>
-        {map !== undefined && <FleetMapSection map={map} />}
-        <div>
+        <div class="fleet">
+          {map !== undefined && <FleetMapSection map={map} />}
           {services !== undefined && (
             <section>
               <div class="title">
@@ -65,16 +72,16 @@ export function Overview() {
               <ServiceCards services={services.Rows} />
             </section>
           )}
-          {events !== undefined && (
-            <section>
-              <div class="title">
-                <h2>Latest events</h2>
-                <a href={href('events')}>All events</a>
-              </div>
-              <EventList events={events.Events} linesMax={8} />
-            </section>
-          )}
         </div>
+        {events !== undefined && (
+          <section class="latest">
+            <div class="title">
+              <h2>Latest events</h2>
+              <a href={href('events')}>All events</a>
+            </div>
+            <EventList events={events.Events} linesMax={eventLines} />
+          </section>
+        )}
       </div>
     </>
   );

@@ -20,11 +20,7 @@ const freshMs = 60_000;
 export function CheckList({ checks }: { checks: readonly ListedCheck[] }) {
   const { Node, NodeState } = checks[0]!;
   const isAway = NodeState !== 'alive';
-  // The catalog has only the output of the last change of status, so ask the agent that runs the checks.
-  const path = `/v1/health/node/${encodeURIComponent(Node)}?output=live&stale`;
-  const [live] = usePolled<ApiCheck[]>(path, outputsEveryMs, checks.map(({ Since }) => Since).join());
-  const newestOf = ({ ID }: ListedCheck) =>
-    Array.isArray(live) ? live.find(({ CheckID, OutputLive }) => OutputLive && CheckID === ID) : undefined;
+  const newestOf = useNewestResults(checks);
   return (
     <ul class="check-rows">
       {checks.map((check) => (
@@ -40,6 +36,15 @@ export function CheckList({ checks }: { checks: readonly ListedCheck[] }) {
       ))}
     </ul>
   );
+}
+
+/** Polls the results of checks of one node, and returns a function that finds one. `checks` must not be empty. */
+export function useNewestResults(checks: readonly ListedCheck[]) {
+  // The catalog has only the output of the last change of status, so ask the agent that runs the checks.
+  const path = `/v1/health/node/${encodeURIComponent(checks[0]!.Node)}?output=live&stale`;
+  const [live] = usePolled<ApiCheck[]>(path, outputsEveryMs, checks.map(({ Since }) => Since).join());
+  return ({ ID }: ListedCheck) =>
+    Array.isArray(live) ? live.find(({ CheckID, OutputLive }) => OutputLive && CheckID === ID) : undefined;
 }
 
 /** Shows the newest output of a check, with its age unless it is fresh. A passing check gets only one line. */

@@ -24,11 +24,12 @@ export interface Chart {
   }>;
 }
 
-/** Computes the geometry of a chart. Returns null if there are no points. */
+/** Computes the geometry of a chart whose y axis reaches at least `topMin`. Returns null if there are no points. */
 export function drawChart(
   { Warning, Critical }: ApiValue,
   points: readonly Point[],
   stepSeconds: number,
+  topMin = 0,
 ): Chart | null {
   const first = points[0];
   const last = points.at(-1);
@@ -37,12 +38,12 @@ export function drawChart(
   const highest = Math.max(...points.map(([, , , high]) => high));
   const lowest = Math.min(0, ...points.map(([, low]) => low));
   // Leave out thresholds far above the values, which would flatten the line at the bottom of the chart.
-  const near = thresholds.filter(({ value }) => value >= lowest && value <= highest * 3);
-  const top = niceTop(Math.max(highest, ...near.map(({ value }) => value)));
+  const near = thresholds.filter(({ value }) => value >= lowest && value <= Math.max(topMin, highest * 3));
+  const top = niceTop(Math.max(topMin, highest, ...near.map(({ value }) => value)));
   const endAt = last[0] + stepSeconds;
   const x = (at: number) => round(((at + stepSeconds / 2 - first[0]) / (endAt - first[0])) * width);
   const y = (value: number) => round(height - ((value - lowest) / (top - lowest)) * height);
-  const parts = splitAtGaps(points, stepSeconds);
+  const parts = splitAtGaps(points, stepSeconds).map((part) => widened(part, stepSeconds));
   return {
     line: parts.map((part) => path(part.map(([at, , mean]) => [x(at), y(mean)]))).join(''),
     area: parts
@@ -81,10 +82,16 @@ function splitAtGaps(points: readonly Point[], stepSeconds: number): Point[][] {
   return parts;
 }
 
-/** Builds an SVG path through the points. A single point becomes a short line, so that it is visible. */
+/** Turns a single point into a line as wide as its step, so that it is visible. */
+function widened(part: Point[], stepSeconds: number): Point[] {
+  if (part.length > 1) return part;
+  const [at, low, mean, high] = part[0]!;
+  return [-0.5, 0.5].map((side) => [at + side * stepSeconds, low, mean, high]);
+}
+
+/** Builds an SVG path through the points. */
 function path(points: ReadonlyArray<readonly [number, number]>): string {
-  const shown = points.length === 1 ? [points[0]!, [points[0]![0] + 2, points[0]![1]] as const] : points;
-  return `M${shown.map(([x, y]) => `${x},${y}`).join('L')}`;
+  return `M${points.map(([x, y]) => `${x},${y}`).join('L')}`;
 }
 
 /** Rounds the top of the y axis up to 1, 1.5, 2, 3, 5 or 7 times a power of ten. */

@@ -67,6 +67,10 @@ const listQuery = {
     'named',
     'Only the checks that this text names. The text may be the id of a check, or the id or name of a service, which selects all checks of that service.',
   ),
+  types: validated(z.array(queryText).max(16))(
+    'type',
+    'In the list of checks: only those of this type, such as `disk`; repeatable.',
+  ),
   recorded: flagParameter(
     'recorded',
     'List the checks as the catalog stores them: include `serfHealth` and maintenance checks, and show each check with its own status even if its node has failed.',

@@ -69,13 +69,12 @@ export const load = checkTypeSchema({
       .union([z.literal([1, 5, 15]), z.boolean()], { error: 'must be true, 1, 5 or 15 (minutes)' })
       .optional()
       .describe('Checks the load average of the host over this number of minutes. `true` means 5 minutes.'),
-    ...thresholdKeys('Load average per processor', { warning: '2', critical: '4' }),
+    ...thresholdKeys('Load average per processor (or `never`)', { warning: '2', critical: '4' }),
   },
   spec(raw, refuse) {
-    const limits = {
-      warning: numberLimit('warning', raw.warning, 2, refuse),
-      critical: numberLimit('critical', raw.critical, 4, refuse),
-    };
+    const limitOf = (key: 'warning' | 'critical', fallback: number) =>
+      raw[key] === 'never' ? null : numberLimit(key, raw[key], fallback, refuse);
+    const limits = { warning: limitOf('warning', 2), critical: limitOf('critical', 4) };
     const { warning, critical } = orderedLimits('higher', raw, limits, refuse);
     return {
       minutes: typeof raw.load === 'number' ? raw.load : (5 as const),

@@ -38,6 +38,7 @@ const valueSeries = z.object({
   unit: label,
   warning: label,
   critical: label,
+  last: z.number(),
   periods: listOf(z.object({ stepMs: z.int().min(1_000), points }), 4),
 });
 

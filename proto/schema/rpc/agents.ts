@@ -12,6 +12,8 @@ export interface ValueSeries {
   /** Thresholds as in the performance data of Nagios plugins; '' if there are none. */
   readonly warning: string;
   readonly critical: string;
+  /** The newest measurement. */
+  readonly last: number;
   /**
    * The measurements at several time resolutions, from the finest to the coarsest. `stepMs` is the time that one point
    * covers.

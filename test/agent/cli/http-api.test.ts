@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { Api } from '../../../agent/cli/http-api.ts';
+import { Api, unreachable } from '../../../agent/cli/http-api.ts';
 import { ask, fakeAgent } from './harness.ts';
 
 test('a response that is not JSON is an error', async () => {
@@ -12,9 +12,24 @@ test.each([
   ['10.0.0.1', 'http://10.0.0.1:8500'],
   ['http://web-1:80/', 'http://web-1:80'],
   ['[::1]:9000', 'http://[::1]:9000'],
+  ['https://example.com:443/ops/rollcall/ui/nodes', 'https://example.com:443/ops/rollcall'],
   ['::1', 'http://[::1]:8500'],
 ])('the address %s has the URL %s', (address, base) => {
   expect(new Api(address).base).toBe(base);
+});
+
+test.each(['10.0.0.0/8', 'http://web-1/v1/kv', 'http://web-1/a?b'])(
+  'the address %s is refused',
+  (address) => {
+    expect(() => new Api(address)).toThrow('--http-addr');
+  },
+);
+
+test('a refused connection to the default port of HTTPS mentions the port of a proxy', () => {
+  const messageFor = (address: string) =>
+    unreachable(new Api(address).base, { code: 'ECONNREFUSED' }).message;
+  expect(messageFor('https://example.com')).toContain('such as :443');
+  expect(messageFor('https://example.com:443')).not.toContain('proxy');
 });
 
 test('an incomplete response is an error', async () => {

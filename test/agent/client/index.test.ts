@@ -3,7 +3,7 @@ import type { AddressInfo } from 'node:net';
 import { fileURLToPath } from 'node:url';
 import { runInNewContext } from 'node:vm';
 import { build } from 'vite';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { connect, type GapRecord, type HealthEvent, RequestError } from '../../../agent/client/index.ts';
 import { ExpectedError } from '../../../proto/errors.ts';
 import { startApi } from '../http/harness.ts';
@@ -213,3 +213,22 @@ test.each([{}, { cursor: 'pager' }])(
     expect(await take(other, 1)).toEqual([6]);
   },
 );
+
+test('a stream without a response is reported with the time and the possible causes', async () => {
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+  onTestFinished(() => void vi.useRealTimers());
+  const errors: string[] = [];
+  const stop = new AbortController();
+  const client = connect('proxy', {
+    fetch: (_url, request) =>
+      new Promise((_resolve, reject) =>
+        request!.signal!.addEventListener('abort', () => reject(request!.signal!.reason)),
+      ),
+    onError: (message) => errors.push(message),
+  });
+  const taken = take(client.events({ after: 0, signal: stop.signal }));
+  await vi.advanceTimersByTimeAsync(30_000);
+  stop.abort();
+  await taken;
+  expect(errors).toEqual([expect.stringMatching(/no response within 30 s.*proxy.*buffering/)]);
+});

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { drawChart, formatValue } from '../../../agent/ui/text/chart.ts';
 
-const value = { Name: 'used', Unit: '%', Warning: '80', Critical: '9000', Periods: [] };
+const value = { Name: 'used', Unit: '%', Warning: '80', Critical: '9000', Last: 70, Periods: [] };
 
 test('the line breaks where values are missing, and only near thresholds are drawn', () => {
   const chart = drawChart(
@@ -17,6 +17,10 @@ test('the line breaks where values are missing, and only near thresholds are dra
   expect(chart).toMatchObject({ top: 100, bottom: 0, fromWallMs: 0, toWallMs: 660_000 });
   expect(chart.limits).toEqual([{ tone: 'warn', value: 80, y: 32 }]);
   expect(drawChart(value, [], 60)).toBeNull();
+});
+
+test('a single value is a line as wide as its step, and the scale can be fixed', () => {
+  expect(drawChart(value, [[0, 25, 25, 25]], 60, 100)!.line).toBe('M0,120L1000,120');
 });
 
 test.each([

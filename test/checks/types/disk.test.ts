@@ -16,7 +16,9 @@ async function run(tables: MountTable[], keys: object = {}, faults: Record<strin
       const code = faults[path];
       if (code === 'hang') await new Promise(() => {});
       if (code !== undefined) throw Object.assign(new Error(code), { code });
-      return { totalBytes: 100, freeBytes: 50, totalInodes: 0, freeInodes: 0, real: path };
+      const inodes =
+        path === '/mail' ? { totalInodes: 10, freeInodes: 3 } : { totalInodes: 0, freeInodes: 0 };
+      return { totalBytes: 100, freeBytes: 50, ...inodes, real: path };
     },
   };
   const spec = define({ disk: '*', interval: '1m', ...keys }).spec as SpecOf<'disk'>;
@@ -49,10 +51,17 @@ test('a pattern finds each real file system once', async () => {
   );
   const { statuses, output, metrics } = await run([table]);
   expect(Object.keys(statuses)).toEqual(['/', '/cloud', '/nas', '/srv/data']);
-  expect(output).toBe('Watching 4 file systems');
+  expect(output).toBe('Watching 4 file systems. The fullest is /, with 50.0 % used');
   expect(metrics).toContainEqual(expect.objectContaining({ name: '/nas used', value: 50 }));
   const some = await run([table], { disk: '/*a*', exclude: ['/n*'], warning: '40%' });
   expect(some.statuses).toEqual({ '/srv/data': 'warning', '/var/bind': 'warning' });
+});
+
+test('the output names the fullest file system, and its values come first', async () => {
+  const { output, metrics } = await run([tableOf(['/ ext4', '/mail ext4'])]);
+  expect(output).toBe('Watching 2 file systems. The fullest is /mail, with 70.0 % of its inodes used');
+  expect(metrics![0]!.name).toBe('/mail used');
+  expect((await run([tableOf(['/ ext4'])])).output).toBe('Watching 1 file system. / has 50.0 % used');
 });
 
 test('a mount that hangs makes only its own item critical', async () => {

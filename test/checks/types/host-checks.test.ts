@@ -121,3 +121,11 @@ test.each([
   const result = await clockCheck({ measure }).run(spec({ clock: true }), context());
   expect(result).toMatchObject({ status, output });
 });
+
+test.each([
+  [{ critical: 'never' }, 'warning'],
+  [{ warning: 'never', critical: 'never' }, 'passing'],
+])('a very high load with %o is %s', async (keys, status) => {
+  const check = loadCheck({ load: async () => ({ averages: [900, 900, 900], cpus: 1 }) });
+  expect(await check.run(spec({ load: true, ...keys }), context())).toMatchObject({ status });
+});

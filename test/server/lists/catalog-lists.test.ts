@@ -244,3 +244,9 @@ test('a service with the id of the servers is critical if its own check is', () 
     { Status: 'critical' },
   ]);
 });
+
+test('checks are selected by their type', () => {
+  const { register, checks } = cluster();
+  register(2, checkOf('ram', { type: 'memory' }));
+  expect(checks({ types: ['load', 'memory'] })).toEqual(['web-2/ram']);
+});

@@ -12,7 +12,16 @@ const page = {
 };
 
 export function listQuery(fields: Partial<ListQuery> = {}): ListQuery {
-  const all = { named: '', recorded: false, statuses: [], tag: '', label: '', group: '', withChoices: false };
+  const all = {
+    named: '',
+    types: [],
+    recorded: false,
+    statuses: [],
+    tag: '',
+    label: '',
+    group: '',
+    withChoices: false,
+  };
   return { ...page, kind: '', ...all, ...fields };
 }
 

@@ -22,7 +22,7 @@ async function outcomeOf(method: AgentCall, ...frames: Array<[FrameKind, Uint8Ar
 
 const invalid = { code: 'AGENT_ERROR', message: 'the agent of web-1 answered: invalid data' };
 const key = Buffer.alloc(32).toString('base64');
-const series = { name: '', unit: '', warning: '', critical: '', periods: [] };
+const series = { name: '', unit: '', warning: '', critical: '', last: 0, periods: [] };
 
 test.each(Object.keys(agentAnswers) as AgentCall[])(
   'an answer to %s has a schema and a maximum size',

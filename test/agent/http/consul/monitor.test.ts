@@ -59,3 +59,15 @@ test.each([
   expect(unfollow).toHaveBeenCalledOnce();
   expect([await response.text(), api.bugs]).toEqual(['', []]);
 });
+
+test.each([
+  ['', '\n'],
+  ['?logjson', ' '],
+])('an idle stream%s sends white space before a proxy closes it', async (query, sent) => {
+  const clock = new VirtualClock();
+  const api = await startApi({ clock, followLog: () => () => {} });
+  const response = await fetch(api.url(`/v1/agent/monitor${query}`));
+  await clock.settleFor(49_000);
+  await api.http.stop();
+  expect(await response.text()).toBe(sent);
+});

@@ -4,7 +4,7 @@ import { startApi } from '../harness.ts';
 test('the values of a check of another node come from its agent', async () => {
   const api = await startApi();
   const call = api.server.call.bind(api.server);
-  const value = { name: 'used', unit: '%', warning: '80', critical: '' };
+  const value = { name: 'used', unit: '%', warning: '80', critical: '', last: 3 };
   const periods = [{ stepMs: 60_000, points: [[120_000, 1, 2, 3]] }];
   api.server.call = (async (method: string, params: never) =>
     method === 'agent.values'
@@ -15,7 +15,7 @@ test('the values of a check of another node come from its agent', async () => {
     Check: 'disk',
     Values: [
       {
-        ...{ Name: 'used', Unit: '%', Warning: '80', Critical: '' },
+        ...{ Name: 'used', Unit: '%', Warning: '80', Critical: '', Last: 3 },
         Periods: [{ StepSeconds: 60, Points: [[120, 1, 2, 3]] }],
       },
     ],

@@ -1,0 +1,18 @@
+import { type Browser, chromium } from 'playwright-core';
+import { findProgram } from '../peers.ts';
+
+/** Starts Debian's Chromium, in which the names `mon.test` and `rollcall.example.com` lead to loopback. */
+export function launchChromium(timeoutMs: number): Promise<Browser> {
+  return chromium.launch({
+    executablePath: findProgram('chromium')!,
+    timeout: timeoutMs,
+    // Containers often run as root and have little shared memory.
+    args: [
+      '--no-sandbox',
+      '--disable-dev-shm-usage',
+      '--disable-gpu',
+      '--host-resolver-rules=MAP mon.test 127.0.0.1, MAP rollcall.example.com 127.0.0.1',
+      '--no-proxy-server',
+    ],
+  });
+}
