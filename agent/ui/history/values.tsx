@@ -7,7 +7,6 @@ import type { ApiValue, CheckValues } from '../../http/ui/check-values-schemas.t
 import { hasRuns } from '../data/lists.ts';
 import { usePolled } from '../data/polled.ts';
 import { type Chart, drawChart, formatValue, height, width } from '../text/chart.ts';
-import { resourceRank } from '../text/resources.ts';
 import { formatTime } from '../text/time.ts';
 
 const everyMs = 30_000;
@@ -15,7 +14,7 @@ const everyMs = 30_000;
 /** Shows the measured values of one selectable check at a time, because each check costs a request to its agent. */
 export function Values({ checks }: { checks: readonly ListedCheck[] }) {
   const [chosen, setChosen] = useState('');
-  const measuring = checks.filter(hasRuns).sort((a, b) => resourceRank(a) - resourceRank(b));
+  const measuring = checks.filter(hasRuns);
   const keyOf = ({ Node, ID }: ListedCheck) => `${Node} ${ID}`;
   const check = measuring.find((one) => keyOf(one) === chosen) ?? measuring[0] ?? checks[0];
   if (check === undefined) return null;

@@ -18,6 +18,7 @@ import { Status } from '../parts/status.tsx';
 import { TargetAgents } from '../parts/target-agents.tsx';
 import { serviceHref } from '../route.ts';
 import { serviceTitle } from '../text/names.ts';
+import { resourceRank } from '../text/resources.ts';
 
 const checksPerPage = 20;
 
@@ -59,7 +60,9 @@ export function NodePage({ name }: { name: string }) {
         </section>
       )}
       {node?.Kind === 'target' && <TargetAgents target={name} />}
-      {node?.State === 'alive' && node.Kind !== 'job' && <Values checks={checks?.Rows ?? []} />}
+      {node?.State === 'alive' && node.Kind !== 'job' && (
+        <Values checks={checks?.Rows.toSorted((a, b) => resourceRank(a) - resourceRank(b)) ?? []} />
+      )}
       <AvailabilityHistory kind="node" name={name} version={`${node?.Status} ${node?.Since}`} />
       {node?.State !== 'failed' && <FailureStorySection node={name} isFailed={false} />}
       <RecordedEvents params={{ node: name }} />

@@ -32,9 +32,11 @@ describeWithPeers(
       await page.getByLabel('Token').fill(client.token);
       await page.keyboard.press('Enter');
       await page.getByRole('heading', { name: 'Latest events' }).waitFor();
-      const Check = { CheckID: 'ping', Status: 'critical', Output: `seen through ${name}` };
-      const failure = JSON.stringify({ Node: `switch-${client.port}`, Address: '192.0.2.1', Check });
-      expect(await client.ask('PUT', '/v1/catalog/register', {}, failure)).toBe('200 true');
+      // The check passes first, which ends its start period.
+      for (const Status of ['passing', 'critical']) {
+        const node = { Node: `switch-${client.port}`, Address: '192.0.2.1', Check: { Name: 'ping', Status } };
+        expect(await client.ask('PUT', '/v1/catalog/register', {}, JSON.stringify(node))).toBe('200 true');
+      }
       await page
         .locator('.map')
         .getByRole('link', { name: `switch-${client.port}: critical` })
