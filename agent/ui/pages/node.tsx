@@ -11,12 +11,14 @@ import { CheckList } from '../parts/check-list.tsx';
 import { Job } from '../parts/job.tsx';
 import { usePager } from '../parts/pager.tsx';
 import { ProblemList } from '../parts/problem-list.tsx';
+import { Resources } from '../parts/resources.tsx';
 import { SilenceNote } from '../parts/silence-note.tsx';
 import { Since, When } from '../parts/since.tsx';
 import { Status } from '../parts/status.tsx';
 import { TargetAgents } from '../parts/target-agents.tsx';
 import { serviceHref } from '../route.ts';
 import { serviceTitle } from '../text/names.ts';
+import { resourceRank } from '../text/resources.ts';
 
 const checksPerPage = 20;
 
@@ -34,6 +36,7 @@ export function NodePage({ name }: { name: string }) {
       ) : (
         <Summary node={node} />
       )}
+      {node?.State === 'alive' && node.Kind === 'host' && <Resources host={name} />}
       <ProblemList selection={{ node: name }} />
       {node?.State === 'failed' && <FailureStorySection node={name} isFailed />}
       {node?.Kind === 'job' && <Job name={name} />}
@@ -57,7 +60,9 @@ export function NodePage({ name }: { name: string }) {
         </section>
       )}
       {node?.Kind === 'target' && <TargetAgents target={name} />}
-      {node?.State === 'alive' && node.Kind !== 'job' && <Values checks={checks?.Rows ?? []} />}
+      {node?.State === 'alive' && node.Kind !== 'job' && (
+        <Values checks={checks?.Rows.toSorted((a, b) => resourceRank(a) - resourceRank(b)) ?? []} />
+      )}
       <AvailabilityHistory kind="node" name={name} version={`${node?.Status} ${node?.Since}`} />
       {node?.State !== 'failed' && <FailureStorySection node={name} isFailed={false} />}
       <RecordedEvents params={{ node: name }} />
