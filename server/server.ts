@@ -41,6 +41,7 @@ import { type GossipView, withShiftedTimes } from './gossip-view.ts';
 import type { ServerFolder, ServerTransport, TransportHost } from './host.ts';
 import { LeaderTasks, type LeaderTasksLimits } from './leader-tasks.ts';
 import type { NotifyPorts } from './notify/notify-task.ts';
+import { type AppliedNotifyPorts, NotifyRules } from './notify/rules.ts';
 import type { SoftState } from './raft/ready.ts';
 import { makeHandlers } from './rpc/dispatch.ts';
 import { localRpc } from './rpc/in-process.ts';
@@ -94,6 +95,8 @@ export interface ServerPorts {
   readonly transport: (host: TransportHost) => ServerTransport;
   /** The configuration and receivers for notifications. By default, the server sends no notifications. */
   readonly notify?: NotifyPorts;
+  /** The same for the rules of `rollcall apply`. By default, the server can use no applied receiver. */
+  readonly appliedNotify?: AppliedNotifyPorts;
   /** HTTP client for fetching the `JWKSURL` of auth methods. By default, every request fails. */
   readonly request?: HttpRequester;
   /** The certificate authority for enrolling hosts. Without it, this server enrolls no hosts. */
@@ -116,7 +119,9 @@ export interface ServerPorts {
  */
 const leaveMs = 60_000;
 
-const noNotifications: NotifyPorts = {
+const noNotifications: NotifyPorts & AppliedNotifyPorts = {
+  files: () => [],
+  admit: async () => ({ reason: 'the server sends no notifications' }),
   config: () => null,
   makeReceiver: () => Promise.reject(new Error('there are no receivers')),
   ping: () => Promise.reject(new Error('there is no heartbeat')),
@@ -131,6 +136,7 @@ const noPortTests: PortTester = () =>
 const identityKey = 'clusterIdentity';
 
 export class Server {
+  readonly notifyRules: NotifyRules;
   readonly #ports: ServerPorts;
   readonly #hostClock: Clock;
   readonly #transport: ServerTransport;
@@ -180,6 +186,16 @@ export class Server {
     const rpc = (id: ServerId): Rpc => this.#transport.peerConnections.rpc(id);
     const consensus = () => (this.#hasFailedEntry ? null : this.#consensus);
     this.#skipped = new SkippedEntries(ports.folder);
+    this.notifyRules = new NotifyRules({
+      name: config.name,
+      clock,
+      disk: ports.disk,
+      dataDir: dirname(ports.folder.part('raft')),
+      logger: ports.logger,
+      own: ports.notify ?? noNotifications,
+      applied: ports.appliedNotify ?? noNotifications,
+      onChange: () => ports.defer(() => void this.#leaderTasks?.notify.reload()),
+    });
     const leader = new ForwardToLeader({ id: this.id, clock, consensus }, config.holdMs);
     this.#handlers = makeHandlers({
       id: this.id,
@@ -196,7 +212,7 @@ export class Server {
       receive: (messages) => this.#receive(messages),
       leaderTasks: () => this.#leaderTasks,
       monitor: () => this.#monitor,
-      notify: ports.notify ?? noNotifications,
+      notify: this.notifyRules,
       otherServers: () => this.#others(),
       rpc,
       isConnected: (id) => this.#transport.peerConnections.isConnected(id),
@@ -308,6 +324,7 @@ export class Server {
 
   /** Applies the notification settings after the agent's configuration has been reloaded. */
   async reload(): Promise<void> {
+    this.notifyRules.reload();
     await this.#leaderTasks?.notify.reload();
   }
 
@@ -444,6 +461,7 @@ export class Server {
           if (entry.index >= (this.#skipped.failed?.index ?? Number.POSITIVE_INFINITY))
             this.#skipped.forgetFailure().catch((error: unknown) => this.#halt(error));
           this.#noteLevel(fsm.state.level);
+          this.notifyRules.update();
           this.#guard?.noteProgress();
           // Notify the leader's tasks of the restore later, because they may propose commands, and this callback runs
           // while Raft is applying an entry.
@@ -453,6 +471,7 @@ export class Server {
       },
       config.consensus,
     );
+    await this.notifyRules.open(identity.clusterId, () => consensus.fsm.state);
     const guard = this.#makeGuard(consensus, rpc, isNew ? 0 : (config.singleVoterWaitMs ?? 0));
     this.#guard = guard;
     // Start monitoring the quorum before confirming the node ID. After a power cut, a server that comes back alone
@@ -470,7 +489,7 @@ export class Server {
         clock,
         random,
         logger,
-        notify: this.#ports.notify ?? noNotifications,
+        notify: this.notifyRules,
         commandLevel: this.#commandLevel,
         initialEnrollment: this.#ports.authority?.initial ?? undefined,
         rpc,
@@ -497,6 +516,7 @@ export class Server {
         history.index.follow(clock, signal),
         raftNode.wallClock.follow(rpc, signal),
         guard.run(signal),
+        this.notifyRules.run(signal),
         findServers({ name, clock, gossip, state: () => consensus.fsm.state }, signal),
         lastLeader.follow(clock, () => raftNode.leaderMoment(), signal),
       ]);
@@ -542,7 +562,6 @@ export class Server {
   }
 
   #startMonitor(consensus: Consensus, rpc: (id: ServerId) => Rpc): ServerMonitor {
-    const { notify = noNotifications } = this.#ports;
     const isWaiting = () => this.#consensus !== consensus;
     this.#monitor?.alarm.stop();
     const usages = () => this.#transport.usages?.() ?? null;
@@ -550,7 +569,7 @@ export class Server {
       ...this.#ports,
       id: this.id,
       skipped: this.#skipped,
-      notify,
+      notify: this.notifyRules,
       consensus,
       rpc,
       isWaiting,

@@ -23,9 +23,14 @@ import {
 
 /**
  * Reports invalid settings and returns the tree without them, so that later rules can be checked in the same pass. Keys
- * that only Consul has are removed silently, because `reportConsulKeys` reports them.
+ * that only Consul has are removed silently, because `reportConsulKeys` reports them. Values for which `isUnknown`
+ * returns true are not reported, because their real value is filled in later.
  */
-export function validateSettings(settings: SourceObject, problems: Problems): SourceObject {
+export function validateSettings(
+  settings: SourceObject,
+  problems: Problems,
+  isUnknown = hasUnresolvedRef,
+): SourceObject {
   const result = fileSchema.safeParse(toPlain(settings));
   const wrong: Path[] = [];
   for (const issue of result.error?.issues ?? []) {
@@ -37,7 +42,7 @@ export function validateSettings(settings: SourceObject, problems: Problems): So
       }
     } else {
       const value = valueAt(settings, path);
-      if (!hasUnresolvedRef(value)) {
+      if (!isUnknown(value)) {
         problems.error(placeOfValue(settings, path), pathInFile(value, path), describe(issue));
       }
       wrong.push(path);

@@ -14,10 +14,13 @@ import type { NotifyPorts } from '../../server/notify/notify-task.ts';
 import { RpcTransport } from '../../server/rpc/transport.ts';
 import { Server } from '../../server/server.ts';
 import { outdatedServerAdvice } from '../enrollment/advice.ts';
+import { rightsFor } from '../fleet/address-rules.ts';
 import type { EmbeddedServer, ListeningServer, ServerContext } from '../server-client/embedded-server.ts';
 import { listenError } from '../startup-errors.ts';
+import { admitDestination, receiverRefusal } from './admit-receiver.ts';
 import { loadAuthority } from './authority.ts';
 import { DeferredGossipView } from './gossip-adapter.ts';
+import type { AddressRefusal } from './receiver-host.ts';
 
 const tickMs = 100;
 /** Longer than the 1.5 s after which other servers dial again; see `ServerConfig.singleVoterWaitMs`. */
@@ -28,8 +31,8 @@ const loadPortTest = lazyImport(() => import('../doctor/test-ports.ts'));
  * Imports the code of the notification receivers, including undici, on demand. A server that sends no
  * notifications then never loads that code.
  */
-async function loadHost(context: ServerContext) {
-  return (await import('./receiver-host.ts')).realReceiverHost(() => context.secrets());
+async function loadHost(context: ServerContext, refusalOf?: AddressRefusal) {
+  return (await import('./receiver-host.ts')).realReceiverHost(() => context.secrets(), refusalOf);
 }
 
 /** What a server needs from its host besides the disk and the network of `ServerContext`. */
@@ -38,18 +41,18 @@ export interface ServerHostPorts extends Pick<NotifyPorts, 'makeReceiver' | 'pin
   readonly testPorts: PortTester;
 }
 
-function realPorts(context: ServerContext): ServerHostPorts {
+function realPorts(context: ServerContext, refusalOf?: AddressRefusal): ServerHostPorts {
   return {
     loadAuthority,
     testPorts: async (target) =>
       (await loadPortTest()).testPorts(target, context.config, context.keyring().keys),
     async makeReceiver(config) {
       const { makeReceiver } = await import('../../server/notify/receivers/index.ts');
-      return makeReceiver(config, await loadHost(context));
+      return makeReceiver(config, await loadHost(context, refusalOf));
     },
     async ping(url) {
       const { ping } = await import('../../server/notify/receivers/ping.ts');
-      await ping(url, await loadHost(context));
+      await ping(url, await loadHost(context, refusalOf));
     },
   };
 }
@@ -61,6 +64,8 @@ export async function startServer(
 ): Promise<ListeningServer> {
   const { makeReceiver, ping, loadAuthority, testPorts } = { ...realPorts(context), ...replaced };
   const { config, folder, disk, clock, random, logger, identity } = context;
+  const addressRefusal: AddressRefusal = (address, port) =>
+    receiverRefusal(config.appliedChecks, rightsFor(address, port, context.apiPorts));
   const outdated = (reason: string) =>
     new ExpectedError('DISK_OUTDATED', `${reason}. ${outdatedServerAdvice(config)}`);
   const savedReason = folder.meta[outdatedKey];
@@ -150,6 +155,12 @@ export async function startServer(
       return transport;
     },
     notify: { config: () => context.currentConfig().notify, makeReceiver, ping },
+    appliedNotify: {
+      ...realPorts(context, addressRefusal),
+      ...replaced,
+      files: () => context.currentConfig().notifyFiles,
+      admit: (given) => admitDestination(given, config.appliedChecks, context.apiPorts),
+    },
     request: async (request) => (await loadHost(context)).request(request),
     testPorts,
     defer: (run) => context.defer(run),
@@ -215,6 +226,8 @@ function embeddedServer(server: Server, address: Endpoint): EmbeddedServer {
     raftStatus: () => raftStatus(server),
     leave: () => server.leave(),
     reportExit: () => server.reportExit(),
+    appliedNotify: () => (server.notifyRules.isApplied ? server.notifyRules.config() : null),
+    secrets: () => server.notifyRules.secrets,
     reload: () => void server.reload(),
   };
 }

@@ -23,6 +23,8 @@ export interface RunningAgent {
   readonly clock: Clock;
   readonly rpc: Rpc;
   readonly gossip: GossipMembership;
+  /** On a server, the notification rules of `rollcall apply`. Otherwise null. */
+  readonly appliedNotify: AgentConfig['notify'];
   /**
    * Why the last connection to a server failed, followed by why the last catalog update failed. Each is '' if there was
    * no failure.
@@ -103,13 +105,18 @@ export async function examineVersions({ rpc, gossip }: RunningAgent): Promise<re
   return orPassing(versionWarnings(gossip.members(), upgrade), `All hosts run rollcall ${programVersion}.`);
 }
 
-export async function examineHeartbeat({ server, notify }: AgentConfig): Promise<Result[]> {
+export async function examineHeartbeat(
+  { server, notify }: AgentConfig,
+  agent: Pick<RunningAgent, 'appliedNotify'> | null,
+): Promise<Result[]> {
   if (!server) return [skipped('Only servers send the heartbeat.')];
-  if (notify?.heartbeat) return [passing('A heartbeat is configured.')];
+  if ((agent?.appliedNotify ?? notify)?.heartbeat) return [passing('A heartbeat is configured.')];
+  if (agent === null)
+    return [skipped('The files have no heartbeat. Only a running agent knows whether one is applied.')];
   return [
     warning(
       'No heartbeat is configured: nobody is told when all servers are down or cannot reach any receiver.',
-      'Set notify.heartbeat.url on every server, for example to a check of healthchecks.io.',
+      'Set notify.heartbeat.url where your receivers are defined, for example to a check of healthchecks.io.',
     ),
   ];
 }

@@ -92,7 +92,7 @@ export async function diagnose(
     clock: agent === null ? Promise.resolve([skipped('Needs a running agent.')]) : examineClock(agent),
     keys: examineKeys(config, agent),
     certificates: examineCertificates(config, read),
-    heartbeat: examineHeartbeat(config),
+    heartbeat: examineHeartbeat(config, agent),
     rights: examineRights(config),
     disk: examineDisk(config),
     descriptors: examineDescriptors(config),

@@ -25,13 +25,10 @@ export async function resolveCheck(
   // Search the re-encoded JSON, because JSON escapes in `source` could hide a reference.
   const denied = refusalOf(policy, referencesIn(JSON.stringify(given)));
   if (denied !== null) return { reason: denied };
-  const problems = new Problems();
-  const tree = fromPlain(given, { file: '', line: 0, column: 0 }) as SourceObject;
-  const filled = await resolveRefs(tree, () => true, { env: process.env, complete: true }, problems);
-  const [problem] = problems.sorted([]);
-  if (problem !== undefined) return { reason: problem.message };
-  const secrets = collectSecrets(filled);
-  const parsed = parseResolvedCheck(toPlain(filled));
+  const filled = await resolveOnThisHost(given);
+  if ('reason' in filled) return filled;
+  const { value, secrets } = filled;
+  const parsed = parseResolvedCheck(value);
   if (!parsed.ok) {
     const { path, message } = parsed.errors[0]!;
     return { reason: redactor(secrets)(`with the values of this host, ${path.join('.')} ${message}`) };
@@ -39,4 +36,16 @@ export async function resolveCheck(
   const { spec } = parsed.definition;
   const reason = refusalOf(policy, rightsNeeded(spec, ''));
   return reason === null ? { spec, secrets } : { reason };
+}
+
+/** Resolves the references in an applied definition. The caller must have checked that this host allows them. */
+export async function resolveOnThisHost(
+  given: object,
+): Promise<{ value: unknown; secrets: readonly string[] } | { reason: string }> {
+  const problems = new Problems();
+  const tree = fromPlain(given, { file: '', line: 0, column: 0 }) as SourceObject;
+  const filled = await resolveRefs(tree, () => true, { env: process.env, complete: true }, problems);
+  const [problem] = problems.sorted([]);
+  if (problem !== undefined) return { reason: problem.message };
+  return { value: toPlain(filled), secrets: collectSecrets(filled) };
 }

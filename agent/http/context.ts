@@ -45,6 +45,8 @@ export interface HttpContext {
    * object.
    */
   httpsCertificates(): HttpsCertificates | null;
+  /** On a server, returns `notify.page_url` of the rules from `rollcall apply`. Otherwise it returns ''. */
+  appliedPageUrl?(): string;
   /** Resolves ACL tokens to their rights. Null if ACLs are off. */
   readonly acl: Pick<AccessControl, 'accessOf' | 'secretFor' | 'forget'> | null;
   /** The ACL tokens that the agent itself uses. Null if ACLs are off. */

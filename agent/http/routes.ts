@@ -31,6 +31,7 @@ import { cronJobRoutes } from './fleet/cron-jobs.ts';
 import { serverRoutes } from './forward.ts';
 import { ackRoutes } from './notify/acknowledge.ts';
 import { problemRoutes } from './notify/problems.ts';
+import { sampleRoutes } from './notify/sample.ts';
 import { silenceRoutes } from './notify/silences.ts';
 import { rootRoutes } from './root.ts';
 import type { DescribedRoute } from './route.ts';
@@ -82,6 +83,7 @@ export const allRoutes = {
   ...ackRoutes,
   ...coordinateRoutes,
   ...applyRoutes,
+  ...sampleRoutes,
   ...cronJobRoutes,
 } satisfies Record<string, DescribedRoute>;
 

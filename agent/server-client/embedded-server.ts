@@ -30,6 +30,8 @@ export interface ServerContext {
   /** Called for each connection that the RPC port refuses. */
   readonly onRefused: OnRefused;
   readonly network: StreamNetwork;
+  /** The ports of this agent's HTTP API. */
+  readonly apiPorts: ReadonlySet<number>;
   /** Runs a callback later, see `AgentHost`. */
   defer(run: () => void): void;
   /** RPC methods that the server calls on this agent. */
@@ -79,6 +81,10 @@ export interface EmbeddedServer {
   /** Returns the Raft status for `/v1/agent/self`. */
   raftStatus(): Readonly<Record<string, unknown>>;
   hasLeader(): boolean;
+  /** Returns the notification rules of `rollcall apply`, or null if the server uses its files. */
+  appliedNotify(): AgentConfig['notify'];
+  /** Returns the secrets of the applied notification rules. */
+  secrets(): readonly string[];
   /** Tells the server that `currentConfig` has changed. */
   reload(): void;
   /** Removes the server from the Raft configuration. Rejects with QUORUM when too few voters would remain. */

@@ -75,6 +75,7 @@ function httpContext(context: AgentContext, parts: Parts, agent: Commands): Http
       rpc,
       gossip,
       ...errors,
+      appliedNotify: server?.appliedNotify() ?? null,
       token: agentTokens?.current().agent,
       findUnknownNames: () => findUnknownNames(current.config, parts),
       askToRejoin: context.certificate === undefined ? null : () => askServers(context, parts),
@@ -120,6 +121,7 @@ function httpContext(context: AgentContext, parts: Parts, agent: Commands): Http
     leave: agent.leave,
     stop: () => onEnd(null),
     httpsCertificates: host.httpsCertificates,
+    appliedPageUrl: () => server?.appliedNotify()?.pageUrl ?? '',
     followLog: logger.follow,
     refusedConnections: () => context.refusals.totals(),
   };

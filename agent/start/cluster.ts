@@ -51,7 +51,7 @@ const askingServersMax = 8;
  */
 export async function startCluster(
   context: AgentContext,
-  { local, agentTokens }: LocalParts,
+  { local, agentTokens, apiPorts }: LocalParts,
 ): Promise<ClusterParts> {
   const { config, current, host, folder, identity, logger, running, onBug, onEnd } = context;
   const { nodeName, datacenter } = config;
@@ -118,6 +118,7 @@ export async function startCluster(
     onBug,
     bootId: host.bootId,
     handlers,
+    apiPorts,
     currentConfig: () => current.config,
     secrets: context.secrets.current,
     confirmId: (others, onWait) => nodeId.confirm(others, onWait),
@@ -144,6 +145,7 @@ export async function startCluster(
   if (isEnrolled) gossip.onMessage(({ kind }) => kind === 'name-conflict' && nodeId.check.askSoon());
   else savedServers.follow(gossip);
   const server = (await listening?.join(gossip)) ?? null;
+  if (server !== null) context.secrets.add(() => server.secrets());
   if (server !== null) running.onFailure(() => server.reportExit());
   const gossipEvents = new GossipEvents({
     clock,

@@ -24,8 +24,15 @@ export function makeReloader(
       watches.configure(current.config.watches);
       logger.setLevel(current.config.logLevel);
       autoReload.set(current.config.autoReload);
-      if (difference.live.includes('notify')) server?.reload();
-      return { items, ...difference, ...(next.warnings.length > 0 && { warnings: next.warnings }) };
+      const isApplied = Boolean(server?.appliedNotify());
+      // Applied receivers may read files, whose content may have changed.
+      if (isApplied || difference.live.includes('notify')) server?.reload();
+      const ignored = (isApplied ? current.config.notifyFiles : []).map(
+        (file) => `${file}: warning: notify: is ignored, because the rules of \`rollcall apply\` win`,
+      );
+      const warnings = [...next.warnings, ...ignored];
+      const live = difference.live.filter((key) => !isApplied || key !== 'notify');
+      return { items, ...difference, live, ...(warnings.length > 0 && { warnings }) };
     },
     // Nothing has stopped working, because the agent continues with its last valid configuration.
     report: (problem) => local.services.agentChecks.report('config', problem, 'warning'),

@@ -4,6 +4,7 @@
  */
 import { isExpected } from '../../proto/errors.ts';
 import type { NameQuery } from '../../proto/rpc.ts';
+import { namesInRoutes } from '../../proto/schema/notify/route-mistakes.ts';
 import { retryUntilDone, startTask } from '../../proto/tasks.ts';
 import { spellingAdvice } from '../../proto/text/suggest.ts';
 import type { AgentConfig } from '../config/agent-config.ts';
@@ -88,14 +89,8 @@ function namesUsedBy(config: AgentConfig): UsedName[] {
   for (const name of (nodeMeta.depends_on ?? '').split(','))
     used.push(['node_meta.depends_on', 'node', name.trim()]);
   // Only servers use routes, and only they may read all names.
-  for (const { match } of (config.server && config.notify?.routes) || []) {
-    for (const kind of ['node', 'service', 'check'] as const) {
-      // A wildcard may be meant for later names. Some checks exist only during their problem: the built-in ones, which
-      // begin with `_`, and those of single items, such as `disks:/var`.
-      const names = (match[kind] ?? []).map((pattern) => pattern.replace(/^!/, ''));
-      for (const name of names.filter((each) => !/^_|[*?:]/.test(each))) used.push([routesKey, kind, name]);
-    }
-  }
+  for (const [kind, name] of namesInRoutes((config.server && config.notify?.routes) || []))
+    used.push([routesKey, kind, name]);
   // The agent's own names are left out, because right after a reload the servers may not have them yet.
   const own = {
     node: [nodeName],

@@ -120,13 +120,17 @@ export const stoppingMs = 3_000;
  */
 export const afterParentMs = 30_000;
 
-/** The top-level keys of a file for `rollcall apply`, which are also the kinds of its definitions. */
+/** The top-level lists of a file for `rollcall apply`, which are also the kinds of its definitions. */
 export const fleetKinds = ['fleet_checks', 'targets', 'cron_jobs'] as const;
+/** The kinds of changes that `rollcall apply` reports. `notify` stands for a key of that block other than `receivers`. */
+export const appliedKinds = [...fleetKinds, 'receivers', 'notify'] as const;
 /** The words for one definition of each kind in a sentence. */
 export const fleetKindNames = {
   fleet_checks: 'fleet check',
   targets: 'target',
   cron_jobs: 'cron job',
+  receivers: 'receiver',
+  notify: 'notify',
 } as const;
 /**
  * Maximum number of characters that are kept of the output that a cron job sends, or that an agent reports for its

@@ -73,10 +73,14 @@ function namesFile(value: unknown): boolean {
  * Returns the reason why a host with this policy refuses a check that needs these rights, or null if the host runs the
  * check. The reason is worded as the end of a sentence.
  */
-export function refusalOf({ enabled, allow }: FleetPolicy, needed: readonly FleetRight[]): string | null {
+export function refusalOf(
+  { enabled, allow }: FleetPolicy,
+  needed: readonly FleetRight[],
+  subject = 'the check',
+): string | null {
   if (!enabled) return 'the host has applied_checks.enabled: false';
   const missing = needed.filter((right) => !allow.includes(right));
   if (missing.length === 0) return null;
   const what = missing.map((right) => uses[right]).join(' and ');
-  return `the check ${what}, which needs applied_checks.allow: [${missing.join(', ')}] on the host`;
+  return `${subject} ${what}, which needs applied_checks.allow: [${missing.join(', ')}] on the host`;
 }

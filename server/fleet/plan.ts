@@ -29,6 +29,7 @@ import { cronCheckId, type FleetRow } from '../fsm/fleet/state.ts';
 import { sharedLimits } from '../fsm/shared-limits.ts';
 import type { State } from '../fsm/state.ts';
 import { detectionTimeOf } from '../targets/detection-time.ts';
+import type { NotifyPlan } from './notify-plan.ts';
 
 /** Maximum number of names that the event lists for each action (added, changed, removed). */
 const namesMax = 100;
@@ -146,9 +147,17 @@ export function commandOf(
   { after, changed, removed }: Plan,
   author: Author,
   datacenter: string,
+  { block, changes }: Pick<NotifyPlan, 'block' | 'changes'> = { block: null, changes: [] },
 ): Definitions {
   const remove = removed.map(({ kind, name }) => ({ kind, name }));
-  return { after, datacenter, put: changed.map(putOf), remove, event: eventOf({ changed, removed }, author) };
+  return {
+    after,
+    datacenter,
+    put: changed.map(putOf),
+    remove,
+    ...(changes.length > 0 && { notify: block === null ? '' : JSON.stringify(block) }),
+    event: eventOf({ changed, removed }, changes, author),
+  };
 }
 
 function putOf({ kind, source, definition, before }: Given): PutDefinition {
@@ -188,13 +197,20 @@ function hasSameTimes(before: CronJob | null, job: CronJob): boolean {
 /** Builds the `definitions.applied` event. It lists only names, because definitions may contain passwords. */
 function eventOf(
   { changed, removed }: Pick<Plan, 'changed' | 'removed'>,
+  ofNotify: NotifyPlan['changes'],
   { by, token }: Author,
 ): Definitions['event'] {
   const namesOf = (list: readonly Given[]) => list.map(({ kind, definition: { name } }) => ({ kind, name }));
   const actions = Object.entries({
-    Added: namesOf(changed.filter(({ before }) => before === undefined)),
-    Changed: namesOf(changed.filter(({ before }) => before !== undefined)),
-    Removed: removed,
+    Added: [
+      ...namesOf(changed.filter(({ before }) => before === undefined)),
+      ...ofNotify.filter(({ before }) => before === null),
+    ],
+    Changed: [
+      ...namesOf(changed.filter(({ before }) => before !== undefined)),
+      ...ofNotify.filter(({ before, after }) => before !== null && after !== null),
+    ],
+    Removed: [...removed, ...ofNotify.filter(({ after }) => after === null)],
   });
   const what = actions
     .filter(([, names]) => names.length > 0)

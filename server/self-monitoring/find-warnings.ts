@@ -1,11 +1,13 @@
 /** Decides which warnings about the servers apply. A new leader keeps an open warning until it has seen that its cause is gone. */
 import type { ServerId } from '../../proto/raft.ts';
+import { shortenedText } from '../../proto/schema/bounded.ts';
 import { freeBytesMin } from '../../proto/store/free-space.ts';
 import { findOpenWarning, type WarningDraft } from '../fsm/tables/server-warnings.ts';
 import { memberWithId } from '../gossip-view.ts';
 import type { LeaderContext } from '../leader/context.ts';
 import { failureTolerance } from '../leader/server-health.ts';
 import type { NotifyTask } from '../notify/notify-task.ts';
+import { findingTexts } from '../notify/rules.ts';
 import type { Delivery } from '../notify/senders/delivery.ts';
 import { findDifferences } from './config-differences.ts';
 import type { ProbeResult, ProgressProbes } from './progress-probes.ts';
@@ -41,7 +43,7 @@ export function findWarnings(context: MonitorContext): WarningDraft[] {
     ]),
     ...names.map((name) => deliveryWarning(context, name, names)),
     notifyWarning(context),
-    ...configWarnings(context),
+    ...(leader.state().appliedNotify === '' ? configWarnings(context) : appliedWarnings(context)),
   ].filter((warning) => warning !== null);
 }
 
@@ -122,8 +124,21 @@ function configWarnings({ leader, probes }: MonitorContext): WarningDraft[] {
     const { isOpen, ...draft } = draftOf(leader, 'config', id, id);
     const difference = differences.get(id);
     if (difference === undefined) return isOpen && notify === null ? [{ ...draft, output: '' }] : [];
-    const output = `Server ${draft.node} ${difference}. Give all servers the same \`notify\` and run \`rollcall reload\` on each.`;
+    const output = `Server ${draft.node} ${difference}. Store the rules with \`rollcall apply\`, or give all servers the same \`notify\` and run \`rollcall reload\` on each.`;
     return [{ ...draft, output }];
+  });
+}
+
+function appliedWarnings({ leader, probes }: MonitorContext): WarningDraft[] {
+  return [...probes.results].flatMap(([id, { appliedNotify: findings }]) => {
+    const { isOpen, ...draft } = draftOf(leader, 'config', id, id);
+    if (findings === null) return isOpen ? [{ ...draft, output: '' }] : [];
+    const texts = findingTexts(findings).map((text) => `On server ${draft.node}, ${text}.`);
+    if (texts.length === 0) return [];
+    // The Raft command would shorten a longer text, which would then count as a new warning in every round.
+    const output = shortenedText.parse(texts.join(' '));
+    // Ignored files lose no notification, so they are no reason to wake anybody.
+    return [{ ...draft, output, receivers: findings.refused.length === 0 ? [] : draft.receivers }];
   });
 }
 

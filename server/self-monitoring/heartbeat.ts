@@ -2,12 +2,14 @@
  * Regularly requests a URL outside the cluster for as long as the servers work. The service behind the URL, such as
  * healthchecks.io, raises an alarm when the requests stop, for example because all servers are down.
  */
+
+import { isDeepStrictEqual } from 'node:util';
 import { isExpected, messageOf } from '../../proto/errors.ts';
 import { sleep } from '../../proto/notifier.ts';
 import type { LeaderContext } from '../leader/context.ts';
 
-/** Interval at which the configuration is read again while no heartbeat is configured. */
-const idleMs = 60_000;
+/** Interval at which the configuration is read again, so that a new heartbeat does not wait for the old interval. */
+const rereadMs = 2_000;
 /**
  * While the cluster is not working, the leader sends no heartbeats. This is the interval at which the leader
  * checks whether it may send heartbeats again.
@@ -40,7 +42,10 @@ export async function sendHeartbeats(
     }
     // Not awaited: a slow response must not delay the next heartbeat.
     if (heartbeat !== null) void send(heartbeat.url);
-    await sleep(clock, heartbeat?.intervalMs ?? idleMs, signal);
+    const nextMs = clock.nowMs() + (heartbeat?.intervalMs ?? rereadMs);
+    const isCurrent = () => isDeepStrictEqual(notify.config()?.heartbeat ?? null, heartbeat);
+    while (!signal.aborted && nextMs - clock.nowMs() >= 1 && isCurrent())
+      await sleep(clock, Math.min(rereadMs, nextMs - clock.nowMs()), signal);
   }
 }
 

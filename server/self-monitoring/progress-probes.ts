@@ -11,6 +11,7 @@ import { isExpected } from '../../proto/errors.ts';
 import type { DiskSpace } from '../../proto/host.ts';
 import type { ServerId } from '../../proto/raft.ts';
 import { RunningClock } from '../../proto/running-time.ts';
+import type { NotifyFindings } from '../../proto/schema/rpc/notify.ts';
 import type { NotifyDigests, ServerUsages } from '../../proto/schema/rpc/self-monitoring.ts';
 import { every } from '../../proto/tasks.ts';
 import type { LeaderContext } from '../leader/context.ts';
@@ -31,6 +32,8 @@ export interface ProbeResult {
   readonly usages: ServerUsages | null;
   /** Digests of the server's `notify` configuration from its last answer; null if it has not answered in this term. */
   readonly notify: NotifyDigests | null;
+  /** What the server says about the applied `notify`; null if this probe has not found that out. */
+  readonly appliedNotify: NotifyFindings | null;
   /** The server's monotonic clock minus the leader's. */
   readonly clockOffsetMs: number;
 }
@@ -102,10 +105,10 @@ export class ProgressProbes {
     const { id, clock, rpc, probeSelf } = this.#leader;
     const params = { padding, period };
     try {
-      const { problem, space, usages, notify, nowMs } = await (voter === id
+      const { problem, space, usages, notify, appliedNotify, nowMs } = await (voter === id
         ? probeSelf(params)
         : rpc(voter).call('server.probe', params, { timeoutMs }));
-      return { problem, space, usages, notify, clockOffsetMs: nowMs - clock.nowMs() };
+      return { problem, space, usages, notify, appliedNotify, clockOffsetMs: nowMs - clock.nowMs() };
     } catch (error) {
       if (!isExpected(error)) throw error;
       return {
@@ -113,6 +116,7 @@ export class ProgressProbes {
         space: null,
         usages: null,
         notify: null,
+        appliedNotify: null,
         clockOffsetMs: 0,
       };
     }

@@ -5,12 +5,14 @@ import type { Disk } from '../../proto/host.ts';
 import type { ParamsOf } from '../../proto/rpc.ts';
 import type { ProbeAnswer } from '../../proto/schema/rpc/self-monitoring.ts';
 import type { ServerFolder } from '../host.ts';
+import type { NotifyRules } from '../notify/rules.ts';
 import { digestsOf } from './config-differences.ts';
 import { DiskProbe } from './disk-probe.ts';
 import { QuorumAlarm, type QuorumAlarmOptions } from './quorum-alarm.ts';
 import { SentAlarms } from './sent-alarms.ts';
 
 export interface ServerMonitorOptions extends QuorumAlarmOptions {
+  readonly notify: NotifyRules;
   readonly disk: Disk;
   readonly folder: ServerFolder;
   usages(): ProbeAnswer['usages'];
@@ -41,7 +43,8 @@ export class ServerMonitor {
       problem: ofRaft ?? (skipped.problem || problem),
       space,
       usages: this.#options.usages(),
-      notify: digestsOf(notify.config()),
+      notify: digestsOf(notify.configInFiles()),
+      appliedNotify: notify.findings,
       nowMs: clock.nowMs(),
     };
   }

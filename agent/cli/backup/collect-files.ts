@@ -2,10 +2,13 @@
 import { readdir, readFile, stat } from 'node:fs/promises';
 import { dirname, isAbsolute, join, normalize } from 'node:path';
 import { messageOf } from '../../../proto/errors.ts';
+import { defaultFleetPolicy, refusalOf } from '../../../proto/schema/fleet-rights.ts';
+import { destinationRights, destinationsOf } from '../../../proto/schema/notify/applied.ts';
 import type { SavedFile } from '../../../proto/store/backup-file.ts';
 import { isRecord } from '../../../proto/type-guards.ts';
 import { loadConfig } from '../../config/load.ts';
 import { formatProblem } from '../../config/problems.ts';
+import { referencedFiles } from '../../config/sources/env-and-file-refs.ts';
 import { readText } from '../../config/sources/files.ts';
 import { toPlain } from '../../config/sources/source-tree.ts';
 import { adminTokenNames, enrollmentFiles, recoveryTokenName } from '../../enrollment/files.ts';
@@ -97,6 +100,24 @@ export async function collectFiles(
     serviceFiles: serviceFiles.filter((path) => files.has(path)),
     leftOut,
   };
+}
+
+/**
+ * Adds the files that the applied `notify` block (JSON, or '') names. Only regular files of receivers that this server allows are
+ * added, because the author of the block may have no rights on this host.
+ */
+export async function withAppliedFiles(
+  configuration: ServerConfiguration,
+  appliedNotify: string,
+): Promise<ServerConfiguration> {
+  const policy = { ...defaultFleetPolicy, ...Object(configuration.settings.applied_checks) };
+  const references = [...configuration.references];
+  for (const each of destinationsOf(JSON.parse(appliedNotify || '{}'))) {
+    if (refusalOf(policy, destinationRights(each)) !== null) continue;
+    for (const path of [...pathsIn(each), ...referencedFiles(JSON.stringify(each))])
+      if (!(await stat(path).catch(() => null))?.isDirectory()) references.push(path);
+  }
+  return { ...configuration, references };
 }
 
 /** Returns the paths in the settings: certificates and keys, and the programs of receivers, checks and watches. */

@@ -4,6 +4,7 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { AclToken } from '../../../proto/schema/acl.ts';
+import { partsOf } from '../../../server/fleet/notify-plan.ts';
 import { Change } from '../../../server/fsm/change.ts';
 import { joinTokenState } from '../../../server/fsm/enrollment/rules.ts';
 import { restoreSnapshot } from '../../../server/fsm/restore-snapshot.ts';
@@ -54,6 +55,8 @@ const kinds: Readonly<Record<string, (state: State, wallMs: number) => Item[]>> 
   'cron job': fleetItems('cron_jobs'),
   target: fleetItems('targets'),
   'fleet check': fleetItems('fleet_checks'),
+  'notification rule': ({ appliedNotify }) =>
+    [...partsOf(JSON.parse(appliedNotify || '{}'))].map(([id, { value }]) => ({ id, content: value })),
   silence: ({ silences }, wallMs) =>
     [...silences.values()]
       .filter((silence) => lastEnd(silence) > wallMs)

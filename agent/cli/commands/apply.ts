@@ -1,6 +1,6 @@
 /**
  * `rollcall apply PATH…`: stores definitions on the servers. These are fleet checks (checks for many hosts), targets
- * (nodes without an agent, which other agents check) and cron jobs.
+ * (nodes without an agent, which other agents check), cron jobs and the rules for notifications.
  */
 
 import { Command } from 'commander';
@@ -30,13 +30,15 @@ export function command(io: Io): Command {
     .option('--prune', 'remove all stored definitions that these files do not have')
     .option('--by <name>', 'the author, for the event (default: your user name)')
     .action(async (paths: string[], options: Options) => {
-      const { definitions, problems } = await readFleetFiles(paths, { prune: options.prune === true });
+      const { definitions, problems, locate } = await readFleetFiles(paths, {
+        prune: options.prune === true,
+      });
       for (const problem of problems) await io.printError(`${stripControlChars(formatProblem(problem))}\n`);
       if (problems.some(({ level }) => level === 'error')) throw new Exit(exitFailed, 'nothing was applied');
       if (Object.keys(definitions).length === 0) {
         throw new Exit(
           exitFailed,
-          'the files have no fleet_checks, targets or cron_jobs, so nothing was applied',
+          'the files have no fleet_checks, targets, cron_jobs or notify, so nothing was applied',
         );
       }
       const api = apiOf(options, io);
@@ -46,13 +48,21 @@ export function command(io: Io): Command {
         by: options.by ?? userName(io),
       };
       const answer = parseJson<ApiApplyResult>(
-        await api.put('/v1/apply', query, JSON.stringify(definitions)),
+        await api.put('/v1/apply', query, JSON.stringify(definitions)).catch((error: unknown) => {
+          if (error instanceof Error) error.message = locate(error.message);
+          throw error;
+        }),
         api.base,
       );
       if (options.format === 'json') return printJson(io, answer);
-      const lines = [...answer.Changes.flatMap(linesOf), summary(answer, options)];
+      const lines = [
+        ...answer.Changes.flatMap(linesOf),
+        ...reroutedLines(answer, options),
+        summary(answer, options),
+      ];
       await io.print(`${lines.map(stripControlChars).join('\n')}\n`);
-      for (const warning of answer.Warnings) await io.printError(`warning: ${stripControlChars(warning)}\n`);
+      for (const warning of answer.Warnings)
+        await io.printError(`warning: ${stripControlChars(locate(warning))}\n`);
     });
 }
 
@@ -61,9 +71,31 @@ const signs = { add: '+', change: '~', remove: '-' };
 function linesOf({ Action, Kind, Name, Before, After, Hosts }: Change): string[] {
   const title = `${signs[Action]} ${fleetKindNames[Kind]} ${Name}${Hosts === null ? '' : `, on ${hostsText(Hosts)}`}`;
   if (Action !== 'change') return [title];
+  // The servers have already hidden the secrets of `notify`.
+  if (Kind === 'receivers' || Kind === 'notify')
+    return [title, ...differences(Before, After, Kind === 'notify' ? Name : '')];
   // Hide credentials, because this command's output often ends up in the log of a CI pipeline.
   const redact = redactor(credentialsIn(namedValues([Before, After], '')));
   return [title, ...differences(Before, After, '').map((line) => redact(line))];
+}
+
+function reroutedLines(
+  { Changes, Rerouted: { Count, Problems } }: ApiApplyResult,
+  { dryRun }: Options,
+): string[] {
+  if (Count === 0) {
+    const changesNotify = Changes.some(({ Kind }) => Kind === 'receivers' || Kind === 'notify');
+    return dryRun && changesNotify ? ['No open problem would go to other receivers.'] : [];
+  }
+  const names = (receivers: readonly string[]) => receivers.join(', ') || '(nobody)';
+  return [
+    `Open problems that ${dryRun ? 'would' : 'now'} go to other receivers:`,
+    ...Problems.map(({ Node, ServiceName, CheckID, Before, After }) => {
+      const name = Node === '' ? `service ${ServiceName}` : [Node, CheckID].filter(Boolean).join('/');
+      return `    ${name}: ${names(Before)} → ${names(After)}`;
+    }),
+    ...(Count > Problems.length ? [`    and ${Count - Problems.length} more`] : []),
+  ];
 }
 
 /** Lists every scalar in `value`, each paired with the nearest key above it. */

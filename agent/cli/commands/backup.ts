@@ -13,7 +13,12 @@ import { loadAuthority } from '../../daemon/authority.ts';
 import { enrollmentFileName } from '../../enrollment/files.ts';
 import { keyringPathIn, loadKeyring } from '../../gossip-runtime/keyring-file.ts';
 import { RealDisk } from '../../host/disk.ts';
-import { collectFiles, readConfiguration, type ServerConfiguration } from '../backup/collect-files.ts';
+import {
+  collectFiles,
+  readConfiguration,
+  type ServerConfiguration,
+  withAppliedFiles,
+} from '../backup/collect-files.ts';
 import { encryptionTo } from '../backup/encryption.ts';
 import { factsOf } from '../backup/running-cluster.ts';
 import { downloadSnapshot, loadArchive } from '../backup/saved-snapshot.ts';
@@ -74,7 +79,11 @@ async function run(file: string, options: Options, io: Io): Promise<void> {
   const keys = await readKeys(host);
   if (fingerprintOf(keys.ca) !== saved.state.caFingerprint)
     throw new Exit(exitFailed, `${host.paths.ca} is not the CA of the running cluster: use another server`);
-  const { files, serviceFiles, leftOut } = await collectFiles(host, configuration, io);
+  const { files, serviceFiles, leftOut } = await collectFiles(
+    host,
+    await withAppliedFiles(configuration, saved.state.appliedNotify),
+    io,
+  );
   const archive = await packBackup({
     version: programVersion,
     createdWallMs,

@@ -59,7 +59,7 @@ function notesOf({
   Suppressed,
   StartPeriodMs,
 }: Explanation): string[] {
-  if (!Configured) return ['Nobody is notified: add `notify` to the configuration of the servers.'];
+  if (!Configured) return ['Nobody is notified: write `notify` into a file, and run `rollcall apply FILE`.'];
   const notes = (Check === '' ? ['critical'] : ['critical', 'warning'])
     .filter((severity) => !Receivers.some(({ Severity, Active }) => Severity === severity && Active))
     .map((severity) => `Nobody is notified of the status ${severity}: no route matches now.`);

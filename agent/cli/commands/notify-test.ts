@@ -1,27 +1,25 @@
 /**
- * `rollcall notify test RECEIVER`: sends a sample notification to a receiver from the configuration files, without an
- * agent.
+ * `rollcall notify test RECEIVER`: sends a sample notification to a receiver. The leader sends it to an applied receiver.
+ * For a receiver in configuration files, this command sends it, and needs no agent.
  */
 import { randomUUID } from 'node:crypto';
 import { hostname } from 'node:os';
 import { Command, Option } from 'commander';
+import { messageOf } from '../../../proto/errors.ts';
+import type { SampleResult } from '../../../proto/schema/api/notify.ts';
 import type { ReceiverConfig } from '../../../proto/schema/notify/receivers.ts';
-import { suggest } from '../../../proto/text/suggest.ts';
-import type { DeliveryResult, Notification } from '../../../server/notify/notification.ts';
+import type { Notification } from '../../../server/notify/notification.ts';
 import { makeReceiver } from '../../../server/notify/receivers/index.ts';
-import {
-  type Content,
-  renderText,
-  renderTitle,
-  type Templates,
-} from '../../../server/notify/text/templates.ts';
+import { receiverHint, sendSample } from '../../../server/notify/sample.ts';
+import type { Templates } from '../../../server/notify/text/templates.ts';
 import { loadConfig } from '../../config/load.ts';
 import { formatProblem, type Problem } from '../../config/problems.ts';
 import { collectSecrets } from '../../config/sources/env-and-file-refs.ts';
 import { toPlain, valueAt } from '../../config/sources/source-tree.ts';
 import { realReceiverHost } from '../../daemon/receiver-host.ts';
-import { collect, printJson, type SharedOptions, userName, withFormat } from '../common-options.ts';
+import { apiOf, collect, printJson, type SharedOptions, userName, withAgent } from '../common-options.ts';
 import { defaultConfigDir } from '../enrollment/local-tokens.ts';
+import { parseJson } from '../http-api.ts';
 import { Exit, exitFailed, exitUsage, type Io, stripControlChars } from '../terminal.ts';
 import { hostForFiles } from '../validate/as-service.ts';
 
@@ -41,23 +39,19 @@ interface NotifySettings {
  * Receiver types that accept a message before they know whether they can deliver it, each with an explanation for the
  * user.
  */
-const laterFailures: Partial<Record<ReceiverConfig['type'], string>> = {
+const laterFailures: Readonly<Record<string, string>> = {
   email: 'a mail server can accept a mail and bounce it later, as Exim does without a smarthost',
   teams: 'a workflow accepts a request before it runs, and shows errors only in its run history',
 };
 
 export function testCommand(io: Io): Command {
-  return withFormat(new Command('test'))
+  return withAgent(new Command('test'))
     .description('Send a sample to a receiver and show its answer.')
     .argument('<receiver>', 'name of the receiver')
     .option(
       '-c, --config <path>',
-      `configuration file or directory of a server; repeatable (default: ${defaultConfigDir})`,
+      `configuration file or directory of a server; repeatable (default: the applied receivers, or else ${defaultConfigDir})`,
       collect,
-    )
-    .addHelpText(
-      'after',
-      '\nThe sample is sent by this command, without the restrictions of the systemd service.',
     )
     .addOption(
       new Option('--severity <severity>', 'severity of the sample')
@@ -67,32 +61,62 @@ export function testCommand(io: Io): Command {
     .option('--resolve', 'also send that the problem is over')
     .addHelpText(
       'after',
-      '\nNeeds no running agent. Environment variables in the configuration are those of this command and, for its files, those of the systemd service. The exit code is 1 if the sample was not accepted.',
+      '\nThe leader sends the sample to an applied receiver. For a receiver in files, this command sends the sample, without an agent and without the restrictions of the systemd service. Environment variables in the configuration are those of this command and, for its files, those of the systemd service. The exit code is 1 if the sample was not accepted.',
     )
     .action((name: string, options: Options) => test(name, options, io));
 }
 
 async function test(name: string, options: Options, io: Io): Promise<void> {
-  const {
-    receiver: config,
-    settings,
-    secrets,
-  } = await findReceiver(name, options.config ?? [defaultConfigDir], io);
-  const receiver = makeReceiver(
-    config,
-    realReceiverHost(() => secrets),
-  );
-  const first = sample(name, settings, options.severity, io);
-  await send(first);
-  if (options.resolve) await send(resolvedSample(first, settings.templates ?? {}));
+  const send =
+    options.config === undefined && (await usesAppliedRules(options, io)) ? sendByLeader : sendFromFiles;
+  const results = await send(name, options, io);
+  for (const result of results) await report(result, options, io);
+  if (results.some(({ Delivered }) => !Delivered)) throw new Exit(exitFailed);
+}
 
-  async function send(notification: Notification): Promise<void> {
-    const result = await io.progress(`Sending to ${name}`, () =>
-      receiver.send(notification, new AbortController().signal),
+async function usesAppliedRules(options: Options, io: Io): Promise<boolean> {
+  try {
+    return (await apiOf(options, io).json('/v1/notify/status')).Applied;
+  } catch (error) {
+    const reason = stripControlChars(messageOf(error));
+    await io.printError(
+      `Using the files in ${defaultConfigDir}, because the applied receivers are not available: ${reason}\n`,
     );
-    await report(config, notification, result, options, io);
-    if (result.kind !== 'delivered') throw new Exit(exitFailed);
+    return false;
   }
+}
+
+async function sendByLeader(receiver: string, options: Options, io: Io): Promise<SampleResult[]> {
+  const api = apiOf(options, io);
+  const query = {
+    receiver,
+    severity: options.severity,
+    resolve: options.resolve ? '' : undefined,
+    by: userName(io),
+  };
+  return parseJson(await api.put('/v1/notify/test', query), api.base);
+}
+
+async function sendFromFiles(
+  name: string,
+  { config: paths = [defaultConfigDir], severity, resolve = false }: Options,
+  io: Io,
+): Promise<SampleResult[]> {
+  const { receiver: config, settings, secrets } = await findReceiver(name, paths, io);
+  const host = realReceiverHost(() => secrets);
+  const { templates = {}, page_url: pageUrl = '' } = settings;
+  const sample = {
+    id: randomUUID(),
+    node: hostname(),
+    by: userName(io),
+    severity,
+    resolve,
+    templates,
+    pageUrl,
+  };
+  return io.progress(`Sending to ${name}`, () =>
+    sendSample(makeReceiver(config, host), config.type, sample, host.clock, new AbortController().signal),
+  );
 }
 
 /**
@@ -122,9 +146,10 @@ async function findReceiver(
   const index = receivers.findIndex((each) => each.name === name);
   const receiver = receivers[index];
   if (receiver === undefined) {
-    const names = receivers.map((each) => each.name);
-    const near = suggest(name, names);
-    const hint = near === undefined ? `there is ${names.join(', ') || 'none'}` : `did you mean "${near}"?`;
+    const hint =
+      receivers.length === 0
+        ? 'there is none. Store receivers with `rollcall apply`, and test them without --config'
+        : receiverHint(name, receivers);
     throw new Exit(exitUsage, `no receiver "${name}" in the configuration: ${hint}`);
   }
   // Even a warning about a key of this receiver, such as an unset environment variable, stops the test. Warnings about
@@ -136,78 +161,12 @@ async function findReceiver(
   return { receiver, settings, secrets: collectSecrets(tree) };
 }
 
-function sample(
-  receiver: string,
-  { templates = {}, page_url: pageUrl = '' }: NotifySettings,
-  severity: Notification['severity'],
-  io: Io,
-): Notification {
-  const nowWallMs = Date.now();
-  const incident = `test-${randomUUID()}`;
-  const content = {
-    receiver,
-    incident,
-    number: 1,
-    kind: 'test',
-    severity,
-    alerts: [
-      {
-        node: hostname(),
-        service: '',
-        check: 'notify-test',
-        name: 'Sample',
-        status: severity === 'info' ? 'passing' : severity,
-        output: `${userName(io)} has sent this with \`rollcall notify test ${receiver}\`. Nothing is wrong.`,
-        sinceWallMs: nowWallMs,
-        resolvedWallMs: null,
-        labels: {},
-        offset: 0,
-      },
-    ],
-    total: 1,
-    url: pageUrl,
-    ackUrl: '',
-  } as const;
-  return withTexts(content, templates, nowWallMs);
-}
-
-function withTexts(content: Content, templates: Templates, atWallMs: number): Notification {
-  return {
-    ...content,
-    key: `test/${content.receiver}/${content.incident}/${content.number}`,
-    title: renderTitle(content, templates, atWallMs),
-    text: renderText(content, templates, atWallMs),
-  };
-}
-
-function resolvedSample(
-  { title: _, text: __, key: ___, ...before }: Notification,
-  templates: Templates,
-): Notification {
-  const nowWallMs = Date.now();
-  const alerts = before.alerts.map((alert) => ({ ...alert, status: 'passing', resolvedWallMs: nowWallMs }));
-  return withTexts({ ...before, number: 2, kind: 'resolved', alerts }, templates, nowWallMs);
-}
-
-async function report(
-  { name, type }: ReceiverConfig,
-  { title }: Notification,
-  result: DeliveryResult,
-  { format }: Options,
-  io: Io,
-): Promise<void> {
-  const isDelivered = result.kind === 'delivered';
-  const answer = stripControlChars(isDelivered ? result.detail : result.reason);
-  if (format === 'json')
-    return printJson(io, {
-      Receiver: name,
-      Type: type,
-      Title: title,
-      Delivered: isDelivered,
-      Answer: answer,
-    });
-  const outcome = isDelivered ? 'accepted' : 'did not accept';
-  await io.print(`${name} (${type}) ${outcome} "${stripControlChars(title)}": ${answer}\n`);
-  if (isDelivered && type in laterFailures)
-    await io.printError(`Check that it has arrived: ${laterFailures[type]}.\n`);
+async function report(result: SampleResult, { format }: Options, io: Io): Promise<void> {
+  const { Receiver, Type, Title, Delivered } = result;
+  const Answer = stripControlChars(result.Answer);
+  if (format === 'json') return printJson(io, { ...result, Answer });
+  const outcome = Delivered ? 'accepted' : 'did not accept';
+  await io.print(`${Receiver} (${Type}) ${outcome} "${stripControlChars(Title)}": ${Answer}\n`);
+  if (Delivered && Type in laterFailures)
+    await io.printError(`Check that it has arrived: ${laterFailures[Type]}.\n`);
 }

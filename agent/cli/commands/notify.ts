@@ -42,7 +42,9 @@ async function status(options: SharedOptions, io: Io): Promise<void> {
   if (options.format === 'json') return printJson(io, found);
   for (const warning of found.Warnings) await io.print(`${stripControlChars(warning)}\n\n`);
   if (!found.Configured) {
-    await io.print('The leader has no receivers: add `notify` to the configuration of the servers.\n');
+    await io.print(
+      'The leader has no receivers: write `notify` into a file, and run `rollcall apply FILE`.\n',
+    );
     return;
   }
   const rows = found.Receivers.map((each) => [

@@ -6,6 +6,8 @@ import { fleetInputs } from '../../../proto/schema/definitions/fleet.ts';
 import { checkInput, serviceInput } from '../../../proto/schema/definitions.ts';
 import { healthEvent, streamRecord } from '../../../proto/schema/event.ts';
 import { localEvent } from '../../../proto/schema/local-event.ts';
+import { useFiles } from '../../../proto/schema/notify/applied.ts';
+import { notifySchema } from '../../../proto/schema/notify/settings.ts';
 import { fileKeys } from '../../config/schema.ts';
 import { newNameOf, oldTlsKeys } from '../../config/settings/old-tls-keys.ts';
 import { printJson } from '../common-options.ts';
@@ -60,6 +62,7 @@ const applyFile = fileKeys
   .partial()
   .pick({ defaults: true, templates: true })
   .extend({
+    notify: z.union([notifySchema, z.literal(useFiles)]).optional(),
     fleet_checks: z.array(fleetInputs.fleet_checks.extend(inFiles)).optional(),
     targets: z
       .array(fleetInputs.targets.extend({ for_each: inFiles.for_each, checks: z.array(checkInFile) }))

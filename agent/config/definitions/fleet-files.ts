@@ -1,9 +1,11 @@
 /** Reads the files of `rollcall apply`, with the templates, defaults and error messages of configuration files. */
 import { fleetKinds } from '../../../proto/schema/constants.ts';
 import { type FleetKind, parseFleetDefinition, uniqueName } from '../../../proto/schema/definitions/fleet.ts';
+import { hiddenValue, useFiles } from '../../../proto/schema/notify/applied.ts';
 import { explainUnknownKey } from '../../../proto/text/unknown-key.ts';
 import { type Problem, Problems } from '../problems.ts';
 import { keysAt } from '../schema.ts';
+import { hasUnresolvedRef } from '../sources/env-and-file-refs.ts';
 import { readConfigFiles } from '../sources/files.ts';
 import { reportForeignVariables } from '../sources/foreign-variables.ts';
 import { mergeLayers } from '../sources/merge.ts';
@@ -14,6 +16,8 @@ import {
   map,
   type Place,
   pathInFile,
+  placeOfValue,
+  type SourceNode,
   type SourceObject,
   toPlain,
   valueAt,
@@ -33,7 +37,9 @@ export interface FleetFiles {
    * The definitions by kind, as plain values with templates and defaults expanded. A kind is present if any file has
    * its key, even with an empty list.
    */
-  readonly definitions: Partial<Record<FleetKind, unknown[]>>;
+  readonly definitions: Partial<Record<FleetKind, unknown[]>> & { notify?: unknown };
+  /** Puts the file, line and column before a message of the servers that begins with a key inside of `notify`. */
+  locate(message: string): string;
   /** Errors and warnings, ordered by file, line and column. */
   readonly problems: readonly Problem[];
   readonly files: readonly string[];
@@ -70,10 +76,17 @@ export async function readFleetFiles(paths: readonly string[], { prune = false }
     const at = { file: paths[0]!, line: 0, column: 0 };
     problems.warning(at, [], `${gaps.length - gapsMax} more files are skipped or empty`);
   }
-  const definitions =
+  const definitions: FleetFiles['definitions'] =
     trees.length === 0 ? {} : definitionsIn(expandDefinitions(mergeLayers(trees), problems), problems);
   const files = read.map(({ path }) => path);
-  return { definitions, problems: problems.sorted(files), files };
+  const notify = mergedNotify(trees, problems);
+  if (notify !== undefined) definitions.notify = toPlain(notify);
+  return {
+    definitions,
+    locate: (message) => locate(notify, message),
+    problems: problems.sorted(files),
+    files,
+  };
 }
 
 /** Keeps only the valid top-level keys of one file. */
@@ -86,12 +99,18 @@ function withValidKeys(tree: SourceObject, problems: Problems): SourceObject {
   const entries = new Map(validateSettings(shared, problems).entries);
   for (const [key, { keyAt, value }] of tree.entries) {
     if (sharedKeys.includes(key)) continue;
-    if (!(fleetKinds as readonly string[]).includes(key)) {
-      const { suggestion } = explainUnknownKey(key, [...fleetKinds, ...sharedKeys]);
+    if (key === 'notify') {
+      if (toPlain(value) !== useFiles)
+        validateSettings(map([[key, { keyAt, value }]], tree.at), problems, isFilledByServers);
+      entries.set(key, { keyAt, value });
+    } else if (keysAt(['notify'])?.includes(key))
+      problems.error(keyAt, [key], 'belongs under the key notify');
+    else if (!(fleetKinds as readonly string[]).includes(key)) {
+      const { suggestion } = explainUnknownKey(key, [...fleetKinds, 'notify', ...sharedKeys]);
       const message =
         suggestion === undefined && keysAt([])?.includes(key)
-          ? `cannot be applied: put it into a file in /etc/rollcall.d on ${key === 'notify' ? 'every server' : 'the host'}, and run \`rollcall reload\` there`
-          : `is not a key of a file for apply, which has ${fleetKinds.join(', ')}`;
+          ? 'cannot be applied: put it into a file in /etc/rollcall.d on the host, and run `rollcall reload` there'
+          : `is not a key of a file for apply, which has ${fleetKinds.join(', ')}, notify`;
       problems.error(keyAt, [key], message, suggestion);
     } else if (value.kind !== 'list') problems.error(value.at, [key], 'must be a list; write [] for none');
     else {
@@ -100,6 +119,28 @@ function withValidKeys(tree: SourceObject, problems: Problems): SourceObject {
     }
   }
   return map(entries, tree.at);
+}
+
+function isFilledByServers(node: SourceNode | undefined): boolean {
+  if (node?.kind === 'map') return [...node.entries.values()].some(({ value }) => isFilledByServers(value));
+  return hasUnresolvedRef(node) || (node?.kind === 'scalar' && node.value === hiddenValue);
+}
+
+/** Merges `notify` as a server merges its files. */
+function mergedNotify(trees: readonly SourceObject[], problems: Problems): SourceNode | undefined {
+  const blocks = trees.flatMap((tree) => valueAt(tree, ['notify']) ?? []);
+  const maps = blocks.filter((block) => block.kind === 'map');
+  if (maps.length === 0) return blocks[0];
+  for (const { at } of blocks.filter((block) => toPlain(block) === useFiles))
+    problems.error(at, ['notify'], `"${useFiles}" contradicts the rules at ${formatPlace(maps[0]!.at)}`);
+  return mergeLayers(maps);
+}
+
+function locate(notify: SourceNode | undefined, message: string): string {
+  const path = /^notify\.(\S+): /.exec(message)?.[1]?.match(/[^.[\]]+/g);
+  // The message may be about a receiver or route that was applied earlier, and is not in these files.
+  if (!notify || !path || valueAt(notify, path.slice(0, 2)) === undefined) return message;
+  return `${formatPlace(placeOfValue(notify, path))}: ${message}`;
 }
 
 function definitionsIn(tree: SourceObject, problems: Problems): FleetFiles['definitions'] {

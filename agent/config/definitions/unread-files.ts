@@ -16,7 +16,10 @@ export interface UnreadFile {
 }
 
 /** Matches a key such as `cron_jobs` in YAML, JSON or HCL. */
-const definitionKey = new RegExp(`(?:^|[{,])[ \\t]*["']?(?:${fleetKinds.join('|')})["']?[ \\t]*[:={]`, 'm');
+const definitionKey = new RegExp(
+  `(?:^|[{,])[ \\t]*["']?(?:${fleetKinds.join('|')}|notify)["']?[ \\t]*[:={]`,
+  'm',
+);
 /**
  * Matches the names of folders that are not searched for skipped definitions. Unlike files, folders are not
  * ignored for other extensions: `shop.pl` may be named after a domain and hold definitions.

@@ -29,8 +29,9 @@ export function compareSettings(
   after: AgentConfig,
 ): Pick<ConfigDifference, 'live' | 'restart'> {
   const changed = after.settingTable.filter(({ field }) => !isDeepStrictEqual(before[field], after[field]));
-  const keys = (when: 'live' | 'restart') =>
-    changed.filter(({ reload }) => reload === when).map(({ key }) => key);
+  const keys = (when: 'live' | 'restart') => [
+    ...new Set(changed.filter(({ reload }) => reload === when).map(({ key }) => key)),
+  ];
   return { live: keys('live'), restart: keys('restart') };
 }
 

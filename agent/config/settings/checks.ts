@@ -38,7 +38,7 @@ export const checkSettings = {
         allow: value({
           key: 'applied_checks.allow',
           description:
-            'What checks from `rollcall apply` may do on this host beyond the default, such as running programs (`programs`) or reading environment variables (`env`). By default, the list is empty. If you allow `programs` or `docker`, every token with `operator:write` can run programs on this host.',
+            'What checks and, on a server, receivers from `rollcall apply` may do on this host beyond the default, such as running programs (`programs`) or reading environment variables (`env`). By default, the list is empty. If you allow `programs` or `docker`, every token with `operator:write` can run programs on this host.',
           schema: z.array(z.enum(fleetRights)),
           convert: (rights): readonly string[] => [...new Set(rights)].sort(),
         }),

@@ -2,6 +2,9 @@
  * Configuration as a tree in which each key and value has its position. Merging, templates, validation and
  * `config explain` work on it, so that all of them can name file, line and column.
  */
+import type { Path } from '../../../proto/text/key-path.ts';
+
+export { formatPath, type Path } from '../../../proto/text/key-path.ts';
 
 /**
  * A position in a configuration source. `line` and `column` start at 1. They are 0 for sources without lines, such as
@@ -46,9 +49,6 @@ export interface SourceEntry {
 }
 
 export type SourceNode = SourceScalar | SourceList | SourceObject;
-
-/** Path to a value: keys and list indexes. */
-export type Path = ReadonlyArray<string | number>;
 
 export function scalar(value: Scalar, at: Place): SourceScalar {
   return { kind: 'scalar', at, value };
@@ -162,16 +162,6 @@ function deepest(root: SourceNode, path: Path): SourceNode {
     if (found) return found;
   }
   return root;
-}
-
-/** Formats a path as text, such as `services[0].check.interval`. */
-export function formatPath(path: Path): string {
-  let text = '';
-  for (const step of path) {
-    if (typeof step === 'number') text += `[${step}]`;
-    else text += text === '' ? step : `.${step}`;
-  }
-  return text;
 }
 
 /** Formats a position like `web.yaml:3:7`, or as only the source's name if it has no lines. */

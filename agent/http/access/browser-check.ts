@@ -16,7 +16,7 @@ import type { RequestTarget } from '../request.ts';
 import type { Route } from '../route.ts';
 import { secretOf } from './authorize.ts';
 
-type Context = Pick<HttpContext, 'config' | 'acl' | 'httpsCertificates'>;
+type Context = Pick<HttpContext, 'config' | 'acl' | 'httpsCertificates' | 'appliedPageUrl'>;
 
 /**
  * Returns why a request is refused as a possible cross-site attack, or null. `route` can exempt the request from the
@@ -59,7 +59,7 @@ function isProtectedByToken(secret: string, { acl, config }: Context): boolean {
  * Whether a `Host` header is an IP address or a known name of this agent. The port is ignored, because tunnels and
  * proxies change it.
  */
-function isAllowedHost(host: string, { config, httpsCertificates }: Context): boolean {
+function isAllowedHost(host: string, { config, httpsCertificates, appliedPageUrl }: Context): boolean {
   const name = nameOf(host);
   if (isIPv4(name) || name === 'localhost') return true;
   if (name.startsWith('[') && name.endsWith(']')) return isIPv6(name.slice(1, -1));
@@ -70,6 +70,7 @@ function isAllowedHost(host: string, { config, httpsCertificates }: Context): bo
   return (
     name === nameOf(nodeName) ||
     name === nameOf(pageHost) ||
+    name === nameOf(URL.parse(appliedPageUrl?.() ?? '')?.hostname ?? '') ||
     dnsDomains.some((domain) => `.${name}`.endsWith(`.${domain}`)) ||
     allowedHosts.some((pattern) => matchesGlob(nameOf(pattern), name)) ||
     isInCertificate(name, httpsCertificates())

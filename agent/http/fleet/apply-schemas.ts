@@ -3,14 +3,24 @@
 import { z } from 'zod';
 import { ExpectedError } from '../../../proto/errors.ts';
 import { count, text } from '../../../proto/schema/api/fields.ts';
-import { fleetKinds } from '../../../proto/schema/constants.ts';
+import { appliedKinds } from '../../../proto/schema/constants.ts';
 import { parseUntrusted } from '../../../proto/schema/parse-untrusted.ts';
 import type { JsonOf, Operations } from '../openapi/operation.ts';
 
 const list = z.array(z.unknown()).optional();
 
 const definitions = z
-  .strictObject({ fleet_checks: list, targets: list, cron_jobs: list })
+  .strictObject({
+    fleet_checks: list,
+    targets: list,
+    cron_jobs: list,
+    notify: z
+      .unknown()
+      .optional()
+      .describe(
+        'The block `notify` of the configuration, in which `(hidden)` stands for a stored secret. The text `files` removes the applied block.',
+      ),
+  })
   .describe(
     'As a file for `rollcall apply`, without templates and defaults. The servers validate the items.',
   );
@@ -26,7 +36,7 @@ export function parseDefinitions(body: unknown): ApiDefinitions {
 
 const change = z.object({
   Action: z.enum(['add', 'change', 'remove']),
-  Kind: z.enum(fleetKinds),
+  Kind: z.enum(appliedKinds),
   Name: text,
   Before: z.unknown().describe('The stored definition, or null.'),
   After: z.unknown(),
@@ -40,6 +50,22 @@ const applied = z.object({
   Changes: z.array(change),
   Unchanged: count,
   Warnings: z.array(text).describe('Definitions that select no host, or that hosts refuse.'),
+  Rerouted: z
+    .object({
+      Count: count,
+      Problems: z
+        .array(
+          z.object({
+            Node: text,
+            ServiceName: text,
+            CheckID: text,
+            Before: z.array(text),
+            After: z.array(text),
+          }),
+        )
+        .describe('The first 100, each with the names of its receivers.'),
+    })
+    .describe('The open problems that the new `notify` routes to other receivers.'),
   Offset: count.describe('Of the event `definitions.applied`; 0 if nothing was written.'),
 });
 export type ApiApplyResult = JsonOf<typeof applied>;
@@ -47,10 +73,11 @@ export type ApiApplyResult = JsonOf<typeof applied>;
 export const operations = {
   'PUT /v1/apply': {
     summary:
-      'Stores definitions on the servers, as `rollcall apply` does. A definition describes a fleet check (a check that many hosts run), a target (a website or device without an agent) or a cron job. Either all definitions of the request are stored, or none.',
+      'Stores definitions on the servers, as `rollcall apply` does. A definition describes a fleet check (a check that many hosts run), a target (a website or device without an agent), a cron job, a receiver of notifications or another key of `notify`. Either all definitions of the request are stored, or none.',
     query: {
       'dry-run': 'Only report what would change.',
-      prune: 'Remove the stored definitions that the body does not have.',
+      prune:
+        'Remove the stored definitions that the body does not have. A body without `notify` keeps the applied `notify`.',
       by: 'Name of the author, which is recorded in the event `definitions.applied`.',
     },
     body: definitions,
@@ -58,7 +85,7 @@ export const operations = {
   },
   'GET /v1/apply': {
     summary:
-      'Returns all definitions that `rollcall apply` has stored. The definitions may contain passwords, so reading them requires a write permission.',
+      'Returns all definitions that `rollcall apply` has stored. The secrets in `notify` are hidden. Checks may contain passwords, so reading them requires a write permission.',
     answer: definitions,
   },
 } satisfies Operations;

@@ -39,13 +39,36 @@ async function apply(request: ApiRequest, { rpc }: RouteContext): Promise<ApiRes
     (body[kind] ?? []).map((definition) => ({ kind, source: JSON.stringify(definition) })),
   );
   const [prune, dryRun] = [request.flag('prune'), request.flag('dry-run')];
-  if (prune && fleetKinds.every((kind) => body[kind] === undefined)) {
+  const hasNoList = fleetKinds.every((kind) => body[kind] === undefined);
+  if (prune && hasNoList && body.notify === undefined) {
     const text = 'prune without any list would remove everything: if that is intended, write `targets: []`';
     throw new ExpectedError('BAD_REQUEST', text);
   }
-  const params = { definitions, prune, dryRun, by: request.get('by') };
-  const { changes, unchanged, warnings, offset } = await rpc.call('fleet.put', params, { timeoutMs });
-  return json({ Changes: changes.map(changeJson), Unchanged: unchanged, Warnings: warnings, Offset: offset });
+  const params = {
+    definitions,
+    ...(body.notify !== undefined && { notify: JSON.stringify(body.notify) }),
+    ...(hasNoList && { isOnlyNotify: true }),
+    prune,
+    dryRun,
+    by: request.get('by'),
+  };
+  const { changes, unchanged, warnings, rerouted, offset } = await rpc.call('fleet.put', params, {
+    timeoutMs,
+  });
+  const Problems = rerouted.problems.map(({ node, service, check, before, after }) => ({
+    Node: node,
+    ServiceName: service,
+    CheckID: check,
+    Before: before,
+    After: after,
+  }));
+  return json({
+    Changes: changes.map(changeJson),
+    Unchanged: unchanged,
+    Warnings: warnings,
+    Rerouted: { Count: rerouted.count, Problems },
+    Offset: offset,
+  });
 }
 
 function changeJson({ kind, name, before, after, hosts }: FleetChange): ApiApplyResult['Changes'][number] {
@@ -60,8 +83,11 @@ function changeJson({ kind, name, before, after, hosts }: FleetChange): ApiApply
 }
 
 async function list(_request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse<ApiDefinitions>> {
-  const { definitions } = await rpc.call('fleet.list', {});
+  const { definitions, notify } = await rpc.call('fleet.list', {});
   const ofKind = (wanted: string) =>
     definitions.filter(({ kind }) => kind === wanted).map(({ source }) => JSON.parse(source));
-  return json(Object.fromEntries(fleetKinds.map((kind) => [kind, ofKind(kind)])));
+  return json({
+    ...Object.fromEntries(fleetKinds.map((kind) => [kind, ofKind(kind)])),
+    ...(notify !== '' && { notify: JSON.parse(notify) }),
+  });
 }

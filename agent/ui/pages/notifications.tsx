@@ -45,7 +45,7 @@ function Sent({ status, reload }: { status: NotifyStatus; reload: () => void }) 
   if (!Configured) {
     return (
       <p>
-        No notifications are sent: the configuration of the leader has no <code>notify</code>.
+        No notifications are sent: there are no receivers. Add them with <code>rollcall apply</code>.
       </p>
     );
   }

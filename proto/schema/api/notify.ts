@@ -29,12 +29,28 @@ export type ApiReceiver = JsonOf<typeof receiver>;
 
 const notifyStatus = z.object({
   Configured: z.boolean(),
-  Warnings: z.array(text).describe('One for each server whose `notify` differs from that of the others.'),
+  Applied: z
+    .boolean()
+    .describe('Whether the rules come from `rollcall apply`, and not from the files of the leader.'),
+  Warnings: z
+    .array(text)
+    .describe(
+      'One for each server whose `notify` differs from that of the others, whose files are ignored, or that cannot use an applied receiver.',
+    ),
   Lag: count.describe('Number of events that were not looked at yet.'),
   Receivers: z.array(receiver),
   Recent: z.array(notification),
 });
 export type NotifyStatus = JsonOf<typeof notifyStatus>;
+
+export const sampleResult = z.object({
+  Receiver: text,
+  Type: text,
+  Title: text,
+  Delivered: z.boolean(),
+  Answer: text,
+});
+export type SampleResult = JsonOf<typeof sampleResult>;
 
 const retried = z.object({ Count: count });
 export type Retried = JsonOf<typeof retried>;

@@ -14,8 +14,8 @@ import { isRecord } from '../../type-guards.ts';
  */
 export const keyLevels: Record<string, number> = {};
 
-/** Returns the level that a decoded check, target or cron job needs for its own keys. */
-export function levelOfKeys(subject: 'check' | 'targets' | 'cron_jobs', decoded: unknown): number {
+/** Returns the level that a decoded check, target, cron job or `notify` block needs for its own keys. */
+export function levelOfKeys(subject: 'check' | 'targets' | 'cron_jobs' | 'notify', decoded: unknown): number {
   let needed = 1;
   for (const [entry, level] of Object.entries(keyLevels)) {
     const [path = '', value] = entry.split('=');

@@ -4,7 +4,7 @@
  */
 import { z } from 'zod';
 import { fleetOperations } from '../api/fleet.ts';
-import { checkStatuses, fleetKinds, reportedLengthMax } from '../constants.ts';
+import { type appliedKinds, checkStatuses, fleetKinds, reportedLengthMax } from '../constants.ts';
 import type { FleetCheckDefinition, FleetKind } from '../definitions/fleet.ts';
 import { call, type Nothing, noParams, stream } from './wire.ts';
 
@@ -65,8 +65,20 @@ export interface AgentWork {
   readonly targets: readonly AssignedTarget[];
 }
 
+/** The open problems whose receivers an `apply` changes: their number, and the first 100. */
+export interface Rerouted {
+  readonly count: number;
+  readonly problems: ReadonlyArray<{
+    readonly node: string;
+    readonly service: string;
+    readonly check: string;
+    readonly before: readonly string[];
+    readonly after: readonly string[];
+  }>;
+}
+
 export interface FleetChange {
-  readonly kind: FleetKind;
+  readonly kind: (typeof appliedKinds)[number];
   readonly name: string;
   /**
    * The JSON of the definition before and after the change. `before` is null for an added definition, and `after` for a
@@ -97,6 +109,10 @@ export const fleetRpc = {
   'fleet.put': call(
     z.object({
       definitions: z.array(fleetSource),
+      /** The JSON of `notify`, if the files have that key. */
+      notify: z.string().optional(),
+      /** Set if the files have no list of definitions, not even an empty list. `prune` then affects only `notify`. */
+      isOnlyNotify: z.boolean().optional(),
       prune: z.boolean(),
       dryRun: z.boolean(),
       by: z.string().max(256),
@@ -105,10 +121,11 @@ export const fleetRpc = {
     changes: readonly FleetChange[];
     unchanged: number;
     warnings: readonly string[];
+    rerouted: Rerouted;
     offset: number;
   }>(),
-  /** Returns all stored definitions, sorted by name. */
-  'fleet.list': call(noParams).returns<{ definitions: readonly FleetSource[] }>(),
+  /** Returns all stored definitions, sorted by name. `notify` is JSON without secrets, or '' if none is applied. */
+  'fleet.list': call(noParams).returns<{ definitions: readonly FleetSource[]; notify: string }>(),
   /**
    * Tells an agent when to call `fleet.work` again. The stream sends an index immediately, and another whenever the
    * checks and targets assigned to this agent may have changed.

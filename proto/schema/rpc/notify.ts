@@ -1,7 +1,8 @@
 /** Notifications: what was delivered, what waits, and what failed. */
 
 import { z } from 'zod';
-import { notifyOperations } from '../api/notify.ts';
+import { notifyOperations, type SampleResult } from '../api/notify.ts';
+import { appliedNotifyMax } from '../notify/applied.ts';
 import { call } from './wire.ts';
 
 /** The state of the leader's deliveries to one receiver. */
@@ -71,8 +72,30 @@ export type DeliveryResult =
   /** The receiver rejected the notification, and another attempt would fail too. */
   | { readonly kind: 'rejected'; readonly reason: string };
 
+/** What one server says about the `notify` block of `rollcall apply`. */
+export interface NotifyFindings {
+  /** What the server cannot use, such as `the receiver ops`, and why. */
+  readonly refused: ReadonlyArray<readonly [name: string, reason: string]>;
+  /** The server's configuration files whose rules the block overrides. */
+  readonly files: readonly string[];
+  readonly hasOwnReceivers: boolean;
+}
+
 export const notifyRpc = {
   ...notifyOperations,
+  /** Asks a server whether it could use this JSON of a `notify` block. */
+  'notify.examine': call(
+    z.object({ source: z.string().max(appliedNotifyMax.length) }),
+  ).returns<NotifyFindings>(),
+  /** Makes the leader send a sample. Rejects with NOT_FOUND for an unknown receiver. */
+  'notify.test': call(
+    z.object({
+      receiver: z.string().max(256),
+      severity: z.enum(['critical', 'warning', 'info']),
+      resolve: z.boolean(),
+      by: z.string().max(256),
+    }),
+  ).returns<{ results: readonly SampleResult[] }>(),
   /**
    * Asks a follower to make one delivery attempt for the leader. The follower does not start the attempt if its
    * monotonic clock is past `startByMs`. The notification is not validated, because only the leader may send it.

@@ -4,6 +4,7 @@
  */
 import { z } from 'zod';
 import type { DiskSpace } from '../../host.ts';
+import type { NotifyFindings } from './notify.ts';
 import { call, noParams } from './wire.ts';
 
 /**
@@ -32,6 +33,8 @@ export interface ProbeAnswer {
   /** Free and total space on the server's disk, or null if unknown. */
   readonly space: DiskSpace | null;
   readonly notify: NotifyDigests;
+  /** Null if no `notify` is applied, or if this server has not examined it yet. */
+  readonly appliedNotify: NotifyFindings | null;
   /** How much of each per-server limit is in use, or null if unknown. */
   readonly usages: ServerUsages | null;
   /** Monotonic clock of this server. */

@@ -9,6 +9,7 @@ import { boundedCheckId, boundedName, boundedTexts, shortenedText } from '../../
 import { builtInChecks, builtInRow, isReservedCheckId } from '../../../proto/schema/built-in-checks.ts';
 import { ownCheck } from '../../../proto/schema/catalog.ts';
 import { fleetKinds } from '../../../proto/schema/constants.ts';
+import { appliedNotifyMax } from '../../../proto/schema/notify/applied.ts';
 import { withKeys } from '../../../proto/with-keys.ts';
 import { registerNode } from '../catalog/catalog-register.ts';
 import { checkInput, type EventMeta, putCheck, removeCheck } from '../catalog/checks.ts';
@@ -66,6 +67,8 @@ export const definitionsBody = z.object({
   datacenter: boundedName,
   put: commandList(putDefinition),
   remove: commandList(named),
+  /** The new value of `appliedNotify`, if it changes. */
+  notify: z.string().max(appliedNotifyMax.length).exactOptional(),
   event: z.object({ Output: shortenedText, Evidence: eventEvidence }),
 });
 export type Definitions = z.infer<typeof definitionsBody>;
@@ -112,6 +115,7 @@ export function applyDefinitions(
     const run = state.cronRuns.get(name) ?? newCronRun(name, schedule.secret, wallMs);
     setCronRun(state, name, rescheduled(run, wallMs));
   }
+  state.appliedNotify = body.notify ?? state.appliedNotify;
   state.fleetRevision = index;
   if ([...body.put, ...body.remove].some(({ kind }) => kind === 'fleet_checks'))
     dropRemovedFleetChecks(change);

@@ -32,6 +32,11 @@ export function restoreFleet(change: Change<FleetState>, saved: CoreState & Flee
       putNode(change, { kind, name, node: { address, meta: meta ?? {}, checks } }, datacenter);
     }
   }
+  // A snapshot from before `notify` was first applied must not end all notifications.
+  if (saved.appliedNotify !== '') {
+    state.appliedNotify = saved.appliedNotify;
+    state.fleetRevision = index;
+  }
   dropRemovedFleetChecks(change);
   for (const target of [...state.targetAgents.keys()]) {
     if (!state.fleet.targets.has(target)) setAgents(state, target, []);

@@ -104,7 +104,9 @@ export type CronRun = Readonly<z.infer<typeof cronRun>>;
 export interface FleetState {
   /** The stored definitions, by kind and then by name. */
   readonly fleet: Record<FleetKind, Map<string, FleetRow>>;
-  /** Raft index of the last change of `fleet`; 0 if there was none. */
+  /** The JSON of the applied `notify` block, or ''. It has secrets, and must never be shown. */
+  appliedNotify: string;
+  /** Raft index of the last change of `fleet` or `appliedNotify`; 0 if there was none. */
   fleetRevision: number;
   /**
    * For each target (a host or URL without an agent), the names of the agents that check it. `agentTargets` is the

@@ -2,6 +2,8 @@
 
 import { z } from 'zod';
 import { fleetKinds } from '../../../proto/schema/constants.ts';
+import { findAppliedError } from '../../../proto/schema/notify/applied.ts';
+import { tryParseJson } from '../../../proto/text/try-parse-json.ts';
 import { count, defineTable } from '../table.ts';
 import {
   applyDefinitions,
@@ -28,6 +30,7 @@ export const fleetTable = defineTable({
   name: 'applied',
   empty: (): FleetState => ({
     fleet: { fleet_checks: new Map(), targets: new Map(), cron_jobs: new Map() },
+    appliedNotify: '',
     fleetRevision: 0,
     targetAgents: new Map(),
     agentTargets: new Map(),
@@ -39,6 +42,13 @@ export const fleetTable = defineTable({
       schema: fleetRow,
       save: ({ fleet }) => fleetKinds.flatMap((kind) => [...fleet[kind].values()]),
       load: ({ fleet }, row) => fleet[row.kind].set(row.name, row),
+    },
+    appliedNotify: {
+      schema: z.string().refine((source) => findAppliedError(tryParseJson(source)) === null),
+      save: ({ appliedNotify }) => (appliedNotify === '' ? [] : [appliedNotify]),
+      load(state, source) {
+        state.appliedNotify = source;
+      },
     },
     appliedIndex: {
       schema: count,

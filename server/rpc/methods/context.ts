@@ -14,7 +14,7 @@ import type { Authority } from '../../enrollment/authority.ts';
 import type { GossipView } from '../../gossip-view.ts';
 import type { AgentConnection } from '../../host.ts';
 import type { LeaderTasks } from '../../leader-tasks.ts';
-import type { NotifyPorts } from '../../notify/notify-task.ts';
+import type { NotifyRules } from '../../notify/rules.ts';
 import type { ServerMonitor } from '../../self-monitoring/server-monitor.ts';
 
 export interface MethodContext {
@@ -33,7 +33,7 @@ export interface MethodContext {
   receive(messages: readonly RaftMessage[]): void;
   leaderTasks(): LeaderTasks | null;
   monitor(): ServerMonitor | null;
-  readonly notify: NotifyPorts;
+  readonly notify: NotifyRules;
   /** All other servers, the leader first. */
   otherServers(): readonly ServerId[];
   rpc(server: ServerId): Rpc;

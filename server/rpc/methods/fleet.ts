@@ -11,12 +11,14 @@ import { runSliced } from '../../../proto/slices/scheduler.ts';
 import { workIndex, workOf } from '../../fleet/agent-work.ts';
 import { cronJobStatus, pingCommand } from '../../fleet/cron-jobs.ts';
 import { effectsOf } from '../../fleet/effects.ts';
+import { exportedNotify } from '../../fleet/notify-secrets.ts';
 import { commandOf, planApply } from '../../fleet/plan.ts';
 import { cronCheckId, workTopics } from '../../fsm/fleet/state.ts';
 import { sortedEntries } from '../../fsm/table.ts';
 import { costOf } from '../../leader/rate-limits.ts';
 import { requireOwnNode } from '../caller.ts';
 import { defineMethods, leaderRead, type MethodRequest } from '../method.ts';
+import { prepareNotify } from './apply-notify.ts';
 import { leaderTasksOf, untilStopped } from './context.ts';
 import { proposeUnlessRefused } from './propose-unless-refused.ts';
 
@@ -31,13 +33,24 @@ export const fleetMethods = defineMethods(fleetRpc, {
     // Repeating the call is harmless, because the second attempt finds no differences.
     idempotency: 'idempotent',
     readBarrier: 'default',
-    handle: async ({ definitions, prune, dryRun, by }, { context, consensus, caller }) => {
+    handle: async (params, request) => {
+      const { definitions, prune, dryRun, by } = params;
+      const { context, consensus, caller } = request;
       const { fsm, raftNode } = consensus;
-      const plan = await runSliced(context.clock, planApply(fsm.state, definitions, prune));
+      const plan = await runSliced(
+        context.clock,
+        planApply(fsm.state, definitions, prune && !params.isOnlyNotify),
+      );
       const { changes, warnings } = await runSliced(context.clock, effectsOf(fsm.state, plan));
-      const answer = { changes, warnings, unchanged: plan.given.length - plan.changed.length };
-      if (dryRun || changes.length === 0) return { ...answer, offset: 0 };
-      const command = commandOf(plan, { by, token: caller.access().accessorId }, context.datacenter);
+      const notify = await prepareNotify(params, plan, request);
+      const answer = {
+        changes: [...changes, ...notify.changes],
+        warnings: [...warnings, ...notify.warnings],
+        unchanged: plan.given.length - plan.changed.length + notify.unchanged,
+        rerouted: notify.rerouted,
+      };
+      if (dryRun || answer.changes.length === 0) return { ...answer, offset: 0 };
+      const command = commandOf(plan, { by, token: caller.access().accessorId }, context.datacenter, notify);
       const { event } = await raftNode.propose({ kind: 'fleet.put', v: 1, ...command });
       return { ...answer, offset: event };
     },
@@ -48,7 +61,11 @@ export const fleetMethods = defineMethods(fleetRpc, {
     ...leaderRead,
     handle: (_, { consensus }) => {
       const rows = fleetKinds.flatMap((kind) => sortedEntries(consensus.fsm.state.fleet[kind]));
-      return { definitions: rows.map(([, { kind, source }]) => ({ kind, source })) };
+      const { appliedNotify } = consensus.fsm.state;
+      return {
+        definitions: rows.map(([, { kind, source }]) => ({ kind, source })),
+        notify: appliedNotify && JSON.stringify(exportedNotify(JSON.parse(appliedNotify))),
+      };
     },
   },
   'fleet.indexes': {

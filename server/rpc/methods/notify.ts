@@ -4,17 +4,68 @@ import { ExpectedError } from '../../../proto/errors.ts';
 import type { ApiNotification, ApiReceiver } from '../../../proto/schema/api/notify.ts';
 import { type NotificationResult, notifyRpc, type ReceiverStatus } from '../../../proto/schema/rpc/notify.ts';
 import { isoTime } from '../../../proto/text/iso-time.ts';
+import { makeUuid } from '../../../proto/text/uuid.ts';
 import { countEvents } from '../../fsm/offset-gaps.ts';
 import { recordsOf } from '../../fsm/tables/notify.ts';
 import { openWarnings } from '../../fsm/tables/server-warnings.ts';
 import { explain, knownSubject } from '../../notify/explain.ts';
 import type { FailedNotice, RecentNotification } from '../../notify/records.ts';
+import { parseApplied } from '../../notify/rules.ts';
+import { receiverHint, sendSample } from '../../notify/sample.ts';
 import { relay } from '../../notify/senders/relay.ts';
 import { defineMethods } from '../method.ts';
 import { leaderTasksOf } from './context.ts';
 
+const sampleMsMax = 20_000;
+
 export const notifyMethods = defineMethods(notifyRpc, {
   'notify.relay': { access: 'servers', runsOn: 'any', idempotency: 'notIdempotent', handle: relay },
+  'notify.examine': {
+    access: 'servers',
+    runsOn: 'any',
+    idempotency: 'read',
+    handle: ({ source }, { context }) => context.notify.examine(parseApplied(source)),
+  },
+  'notify.test': {
+    access: 'operator:write',
+    runsOn: 'leader',
+    idempotency: 'notIdempotent',
+    handle: async (
+      { receiver: name, by, ...options },
+      { context: { notify, clock, random, name: node } },
+    ) => {
+      const { receivers = [], templates = {}, pageUrl = '' } = notify.config() ?? {};
+      const config = receivers.find((each) => each.name === name);
+      if (config === undefined)
+        throw new ExpectedError(
+          'NOT_FOUND',
+          `the servers have no receiver "${name}": ${receiverHint(name, receivers)}`,
+        );
+      const ended = new AbortController();
+      const timer = clock.after(sampleMsMax, () => ended.abort());
+      const sample = {
+        ...options,
+        by: by || 'An API client',
+        node,
+        id: makeUuid(random),
+        templates,
+        pageUrl,
+      };
+      try {
+        return {
+          results: await sendSample(
+            await notify.makeReceiver(config),
+            config.type,
+            sample,
+            clock,
+            ended.signal,
+          ),
+        };
+      } finally {
+        timer.cancel();
+      }
+    },
+  },
   'GET /v1/notify/status': {
     runsOn: 'leader',
     idempotency: 'read',
@@ -24,6 +75,7 @@ export const notifyMethods = defineMethods(notifyRpc, {
       const running = leaderTasksOf(context).notify.core;
       return {
         Configured: (context.notify.config()?.receivers.length ?? 0) > 0,
+        Applied: context.notify.isApplied,
         Warnings: openWarnings(consensus.fsm.state)
           .filter(({ kind }) => kind === 'config')
           .map(({ output }) => output),

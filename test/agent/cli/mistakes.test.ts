@@ -141,7 +141,7 @@ test.each([
     '{receiver: ops, match: {kind: node, severity: critical}}',
   ],
   [routes('{receiver: ops, match: {kind: node}}'), 0, 'no route matches a critical check'],
-  [`notify: {${receivers}}`, 0, 'put it on every server'],
+  [`notify: {${receivers}}`, 0, 'store it with `rollcall apply`'],
   [routes('{receiver: ops, repeat: 1d}'), 0, 'no errors, no warnings'],
   ['reconnect_timeout: 3d', 0, 'no errors, no warnings'],
   [

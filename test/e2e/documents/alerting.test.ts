@@ -106,13 +106,13 @@ describeWithPeers('guides to notifications, events and uptime', ['curl'], () => 
     const receivers = ['shop-chat', 'pagerduty'].map(
       (name) => `{name: ${name}, type: webhook, url: "${outsideUrl}/${name}"}`,
     );
-    server.save('etc/receivers.yaml', `notify: {receivers: [${receivers.join(', ')}]}`);
+    server.save('receivers.yaml', `notify: {receivers: [${receivers.join(', ')}]}`);
+    await server.run('sudo rollcall apply receivers.yaml');
     await client.follow(guide, '1. Label the checks');
     await server.follow(guide, '2. Write the routes');
     await server.follow(guide, 'Check that it works');
   });
 
-  // This test is the last, because the first heartbeat comes up to a minute after the reload.
   test('the leader sends the heartbeat', async () => {
     await expectRequest(/^\/heartbeat\/XXXX /);
   });

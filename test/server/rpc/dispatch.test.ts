@@ -188,6 +188,8 @@ const table: { [M in RpcMethod]: [allowed: Who[], params: ParamsOf<M>] } = {
   'server.promote': [operators, { id: 'x', address: '' }],
   'server.probe': [servers, { padding: new Uint8Array(1), period: '' }],
   'server.progress': [servers, {}],
+  'notify.examine': [servers, { source: '{}' }],
+  'notify.test': [operators, { receiver: 'ops', severity: 'info', resolve: false, by: '' }],
   'notify.relay': [servers, { notification: { receiver: 'ops' }, startByMs: 0 }],
   'upgrade.finalize': [operators, {}],
   'bootstrap.refuse': [servers, { version: '9.0.0' }],

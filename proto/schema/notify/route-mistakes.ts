@@ -3,10 +3,10 @@
  * route's author expects notifications that would never come.
  */
 import { isDeepStrictEqual } from 'node:util';
-import { builtInChecks } from '../../../proto/schema/built-in-checks.ts';
-import type { NotifySettings, RouteConfig, RouteMatch } from '../../../proto/schema/notify/settings.ts';
-import { matchesGlob, matchesPatterns, splitPatterns } from '../../../proto/text/glob.ts';
-import type { Path } from '../sources/source-tree.ts';
+import { matchesGlob, matchesPatterns, splitPatterns } from '../../text/glob.ts';
+import type { Path } from '../../text/key-path.ts';
+import { builtInChecks } from '../built-in-checks.ts';
+import type { NotifySettings, RouteConfig, RouteMatch } from './settings.ts';
 
 /** An error in a route. Its path is relative to the route. */
 type RouteError = readonly [path: Path, message: string];
@@ -59,6 +59,20 @@ export function findUnroutedKinds(routes: readonly RouteConfig[]): Array<'node' 
     (match.severity?.includes('critical') ?? true) &&
     kindError(kind, match) === null;
   return (['node', 'check'] as const).filter((kind) => !routes.some((route) => canMatch(kind, route)));
+}
+
+/** Returns the names in the routes that the catalog should have. */
+export function namesInRoutes(routes: readonly RouteConfig[]) {
+  return routes.flatMap(({ match }) =>
+    (['node', 'service', 'check'] as const).flatMap((kind) =>
+      (match[kind] ?? [])
+        .map((pattern) => pattern.replace(/^!/, ''))
+        // A wildcard may be meant for later names. Some checks exist only during their problem: the built-in ones, which
+        // begin with `_`, and those of single items, such as `disks:/var`.
+        .filter((name) => !/^_|[*?:]/.test(name))
+        .map((name) => [kind, name] as const),
+    ),
+  );
 }
 
 function patternsError(field: string, patterns: readonly string[]): string | null {

@@ -1,0 +1,43 @@
+/** Decides whether this server uses a receiver or the heartbeat from `rollcall apply`, by the same policy as for applied checks. */
+
+import { isIP } from 'node:net';
+import { endpointOf } from '../../checks/host/network/http-connect.ts';
+import { type FleetPolicy, refusalOf } from '../../proto/schema/fleet-rights.ts';
+import { destinationRights, type NotifyDestination } from '../../proto/schema/notify/applied.ts';
+import { receiverConfig } from '../../proto/schema/notify/receivers.ts';
+import { notifySchema } from '../../proto/schema/notify/settings.ts';
+import { secretsOf, type Destination as WithUrls } from '../../proto/text/secrets.ts';
+import type { Admitted } from '../../server/notify/rules.ts';
+import { rightsFor } from '../fleet/address-rules.ts';
+import { resolveOnThisHost } from '../fleet/resolve-check.ts';
+
+/** Returns why this server refuses a receiver with these needs, or null. A server that runs no applied checks must still notify. */
+export const receiverRefusal: typeof refusalOf = (policy, needed) =>
+  needed.length === 0 ? null : refusalOf(policy, needed, 'it');
+
+/** Resolves the references in a receiver or in the heartbeat, if `policy` allows all that it needs. */
+export async function admitDestination<Destination extends NotifyDestination>(
+  given: Destination,
+  policy: FleetPolicy,
+  apiPorts: ReadonlySet<number>,
+): Promise<Admitted<Destination>> {
+  const reason = receiverRefusal(policy, destinationRights(given));
+  if (reason !== null) return { reason };
+  const filled = await resolveOnThisHost(given);
+  if ('reason' in filled) return filled;
+  const schema = 'name' in given ? receiverConfig : notifySchema.shape.heartbeat;
+  const issue = schema.safeParse(filled.value).error?.issues[0];
+  // Leave out the message of the schema, which may quote a part of a secret.
+  if (issue !== undefined)
+    return { reason: `its ${issue.path.join('.')} is not valid with the values of this server` };
+  const resolved = filled.value as Destination;
+  // Every connection is checked too. Checking the IP addresses in the URLs now lets `rollcall apply` warn at once.
+  const { url, urls = url === undefined ? [] : [url] }: WithUrls = resolved;
+  const needed = urls.flatMap((text) => {
+    const { host, port } = endpointOf(new URL(text));
+    return isIP(host) === 0 ? [] : rightsFor(host, port, apiPorts);
+  });
+  const ofAddress = receiverRefusal(policy, [...new Set(needed)]);
+  if (ofAddress !== null) return { reason: ofAddress };
+  return { resolved, secrets: [...filled.secrets, ...secretsOf(resolved)] };
+}

@@ -1,0 +1,72 @@
+/** Validates the rules that involve several keys of `notify`, for the files of a server and for `rollcall apply`. */
+import type { Path } from '../../text/key-path.ts';
+import { suggest } from '../../text/suggest.ts';
+import { findNeverMatching, findUnroutedKinds, findUnusedKeys } from './route-mistakes.ts';
+import { type NotifyConfig, type NotifySettings, notifyConfigOf } from './settings.ts';
+
+/** Calls `report` for each mistake. `complete` is false if other files may define more receivers. */
+export function reportNotifyMistakes(
+  settings: NotifySettings,
+  { complete, datacenter }: { complete: boolean; datacenter: string },
+  report: Report,
+): void {
+  const { receivers = [], routes = [] } = settings;
+  const names = receivers.map(({ name }) => name);
+  for (const [index, name] of names.entries()) {
+    if (names.indexOf(name) === index) continue;
+    report('error', ['receivers', index, 'name'], `"${name}" is the name of another receiver too`);
+  }
+  const checkNames = (path: Path, given: string | readonly string[] = []) => {
+    const unknown = [given].flat().find((name) => !names.includes(name));
+    if (unknown === undefined) return;
+    const message = `there is no receiver "${unknown}"${complete ? '' : ' in these files'}`;
+    report(complete ? 'error' : 'warning', path, message, suggest(unknown, names));
+  };
+  checkNames(['on_quorum_loss'], settings.on_quorum_loss);
+  for (const [index, route] of routes.entries()) {
+    checkNames(['routes', index, 'receiver'], route.receiver);
+    checkNames(['routes', index, 'escalate_to'], route.escalate_to);
+    for (const [path, message] of findUnusedKeys(route)) report('error', ['routes', index, ...path], message);
+  }
+  for (const key of ['templates', 'outage'] as const) {
+    if (complete && receivers.length === 0 && settings[key] !== undefined)
+      report('error', [key], 'has no effect without receivers');
+  }
+  // Warn about receivers that no route uses. Ignore the default value of `on_quorum_loss` for this: if a receiver is
+  // used only through that default, the operator probably forgot it in the routes.
+  if (routes.length > 0) checkRoutes(notifyConfigOf({ on_quorum_loss: [], ...settings }), datacenter, report);
+}
+
+type Report = (level: 'error' | 'warning', path: Path, message: string, suggestion?: string) => void;
+
+function checkRoutes(
+  { routes, receivers, onQuorumLoss }: NotifyConfig,
+  datacenter: string,
+  report: Report,
+): void {
+  for (const [index, route] of routes.entries()) {
+    for (const [path, reason] of findNeverMatching(route, routes.slice(0, index), datacenter))
+      report('error', ['routes', index, ...path], `can never match: ${reason}`);
+  }
+  for (const kind of findUnroutedKinds(routes)) {
+    const what = kind === 'node' ? 'a host that fails' : 'a critical check';
+    const route = `{receiver: ${routes[0]!.receivers[0]}, match: {kind: ${kind}, severity: critical}}`;
+    report(
+      'warning',
+      ['routes'],
+      `no route matches ${what}, so nobody would be told: add a route such as ${route}`,
+    );
+  }
+  const used = [
+    ...routes.flatMap((each) => [...each.receivers, ...(each.escalation?.receivers ?? [])]),
+    ...onQuorumLoss,
+  ];
+  for (const [index, { name }] of receivers.entries()) {
+    if (!used.includes(name))
+      report(
+        'warning',
+        ['receivers', index],
+        `no route names "${name}": it gets no notifications about nodes and checks until you add a route such as {receiver: ${name}}`,
+      );
+  }
+}

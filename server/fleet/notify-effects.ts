@@ -1,0 +1,121 @@
+/** Tells the person who applies `notify` which open problems get other receivers, and what will not work as written. */
+import { ExpectedError } from '../../proto/errors.ts';
+import { destinationName } from '../../proto/schema/notify/applied.ts';
+import { namesInRoutes } from '../../proto/schema/notify/route-mistakes.ts';
+import type { NotifyConfig, NotifySettings, RouteConfig } from '../../proto/schema/notify/settings.ts';
+import type { Rerouted } from '../../proto/schema/rpc/fleet.ts';
+import type { NotifyFindings } from '../../proto/schema/rpc/notify.ts';
+import type { Problem } from '../../proto/schema/rpc/problems.ts';
+import type { Work } from '../../proto/slices/scheduler.ts';
+import { joinNames } from '../../proto/text/join-names.ts';
+import { spellingAdvice } from '../../proto/text/suggest.ts';
+import type { State } from '../fsm/state.ts';
+import { instanceSubjects } from '../notify/instance-subjects.ts';
+import { recipientsOf, serviceRecipientsOf } from '../notify/routing.ts';
+import { findingTexts } from '../notify/rules.ts';
+import type { Plan } from './plan.ts';
+
+const listedMax = 100;
+
+/** Compares the receivers of the open problems under two sets of routes, including escalations and all hours. */
+export function* findRerouted(
+  state: Readonly<State>,
+  open: readonly Problem[],
+  routes: Record<'before' | 'after', readonly RouteConfig[]>,
+): Work<Rerouted> {
+  const problems: Array<Rerouted['problems'][number]> = [];
+  for (const problem of open) {
+    const { kind, node, serviceName: service, check, severity } = problem;
+    // Routes do not apply to the warnings about the servers.
+    if (kind === 'server') continue;
+    const receiversBy = (list: readonly RouteConfig[]) => {
+      const recipients =
+        kind === 'service'
+          ? serviceRecipientsOf(list, problem, instanceSubjects(state, problem))
+          : recipientsOf(list, problem, severity);
+      return [...new Set(recipients.map(({ receiver }) => receiver))].sort();
+    };
+    const [before, after] = [receiversBy(routes.before), receiversBy(routes.after)];
+    if (before.join() !== after.join()) problems.push({ node, service, check, before, after });
+    yield;
+  }
+  // List first the problems that lose all receivers, because the list is cut off.
+  problems.sort((a, b) => Number(a.after.length > 0) - Number(b.after.length > 0));
+  return { count: problems.length, problems: problems.slice(0, listedMax) };
+}
+
+/** Warns about the names in routes that neither the catalog nor the definitions of this `apply` have. */
+export function* findUnknownRouteNames(
+  { catalog, absentNodes }: Readonly<State>,
+  { given }: Plan,
+  routes: readonly RouteConfig[],
+): Work<string[]> {
+  const used = namesInRoutes(routes);
+  if (used.length === 0) return [];
+  const known = { node: new Set(absentNodes.keys()), service: new Set<string>(), check: new Set<string>() };
+  for (const { kind, definition } of given) {
+    const checks = kind === 'fleet_checks' ? [definition] : kind === 'targets' ? definition.checks : [];
+    for (const { definition: check } of checks) known.check.add(check.id).add(check.name);
+    if (kind !== 'fleet_checks') known.node.add(definition.name);
+  }
+  for (const node of [...catalog.names()]) {
+    known.node.add(node);
+    for (const { id, name } of catalog.servicesOf(node)) known.service.add(id).add(name);
+    for (const { id, name } of catalog.checksOf(node)) known.check.add(id).add(name);
+    yield;
+  }
+  const warnings = new Set<string>();
+  for (const [kind, name] of used.filter(([kind, name]) => !known[kind].has(name)).slice(0, listedMax)) {
+    warnings.add(`notify.routes: there is no ${kind} "${name}": ${spellingAdvice(name, known[kind])}`);
+    yield;
+  }
+  return [...warnings];
+}
+
+/**
+ * Returns the warnings that follow from the servers' answers, which are null for a server that has not answered. `current` has the
+ * rules in use. Throws BAD_REQUEST if `block` would end all notifications without saying so.
+ */
+export function serverWarningsOf(
+  block: NotifySettings | null,
+  current: NotifyConfig | null,
+  servers: ReadonlyArray<readonly [name: string, findings: NotifyFindings | null]>,
+): string[] {
+  const serversByText = new Map<string, string[]>();
+  for (const [name, findings] of servers) {
+    for (const text of textsOf(block, findings))
+      serversByText.set(text, [...(serversByText.get(text) ?? []), name]);
+  }
+  const warnings = [...serversByText].map(([text, names]) => `on ${joinNames(names.sort())}, ${text}`);
+  if (block === null) return warnings;
+  const { receivers = [] } = block;
+  const answers = servers.flatMap(([, findings]) => findings ?? []);
+  const isUsable = (name: string) => answers.some(({ refused }) => !refused.some(([each]) => each === name));
+  if (!receivers.map(destinationName).some(isUsable)) {
+    const reason =
+      receivers.length === 0
+        ? 'the applied rules have no receivers, and the servers then ignore the receivers in their files'
+        : 'no server can use any of the receivers';
+    if (current?.receivers.length && block.receivers?.length !== 0) {
+      const advice = answers[0]?.refused[0]?.[1] ?? 'apply the receivers too';
+      throw new ExpectedError(
+        'BAD_REQUEST',
+        `notify: nobody would be notified any more, because ${reason}: ${advice}`,
+      );
+    }
+    warnings.push(`nobody is notified, because ${reason}`);
+  }
+  if (block.routes?.length === 0)
+    warnings.push('notify.routes: is empty, so no failure of a host or check is notified');
+  if (current?.heartbeat && block.heartbeat === undefined)
+    warnings.push('the heartbeat stops, because the applied rules have no notify.heartbeat');
+  return warnings;
+}
+
+function textsOf(block: NotifySettings | null, findings: NotifyFindings | null): string[] {
+  if (findings === null) return ['the rules could not be checked, because the server does not answer'];
+  if (block !== null) return findingTexts(findings);
+  return findings.hasOwnReceivers
+    ? []
+    : ['the files have no receivers, so nobody is notified while that server leads'];
+}

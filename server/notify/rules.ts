@@ -1,0 +1,261 @@
+/**
+ * Decides which notification rules a server uses: those of `rollcall apply` if there are any, and otherwise those in its files.
+ *
+ * The server keeps a copy of the applied rules next to its Raft log. After a restart it does not replay the log until it reaches
+ * other servers, and it must be able to report that it reaches none.
+ */
+import { z } from 'zod';
+import { messageOf } from '../../proto/errors.ts';
+import type { Clock, Disk } from '../../proto/host.ts';
+import type { Logger } from '../../proto/logger.ts';
+import { Notifier } from '../../proto/notifier.ts';
+import {
+  destinationName,
+  destinationsOf,
+  findAppliedError,
+  type NotifyDestination,
+} from '../../proto/schema/notify/applied.ts';
+import {
+  type NotifyConfig,
+  type NotifySettings,
+  notifyConfigOf,
+  type ReceiverConfig,
+} from '../../proto/schema/notify/settings.ts';
+import type { NotifyFindings } from '../../proto/schema/rpc/notify.ts';
+import { sharePending } from '../../proto/share-pending.ts';
+import { readJson, writeJsonAtomically } from '../../proto/store/atomic-file.ts';
+import { joinNames } from '../../proto/text/join-names.ts';
+import { tryParseJson } from '../../proto/text/try-parse-json.ts';
+import type { State } from '../fsm/state.ts';
+import type { Receiver } from './notification.ts';
+import type { NotifyPorts } from './notify-task.ts';
+
+/** A receiver or the heartbeat with its references resolved, or the reason why this server cannot use it. */
+export type Admitted<Destination> =
+  | { readonly resolved: Destination; readonly secrets: readonly string[] }
+  | { readonly reason: string };
+
+/** What the agent provides for applied rules. `makeReceiver` and `ping` connect only to the addresses that the server allows. */
+export interface AppliedNotifyPorts extends Pick<NotifyPorts, 'makeReceiver' | 'ping'> {
+  /** Returns the paths of the configuration files that have notification rules. */
+  files(): readonly string[];
+  admit<Destination extends NotifyDestination>(given: Destination): Promise<Admitted<Destination>>;
+}
+
+interface RulesPorts {
+  readonly name: string;
+  readonly clock: Clock;
+  readonly disk: Disk;
+  readonly dataDir: string;
+  readonly logger: Logger;
+  readonly own: NotifyPorts;
+  readonly applied: AppliedNotifyPorts;
+  /** Called when the applied rules have changed, possibly while Raft applies an entry. */
+  onChange(): void;
+}
+
+const savedCopy = z.object({
+  clusterId: z.string(),
+  term: z.number(),
+  index: z.number(),
+  source: z.string(),
+});
+/** Interval at which a server checks that it can still use the applied receivers. */
+const examineMs = 5_000;
+const admitMsMax = 2_000;
+
+export class NotifyRules implements NotifyPorts {
+  readonly #ports: RulesPorts;
+  readonly #path: string;
+  readonly #changed: Notifier;
+  /** The receivers that come from `rollcall apply`. A caller may still hold one after the rules have changed. */
+  readonly #appliedReceivers = new WeakSet<ReceiverConfig>();
+  readonly #secretsByName = new Map<string, readonly string[]>();
+  /** Takes JSON. Repeated calls share one read, because each read that hangs occupies a thread that Raft needs too. */
+  readonly #admitOnce = sharePending((json: string) => this.#ports.applied.admit(JSON.parse(json)));
+  #secrets: readonly string[] = [];
+  #state: (() => Readonly<State>) | null = null;
+  /** The applied rules in use, with the position in the Raft log at which this server got them. */
+  #current = { clusterId: '', term: 0, index: 0, source: '' };
+  #savedSource = '';
+  #block: NotifySettings | null = null;
+  #config: NotifyConfig | null = null;
+  #findings: NotifyFindings | null = null;
+
+  constructor(ports: RulesPorts) {
+    this.#ports = ports;
+    this.#path = `${ports.dataDir}/applied-notify.json`;
+    this.#changed = new Notifier(ports.clock);
+  }
+
+  get isApplied(): boolean {
+    return this.#config !== null;
+  }
+
+  /** The secrets of the applied rules, which the agent hides in its output. */
+  get secrets(): readonly string[] {
+    return this.#secrets;
+  }
+
+  /** The result of `examine` for the applied rules. Null if there are none, or if they have not been examined yet. */
+  get findings(): NotifyFindings | null {
+    return this.#findings;
+  }
+
+  config(): NotifyConfig | null {
+    return this.#config ?? this.configInFiles();
+  }
+
+  configInFiles(): NotifyConfig | null {
+    return this.#ports.own.config();
+  }
+
+  /** Loads the saved copy. A damaged copy is ignored, because the Raft log has the rules too. */
+  async open(clusterId: string, state: () => Readonly<State>): Promise<void> {
+    const { data } = savedCopy.safeParse(await readJson(this.#ports.disk, this.#path).catch(() => null));
+    this.#current = data?.clusterId === clusterId ? data : { clusterId, term: 0, index: 0, source: '' };
+    this.#savedSource = this.#current.source;
+    this.#state = state;
+    this.reload();
+    this.update();
+  }
+
+  /** Takes the rules from the replicated state, unless that state is older than the saved copy. Call it after each Raft entry. */
+  update(): void {
+    if (this.#state === null) return;
+    const { term, index, appliedNotify: source } = this.#state();
+    const current = this.#current;
+    if (index < current.index && term <= current.term) return;
+    if (source === current.source) {
+      // Comparing a string with itself takes no time, whereas an equal string from a file is compared in full.
+      current.source = source;
+      return;
+    }
+    this.#current = { clusterId: current.clusterId, term, index, source };
+    this.reload();
+    this.#ports.onChange();
+  }
+
+  /** Makes new settings for all applied receivers, so that their users read the files of `${file:…}` again. */
+  reload(): void {
+    this.#block = parseApplied(this.#current.source);
+    this.#config = this.#block && notifyConfigOf(this.#block);
+    this.#findings = null;
+    for (const receiver of this.#block?.receivers ?? []) this.#appliedReceivers.add(receiver);
+    const names = new Set(destinationsOf(this.#block ?? {}).map(destinationName));
+    for (const name of this.#secretsByName.keys()) if (!names.has(name)) this.#secretsByName.delete(name);
+    this.#changed.notify();
+  }
+
+  /** Keeps the saved copy and `findings` up to date until `signal` aborts. */
+  async run(signal: AbortSignal): Promise<void> {
+    while (!signal.aborted) {
+      // A snapshot from the leader changes the state without a Raft entry.
+      this.update();
+      const [current, block] = [this.#current, this.#block];
+      await this.#save();
+      const findings = current.source === '' ? null : await this.examine(block);
+      if (current !== this.#current || block !== this.#block) continue;
+      this.#findings = findings;
+      await this.#changed.wait(examineMs, signal);
+    }
+  }
+
+  async #save(): Promise<void> {
+    const current = this.#current;
+    if (current.source === this.#savedSource) return;
+    try {
+      await writeJsonAtomically(this.#ports.disk, this.#path, current);
+      this.#savedSource = current.source;
+    } catch (error) {
+      this.#ports.logger.warn(`cannot save a copy of the applied notification rules: ${messageOf(error)}`);
+    }
+  }
+
+  /** Finds what this server could not use of `block`, which is null if `parseApplied` has failed. Nothing is sent. */
+  async examine(block: NotifySettings | null): Promise<NotifyFindings> {
+    const { applied } = this.#ports;
+    const hasOwnReceivers = (this.configInFiles()?.receivers.length ?? 0) > 0;
+    if (block === null) {
+      const reason =
+        'the server cannot read them and uses its files: upgrade all servers to the same version';
+      return { files: [], hasOwnReceivers, refused: [['the applied rules', reason]] };
+    }
+    const refused: Array<[string, string]> = [];
+    for (const each of destinationsOf(block)) {
+      const admitted = await (block === this.#block ? this.#admit(each) : this.#admitInTime(each));
+      if ('reason' in admitted) refused.push([destinationName(each), admitted.reason]);
+    }
+    return { files: applied.files(), hasOwnReceivers, refused };
+  }
+
+  /**
+   * If this server cannot use an applied receiver, each attempt fails with the reason. The notification then stays queued, and the
+   * other servers try to send it, as for a receiver that is unreachable.
+   */
+  async makeReceiver(config: ReceiverConfig): Promise<Receiver> {
+    const { name, own, applied } = this.#ports;
+    if (!this.#appliedReceivers.has(config)) return own.makeReceiver(config);
+    const make = async () => {
+      const admitted = await this.#admit(config);
+      return 'reason' in admitted ? admitted : applied.makeReceiver(admitted.resolved);
+    };
+    let made = await make();
+    if (!('reason' in made)) return made;
+    return {
+      // Only the properties of the receiver's type are used, such as `refreshMs`.
+      ...(await applied.makeReceiver(config)),
+      async send(notification, signal) {
+        if ('reason' in made) made = await make();
+        return 'reason' in made
+          ? { kind: 'retry', reason: `server ${name} cannot use this receiver, because ${made.reason}` }
+          : made.send(notification, signal);
+      },
+    };
+  }
+
+  async ping(url: string): Promise<void> {
+    const { own, applied } = this.#ports;
+    if (!this.isApplied && url === own.config()?.heartbeat?.url) return own.ping(url);
+    const admitted = await this.#admit({ url });
+    if ('reason' in admitted) throw new Error(admitted.reason);
+    await applied.ping(admitted.resolved.url);
+  }
+
+  /** A file that hangs must not hold up the other receivers. */
+  #admitInTime<Destination extends NotifyDestination>(given: Destination): Promise<Admitted<Destination>> {
+    return new Promise((resolve, reject) => {
+      const reason = `reading its files takes more than ${admitMsMax / 1_000} s`;
+      const timer = this.#ports.clock.after(admitMsMax, () => resolve({ reason }));
+      void this.#admitOnce(JSON.stringify(given))
+        .then(resolve, reject)
+        .finally(() => timer.cancel());
+    });
+  }
+
+  async #admit<Destination extends NotifyDestination>(given: Destination): Promise<Admitted<Destination>> {
+    const admitted = await this.#admitInTime(given);
+    const name = destinationName(given);
+    if ('secrets' in admitted && admitted.secrets.join() !== this.#secretsByName.get(name)?.join()) {
+      this.#secretsByName.set(name, admitted.secrets);
+      this.#secrets = [...this.#secretsByName.values()].flat();
+    }
+    return admitted;
+  }
+}
+
+/** Parses the JSON of an applied block. Returns null for '', and if this server cannot read it, for example for lack of a time zone. */
+export function parseApplied(source: string): NotifySettings | null {
+  const block = tryParseJson(source);
+  return findAppliedError(block) === null ? (block as NotifySettings) : null;
+}
+
+/** Returns one text for each finding, worded to follow "On SERVER, ". */
+export function findingTexts({ refused, files }: NotifyFindings): string[] {
+  const texts = refused.map(([name, reason]) => `${name} cannot be used, because ${reason}`);
+  if (files.length === 0) return texts;
+  return [
+    ...texts,
+    `\`notify\` in ${joinNames(files)} is ignored, because the applied rules win: remove it there and run \`rollcall reload\``,
+  ];
+}
