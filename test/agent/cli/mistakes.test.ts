@@ -65,7 +65,7 @@ test.each([
   [fleetCheck('load: true, hostgroup_name: web'), 'select: {meta: {role: web}}'],
   [fleetCheck('disk: /, warning: 20%, critical: 10%'), 'percent used: for "less than 10 % free", write 90%'],
   [fleetCheck('memory: true, critical: 500MB'), 'Thresholds are percent used'],
-  [`notify: {${receivers}}`, 'into a file in /etc/rollcall.d on every server, and run `rollcall reload`'],
+  [receivers, 'belongs under the key notify'],
   ['services: [{name: shop}]', 'into a file in /etc/rollcall.d on the host'],
   [target('', 'tls: "https://example.com/"'), 'leave out the scheme and the path'],
   [fleetCheck('args: check_load -w 5'), 'write one item for each word'],
