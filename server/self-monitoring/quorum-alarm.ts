@@ -267,7 +267,11 @@ export class QuorumAlarm {
   async #isRunning(voter: ServerId): Promise<boolean> {
     const { clock, consensus, gossip } = this.#options;
     const row = consensus.fsm.state.catalog.nodeById(voter);
-    if (!isEnrolledAgent(row)) return this.#isAliveInGossip(voter);
+    if (!isEnrolledAgent(row)) {
+      // If all servers fail at the same write, the announcements of their exits are still on the way.
+      if (this.#isAliveInGossip(voter)) await sleep(clock, exitPingMs, this.#stopped.signal);
+      return this.#isAliveInGossip(voter);
+    }
     const answer = gossip.ping(row.name, verifiedAddress(row)).then(
       (result) => result === 'answered',
       () => this.#ask(voter),
