@@ -47,7 +47,7 @@ function ReceiverList({ status, reload }: { status: NotifyStatus; reload: () => 
   if (!Configured) {
     return (
       <p>
-        No notifications are sent: the configuration of the leader has no <code>notify</code>.
+        No notifications are sent: there are no receivers. Add them with <code>rollcall apply</code>.
       </p>
     );
   }

@@ -65,7 +65,7 @@ test.each([
   [fleetCheck('load: true, hostgroup_name: web'), 'select: {meta: {role: web}}'],
   [fleetCheck('disk: /, warning: 20%, critical: 10%'), 'percent used: for "less than 10 % free", write 90%'],
   [fleetCheck('memory: true, critical: 500MB'), 'Thresholds are percent used'],
-  [`notify: {${receivers}}`, 'into a file in /etc/rollcall.d on every server, and run `rollcall reload`'],
+  [receivers, 'belongs under the key notify'],
   ['services: [{name: shop}]', 'into a file in /etc/rollcall.d on the host'],
   [target('', 'tls: "https://example.com/"'), 'leave out the scheme and the path'],
   [fleetCheck('args: check_load -w 5'), 'write one item for each word'],
@@ -141,7 +141,7 @@ test.each([
     '{receiver: ops, match: {kind: node, severity: critical}}',
   ],
   [routes('{receiver: ops, match: {kind: node}}'), 0, 'no route matches a critical check'],
-  [`notify: {${receivers}}`, 0, 'put it on every server'],
+  [`notify: {${receivers}}`, 0, 'store it with `rollcall apply`'],
   [routes('{receiver: ops, repeat: 1d}'), 0, 'no errors, no warnings'],
   ['reconnect_timeout: 3d', 0, 'no errors, no warnings'],
   [
