@@ -77,23 +77,27 @@ export function variable({ env }: Io, name: string): string {
  * those files.
  */
 export function apiOf(options: AgentOptions, io: Io, localToken: LocalToken = 'admin'): Api {
-  const tls = {
+  const address = options.httpAddr ?? (variable(io, 'HTTP_ADDR') || defaultHttpAddress);
+  const usesTls = !['', ...falseWords].includes(variable(io, 'HTTP_SSL').toLowerCase());
+  const url = usesTls ? address.replace(/^(http:\/\/)?(?!https:)/i, 'https://') : address;
+  const token = tokenOf(options, io);
+  return new Api(url, {
+    tls: tlsOf(options, io),
+    signal: io.signal,
+    progress: io.progress,
+    ...(token === '' ? findLocalToken(localToken, baseUrl(url), io) : { token }),
+  });
+}
+
+/** Returns the settings for HTTPS from the options or the environment. */
+export function tlsOf(options: AgentOptions, io: Io) {
+  return {
     caFile: options.caFile ?? variable(io, 'CACERT'),
     certFile: options.clientCert ?? variable(io, 'CLIENT_CERT'),
     keyFile: options.clientKey ?? variable(io, 'CLIENT_KEY'),
     serverName: options.tlsServerName ?? variable(io, 'TLS_SERVER_NAME'),
     skipVerify: isFalse(variable(io, 'HTTP_SSL_VERIFY')),
   };
-  const address = options.httpAddr ?? (variable(io, 'HTTP_ADDR') || defaultHttpAddress);
-  const usesTls = !['', ...falseWords].includes(variable(io, 'HTTP_SSL').toLowerCase());
-  const url = usesTls ? address.replace(/^(http:\/\/)?(?!https:)/i, 'https://') : address;
-  const token = tokenOf(options, io);
-  return new Api(url, {
-    tls,
-    signal: io.signal,
-    progress: io.progress,
-    ...(token === '' ? findLocalToken(localToken, baseUrl(url), io) : { token }),
-  });
 }
 
 /** Returns the ACL token from the options or the environment, or '' if there is none. */

@@ -260,7 +260,11 @@ const reasons: Readonly<Record<string, string>> = {
   RESPONSE_TIMEOUT: 'the response timed out',
 };
 
-function problemOf(error: unknown, isTls: boolean): { readonly reason: string; readonly advice: string } {
+/** Explains a connection error of the HTTP client. */
+export function problemOf(
+  error: unknown,
+  isTls: boolean,
+): { readonly reason: string; readonly advice: string } {
   const {
     code = '',
     errors,

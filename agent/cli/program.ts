@@ -5,6 +5,7 @@ import { isExpected } from '../../proto/errors.ts';
 import { suggest } from '../../proto/text/suggest.ts';
 import { programVersion } from '../../proto/version.ts';
 import type { CommandModule } from './common-options.ts';
+import { refuseDashAsPath } from './file-arguments.ts';
 import { adviceFor } from './output/advice.ts';
 import { Exit, exitFailed, exitUsage, type Io, OutputClosedError, withPrintableOutput } from './terminal.ts';
 
@@ -24,7 +25,7 @@ const commands: Readonly<Record<string, readonly [summary: string, load: () => P
   apply: ['Store fleet checks, targets and cron jobs on the servers.', () => import('./commands/apply.ts')],
   export: ['Print the applied definitions as YAML.', () => import('./commands/export.ts')],
   targets: ['Show what each agent sees of the targets.', () => import('./commands/targets.ts')],
-  'cron-jobs': ['List cron jobs and their URLs.', () => import('./commands/cron-jobs.ts')],
+  'cron-jobs': ['List cron jobs and their URLs, or run a job.', () => import('./commands/cron-jobs.ts')],
   top: ['Show problems, checks, members and events live.', () => import('./commands/top.ts')],
   events: ['List or follow the events of the event log.', () => import('./commands/events.ts')],
   history: ['Show the changes of a node, service or check.', () => import('./commands/history.ts')],
@@ -137,7 +138,7 @@ export async function buildProgram(io: Io, isLoaded: (name: string) => boolean):
       program.addCommand(withIo(command, io));
     } else program.command(name).description(summary).usage('[options]');
   }
-  return program;
+  return refuseDashAsPath(program);
 }
 
 /** Makes commander print through `io`, and throw where it would exit the process. */

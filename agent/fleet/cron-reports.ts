@@ -17,7 +17,13 @@ import type { StoredValue } from '../local/registrations.ts';
  * One report that a cron job has sent to the agent. `cron.ping` in `proto/schema/rpc/fleet.ts` explains the
  * fields.
  */
-export type CronReport = Pick<ParamsOf<'cron.ping'>, 'secret' | 'signal' | 'body' | 'runId' | 'isPost'>;
+export type CronReport = Pick<
+  ParamsOf<'cron.ping'>,
+  'secret' | 'job' | 'signal' | 'body' | 'runId' | 'isPost'
+> & {
+  /** The ACL token of a report without the job's secret, or '' for the anonymous token. Only the leader verifies the token. */
+  readonly token?: string;
+};
 
 interface KeptReport extends CronReport {
   readonly sender: string;
@@ -31,8 +37,8 @@ interface KeptReport extends CronReport {
 export interface SavedCronReports {
   readonly reports: readonly KeptReport[];
   /**
-   * Hashes of the job secrets for which the leader has accepted a report from this agent, oldest first. These
-   * secrets are known to be valid, so their reports may use more of the storage (see `keptReportsMax`).
+   * Hashes of the credentials (see `credentialOf`) for which the leader has accepted a report from this agent, oldest first. These
+   * credentials are known to be valid, so their reports may use more of the storage (see `keptReportsMax`).
    */
   readonly confirmed: readonly string[];
 }
@@ -67,7 +73,7 @@ const retryMs = 1_000;
  */
 const parallelJobs = 32;
 /** The errors with which the leader refuses a report for good. After any other error, the report is sent again. */
-const refusals: readonly ErrorCode[] = ['NOT_FOUND', 'BAD_REQUEST', 'PERMISSION_DENIED'];
+const refusals: readonly ErrorCode[] = ['NOT_FOUND', 'BAD_REQUEST', 'PERMISSION_DENIED', 'TOKEN_UNKNOWN'];
 
 export class CronReports {
   readonly #ports: CronReportsPorts;
@@ -109,7 +115,8 @@ export class CronReports {
    */
   async submit(given: CronReport): Promise<'recorded' | 'kept'> {
     const { clock, stored, bootId } = this.#ports;
-    if (!hasSecretForm(given.secret)) throw new ExpectedError('NOT_FOUND', 'no cron job has this URL');
+    if (given.token === undefined && !hasSecretForm(given.secret))
+      throw new ExpectedError('NOT_FOUND', 'no cron job has this URL');
     this.#sequence += 1;
     const report = {
       ...given,
@@ -121,12 +128,13 @@ export class CronReports {
     this.#receivedMs.set(report, clock.nowMs());
     // If earlier reports of this job are still waiting, queue this report behind them, so that the leader
     // gets the reports in order.
-    const mustQueue = this.#kept.some(({ secret }) => secret === report.secret);
+    const credential = credentialOf(report);
+    const mustQueue = this.#kept.some((other) => credentialOf(other) === credential);
     if (!mustQueue && (await this.#sendInTime(report))) return 'recorded';
     // Do not store a report to `/log`. It does not change the status of the job, and could use up the room
     // that the report of the run's end needs.
     if (report.signal === 'log') return 'recorded';
-    this.#requireRoom(report.secret);
+    this.#requireRoom(credential);
     // Insert the report in the order in which the agent received it. When several reports are sent to the
     // leader at the same time, a later report can fail, and be stored, first.
     const isLater = ({ sender, sequence }: KeptReport) =>
@@ -157,24 +165,24 @@ export class CronReports {
 
   async #send(report: KeptReport, wasKept: boolean): Promise<void> {
     const { clock, rpc } = this.#ports;
-    const { receivedWallMs: _, received: __, ...params } = report;
+    const { receivedWallMs: _, received: __, token, ...params } = report;
     const ageMs = Math.round(clock.nowMs() - this.#receivedMs.get(report)!);
-    await rpc.call('cron.ping', { ...params, ageMs, wasKept });
-    const hash = hashOf(report.secret);
+    await rpc.call('cron.ping', { ...params, ageMs, wasKept }, token === undefined ? {} : { token });
+    const hash = hashOf(credentialOf(report));
     if (this.#confirmed.has(hash)) return;
     this.#confirmed.add(hash);
     if (this.#confirmed.size > confirmedMax) this.#confirmed.delete(this.#confirmed.values().next().value!);
     this.#save();
   }
 
-  #requireRoom(secret: string): void {
-    const count = (matches: (secret: string) => boolean) =>
-      this.#kept.filter((report) => matches(report.secret)).length;
+  #requireRoom(credential: string): void {
+    const count = (matches: (credential: string) => boolean) =>
+      this.#kept.filter((report) => matches(credentialOf(report))).length;
     const isUnconfirmed = (other: string) => !this.#confirmed.has(hashOf(other));
     const isFull =
       this.#kept.length >= keptReportsMax.total ||
-      count((other) => other === secret) >= keptReportsMax.ofJob ||
-      (isUnconfirmed(secret) && count(isUnconfirmed) >= keptReportsMax.unconfirmed);
+      count((other) => other === credential) >= keptReportsMax.ofJob ||
+      (isUnconfirmed(credential) && count(isUnconfirmed) >= keptReportsMax.unconfirmed);
     if (isFull)
       throw new ExpectedError(
         'BUSY',
@@ -191,16 +199,16 @@ export class CronReports {
     const { signal } = this.#stopping;
     const waiting = new Set<string>();
     const sendJobs = async () => {
-      for (const secret of waiting) {
-        waiting.delete(secret);
+      for (const credential of waiting) {
+        waiting.delete(credential);
         // Stop this round if the leader cannot be reached. The reports of the other jobs would fail too, and
         // each attempt can take seconds.
-        if (!(await this.#sendKeptOf(secret))) return;
+        if (!(await this.#sendKeptOf(credential))) return;
       }
     };
     while (this.#kept.length > 0 && !signal.aborted) {
       await sleep(this.#ports.clock, retryMs, signal);
-      for (const { secret } of this.#kept) waiting.add(secret);
+      for (const report of this.#kept) waiting.add(credentialOf(report));
       await Promise.all(Array.from({ length: parallelJobs }, sendJobs));
     }
     this.#isSending = false;
@@ -210,9 +218,9 @@ export class CronReports {
    * Sends the stored reports of one cron job in their order. Returns false if the leader could not be
    * reached.
    */
-  async #sendKeptOf(secret: string): Promise<boolean> {
+  async #sendKeptOf(credential: string): Promise<boolean> {
     while (!this.#stopping.signal.aborted) {
-      const report = this.#kept.find((each) => each.secret === secret);
+      const report = this.#kept.find((each) => credentialOf(each) === credential);
       if (report === undefined) return true;
       try {
         await this.#send(report, true);
@@ -237,6 +245,11 @@ export class CronReports {
   }
 }
 
-function hashOf(secret: string): string {
-  return createHash('sha256').update(secret).digest('base64').slice(0, 16);
+function hashOf(credential: string): string {
+  return createHash('sha256').update(credential).digest('base64').slice(0, 16);
+}
+
+/** Returns what the reports of one job have in common: the job's secret, or else its name and the token. */
+function credentialOf({ secret, job, token }: CronReport): string {
+  return token === undefined ? secret : `${job} ${token}`;
 }

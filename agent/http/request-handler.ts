@@ -32,7 +32,7 @@ import {
 } from './body.ts';
 import { watchBody } from './body-timeout.ts';
 import { ConnectionBurst } from './connection-burst.ts';
-import { pingRoutes } from './fleet/cron-jobs.ts';
+import { publicReportRoutes, wrongReportPathText } from './fleet/cron-jobs.ts';
 import { openApiRoutes } from './openapi/routes.ts';
 import { PipelinedRequests, stopParsing } from './pipelining.ts';
 import { ApiRequest, decodePath, parseTarget, type RequestParts, type RequestTarget } from './request.ts';
@@ -92,7 +92,7 @@ export const publicValuesMax = 160;
  */
 const rateLimitedDelayMs = 250;
 
-const pingRouter = new Router(pingRoutes);
+const pingRouter = new Router(publicReportRoutes);
 
 export class RequestHandler {
   readonly burst = new ConnectionBurst();
@@ -205,6 +205,9 @@ export class RequestHandler {
     const route = methods?.get(method);
     watchBody(request, response, route?.streams ?? false);
     if (request.rawHeaders.length > 2 * headersMax) return text(431, `more than ${headersMax} headers`);
+    // Other unknown paths get no text, as in Consul.
+    const hint = methods ? null : wrongReportPathText(path, takesReports || !this.#isPublic);
+    if (hint !== null) return text(404, hint);
     const denied =
       (this.#isPublic ? null : otherSiteReason(request, target, this.#context, route)) ??
       deniedReason(request, path, this.#context.config(), route?.writes) ??

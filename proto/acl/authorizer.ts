@@ -90,9 +90,10 @@ export class Authorizer {
    */
   #grants(found: Access | undefined, resource: Resource, wanted: 'read' | 'write'): boolean {
     if (found !== undefined) return found === 'write' || found === wanted;
-    // The default policy `allow` does not cover two resources. As in Consul, only an explicit rule grants `acl`. A
+    // The default policy `allow` does not cover three resources. As in Consul, only an explicit rule grants `acl`. A
     // `check` rule overrides the node and service rules, so granting `check` by default would bypass those rules.
-    return this.#default === 'allow' && resource !== 'acl' && resource !== 'check';
+    // Likewise, `cron_job` would bypass a rule that denies `operator`.
+    return this.#default === 'allow' && resource !== 'acl' && resource !== 'check' && resource !== 'cron_job';
   }
 
   #find(resource: Resource, name: string): Access | undefined {

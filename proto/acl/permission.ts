@@ -1,12 +1,13 @@
 /**
- * The resources that ACL rules can grant access to. The names are those of Consul's rule language, except `check`
- * and `cursor`, which rollcall adds.
+ * The resources that ACL rules can grant access to. The names are those of Consul's rule language, except `check`,
+ * `cron_job` and `cursor`, which rollcall adds.
  */
 
 export const resources = [
   'acl',
   'agent',
   'check',
+  'cron_job',
   'cursor',
   'event',
   'key',

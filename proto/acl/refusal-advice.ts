@@ -23,6 +23,7 @@ export function tokenOptionsFor(message: string): string {
   const name = quotedName.slice(1, -1).replace(/\\(["\\])/g, '$1');
   const [resource, access] = permission.split(':') as [Resource, string];
   if (access === 'read' && viewedResources.includes(resource)) return '--viewer';
+  if (permission === 'cron_job:write') return `--cron-job ${shellWord(name)}`;
   if (permission === 'cursor:write') return `--subscriber ${shellWord(name)}`;
   if (permission === 'service:write') return `--service-identity ${shellWord(name)}`;
   // The commands of an operator also read, for example to find the check that a silence is for.

@@ -3,7 +3,7 @@
  *
  *     backup.json      the format, the server that wrote the backup, the CA, the gossip keys and the addresses of the members
  *     snapshot.snap    the same file that `rollcall snapshot save` writes
- *     files/PATH       the server's configuration and the files that it refers to, each under its absolute path
+ *     files/PATH       the server's configuration, the files that it refers to, and its subscribers, each under its absolute path
  *
  * The checksum of gzip covers all of it. It detects damage, but not a deliberate change.
  */
@@ -30,6 +30,16 @@ const filesFolder = 'files';
 /** Without `..` and without a final slash, so that comparing two paths as text tells whether one is inside the other. */
 const absolutePath = z.string().refine((path) => isAbsolute(path) && resolve(path) === path);
 
+/** Something that must exist on a server for a receiver, watch or subscriber to work. */
+const requirement = z.object({
+  kind: z.enum(['file', 'program', 'variable', 'user', 'server']),
+  /** A path, a name, or the HOST:PORT of a server on the same host. */
+  name: z.string(),
+  /** Words for the operator, such as "the receiver pager". */
+  usedBy: z.string(),
+});
+export type Requirement = z.infer<typeof requirement>;
+
 /** The content of `backup.json`. */
 export const backupManifest = z.object({
   format: z.literal(backupFormat),
@@ -48,8 +58,14 @@ export const backupManifest = z.object({
   keyringVersion: z.number(),
   /** The gossip address of each member. The snapshot has no gossip ports. */
   members: z.array(z.object({ name: z.string(), host: z.string(), port: z.number() })),
-  /** The files outside of `configDir` that configure the systemd service, such as /etc/default/rollcall. */
+  /** The files outside of `configDir` that configure the systemd services, such as /etc/default/rollcall. */
   serviceFiles: z.array(absolutePath),
+  /** The instances of `rollcall-subscriber@` whose files are in the backup. */
+  subscribers: z
+    .array(z.object({ name: z.string(), cursor: z.string(), isEnabled: z.boolean() }))
+    .default([]),
+  /** A restore names those of these requirements that its host lacks. */
+  requirements: z.array(requirement).default([]),
 });
 
 /** A file or folder of the server. */

@@ -131,17 +131,32 @@ function scheduleText({ schedule }: CronJob): string {
     : `${schedule.cron} (${schedule.timezone})`;
 }
 
+/** Finds a job by its secret or, if `secret` is '', by its name. Throws NOT_FOUND, or BAD_REQUEST if the two do not match. */
+function reportedJob(state: Readonly<State>, secret: string, name: string | undefined): CronRun {
+  const run = state.cronRuns.get((secret === '' ? name : state.cronSecrets.get(secret)) ?? '');
+  if (run === undefined) {
+    const unknownName = `there is no cron job ${JSON.stringify(name)}: define the job with \`rollcall apply\``;
+    throw new ExpectedError('NOT_FOUND', secret === '' ? unknownName : 'no cron job has this URL');
+  }
+  if (name === undefined || name === run.name) return run;
+  // After a line of a crontab was copied, the successes of one job would otherwise hide the failures of another.
+  throw new ExpectedError(
+    'BAD_REQUEST',
+    `this URL belongs to the cron job "${run.name}", and not to ${JSON.stringify(name)}`,
+  );
+}
+
 /**
  * Returns the Raft command for a cron job's report, or null if the report changes nothing. Throws NOT_FOUND for an
  * unknown secret, and PERMISSION_DENIED for an HTTP method that the job does not allow.
  */
 export function pingCommand(
   state: Readonly<State>,
-  { signal, body, isPost, ageMs, ...report }: ParamsOf<'cron.ping'>,
+  { signal, body, isPost, ageMs, job: name, ...given }: ParamsOf<'cron.ping'>,
   nowWallMs: number,
 ): CronPing | null {
-  const run = state.cronRuns.get(state.cronSecrets.get(report.secret) ?? '');
-  if (run === undefined) throw new ExpectedError('NOT_FOUND', 'no cron job has this URL');
+  const run = reportedJob(state, given.secret, name);
+  const report = { ...given, secret: run.secret };
   const row = state.fleet.cron_jobs.get(run.name)!;
   const job = parsed('cron_jobs', row);
   if (job.isPostOnly && !isPost)

@@ -43,6 +43,8 @@ describeWithPeers('the guide to backups', ['curl', 'age-keygen'], () => {
       'Go back to a backup in a running cluster',
     ])
       await old.follow(guide, step);
+    await old.run('sudo rollcall backup - | sudo rollcall restore --dry-run -');
+    await old.run('! sudo rollcall backup - >/dev/full');
     expect(await s1.runInProcess('cron-jobs')).not.toContain('rollcall-backup');
     const names = readdirSync(`${s1.home}/backups/rollcall`);
     for (const name of names)

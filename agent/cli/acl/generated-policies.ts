@@ -13,6 +13,8 @@ export interface GeneratedPolicyOptions {
   readonly viewer?: boolean;
   /** The name of the subscriber's cursor. */
   readonly subscriber?: string;
+  /** The names of the cron jobs whose runs the token may report. */
+  readonly cronJob?: readonly string[];
   /** Permissions such as `operator:write`, `node:write=web-1` or `key:read=shop/*`. */
   readonly allow?: readonly string[];
 }
@@ -27,6 +29,7 @@ export interface GeneratedPolicy {
 export function generatePolicies({
   viewer,
   subscriber,
+  cronJob = [],
   allow = [],
 }: GeneratedPolicyOptions): GeneratedPolicy[] {
   const readAll = (resource: Resource) => rule(resource, 'read', '', true);
@@ -37,6 +40,14 @@ export function generatePolicies({
       throw new Exit(exitUsage, '--subscriber: the name of a cursor has 1 to 128 characters');
     const rules = [readAll('node'), readAll('service'), rule('cursor', 'write', subscriber, false)];
     policies.push(policy(`subscriber ${subscriber}`, rules));
+  }
+  for (const name of cronJob) {
+    if (!/^[\w.-]+$/.test(name))
+      throw new Exit(
+        exitUsage,
+        "--cron-job takes the name of one job. For many, use --allow 'cron_job:write=PREFIX*'",
+      );
+    policies.push(policy(`cron-job ${name}`, [rule('cron_job', 'write', name, false)]));
   }
   return policies;
 }

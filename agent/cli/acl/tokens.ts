@@ -39,6 +39,7 @@ export function addTokenCommands(tokens: Command, io: Io): void {
       .option('--description <text>', 'description of the token')
       .option('--viewer', 'may look at the web page, lists and metrics, but not at keys, and change nothing')
       .option('--subscriber <cursor>', 'may read nodes, services and their events, and move this cursor')
+      .option('--cron-job <name>', 'may report the runs of this cron job; may be repeated', collect)
       .option(
         '--allow <right>',
         'a right such as operator:write, node:write=web-1 or key:read=shop/*; may be repeated',
@@ -69,7 +70,7 @@ export function addTokenCommands(tokens: Command, io: Io): void {
     withId(
       add(
         'update',
-        'Change a token. --viewer, --subscriber and --allow add rights; other options replace the values of their kind.',
+        'Change a token. --viewer, --subscriber, --cron-job and --allow add rights; other options replace the values of their kind.',
       ),
     ),
   )

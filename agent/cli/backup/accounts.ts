@@ -17,6 +17,11 @@ export class Accounts {
     return id === undefined ? undefined : Number(id);
   }
 
+  /** Returns the home folder of a user, or '' if this host has no such user. */
+  homeOf(user: string): string {
+    return this.#entry('passwd', user)[5] ?? '';
+  }
+
   #entry(database: Database, key: string): readonly string[] {
     const fields =
       this.#entries.get(`${database} ${key}`) ??

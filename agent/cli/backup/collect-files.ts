@@ -1,8 +1,8 @@
-/** Finds and reads the files of a server that go into a backup: its configuration, and the files that the configuration refers to. */
+/** Finds and reads the files of a server that go into a backup: its configuration, the files that the configuration refers to, and its subscribers. */
 import { readdir, readFile, stat } from 'node:fs/promises';
 import { dirname, isAbsolute, join, normalize } from 'node:path';
 import { messageOf } from '../../../proto/errors.ts';
-import type { SavedFile } from '../../../proto/store/backup-file.ts';
+import type { Backup, SavedFile } from '../../../proto/store/backup-file.ts';
 import { isRecord } from '../../../proto/type-guards.ts';
 import { loadConfig } from '../../config/load.ts';
 import { formatProblem } from '../../config/problems.ts';
@@ -14,12 +14,13 @@ import type { Io } from '../terminal.ts';
 import { hostForFiles, serviceWith } from '../validate/as-service.ts';
 import { credentialsFolder } from '../validate/service-unit.ts';
 import { Accounts } from './accounts.ts';
+import { certificateKey, scriptName, usesOfNotify, usesOfWatches } from './requirements.ts';
+import { findSubscribers } from './subscribers.ts';
 
 const fileBytesMax = 16 * 1024 * 1024;
 const totalBytesMax = 128 * 1024 * 1024;
 /** Files in these folders come from packages, which the operator installs on a new host. */
 const packagedPath = /^\/(usr\/)?(s?bin|lib\w*|share)\//;
-const scriptName = /\.(sh|bash|py|pl|rb|[cm]?js)$/;
 
 /** The configuration directory of a server, as far as it can be read. */
 export interface ServerConfiguration {
@@ -28,6 +29,8 @@ export interface ServerConfiguration {
   readonly errors: readonly string[];
   /** The files of the `${file:…}` references. */
   readonly references: readonly string[];
+  /** A `notify` block that is in force in place of the one in `settings`, with only the receivers that this server allows. */
+  readonly notify?: unknown;
 }
 
 /** Reads a configuration directory with the environment and the credentials of the systemd service, if the directory belongs to it. */
@@ -46,9 +49,8 @@ export async function readConfiguration(configDir: string, io: Io): Promise<Serv
   return { settings: toPlain(tree) as Record<string, unknown>, errors, references };
 }
 
-export interface CollectedFiles {
-  readonly files: readonly SavedFile[];
-  readonly serviceFiles: string[];
+export interface CollectedFiles
+  extends Pick<Backup, 'files' | 'serviceFiles' | 'subscribers' | 'requirements'> {
   /** Each file that belongs into the backup but could not be included, with the reason. */
   readonly leftOut: readonly string[];
 }
@@ -59,14 +61,28 @@ export interface CollectedFiles {
  */
 export async function collectFiles(
   { configDir, dataDir }: { readonly configDir: string; readonly dataDir: string },
-  { settings, references }: ServerConfiguration,
+  { settings, references, notify = settings.notify }: ServerConfiguration,
   io: Io,
 ): Promise<CollectedFiles> {
-  const serviceFiles = ((await serviceWith([configDir], io))?.unit.files ?? []).filter(
+  const service = await serviceWith([configDir], io);
+  const env = service?.unit.env ?? io.env;
+  // The subscribers of this host belong to the agent of the systemd service, and not to an agent that a user has started.
+  const own = service === null ? { subscribers: [], files: [], uses: [] } : await findSubscribers(io);
+  const uses = [
+    ...(await usesOfNotify(notify, env)),
+    ...(await usesOfWatches(settings.watches, env)),
+    ...own.uses,
+  ];
+  const usedFiles: string[] = [];
+  for (const { name, isOnlyNamed } of uses)
+    if (!isOnlyNamed && !(await stat(name).catch(() => null))?.isDirectory()) usedFiles.push(name);
+  const serviceFiles = [...(service?.unit.files ?? []), ...own.files].filter(
     (path) => !packagedPath.test(path) && !path.startsWith('/run/'),
   );
   const ownTokens = [adminTokenNames.server, recoveryTokenName].map((name) => join(configDir, name));
-  const named = [configDir, ...serviceFiles, ...references, ...pathsIn(settings)].filter(isAbsolute);
+  const named = [configDir, ...serviceFiles, ...references, ...pathsIn(settings), ...usedFiles].filter(
+    isAbsolute,
+  );
   const found = new Set<string>();
   for (const path of named) for (const file of await filesAt(normalize(path))) found.add(file);
   const accounts = new Accounts();
@@ -94,14 +110,21 @@ export async function collectFiles(
   }
   return {
     files: [...files.values()],
-    serviceFiles: serviceFiles.filter((path) => files.has(path)),
+    serviceFiles: [...found].filter(
+      (path) => files.has(path) && serviceFiles.some((each) => isInside(path, each)),
+    ),
+    subscribers: own.subscribers,
+    requirements: uses.flatMap(({ kind, name, usedBy }) =>
+      // systemd creates this folder only while the service runs.
+      name.startsWith(`${credentialsFolder}/`) ? [] : { kind, name, usedBy },
+    ),
     leftOut,
   };
 }
 
 /** Returns the paths in the settings: certificates and keys, and the programs of receivers, checks and watches. */
 function pathsIn(value: unknown, key = ''): string[] {
-  if (typeof value === 'string') return /(^|_)(ca|cert|key)_(file|path)$/.test(key) ? [value] : [];
+  if (typeof value === 'string') return certificateKey.test(key) ? [value] : [];
   if (!Array.isArray(value))
     return isRecord(value) ? Object.entries(value).flatMap(([name, inner]) => pathsIn(inner, name)) : [];
   if (key !== 'args') return value.flatMap((item) => pathsIn(item));

@@ -36,6 +36,11 @@ export interface FilePlanRequest {
   readonly keepsConfig: boolean;
 }
 
+/** Returns where an absolute path of the old server is on this host, which may have another configuration directory. */
+export function restoredPath(path: string, oldConfigDir: string, configDir: string): string {
+  return isInside(path, oldConfigDir) ? join(configDir, relative(oldConfigDir, path)) : path;
+}
+
 export class FilePlan {
   /** The changes by path. Each folder comes before its content. */
   readonly changes = new Map<string, FileChange>();
@@ -100,8 +105,7 @@ export class FilePlan {
   }
 
   #targetOf(path: string): string {
-    const { backup, configDir } = this.#request;
-    return isInside(path, backup.configDir) ? join(configDir, relative(backup.configDir, path)) : path;
+    return restoredPath(path, this.#request.backup.configDir, this.#request.configDir);
   }
 
   #hasAccess(found: Stats, { mode, user, group }: FileAccess): boolean {

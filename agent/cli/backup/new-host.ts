@@ -39,6 +39,7 @@ import { Exit, exitFailed, type Io } from '../terminal.ts';
 import { hostForFiles } from '../validate/as-service.ts';
 import { FilePlan } from './file-plan.ts';
 import { confirmOutsideWrites, outsideWrites, outsideWritesText } from './outside-writes.ts';
+import { type RemainingSteps, remainingSteps, remainingStepsText } from './remaining-steps.ts';
 import { RestoredFiles } from './restored-files.ts';
 import { restoredSilences, silencesText } from './restored-silences.ts';
 
@@ -66,8 +67,11 @@ export async function restoreOnNewHost(request: NewHostRestore, io: Io): Promise
     throw refusal(messageOf(error));
   });
   const outside = await outsideWrites(filePlan, { configDir, ownDataDir, dataDir: flags.dataDir });
-  const summary = summaryOf(request, outside);
-  if (request.dryRun) return printDryRun(request, summary, io);
+  const summarize = async (unwritten: readonly string[]) => ({
+    ...summaryOf(request, outside),
+    ...(await remainingSteps(request.backup, saved.state, { configDir, unwritten }, io)),
+  });
+  if (request.dryRun) return printDryRun(request, await summarize([...filePlan.changes.keys()]), io);
   if (!request.allowsOutsideWrites) await confirmOutsideWrites(outside, request.format, io);
   const restored = new RestoredFiles();
   let plan: EnrollmentPlan;
@@ -80,7 +84,7 @@ export async function restoreOnNewHost(request: NewHostRestore, io: Io): Promise
     throw refusal(messageOf(error));
   }
   await files.locked(() => writeServer(files, plan, request));
-  await printResult({ files, plan, restored, summary, format: request.format }, io);
+  await printResult({ files, plan, restored, summary: await summarize([]), format: request.format }, io);
 }
 
 function refusal(text: string): Exit {
@@ -187,7 +191,7 @@ function summaryOf({ backup, saved: { state } }: NewHostRestore, OutsideWrites: 
   };
 }
 
-type Summary = ReturnType<typeof summaryOf>;
+type Summary = ReturnType<typeof summaryOf> & RemainingSteps;
 
 function backupText({ Created, CreatedBy }: Summary): string {
   return `the backup that ${CreatedBy} wrote at ${Created}, ${shortDuration(Math.max(0, Date.now() - Date.parse(Created)))} ago`;
@@ -197,7 +201,7 @@ function printDryRun({ backup, format }: NewHostRestore, summary: Summary, io: I
   const Files = backup.files.flatMap(({ path, content }) => (content === null ? [] : path));
   if (format === 'json') return printJson(io, { ...summary, Restored: false, Files });
   return io.print(
-    `This host would become the only server of the cluster, in place of ${summary.LostServers.join(', ')}, from ${backupText(summary)}.\nThe file is complete, but rollcall cannot tell who wrote or changed it.\nClient agents: ${summary.Clients}. Files:\n\n${Files.map((path) => `  ${path}\n`).join('')}\n${outsideWritesText(summary.OutsideWrites)}${silencesText(summary.Silences)}Nothing was changed.\n`,
+    `This host would become the only server of the cluster, in place of ${summary.LostServers.join(', ')}, from ${backupText(summary)}.\nThe file is complete, but rollcall cannot tell who wrote or changed it.\nClient agents: ${summary.Clients}. Files:\n\n${Files.map((path) => `  ${path}\n`).join('')}\n${outsideWritesText(summary.OutsideWrites)}${remainingStepsText(summary)}${silencesText(summary.Silences)}Nothing was changed.\n`,
   );
 }
 
@@ -231,7 +235,7 @@ async function printResult(
     ...(restored.notes.length === 0 ? [] : [`${restored.notes.join('\n')}\n`]),
     addressAdvice(config, 'set advertise_addr in enrollment.yaml before you start the agent'),
     await startAdvice(files, true),
-    `The client agents (${summary.Clients} in the backup) then return by themselves. A host that does not is reported as failed after about a minute.\nFor more servers, run \`rollcall join-token create --role server\` here, and \`rollcall enroll TOKEN\` there.\n`,
+    `${remainingStepsText(summary)}The client agents (${summary.Clients} in the backup) then return by themselves. A host that does not is reported as failed after about a minute.\nFor more servers, run \`rollcall join-token create --role server\` here, and \`rollcall enroll TOKEN\` there.\n`,
     'Changes after the backup are lost. If you have deleted a token, removed a host or rotated the gossip key since, do that again.\nThe operator tokens of the old servers stay valid until you delete them with `rollcall acl token delete`.\n',
     silencesText(summary.Silences) + tokens,
   ];

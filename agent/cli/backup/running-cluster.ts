@@ -5,6 +5,7 @@ import { apiOf, printJson, type SharedOptions } from '../common-options.ts';
 import { printTable } from '../output/table.ts';
 import { Exit, exitFailed, exitUsage, type Io } from '../terminal.ts';
 import { canAsk, isConfirmed } from './confirm.ts';
+import { type RemainingSteps, remainingStepsText } from './remaining-steps.ts';
 import { changesOfRestore, type RestoreChange } from './restore-changes.ts';
 import { downloadSnapshot, type LoadedSnapshot, loadArchive } from './saved-snapshot.ts';
 
@@ -29,6 +30,8 @@ export interface RunningRestore {
   /** The content of the file. It must not be used afterwards. */
   readonly saved: LoadedSnapshot;
   archive(): Promise<Readable | Buffer>;
+  /** What the snapshot of a backup does not bring back. */
+  readonly steps?: RemainingSteps | null;
   /** Whether the restore needs `--yes` where nobody can be asked. Scripts that were written for Consul pass no such option. */
   readonly needsYes: boolean;
 }
@@ -57,7 +60,7 @@ export function factsOf({ header, state, size }: LoadedSnapshot): Record<string,
 
 /** Throws `Exit` if the operator does not confirm, or the servers refuse. */
 export async function restoreIntoCluster(
-  { file, saved, archive, needsYes }: RunningRestore,
+  { file, saved, archive, steps, needsYes }: RunningRestore,
   options: ConfirmOptions,
   io: Io,
 ): Promise<void> {
@@ -69,8 +72,10 @@ export async function restoreIntoCluster(
   const isOtherCa = saved.state.caFingerprint !== '' && saved.state.caFingerprint !== state.caFingerprint;
   const changes = changesOfRestore(state, saved.state, Date.now());
   const isJson = options.format === 'json';
-  const printResult = (Restored: boolean) => printJson(io, { ...facts, Restored, Changes: changes });
+  const printResult = (Restored: boolean) =>
+    printJson(io, { ...facts, Restored, Changes: changes, ...steps });
   if (!isJson) await printChanges(changes, io);
+  if (!isJson && steps) await io.print(remainingStepsText(steps));
   if (isOtherCa) await io.printError(otherCaWarning);
   if (options.dryRun) return isJson ? printResult(false) : io.print('Nothing was changed.\n');
   if (!options.yes && canAsk(options.format, io)) {

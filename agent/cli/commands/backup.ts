@@ -1,5 +1,5 @@
 /** `rollcall backup FILE`: writes everything that `rollcall restore` needs to bring the cluster back on a new host. */
-import { access, constants, lstat, readFile } from 'node:fs/promises';
+import { access, constants, readFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { Command } from 'commander';
@@ -15,13 +15,16 @@ import { keyringPathIn, loadKeyring } from '../../gossip-runtime/keyring-file.ts
 import { RealDisk } from '../../host/disk.ts';
 import { collectFiles, readConfiguration, type ServerConfiguration } from '../backup/collect-files.ts';
 import { encryptionTo } from '../backup/encryption.ts';
+import { cursorsText, cursorsWithoutSubscriber } from '../backup/remaining-steps.ts';
 import { factsOf } from '../backup/running-cluster.ts';
 import { downloadSnapshot, loadArchive } from '../backup/saved-snapshot.ts';
 import { apiOf, collect, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { HostFiles, isInside } from '../enrollment/host-files.ts';
 import { defaultConfigDir, findEnrolledConfig } from '../enrollment/local-tokens.ts';
+import { requireReplaceable } from '../file-arguments.ts';
 import type { Api } from '../http-api.ts';
-import { Exit, exitFailed, exitUsage, type Io } from '../terminal.ts';
+import { writeAll } from '../output/write-all.ts';
+import { Exit, exitFailed, exitUsage, type Io, isTerminal } from '../terminal.ts';
 
 interface Options extends SharedOptions {
   readonly config?: string;
@@ -36,7 +39,10 @@ const encryptedNote =
 
 export function command(io: Io): Command {
   const backup = new Command()
-    .argument('<file>', 'new file; an existing one is replaced when the new one is complete')
+    .argument(
+      '<file>',
+      'new file, which replaces an old one when it is complete; - writes to standard output',
+    )
     .option('-c, --config <folder>', `configuration directory of this server (default: ${defaultConfigDir})`)
     .option(
       '--encrypt-to <recipient>',
@@ -49,19 +55,26 @@ export function command(io: Io): Command {
       'after',
       '\nRun it on a server, with sudo. Without --encrypt-to, the file is secret: it has the key of the CA.',
     )
-    .action((file: string, options: Options) => run(resolve(file), options, io));
+    .action((file: string, options: Options) => run(file === '-' ? file : resolve(file), options, io));
 }
 
 async function run(file: string, options: Options, io: Io): Promise<void> {
+  if (file === '-' && isTerminal(io.display))
+    throw new Exit(
+      exitUsage,
+      'a backup cannot be written to a terminal: redirect the output, and use ssh without -t',
+    );
+  if (file === '-' && options.format === 'json')
+    throw new Exit(exitUsage, 'the backup and --format json cannot both use standard output: name a file');
   const encrypt = options.encryptTo && (await encryptionTo(options.encryptTo));
   const api = apiOf(options, io);
   const configDir = resolve(options.config ?? findEnrolledConfig(api.base, io) ?? defaultConfigDir);
   const { configuration, host } = await openServer(configDir, io);
-  if (isInside(file, configDir) || isInside(file, host.dataDir))
-    throw new Exit(exitUsage, `write the backup to a folder outside of ${configDir} and ${host.dataDir}`);
-  // The new file takes the place of the old one. As root, that would replace /dev/null or the link /dev/stdout.
-  if ((await lstat(file).catch(() => null))?.isFile() === false)
-    throw new Exit(exitUsage, `${file} is a folder, a link or a device: name a regular file for the backup`);
+  if (file !== '-') {
+    if (isInside(file, configDir) || isInside(file, host.dataDir))
+      throw new Exit(exitUsage, `write the backup to a folder outside of ${configDir} and ${host.dataDir}`);
+    await requireReplaceable(file);
+  }
   const node = await requireOwnAgent(api, host);
   const members = (await api.json('/v1/agent/members')) ?? [];
   const createdWallMs = Date.now();
@@ -74,7 +87,7 @@ async function run(file: string, options: Options, io: Io): Promise<void> {
   const keys = await readKeys(host);
   if (fingerprintOf(keys.ca) !== saved.state.caFingerprint)
     throw new Exit(exitFailed, `${host.paths.ca} is not the CA of the running cluster: use another server`);
-  const { files, serviceFiles, leftOut } = await collectFiles(host, configuration, io);
+  const { leftOut, ...collected } = await collectFiles(host, configuration, io);
   const archive = await packBackup({
     version: programVersion,
     createdWallMs,
@@ -83,20 +96,27 @@ async function run(file: string, options: Options, io: Io): Promise<void> {
     dataDir: host.dataDir,
     ...keys,
     members: members.map(({ Name, Addr, Port }) => ({ name: Name, host: Addr, port: Port })),
-    serviceFiles,
     snapshot,
-    files,
+    ...collected,
   });
   // An older backup is replaced only with an archive that can be read again. After encryption, this host could not check that.
   await unpackBackup(archive);
   await writeBackup(file, encrypt ? await encrypt(archive) : archive);
   const facts = factsOf(saved);
-  const Files = files.flatMap(({ path, content }) => (content === null ? [] : path));
+  const cursors = cursorsWithoutSubscriber(collected.subscribers, saved.state.cursors);
+  const Files = collected.files.flatMap(({ path, content }) => (content === null ? [] : path));
   if (options.format === 'json')
-    await printJson(io, { File: file, Encrypted: encrypt !== undefined, ...facts, Files, LeftOut: leftOut });
+    await printJson(io, {
+      File: file,
+      Encrypted: encrypt !== undefined,
+      ...facts,
+      Files,
+      LeftOut: leftOut,
+      CursorsWithoutSubscriber: cursors,
+    });
   else {
-    await io.print(
-      `Wrote ${file}: the snapshot (nodes: ${facts.Nodes}, checks: ${facts.Checks}, keys: ${facts.Keys}), the CA, the gossip key, and these files:\n\n${Files.map((path) => `  ${path}\n`).join('')}\n`,
+    await io[file === '-' ? 'printError' : 'print'](
+      `Wrote ${file === '-' ? 'to standard output' : file}: the snapshot (nodes: ${facts.Nodes}, checks: ${facts.Checks}, keys: ${facts.Keys}), the CA, the gossip key, and these files:\n\n${Files.map((path) => `  ${path}\n`).join('')}\n${cursorsText(cursors)}`,
     );
   }
   await io.printError(encrypt ? encryptedNote : plainWarning);
@@ -155,8 +175,13 @@ function readKeys(host: HostFiles): Promise<Pick<Backup, 'ca' | 'caKey' | 'gossi
   });
 }
 
-/** Replaces the file atomically. */
+/** Replaces the file atomically, or writes to standard output for `-`. */
 async function writeBackup(file: string, bytes: Uint8Array): Promise<void> {
+  if (file === '-') {
+    return writeAll(process.stdout.fd, bytes).catch((error: unknown) => {
+      throw new Exit(exitFailed, `the backup on standard output is incomplete: ${messageOf(error)}`);
+    });
+  }
   const disk = new RealDisk();
   try {
     await writeFileAtomically(disk, file, bytes, { mode: 0o600 });

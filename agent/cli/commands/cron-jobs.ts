@@ -6,10 +6,12 @@ import { notOfKind } from '../listed-nodes.ts';
 import { relativeTime } from '../output/age.ts';
 import { printTable } from '../output/table.ts';
 import { type Io, isTerminal } from '../terminal.ts';
+import { runCommand } from './cron-jobs-run.ts';
 
 export function command(io: Io): Command {
   return withAgent(new Command())
     .argument('[name]', 'print only the URL of this job')
+    .addCommand(runCommand(io))
     .addHelpText(
       'after',
       '\nThe path of a URL works at every agent. Only a token with operator:write sees it.',

@@ -1,6 +1,7 @@
 /** `rollcall restore FILE`: brings a cluster back on a new host, or restores the snapshot of a backup into a running cluster. */
 import { readFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
+import { buffer } from 'node:stream/consumers';
 import { Command } from 'commander';
 import { messageOf } from '../../../proto/errors.ts';
 import { unpackBackup } from '../../../proto/store/backup-file.ts';
@@ -8,12 +9,13 @@ import { defaultDataDir } from '../../config/enrollment-file.ts';
 import { lockOwner } from '../../host/folder-lock.ts';
 import { decrypt, isEncrypted } from '../backup/encryption.ts';
 import { restoreOnNewHost } from '../backup/new-host.ts';
+import { remainingSteps } from '../backup/remaining-steps.ts';
 import { type ConfirmOptions, restoreIntoCluster, withConfirmation } from '../backup/running-cluster.ts';
 import { loadArchive } from '../backup/saved-snapshot.ts';
 import { apiOf, collect, withAgent } from '../common-options.ts';
 import { type HostOptions, hostFlagsOf, withHostOptions } from '../enrollment/host-options.ts';
 import { findEnrolledConfig } from '../enrollment/local-tokens.ts';
-import { Exit, exitFailed, type Io } from '../terminal.ts';
+import { Exit, exitFailed, exitUsage, type Io } from '../terminal.ts';
 
 interface Options extends HostOptions, ConfirmOptions {
   readonly identity?: readonly string[];
@@ -30,7 +32,9 @@ If the agent of this host has a leader, it lists the tokens, cron jobs, silences
 cluster, and asks before it restores them. The keys and the configuration of the running servers stay as they are.`;
 
 export function command(io: Io): Command {
-  const restore = withConfirmation(new Command().argument('<file>', 'a file of `rollcall backup`'))
+  const restore = withConfirmation(
+    new Command().argument('<file>', 'a file of `rollcall backup`; - reads standard input'),
+  )
     .option('--keep-config', 'use the configuration files that this host has, and not those in the backup')
     .option(
       '--identity <file>',
@@ -40,16 +44,25 @@ export function command(io: Io): Command {
     .option('--allow-outside-writes', "write outside of rollcall's own folders without asking");
   return withAgent(withHostOptions(restore))
     .addHelpText('after', help)
-    .action(async (file: string, options: Options) => {
+    .action(async (path: string, options: Options) => {
+      if (path === '-' && process.stdin.isTTY)
+        throw new Exit(
+          exitUsage,
+          'a backup cannot be read from a terminal: redirect the input, or name a file',
+        );
+      const file = path === '-' ? 'standard input' : path;
+      const read = () => (path === '-' ? buffer(process.stdin) : readFile(path));
       const { bytes, backup } = await io.progress(`Verifying ${file}`, () =>
-        readBackup(file, options.identity ?? [], io),
+        readBackup(file, read, options.identity ?? [], io),
       );
       const snapshot = backup?.snapshot ?? bytes;
       const saved = await loadArchive(file, snapshot);
       const namesConfig = restore.getOptionValueSource('config') === 'cli';
       if (await isForRunningCluster(options, namesConfig, io)) {
         const archive = async () => Buffer.from(snapshot);
-        return restoreIntoCluster({ file, saved, archive, needsYes: true }, options, io);
+        const configDir = findEnrolledConfig(apiOf(options, io).base, io) ?? options.config;
+        const steps = backup && (await remainingSteps(backup, saved.state, { configDir }, io));
+        return restoreIntoCluster({ file, saved, archive, steps, needsYes: true }, options, io);
       }
       if (backup === null) {
         const text = `${file} is a snapshot without the CA and the keys, so it can only be restored into a running cluster: run \`rollcall init\`, start the agent, and repeat this command. All hosts must then enroll again`;
@@ -66,9 +79,14 @@ export function command(io: Io): Command {
     });
 }
 
-async function readBackup(file: string, identityFiles: readonly string[], io: Io) {
+async function readBackup(
+  file: string,
+  read: () => Promise<Buffer>,
+  identityFiles: readonly string[],
+  io: Io,
+) {
   try {
-    const stored = await readFile(file);
+    const stored = await read();
     const bytes = isEncrypted(stored) ? await decrypt(stored, identityFiles) : stored;
     if (bytes === stored && identityFiles.length > 0)
       await io.printError(`Warning: ${file} is not encrypted, so --identity is not used.\n`);

@@ -26,6 +26,7 @@ import {
   loadSnapshot,
 } from '../backup/saved-snapshot.ts';
 import { apiOf, printJson, type SharedOptions, withAgent, withFormat } from '../common-options.ts';
+import { requireReplaceable } from '../file-arguments.ts';
 import { printTable } from '../output/table.ts';
 import { Exit, exitFailed, type Io } from '../terminal.ts';
 
@@ -62,6 +63,7 @@ export function command(io: Io): Command {
 type Facts = Record<string, string | number>;
 
 async function save(file: string, options: SharedOptions & { stale?: boolean }, io: Io): Promise<void> {
+  await requireReplaceable(file);
   const archive = await downloadSnapshot(apiOf(options, io), options.stale);
   // Download to a temporary file, so that an incomplete download does not replace an older snapshot.
   const partial = `${file}.partial`;

@@ -67,6 +67,12 @@ export function statusOfSignal(name: NodeJS.Signals): number {
   return 128 + constants.signals[name];
 }
 
+/** Returns the message for a program that cannot be started, with the exit status 127 or 126, as in shells. */
+export function startFailure(program: string, { code }: NodeJS.ErrnoException): Exit {
+  const [status, reason] = code === 'ENOENT' ? [127, 'not found'] : [126, `cannot be started (${code})`];
+  return new Exit(status, `${program}: ${reason}`);
+}
+
 export class CommandProcesses implements RunningCommand {
   /** Resolves with the command's exit status. Rejects with `Exit` if the program cannot be started. */
   readonly exited: Promise<number>;
@@ -106,11 +112,7 @@ export class CommandProcesses implements RunningCommand {
     if (this.#child.pid !== undefined) this.#watchdog.stdin!.write(`${this.#child.pid}\n`);
     this.exited = new Promise((resolve, reject) => {
       this.#child.on('exit', (code, signal) => resolve(code ?? statusOfSignal(signal!)));
-      this.#child.on('error', ({ code }: NodeJS.ErrnoException) => {
-        const [status, reason] =
-          code === 'ENOENT' ? [127, 'not found'] : [126, `cannot be started (${code})`];
-        reject(new Exit(status, `${program}: ${reason}`));
-      });
+      this.#child.on('error', (error) => reject(startFailure(program, error)));
     });
   }
 

@@ -1,5 +1,5 @@
 /**
- * Lets the command of `rollcall lock` inherit ignored signals, limits, file descriptors and environment
+ * Lets the command of `rollcall lock` or `rollcall cron-jobs run` inherit ignored signals, limits, file descriptors and environment
  * variables from the caller, as it would under `flock`.
  *
  * This needs extra work, because Node.js at its start resets ignored signals, raises the limit of open files,
@@ -29,7 +29,12 @@ export interface Inheritance {
  * Reads the ignored signals, limits, file descriptors and environment that the caller has passed to this
  * process. Call this function before the process opens files or connections, which would look inherited too.
  */
-export function readInheritance({ ROLLCALL_CALLER = '', ...env }: NodeJS.ProcessEnv): Inheritance {
+export function readInheritance({
+  ROLLCALL_CALLER = '',
+  ROLLCALL_CALLER_NODE_OPTIONS,
+  ...env
+}: NodeJS.ProcessEnv): Inheritance {
+  if (ROLLCALL_CALLER_NODE_OPTIONS) env.NODE_OPTIONS = ROLLCALL_CALLER_NODE_OPTIONS;
   const [, openFilesMax = null, mask = '0', variables = ''] =
     /^(\w+)\nSigIgn:\s*([\da-f]+)\n?(.*)$/s.exec(ROLLCALL_CALLER) ?? [];
   // In the mask, the lowest bit stands for signal 1. The C library reserves the signals 32 and 33 for itself.

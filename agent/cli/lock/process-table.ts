@@ -62,6 +62,11 @@ export function terminalState(): 'none' | 'foreground' | 'background' {
   return groupId === foregroundGroupId ? 'foreground' : 'background';
 }
 
+/** Whether a process has left the process group of this process, as `timeout` does. Without `/proc` the answer is false. */
+export function hasOtherGroup(pid: number): boolean {
+  return !Object.is(readStat(`${pid}`).groupId, readStat('self').groupId);
+}
+
 /** Reads /proc/PID/stat, see proc_pid_stat(5). If there is no such file, `state` is '' and the numbers are NaN. */
 function readStat(pid: string) {
   let text = '';

@@ -111,6 +111,11 @@ export async function hostForFiles(paths: readonly string[], io: Pick<Io, 'env'>
   return { ...host, env: { ...host.env, ...service.unit.env }, read: readingCredentials(service.unit) };
 }
 
+/** Returns the variables of the systemd service if it uses this configuration directory, and otherwise those of this command. */
+export async function environmentOfAgent(configDir: string, io: Pick<Io, 'env'>): Promise<Io['env']> {
+  return (await serviceWith([configDir], io))?.unit.env ?? io.env;
+}
+
 /**
  * Returns a file reader that sees systemd credentials as the service would at its next start, when systemd copies them
  * again.

@@ -4,11 +4,16 @@
  * being built.
  */
 import { execFile } from 'node:child_process';
+import { existsSync } from 'node:fs';
 import { readdir, readFile } from 'node:fs/promises';
 import { isAbsolute, join } from 'node:path';
 import { promisify } from 'node:util';
 
+type Environment = Readonly<Record<string, string | undefined>>;
+
 export interface ServiceUnit {
+  /** The path of the unit file. */
+  readonly path: string;
   /** The arguments after `rollcall agent`. */
   readonly args: readonly string[];
   readonly user: string;
@@ -36,16 +41,13 @@ const unitFolders = ['/etc', '/run', '/usr/local/lib', '/usr/lib', '/lib'].map(
   (top) => `${top}/systemd/system`,
 );
 const credentialStores = ['/etc', '/run', '/usr/local/lib', '/usr/lib'].map((top) => `${top}/credstore`);
-const specifiers: Readonly<Record<string, string>> = {
-  '%': '%',
-  d: credentialsFolder,
-  E: '/etc',
-  S: '/var/lib',
-  t: '/run',
-  n: unitName,
-  N: 'rollcall',
-  p: 'rollcall',
-};
+
+/** Returns the values of `%n` and the like in the files of a unit. */
+function specifiersOf(name: string): Readonly<Record<string, string>> {
+  const N = name.replace(/\.service$/, '');
+  const [p = '', i = ''] = N.split('@');
+  return { '%': '%', d: `/run/credentials/${name}`, E: '/etc', S: '/var/lib', t: '/run', n: name, N, p, i };
+}
 
 /** A function that returns all values of a key in the unit's `[Service]` section, in the order of the files. */
 type Settings = (key: string) => readonly string[];
@@ -54,16 +56,23 @@ type Settings = (key: string) => readonly string[];
  * Reads `rollcall.service`. Returns null if there is no such unit, or if it does not run `rollcall agent`. Like
  * systemd, it honors SYSTEMD_UNIT_PATH in `env`.
  */
-export async function readServiceUnit(
-  env: Readonly<Record<string, string | undefined>>,
-): Promise<ServiceUnit | null> {
-  const folders = env.SYSTEMD_UNIT_PATH?.split(':').flatMap((each) => each || unitFolders) ?? unitFolders;
-  const { all, dropIns } = await readSettings(folders);
+export function readServiceUnit(env: Environment): Promise<ServiceUnit | null> {
+  return readUnit(unitName, 'agent', env);
+}
+
+/** Returns the folders in which systemd looks for unit files, highest precedence first. */
+export function unitFoldersOf(env: Environment): string[] {
+  return env.SYSTEMD_UNIT_PATH?.split(':').flatMap((each) => each || unitFolders) ?? unitFolders;
+}
+
+/** Like `readServiceUnit`, for any service that runs `rollcall COMMAND`. The paths of `credentials` are right only for the agent's service. */
+export async function readUnit(name: string, command: string, env: Environment): Promise<ServiceUnit | null> {
+  const { all, path, dropIns } = await readSettings(name, unitFoldersOf(env));
   const last = (key: string) => all(key).at(-1) ?? '';
   const user = last('User') || 'root';
   const serviceEnv = await environmentOf(all, user);
   const words = wordsOf(last('ExecStart')).flatMap((word) => expandVariables(word, serviceEnv));
-  if (!words.includes('agent')) return null;
+  if (!words.includes(command)) return null;
   const foldersOf = (key: string, parent: string) =>
     all(key)
       .flatMap(wordsOf)
@@ -80,7 +89,8 @@ export async function readServiceUnit(
     '/dev',
   ];
   return {
-    args: words.slice(words.indexOf('agent') + 1),
+    path,
+    args: words.slice(words.indexOf(command) + 1),
     user,
     group: last('Group'),
     supplementaryGroups: all('SupplementaryGroups').flatMap(wordsOf),
@@ -98,11 +108,20 @@ export async function readServiceUnit(
   };
 }
 
-async function readSettings(folders: readonly string[]): Promise<{ all: Settings; dropIns: string[] }> {
-  const unit = await firstReadable(folders.map((folder) => join(folder, unitName)));
+async function readSettings(
+  service: string,
+  folders: readonly string[],
+): Promise<{ all: Settings; path: string; dropIns: string[] }> {
+  // An instance such as `a@b.service` also has the file and the drop-ins of its template, `a@.service`.
+  const names = [...new Set([service, service.replace(/@.*\./, '@.')])];
+  const path =
+    names.flatMap((name) => folders.map((folder) => join(folder, name))).find((each) => existsSync(each)) ??
+    '';
+  const unit = await textOf(path);
+  const specifiers = specifiersOf(service);
   // Of two drop-ins with the same name, only the one in the earlier folder counts.
   const dropIns = new Map<string, string>();
-  for (const folder of folders.toReversed().map((each) => join(each, `${unitName}.d`))) {
+  for (const folder of folders.flatMap((each) => names.map((name) => join(each, `${name}.d`))).reverse()) {
     for (const name of await namesIn(folder))
       if (name.endsWith('.conf')) dropIns.set(name, join(folder, name));
   }
@@ -122,7 +141,7 @@ async function readSettings(folders: readonly string[]): Promise<{ all: Settings
       values.set(key, value === '' ? [] : [...(values.get(key) ?? []), expanded]);
     }
   }
-  return { all: (key) => values.get(key) ?? [], dropIns: paths };
+  return { all: (key) => values.get(key) ?? [], path, dropIns: paths };
 }
 
 async function environmentOf(all: Settings, user: string): Promise<Record<string, string>> {
@@ -210,6 +229,7 @@ function textOf(path: string): Promise<string | undefined> {
   return readFile(path, 'utf8').catch(() => undefined);
 }
 
-function namesIn(folder: string): Promise<string[]> {
+/** Returns the names in a folder, or none if the folder cannot be read. */
+export function namesIn(folder: string): Promise<string[]> {
   return readdir(folder).catch(() => []);
 }

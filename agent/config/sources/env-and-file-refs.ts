@@ -17,7 +17,8 @@ import {
   scalar,
 } from './source-tree.ts';
 
-const marks = /\$\{(env|file):([^}]*)\}/g;
+/** Matches each reference. The groups are its kind, and the name of its variable or file. */
+export const referenceMarks = /\$\{(env|file):([^}]*)\}/g;
 /** Maximum size of a file in `${file:…}`. A larger file is unlikely to be a secret. */
 const fileBytesMax = 65_536;
 
@@ -65,7 +66,7 @@ export async function resolveRefs(
   async function fillText(text: string, located: SourceNode, path: Path): Promise<SourceNode> {
     let filled = text;
     const secrets: string[] = [];
-    for (const [mark, where, name] of text.matchAll(marks)) {
+    for (const [mark, where, name] of text.matchAll(referenceMarks)) {
       const found =
         where === 'env' ? fromEnvironment(name!, options.env) : await fromFile(name!, options.read);
       if ('wrong' in found) {
@@ -109,7 +110,7 @@ async function fromFile(path: string, read = readText): Promise<Found> {
  * the real value is unknown.
  */
 export function hasUnresolvedRef(located: SourceNode | undefined): boolean {
-  return located?.kind === 'scalar' && String(located.value).search(marks) !== -1;
+  return located?.kind === 'scalar' && String(located.value).search(referenceMarks) !== -1;
 }
 
 /**

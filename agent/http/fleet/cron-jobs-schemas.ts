@@ -5,7 +5,7 @@ import type { Operations } from '../openapi/operation.ts';
 
 const ping = {
   summary:
-    'Reports a successful run of the cron job to which this secret belongs. To report something else, add to the path: `/start` for the start of a run, `/fail` for a failure, or an exit code such as `/3`. The optional parameter `rid` is an id of the run. Status 202 means that the servers have not stored the report yet, and that the agent will forward it to them later.',
+    'Reports a successful run of the cron job to which this secret belongs. To report something else, add to the path: `/start` for the start of a run, `/fail` for a failure, or an exit code such as `/3`. The optional parameter `rid` is an id of the run. With the optional parameter `job`, the report is refused unless the job has that name. Status 202 means that the servers have not stored the report yet, and that the agent will forward it to them later.',
   answer: 'text/plain',
 };
 
@@ -14,6 +14,12 @@ export const operations = {
     summary:
       'Returns a map from the name of each cron job to the secret path at which the job reports its runs. Every agent accepts reports at these paths.',
     answer: z.record(text, text),
+  },
+  'POST /v1/cron-jobs/report/{job}': {
+    summary:
+      'Reports a run of the cron job with this name, with the same endings of the path, parameters and answers as `/v1/ping/{secret}`. With access control, the leader accepts the report only if the token has `cron_job:write` for the job, or `operator:write`.',
+    body: 'text/plain',
+    answer: 'text/plain',
   },
   'GET /v1/ping/{secret}': ping,
   'HEAD /v1/ping/{secret}': ping,

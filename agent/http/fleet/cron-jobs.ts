@@ -9,7 +9,10 @@ import { ExpectedError } from '../../../proto/errors.ts';
 import { freeBuffer } from '../../../proto/listeners/free-buffer.ts';
 import type { ParamsOf } from '../../../proto/rpc.ts';
 import { reportedLengthMax } from '../../../proto/schema/constants.ts';
+import { hasSecretForm } from '../../../proto/text/own-secrets.ts';
 import { type Redact, redactor } from '../../../proto/text/redact.ts';
+import type { CronReport } from '../../fleet/cron-reports.ts';
+import { secretOf } from '../access/authorize.ts';
 import { paced } from '../body.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, json, text } from '../response.ts';
@@ -21,6 +24,8 @@ import { defineRoutes, type Route, type RouteContext } from '../route.ts';
  * inside it.
  */
 const readBytesMax = reportedLengthMax + 8_192;
+/** Limits the size of a report that the agent keeps before anybody has verified its token. */
+const tokenLengthMax = 256;
 
 function pingRoute(isPost: boolean): Route<never> {
   return {
@@ -33,17 +38,39 @@ function pingRoute(isPost: boolean): Route<never> {
   };
 }
 
-/** The routes to which jobs report. With `status_page.cron_reports`, the listener of the status page also serves them. */
-export const pingRoutes = {
+const pingRoutes = {
   'GET /v1/ping/{secret}': pingRoute(false),
   'HEAD /v1/ping/{secret}': pingRoute(false),
   'POST /v1/ping/{secret}': pingRoute(true),
   'PUT /v1/ping/{secret}': pingRoute(false),
 };
 
+/** The leader checks the token, and not the agent, so that the agent can also keep these reports while there is no leader. */
+function reportRoute(isPublicPort: boolean): Route<never> {
+  return {
+    access: 'anyone',
+    handler: (request, context) => reportByName(request, context, isPublicPort),
+    streams: true,
+  };
+}
+
+/** The routes that the listener of the status page also serves with `status_page.cron_reports`. */
+export const publicReportRoutes = { ...pingRoutes, 'POST /v1/cron-jobs/report/{job}': reportRoute(true) };
+
+/** Explains status 404 for a path that looks like the report of a job, without repeating its secret. Returns null for other paths. */
+export function wrongReportPathText(path: string, takesReports: boolean): string | null {
+  // Such a path is redirected to the same path with single slashes.
+  if (path.includes('//')) return null;
+  if (!/\/(ping|cron-jobs\/report)(\/|$)/.test(path) && !path.split('/', 8).some(hasSecretForm)) return null;
+  return takesReports
+    ? 'nothing was recorded: the path of a cron job is /v1/ping/SECRET, as `rollcall cron-jobs NAME` prints it'
+    : 'nothing was recorded: this port takes the reports of cron jobs only with status_page.cron_reports, at /v1/ping/SECRET';
+}
+
 export const cronJobRoutes = defineRoutes(() => import('./cron-jobs-schemas.ts'), {
   // The secret URLs have a separate route, so that the read-only listener can serve the job list without them.
   'GET /v1/cron-jobs/paths': { access: 'operator:write', handler: paths },
+  'POST /v1/cron-jobs/report/{job}': reportRoute(false),
   ...pingRoutes,
 });
 
@@ -55,18 +82,53 @@ async function paths(
   return json(Object.fromEntries(secrets.map(([name, secret]) => [name, `/v1/ping/${secret}`])));
 }
 
-async function ping(
-  request: ApiRequest,
-  { cronReports, secrets }: RouteContext,
-  isPost: boolean,
-): Promise<ApiResponse> {
+async function ping(request: ApiRequest, context: RouteContext, isPost: boolean): Promise<ApiResponse> {
   const [, secret, last = ''] = /^([\w-]{1,64})(?:\/([^/]*))?$/.exec(request.param) ?? [];
   if (secret === undefined) throw new ExpectedError('NOT_FOUND', 'no cron job has this URL');
+  const job = jobNameOf(request.query.getAll('job'));
+  return submit(request, context, last, { secret, isPost, ...(job && { job }) });
+}
+
+async function reportByName(
+  request: ApiRequest,
+  context: RouteContext,
+  isPublicPort: boolean,
+): Promise<ApiResponse> {
+  const [name = '', ...rest] = request.param.split('/');
+  const job = jobNameOf([name, ...request.query.getAll('job')])!;
+  const given = secretOf(request);
+  // The rights of callers without a token are meant for those who can reach the HTTP API.
+  if (isPublicPort && (context.acl === null || !hasSecretForm(given)))
+    throw new ExpectedError(
+      'PERMISSION_DENIED',
+      "on this port, a report needs the job's URL, or a token that the cluster has generated",
+    );
+  if (given.length > tokenLengthMax) throw new ExpectedError('TOKEN_UNKNOWN');
+  const token = context.acl?.secretFor(given) ?? '';
+  return submit(request, context, rest.join('/'), { secret: '', job, token, isPost: true });
+}
+
+/** Returns the job that a request names, if any. Throws BAD_REQUEST for an invalid name or for different names. */
+function jobNameOf(names: readonly string[]): string | undefined {
+  if (names.every((name) => name === names[0] && /^[\w.-]{1,128}$/.test(name))) return names[0];
+  throw new ExpectedError(
+    'BAD_REQUEST',
+    'a cron job has one name of 1 to 128 letters, digits and the signs _ . -',
+  );
+}
+
+/** Passes a report to the leader. `last` is the part of the path after the secret or the name. */
+async function submit(
+  request: ApiRequest,
+  { cronReports, secrets }: RouteContext,
+  last: string,
+  report: Omit<CronReport, 'signal' | 'body' | 'runId'>,
+): Promise<ApiResponse> {
   const signal = signalOf(last);
   const runId = runIdOf(request.query);
   // Hide secrets in the body: the log of a script run with `set -x` contains the job's URL, and maybe other secrets.
-  const body = await endOf(request.stream!, redactor([secret, ...secrets()]));
-  const outcome = await cronReports.submit({ secret, signal, body, runId, isPost });
+  const body = await endOf(request.stream!, redactor([report.secret, report.token ?? '', ...secrets()]));
+  const outcome = await cronReports.submit({ ...report, signal, body, runId });
   return outcome === 'recorded'
     ? text(200, 'OK')
     : text(202, 'Accepted: this agent keeps the report until the leader takes it');
@@ -74,11 +136,11 @@ async function ping(
 
 /**
  * Returns the run id (the query parameter `rid`) of a cron job's report, or ''. Throws BAD_REQUEST for any
- * other parameter. Other tools report a failure with a parameter, such as `success=false` in Gatus and
+ * other parameter but `job`. Other tools report a failure with a parameter, such as `success=false` in Gatus and
  * `status=down` in Uptime Kuma, and ignoring that parameter would record the failure as a success.
  */
 function runIdOf(query: URLSearchParams): string {
-  const unknown = [...query.keys()].find((key) => key !== 'rid');
+  const unknown = [...query.keys()].find((key) => key !== 'rid' && key !== 'job');
   if (unknown !== undefined) {
     const message = `the URL of a cron job has no parameter ${JSON.stringify(unknown.slice(0, 64))}, so the report was not recorded: add /fail to the URL to report a failure, and send text as the body`;
     throw new ExpectedError('BAD_REQUEST', message);

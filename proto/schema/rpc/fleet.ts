@@ -148,6 +148,11 @@ export const fleetRpc = {
   'cron.ping': call(
     z.object({
       secret: z.string().max(64),
+      /**
+       * The name of the job. If `secret` is '', the name selects the job, and the caller needs `cron_job:write` or
+       * `operator:write`. Otherwise the report is refused with BAD_REQUEST if the secret belongs to another job.
+       */
+      job: z.string().max(128).optional(),
       signal: z.union([z.enum(['start', 'success', 'fail', 'log']), z.number().int().min(0).max(255)]),
       body: z.string().max(reportedLengthMax),
       /**

@@ -153,14 +153,16 @@ export const fleetMethods = defineMethods(fleetRpc, {
       ),
     }),
   },
-  // A cron job needs no token, because the secret in its ping is the credential.
+  // A cron job needs no token if its ping has the job's secret, which is a credential.
   'cron.ping': {
     access: 'anyone',
     runsOn: 'leader',
     idempotency: 'idempotent',
     readBarrier: 'default',
     paramsForLeader: (params, waitedMs) => ({ ...params, ageMs: params.ageMs + waitedMs }),
-    handle: async (params, { context, consensus }) => {
+    handle: async (params, { context, consensus, caller }) => {
+      if (params.secret === '' && !caller.access().allows('operator:write'))
+        caller.access().require('cron_job:write', params.job);
       const ping = pingCommand(consensus.fsm.state, params, context.clock.wallMs());
       if (ping === null) return {};
       const { cronSecrets, catalog } = consensus.fsm.state;

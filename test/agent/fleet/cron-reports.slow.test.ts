@@ -123,3 +123,14 @@ test('made-up secrets are limited, leave room for a known job, and are dropped w
     ['passing', 'critical'],
   ]);
 });
+
+test('a report with a token and the name of the job is kept like one with the secret', async () => {
+  const { cluster, network, report, restartAgent, statuses } = await start();
+  network.isDown = true;
+  expect(await report({ secret: '', job: 'backup', token: '', signal: 3 })).toBe('kept');
+  restartAgent();
+  network.isDown = false;
+  await cluster.settle(5_000);
+  expect([statuses('backup'), statuses('silent')]).toEqual([['critical'], []]);
+  expect(await report({ job: 'silent' })).toBe('BAD_REQUEST');
+});

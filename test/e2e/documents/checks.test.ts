@@ -57,8 +57,13 @@ async function monitorCronJob(server: EnrolledWalkthrough, web: EnrolledWalkthro
   web.save('bin/backup', '#!/bin/sh\necho 12 files saved\n', 0o755);
   await follow('monitor-a-cron-job', [web, '2. Let the job report'], [web, '3. See that it worked']);
   expect(await server.host.run('checks', 'backup')).toContain('12 files saved');
-  await web.run('! sudo /usr/local/bin/run-and-report /etc/backup.url false');
+  await web.run('! sudo rollcall cron-jobs run backup --url-file /etc/backup.url -- false');
   expect(await server.host.run('checks', 'backup')).toMatch(/critical .*failed with exit code 1/);
+  await follow('monitor-a-cron-job', [server, 'Use a token instead of the URL']);
+  await web.run(
+    `rollcall cron-jobs run backup --token-file ${server.host.home}/backup.token -- echo with a token`,
+  );
+  expect(await server.host.runInProcess('checks', 'backup')).toMatch(/passing .*with a token/s);
   await follow('monitor-a-cron-job', [server, 'Report from a host without an agent']);
 }
 

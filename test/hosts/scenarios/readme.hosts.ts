@@ -13,6 +13,7 @@ import {
   enroll,
   eventLog,
   failuresIn,
+  get,
   init,
   type JoinTokens,
   leaderName,
@@ -20,7 +21,7 @@ import {
   start,
   waitUntilHealthy,
 } from '../cluster.ts';
-import { documentedBlock, follow } from '../documents.ts';
+import { documentedBlock, documentedCommand, follow } from '../documents.ts';
 import type { Host } from '../host.ts';
 import { install } from '../packages.ts';
 import { Subscriber, Webhook } from '../receivers.ts';
@@ -79,6 +80,13 @@ step('after apply, every host checks its disk, and the blog passes', async () =>
     await expect.poll(() => checksOf(server1, name)).toMatchObject({ 'root-disk': 'passing' });
   await expect.poll(() => checksOf(server1, 'blog')).toMatchObject({ home: 'passing' });
   expect(await server1.run('rollcall cron-jobs')).toContain('backup');
+});
+
+step('a user without rights reports a job from a client host, with an empty environment', async () => {
+  const token = await server1.run('rollcall acl token create --cron-job backup --secret-file -');
+  const job = `env -i PATH=/opt /usr/bin/rollcall cron-jobs run backup --token ${token} -- /bin/echo 12 files`;
+  expect(await web.run(`${job} 2>&1`, { user: 'admin' })).toBe('12 files');
+  expect(await server1.run('rollcall checks backup')).toMatch(/passing .*succeeded after .*12 files/s);
 });
 
 step('the first check of the README passes while its service runs', async () => {
@@ -207,11 +215,21 @@ step('an agent that was killed learns the signal from systemd', async () => {
 });
 
 step(
-  'after the loss of all servers, a backup brings back the clients, the subscriber and the webhook',
+  'after the loss of all servers, a backup brings back the clients, the subscribers and the webhook',
   async () => {
     const guide = 'docs/how-to/back-up-and-restore.md';
     await waitUntilHealthy(servers, clients);
     await expect.poll(() => webhook.heard.at(-1)).toMatch(/^resolved/);
+    const scriptGuide = 'docs/how-to/run-a-script-for-every-failure.md';
+    const asAdmin = { user: 'admin' } as const;
+    await server1.write('/home/admin/tickets.sh', documentedBlock(scriptGuide, 'Write the script', 'bash'));
+    await server1.run(
+      documentedBlock(scriptGuide, 'Start it on a server', 'sh').replaceAll('pager', 'tickets'),
+      asAdmin,
+    );
+    await expect
+      .poll(() => get(server1, '/v1/events/cursors'))
+      .toContainEqual(expect.objectContaining({ Name: 'tickets', Taken: true }));
     const identity = await generateX25519Identity();
     await server1.write('/etc/rollcall-backup.pub', await identityToRecipient(identity), '644');
     await follow(server1, guide, 'Write a backup');
@@ -223,11 +241,22 @@ step(
     await newServer.write('/root/rollcall-backup.key', identity, '600');
     await newServer.write('/root/backup.base64', backup);
     await newServer.run('base64 --decode /root/backup.base64 >/root/rollcall.backup');
-    await follow(newServer, guide, 'Restore after the loss of all servers');
+    const restore = documentedCommand(
+      guide,
+      'Restore after the loss of all servers',
+      /^sudo rollcall restore/,
+    );
+    const output = await newServer.run(`${restore} --allow-outside-writes`, asAdmin);
+    expect(output).toMatch(/cursors are not in the backup.*\n\n {2}pager\n\n/);
+    expect(output).not.toContain('lacks');
+    for (const command of output.match(/sudo systemctl .*/g)!) await newServer.run(command, asAdmin);
     await waitUntilHealthy([newServer], clients);
 
     await web.run('systemctl kill --signal=KILL shop');
     await expect.poll(() => webhook.heard.slice(heardBefore)).toEqual(['firing web-1 service:shop']);
+    await expect
+      .poll(() => newServer.run('cat /var/lib/rollcall-subscribers/events.ndjson || true'))
+      .toMatch(/alert\.opened.*service:shop/);
     const afterGap = async () => {
       const records = await subscriber.events();
       const gap = records.findIndex((record) => 'Gap' in record);

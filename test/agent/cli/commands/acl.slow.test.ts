@@ -90,6 +90,21 @@ test('a subscriber may move only its own cursor, and neither it nor a viewer cha
   }
 });
 
+test('the token of a cron job reports for that job, and can do nothing else', async () => {
+  const { secretFor, statusOf } = await start();
+  const operator = await secretFor('--allow', 'operator:write');
+  const jobs = ['backup', 'backup2'].map((name) => ({ name, every: '1d' }));
+  expect(await statusOf(operator, 'PUT /v1/apply', JSON.stringify({ cron_jobs: jobs }))).toBe(200);
+  const job = await secretFor('--cron-job', 'backup');
+  const report = 'POST /v1/cron-jobs/report/backup';
+  for (const secret of [job, operator]) expect(await statusOf(secret, `${report}/0`)).toBe(200);
+  for (const secret of ['', 'unknown', await secretFor('--viewer')])
+    expect(await statusOf(secret, `${report}/0`)).toBe(403);
+  for (const request of [`${report}2/0`, 'GET /v1/cron-jobs/paths', 'PUT /v1/silences'])
+    expect(await statusOf(job, request), request).toBe(403);
+  expect(await statusOf(operator, `${report}3/0`)).toBe(404);
+});
+
 test('a refused command succeeds with the token that its advice names', async () => {
   const { agent, secretFor } = await start();
   const commands = [

@@ -154,7 +154,14 @@ test('the port of the status page takes the reports of cron jobs only with cron_
     const status = async (method: string, path: string) =>
       (await fetch(`http://127.0.0.1:${port}${path}`, { method })).status;
     const reports = [await status('GET', '/v1/ping/abc'), await status('POST', '/v1/ping/abc/fail')];
-    expect(reports).toEqual(takesCronReports ? [202, 202] : [404, 403]);
+    expect(reports).toEqual(takesCronReports ? [202, 202] : [404, 404]);
+    // Without access control, the name of a job would otherwise be enough.
+    expect(await status('POST', '/v1/cron-jobs/report/backup')).toBe(takesCronReports ? 403 : 404);
+    const withoutVersion = await fetch(`http://127.0.0.1:${port}/ping/abc`, { method: 'POST' });
+    expect([withoutVersion.status, await withoutVersion.text()]).toEqual([
+      404,
+      expect.stringContaining('/v1/ping/SECRET'),
+    ]);
     expect([await status('GET', '/v1/cron-jobs/paths'), await status('PUT', '/v1/kv/a')]).toEqual([404, 403]);
   }
 });

@@ -1,0 +1,104 @@
+/**
+ * Runs the command of a cron job so that signals act on the job as they would without rollcall.
+ *
+ * The job stays in the caller's process group. Ctrl-C, `timeout` and systemd therefore signal the job directly, and only a signal for
+ * this process alone must be forwarded. Node.js cannot tell the two cases apart. So a small shell, the relay, runs in the same group, and
+ * forwards a signal only if the relay has not received that signal too.
+ */
+import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
+import { startFailure, statusOfSignal } from '../lock/command-processes.ts';
+import type { Invocation } from '../lock/inheritance.ts';
+import { hasOtherGroup } from '../lock/process-table.ts';
+
+/** The environment for small programs of the system. The PATH of a crontab may lack their folders. */
+export const helperEnv = { PATH: `/usr/bin:/bin:${process.env.PATH ?? '/usr/local/bin'}` };
+
+const forwardedNames = ['HUP', 'INT', 'QUIT', 'ABRT', 'USR1', 'USR2', 'ALRM', 'TERM', 'WINCH'] as const;
+/** How long a signal waits before it is forwarded. systemd signals the processes of a service one after the other. */
+const forwardAfterMs = 100;
+
+/** Reads the job's pid, and then names of signals. The end of the input means that rollcall got SIGKILL, so the job gets SIGKILL too. */
+const relayScript = `
+for name; do trap "got_$name=1 interrupted=1" "$name"; done
+echo ready
+while interrupted=; read -r line || [ -n "$interrupted" ]; do
+  case $line in
+    [0-9]*) job=$line ;;
+    ?*) eval "got=\\$got_$line got_$line="; [ -n "$got" ] || kill -s "$line" "$job" ;;
+  esac
+done
+kill -s KILL "$job"
+`;
+
+export interface JobEnd {
+  /** As in a shell: the exit code, 128 plus the number of `signal`, or 126 or 127 for a program that cannot be started. */
+  readonly status: number;
+  readonly signal?: NodeJS.Signals;
+  /** Why the program could not be started. */
+  readonly error?: string;
+}
+
+/** Runs the job, and calls `onStart` as soon as its process exists. Never rejects. The forwarded signals no longer end this process. */
+export async function runJob(invocation: Invocation, onStart: () => void): Promise<JobEnd> {
+  const [program = '', ...args] = invocation.argv;
+  const relay = await startRelay();
+  let job: ChildProcess | undefined;
+  for (const name of forwardedNames) {
+    let isWaiting = false;
+    const forward = () => {
+      isWaiting = false;
+      if (job?.pid === undefined) return;
+      if (relay.stdin?.writable && !hasOtherGroup(job.pid)) relay.stdin.write(`${name}\n`);
+      else job.kill(`SIG${name}`);
+    };
+    process.on(`SIG${name}`, () => {
+      if (!isWaiting) setTimeout(forward, forwardAfterMs);
+      isWaiting = true;
+    });
+  }
+  try {
+    return await new Promise<JobEnd>((resolve, reject) => {
+      job = spawn(program, args, { env: invocation.env, stdio: invocation.stdio });
+      const { pid } = job;
+      // After the start, an error only means that a signal could not be sent.
+      job.on('error', (error) => pid === undefined && reject(error));
+      job.on('exit', (code, signal) =>
+        resolve(signal === null ? { status: code! } : { status: statusOfSignal(signal), signal }),
+      );
+      if (pid === undefined) return;
+      relay.stdin?.write(`${pid}\n`);
+      onStart();
+    });
+  } catch (error) {
+    const { code, message } = startFailure(program, error as NodeJS.ErrnoException);
+    return { status: code, error: message };
+  } finally {
+    relay.kill('SIGKILL');
+  }
+}
+
+/** Resolves when the relay is ready or has failed. Without a relay, this process forwards every signal itself. */
+function startRelay(): Promise<ChildProcess> {
+  return new Promise((resolve) => {
+    const relay = spawn('/bin/sh', ['-c', relayScript, 'signal-relay', ...forwardedNames], {
+      stdio: ['pipe', 'pipe', 'ignore'],
+      env: helperEnv,
+    });
+    const done = () => resolve(relay);
+    relay.on('error', done).on('exit', done);
+    relay.stdin?.on('error', () => {});
+    relay.stdout?.once('data', done);
+  });
+}
+
+/** Ends this process at once, with the signal if there is one. A shell stops its loop after Ctrl-C only if the command died of SIGINT. */
+export function endLike({ status, signal }: JobEnd): never {
+  if (signal !== undefined) {
+    // A core dump of this process would replace that of the job.
+    spawnSync('prlimit', [`--pid=${process.pid}`, '--core=0'], { env: helperEnv, stdio: 'ignore' });
+    // Removing the last listener restores the default action, also for SIGPIPE, which Node.js ignores.
+    if (signal !== 'SIGKILL') process.on(signal, () => {}).removeAllListeners(signal);
+    process.kill(process.pid, signal);
+  }
+  process.exit(status);
+}
