@@ -141,6 +141,8 @@ test('commands and their options exist', async () => {
     for (const word of line.split(/\s+/).slice(1)) {
       if (!/^[a-z][a-z-]*$/.test(word) || command.commands.length === 0) break;
       const inner = command.commands.find((candidate) => candidate.name() === word);
+      // In `cron-jobs backup`, the word is the argument of a command that also has subcommands.
+      if (inner === undefined && command.registeredArguments.length > 0) break;
       if (inner === undefined) return false;
       command = inner;
     }

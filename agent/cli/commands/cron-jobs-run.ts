@@ -96,7 +96,7 @@ async function run(name: string, argv: string[], options: Options, io: Io): Prom
   if (blockedSignal) endLike({ signal: blockedSignal, ...end });
   if (errorText()) await io.printError(`rollcall: ${errorText()}\n`);
   if (failure !== null) {
-    const text = `rollcall: warning: this run of ${name} was not reported: ${failure}\n${adviceFor(failure)}`;
+    const text = `rollcall: warning: the report for the job ${name} was not confirmed: ${failure}\n${adviceFor(failure)}`;
     await io.printError(`${hideUrlPasswords(hideOwnSecrets(text)).trim()}\n`);
   }
   endLike({ ...end, status: end.status || (output.writeError ? exitFailed : 0) });

@@ -60,11 +60,14 @@ async function monitorCronJob(server: EnrolledWalkthrough, web: EnrolledWalkthro
   await web.run('! sudo rollcall cron-jobs run backup --url-file /etc/backup.url -- false');
   expect(await server.host.run('checks', 'backup')).toMatch(/critical .*failed with exit code 1/);
   await follow('monitor-a-cron-job', [server, 'Use a token instead of the URL']);
-  await web.run(
-    `rollcall cron-jobs run backup --token-file ${server.host.home}/backup.token -- echo with a token`,
-  );
+  web.save('backup.token', server.host.read('backup.token'));
+  await web.run(`rollcall cron-jobs run backup --token-file backup.token -- echo with a token`);
   expect(await server.host.runInProcess('checks', 'backup')).toMatch(/passing .*with a token/s);
   await follow('monitor-a-cron-job', [server, 'Report from a host without an agent']);
+  await server.run(
+    'rollcall cron-jobs run backup --http-addr server-1:8081 --token-file backup.token -- echo from afar',
+  );
+  expect(await server.host.runInProcess('checks', 'backup')).toContain('from afar');
 }
 
 async function runNightlyJob(server: EnrolledWalkthrough, web: EnrolledWalkthrough): Promise<void> {
