@@ -17,7 +17,9 @@ export const operations = {
   },
   'POST /v1/cron-jobs/report/{job}': {
     summary:
-      'Reports a run of the cron job with this name, with the same endings of the path, parameters and answers as `/v1/ping/{secret}`. With access control, the leader accepts the report only if the token has `cron_job:write` for the job, or `operator:write`.',
+      'Reports a run of the cron job with this name, with the same endings of the path, parameters and answers as `/v1/ping/{secret}`.',
+    rights:
+      'the leader accepts the report only if the token has `cron_job:write` for the job, or `operator:write`.',
     body: 'text/plain',
     answer: 'text/plain',
   },
