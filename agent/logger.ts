@@ -3,6 +3,7 @@
 import { pino } from 'pino';
 import type { Logger } from '../proto/logger.ts';
 import { escapeControlChars, replaceControlChars } from '../proto/text/control-chars.ts';
+import { plainMessage } from '../proto/text/plain-words.ts';
 import { hideOwnSecrets } from '../proto/text/redact.ts';
 import type { AgentConfig, LogLevel } from './config/agent-config.ts';
 
@@ -44,7 +45,7 @@ export function makeLogger(
   const outputs = new Set([log]);
   const destination = {
     write: (line: string) => {
-      const json = withoutOwnSecrets(line);
+      const json = plainMessage(withoutOwnSecrets(line));
       const rank = levels.findIndex((level) => json.startsWith(`{"level":"${level}"`));
       for (const output of outputs) if (rank >= levels.indexOf(output.level)) output.write(json);
     },

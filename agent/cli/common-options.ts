@@ -57,7 +57,9 @@ export function withConnection(command: Command): Command {
   return command
     .optionsGroup(connectionGroup)
     .addOption(address)
-    .option('--token <secret>', 'ACL token (default: ROLLCALL_HTTP_TOKEN)')
+    .addOption(
+      new Option('--token <secret>', 'ACL token (default: ROLLCALL_HTTP_TOKEN)').conflicts('tokenFile'),
+    )
     .option('--token-file <file>', 'file with the ACL token (default: ROLLCALL_HTTP_TOKEN_FILE)')
     .option('--ca-file <file>', 'CA certificate of an agent with HTTPS (default: ROLLCALL_CACERT)')
     .option('--client-cert <file>', 'certificate for agents that require one (default: ROLLCALL_CLIENT_CERT)')
@@ -87,6 +89,12 @@ export function apiOf(options: AgentOptions, io: Io, localToken: LocalToken = 'a
   const address = options.httpAddr ?? (variable(io, 'HTTP_ADDR') || defaultHttpAddress);
   const usesTls = !['', ...falseWords].includes(variable(io, 'HTTP_SSL').toLowerCase());
   const url = usesTls ? address.replace(/^(http:\/\/)?(?!https:)/i, 'https://') : address;
+  const tlsOption = options.caFile || options.clientCert || options.clientKey || options.tlsServerName;
+  if (tlsOption && !baseUrl(url).startsWith('https:')) {
+    const text =
+      '--ca-file, --client-cert, --client-key and --tls-server-name need an --http-addr with https://';
+    throw new Exit(exitUsage, text);
+  }
   const token = tokenOf(options, io);
   return new Api(url, {
     tls,

@@ -7,6 +7,7 @@ import { text as readText } from 'node:stream/consumers';
 import { messageOf } from '../../proto/errors.ts';
 import type { TlsSettings } from '../../proto/schema/definitions.ts';
 import { parseAddress, urlHost } from '../../proto/text/address.ts';
+import { plainMessage } from '../../proto/text/plain-words.ts';
 import type { GetPath, JsonAt } from '../http/routes.ts';
 import { NoProofError, type OwnAgent, ownAgentHost, requireProof } from './enrollment/own-agent.ts';
 import {
@@ -40,7 +41,7 @@ export class HttpError extends Exit {
   readonly lines: readonly string[];
 
   constructor(status: number, body: string) {
-    const text = body.trim() === '' ? `the agent returned HTTP status ${status}` : body.trim();
+    const text = body.trim() === '' ? `the agent returned HTTP status ${status}` : plainMessage(body.trim());
     super(exitFailed, stripControlChars(text));
     this.status = status;
     this.lines = text.split('\n').map(stripControlChars);
@@ -209,6 +210,8 @@ export class Api {
 
 /** Converts a connection error of the HTTP client to an `Exit` with the reason and advice. */
 export function unreachable(base: string, error: unknown): Exit {
+  // The client library wraps the errors of `send`.
+  if (error instanceof Error && error.cause instanceof Exit) return error.cause;
   const { reason, advice } = problemOf(error, base.startsWith('https:'));
   return new Exit(exitFailed, `cannot connect to the agent at ${base} (${reason}): ${advice}`);
 }

@@ -4,6 +4,7 @@
  */
 import type { NameQuery } from '../../proto/rpc.ts';
 import { serfHealth } from '../../proto/schema/constants.ts';
+import { shownCheckId, storedCheckId } from '../../proto/text/plain-words.ts';
 import { suggest } from '../../proto/text/suggest.ts';
 import type { ApiCheck, ApiMember, ApiNode } from '../http/consul/row-schemas.ts';
 import { type Api, parseJson, type Query } from './http-api.ts';
@@ -81,7 +82,7 @@ export async function isKnownName(api: Api, fields: readonly NameField[], name: 
 }
 
 export function namesOf({ CheckID, ServiceID = '', ServiceName = '' }: CheckNames): string[] {
-  return [CheckID, ServiceID, ServiceName].filter((name) => name !== '');
+  return [shownCheckId(CheckID), ServiceID, ServiceName].filter((name) => name !== '');
 }
 
 /** Returns the checks whose id is `name`. If there are none, returns the checks of the service with that id or name. */
@@ -104,12 +105,30 @@ export async function checksOfNode(api: Api, node: string): Promise<CheckNames[]
 export async function findTargets(api: Api, text: string): Promise<CheckNames[]> {
   const [, Node = '', name] = /^([^/]*)(?:\/(.*))?$/s.exec(text)!;
   await requireNode(api, Node);
-  if (name === undefined || name === serfHealth) return [{ Node, CheckID: '' }];
+  if (name === undefined || storedCheckId(name) === serfHealth) return [{ Node, CheckID: '' }];
   const checks = await checksOfNode(api, Node);
   if (checks.length === 0) return [{ Node, CheckID: name }];
   const named = checksNamed(checks, name);
   if (named.length === 0) throw unknownName('check or service', name, checks.flatMap(namesOf));
   return named;
+}
+
+/** Splits NODE/CHECK at the first slash. Check ids may contain slashes, but node names cannot. */
+export function splitPath(name: string): [node: string, check: string] {
+  const [node = '', ...check] = name.split('/');
+  return [node, check.join('/')];
+}
+
+/** Throws `Exit` with a suggestion if the catalog can be read and has this name in none of the fields. */
+export async function requireName(
+  api: Api,
+  what: string,
+  fields: readonly NameField[],
+  name: string,
+): Promise<void> {
+  // The second request tells a cluster without services from a catalog that cannot be read.
+  const known = (await similarNames(api, fields, name)) ?? ((await similarNames(api, ['Node'], name)) && []);
+  if (known?.includes(name) === false) throw unknownName(what, name, known);
 }
 
 /** Fetches the items at an API path. Returns undefined if the request fails or is denied. */

@@ -2,11 +2,12 @@
 
 import { Command, CommanderError } from 'commander';
 import { isExpected } from '../../proto/errors.ts';
-import { suggest } from '../../proto/text/suggest.ts';
+import { plainMessage } from '../../proto/text/plain-words.ts';
 import { programVersion } from '../../proto/version.ts';
 import type { CommandModule } from './common-options.ts';
 import { adviceFor } from './output/advice.ts';
 import { Exit, exitFailed, exitUsage, type Io, OutputClosedError, withPrintableOutput } from './terminal.ts';
+import { enforceArgumentRules, requireWholeProgram } from './usage/argument-rules.ts';
 
 const commands: Readonly<Record<string, readonly [summary: string, load: () => Promise<CommandModule>]>> = {
   agent: ['Run an agent.', () => import('./commands/agent.ts')],
@@ -22,6 +23,7 @@ const commands: Readonly<Record<string, readonly [summary: string, load: () => P
   problems: ['List what is wrong, and who was notified.', () => import('./commands/problems.ts')],
   checks: ['List checks and their status.', () => import('./commands/checks.ts')],
   apply: ['Store fleet checks, targets and cron jobs on the servers.', () => import('./commands/apply.ts')],
+  remove: ['Remove a fleet check, target or cron job.', () => import('./commands/remove.ts')],
   export: ['Print the applied definitions as YAML.', () => import('./commands/export.ts')],
   targets: ['Show what each agent sees of the targets.', () => import('./commands/targets.ts')],
   'cron-jobs': ['List cron jobs and their URLs.', () => import('./commands/cron-jobs.ts')],
@@ -37,12 +39,12 @@ const commands: Readonly<Record<string, readonly [summary: string, load: () => P
   doctor: ['Find common problems of a host and its network.', () => import('./commands/doctor.ts')],
   info: ['Show debugging information about an agent.', () => import('./commands/info.ts')],
   join: ['Tell an agent to join a cluster.', () => import('./commands/join.ts')],
-  leave: ['Gracefully leave the cluster and stop the agent.', () => import('./commands/leave.ts')],
+  leave: ['Remove this host from the cluster, and stop its agent.', () => import('./commands/leave.ts')],
   event: ['Send a user event to all members.', () => import('./commands/event.ts')],
   query: ['Send a query to members and print their responses.', () => import('./commands/query.ts')],
   keygen: ['Generate a gossip encryption key.', () => import('./commands/keygen.ts')],
   keyring: ['Manage gossip encryption keys.', () => import('./commands/keyring.ts')],
-  'force-leave': ['Retire a failed or stopped node.', () => import('./commands/force-leave.ts')],
+  'force-leave': ['Remove a host that has failed or is off.', () => import('./commands/force-leave.ts')],
   retire: ['Retire a service that failed and was deregistered.', () => import('./commands/retire.ts')],
   reload: ['Reload the configuration of an agent.', () => import('./commands/reload.ts')],
   maint: ['Control maintenance mode of a node or service.', () => import('./commands/maint.ts')],
@@ -75,23 +77,36 @@ const commands: Readonly<Record<string, readonly [summary: string, load: () => P
   ],
 };
 
-/** The command to suggest for a word that people know from Consul, systemd or other monitoring programs. */
-const guessedCommands = new Map(
-  Object.entries({
-    status: 'health overview summary',
-    members: 'nodes hosts',
-    checks: 'catalog services monitors list ls ps',
-    problems: 'alerts incidents',
-    events: 'log logs monitor watch tail subscribe',
-    'cron-jobs': 'cron jobs',
-    silence: 'mute downtime pause',
-    maint: 'maintenance',
-    ack: 'acknowledge',
-    report: 'uptime',
-    agent: 'start run server',
-    '--version': 'version',
-  }).flatMap(([command, words]) => words.split(' ').map((word) => [word, command] as const)),
-);
+/** The sections of `rollcall --help`, with the daily commands first. Commands that no section names come last. */
+const sections = {
+  'See what is happening:': 'status problems checks members top events history why report',
+  'Respond to a problem:': 'ack silence maint notify retire',
+  'Define what is checked:': 'apply remove export targets cron-jobs check',
+  'Add and remove hosts:': 'init join-token enroll leave force-leave',
+  'Run the agent of a host:': 'doctor validate reload config info agent',
+  'Administer the cluster:': 'backup restore acl allowed-services keyring operator',
+  'Set up a cluster without init and enroll:': 'join keygen tls snapshot',
+};
+
+/** Commands whose argument can be any word, so that a guessed subcommand would be taken as that argument. */
+const takesAnyWord = new Map([
+  ['event', 'send a user event with that name. To list events: rollcall events'],
+  ['backup', 'write a backup to a file with that name. Use: rollcall backup FILE'],
+]);
+
+const loadGuesses = () => import('./usage/guesses.ts');
+
+/** A command line that commander has refused. */
+class UsageError extends Error {
+  readonly command: Command;
+  readonly refusal: CommanderError;
+
+  constructor(command: Command, refusal: CommanderError) {
+    super(refusal.message.replace(/^error: /, ''));
+    this.command = command;
+    this.refusal = refusal;
+  }
+}
 
 /** Runs one command line and returns the exit code: 0, 1 for a failure, 2 for wrong usage. */
 export async function run(argv: readonly string[], rawIo: Io): Promise<number> {
@@ -106,15 +121,49 @@ export async function run(argv: readonly string[], rawIo: Io): Promise<number> {
 }
 
 async function runCommand(words: readonly string[], io: Io): Promise<void> {
-  const argv = words[0] === 'help' ? [...words.slice(1), '--help'] : words;
-  const chosen = argv.find((word) => !word.startsWith('-'));
-  if (chosen !== undefined && commands[chosen] === undefined) {
-    const near = guessedCommands.get(chosen) ?? suggest(chosen, Object.keys(commands));
-    const hint = near === undefined ? 'see rollcall --help' : `did you mean "${near}"?`;
-    throw new Exit(exitUsage, `unknown command "${chosen}": ${hint}`);
+  const argv = ['help', '--help', '-h'].includes(words[0]!) ? [...words.slice(1), '--help'] : words;
+  await requireCommand(argv);
+  const program = await buildProgram(io, (name) => name === argv[0]);
+  program.hook('preAction', (_, command) => requireWholeProgram(command, argv));
+  try {
+    await program.parseAsync(argv, { from: 'user' });
+  } catch (error) {
+    throw await withRightCommand(error, argv);
   }
-  const program = await buildProgram(io, (name) => name === chosen);
-  await program.parseAsync(argv, { from: 'user' });
+}
+
+/** Throws `Exit` unless the command line begins with a command, or is only an option such as `--version`. */
+async function requireCommand(argv: readonly string[]): Promise<void> {
+  const [first = '--help', second = ''] = argv;
+  const names = Object.keys(commands);
+  if (first.startsWith('-')) {
+    if (argv.length <= 1 || first === '--help') return;
+    if (first === '-v' || first === '--version')
+      throw new Exit(
+        exitUsage,
+        `${first} prints the version, and takes no arguments. To test files: rollcall validate PATH`,
+      );
+    const name = argv.find((word) => names.includes(word)) ?? 'COMMAND';
+    throw new Exit(exitUsage, `options follow the command: rollcall ${name} ${first.split('=')[0]} …`);
+  }
+  if (!names.includes(first))
+    throw new Exit(exitUsage, (await loadGuesses()).unknownCommandText(argv, names));
+  if (takesAnyWord.has(first) && /^(list|ls|show|status|create|save|now|help)$/.test(second)) {
+    const text = `${first} has no command "${second}", and would ${takesAnyWord.get(first)}`;
+    throw new Exit(exitUsage, `${text}\nIf you mean that name: rollcall ${first} -- ${second}`);
+  }
+}
+
+/** Adds the command that the user probably wants to an error about the command line. Returns other errors unchanged. */
+async function withRightCommand(error: unknown, argv: readonly string[]): Promise<unknown> {
+  if (error instanceof UsageError) {
+    const advice = (await loadGuesses()).usageAdvice(error.command, error.refusal, argv);
+    return new Exit(exitUsage, `${error.message}\n${advice}`.trimEnd());
+  }
+  // In `targets list`, the guessed subcommand was looked up as a name.
+  if (error instanceof Exit && /^unknown [\w ,]+ "(list|ls|all|add|create|status)"/.test(error.message))
+    return new Exit(error.code, `${error.message}\n${(await loadGuesses()).answerTo(argv)}`.trimEnd());
+  return error;
 }
 
 async function completeWords(words: readonly string[], io: Io): Promise<void> {
@@ -130,26 +179,42 @@ export async function buildProgram(io: Io, isLoaded: (name: string) => boolean):
   const program = withIo(new Command('rollcall'), io)
     .description('Gossip-based health checks with a durable, numbered event log.')
     .version(programVersion, '-v, --version')
+    // Without this, `rollcall kv put key -v` would print the version and exit with 0.
+    .enablePositionalOptions()
+    .configureHelp({ subcommandTerm: (command) => command.name() })
     .helpCommand(false);
-  for (const [name, [summary, load]] of Object.entries(commands)) {
-    if (isLoaded(name)) {
-      const command = (await load()).command(io).name(name).description(summary);
-      program.addCommand(withIo(command, io));
-    } else program.command(name).description(summary).usage('[options]');
+  const headings = new Map(
+    Object.entries(sections).flatMap(([heading, names]) =>
+      names.split(' ').map((name) => [name, heading] as const),
+    ),
+  );
+  for (const name of new Set([...headings.keys(), ...Object.keys(commands)])) {
+    const [summary, load] = commands[name]!;
+    const command = isLoaded(name) ? withIo((await load()).command(io), io) : new Command();
+    program.addCommand(
+      command
+        .name(name)
+        .description(summary)
+        .helpGroup(headings.get(name) ?? 'Other commands:'),
+    );
   }
   return program;
 }
 
-/** Makes commander print through `io`, and throw where it would exit the process. */
+/** Makes commander print through `io`, enforce the rules for arguments, and throw where it would exit the process. */
 function withIo(command: Command, io: Io): Command {
   for (const inner of command.commands) withIo(inner, io);
+  enforceArgumentRules(command);
   return command
-    .exitOverride()
-    .showSuggestionAfterError()
+    .exitOverride((error) => {
+      throw error.exitCode === 0 || error.code === 'commander.help' ? error : new UsageError(command, error);
+    })
+    .showSuggestionAfterError(false)
     .configureOutput({
       writeOut: (text) => void io.print(text).catch(() => {}),
       writeErr: (text) => void io.printError(text),
-      outputError: (text, write) => write(text.replace(/^error: /, 'rollcall: ')),
+      // `exitCodeOf` prints the error, together with the advice.
+      outputError: () => {},
     });
 }
 
@@ -157,7 +222,7 @@ async function exitCodeOf(error: unknown, io: Io): Promise<number> {
   if (error instanceof OutputClosedError) return 0;
   if (error instanceof CommanderError) return error.exitCode === 0 ? 0 : exitUsage;
   if (error instanceof Exit) {
-    if (error.message !== '') await io.printError(`rollcall: ${error.message}\n`);
+    if (error.message !== '') await io.printError(`rollcall: ${plainMessage(error.message)}\n`);
     const advice = adviceFor(error.message);
     if (advice !== '') await io.printError(`${advice}\n`);
     return error.code;

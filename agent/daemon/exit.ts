@@ -9,7 +9,16 @@ export const exitFailed = 1;
  * systemd unit does not restart the agent after this code.
  */
 const exitNeedsOperator = 78;
-const codesThatNeedOperator: readonly ErrorCode[] = ['VERSION_TOO_OLD', 'DISK_OUTDATED'];
+const codesThatNeedOperator: readonly ErrorCode[] = ['VERSION_TOO_OLD', 'DISK_OUTDATED', 'NODE_REMOVED'];
+
+/**
+ * Returns the exit code after `rollcall leave`: ROLLCALL_LEAVE_EXIT_CODE, or 0 unless that is a number from 1 to 125.
+ * The systemd unit restarts the agent after code 0, so it sets the variable to a code after which it does not.
+ */
+export function exitCodeAfterLeave(): number {
+  const code = Number(process.env.ROLLCALL_LEAVE_EXIT_CODE);
+  return Number.isInteger(code) && code > 0 && code <= 125 ? code : 0;
+}
 
 /** Returns the exit code of an agent that this error has stopped. */
 export function exitCodeOf(error: Error): number {

@@ -18,7 +18,7 @@ import type { OwnCertificate } from '../enrollment/renewal.ts';
 import { type AgentLogger, makeLogger } from '../logger.ts';
 import type { AgentHost } from '../start/context.ts';
 import { isUserError, oneLine } from '../startup-errors.ts';
-import { exitCodeOf, exitFailed, exitProcess } from './exit.ts';
+import { exitCodeAfterLeave, exitCodeOf, exitFailed, exitProcess } from './exit.ts';
 import { followAddress, withAddress } from './own-address.ts';
 import { openOwnCertificate } from './own-certificate.ts';
 import { openCheckHost, openHost } from './real-host.ts';
@@ -41,13 +41,13 @@ const restartTimeoutMs = 30_000;
 const lingerMsMax = 3_000;
 
 /**
- * Resolves with null after a normal stop, and with a one-line reason and the exit code if the agent cannot start or has
- * to stop. Rejects only because of a bug.
+ * Resolves with the exit code, and with a one-line reason if the agent cannot start or has to stop. After a normal stop
+ * the reason is ''. Rejects only because of a bug.
  */
 export async function runAgent(
   config: AgentConfig,
   reload: () => Promise<LoadedConfig>,
-): Promise<{ reason: string; exitCode: number } | null> {
+): Promise<{ reason: string; exitCode: number }> {
   const logger = makeLogger(config);
   const manager = serviceManager(logger);
   const uncaught = handleUncaughtErrors(logger);
@@ -66,7 +66,7 @@ export async function runAgent(
     folder = opened.folder;
     let run: Run = { ...opened, config, reload, logger, tls, certificate, manager, signals, uncaught };
     let end = await runOnce(run);
-    while (end !== null) {
+    while (typeof end !== 'number') {
       if (isExpected(end, 'NODE_ID_IN_USE')) await takeNewNodeId(folder, config, end, logger);
       else if (end instanceof Error) return failWith(end);
       else run = { ...run, config: end };
@@ -75,8 +75,8 @@ export async function runAgent(
       const host = { ...run.host, checkHost: openCheckHost(folder, logger), previousKill: null };
       end = await runOnce({ ...run, host });
     }
-    exitCode = 0;
-    return null;
+    exitCode = end;
+    return { reason: '', exitCode };
   } catch (error) {
     if (isUserError(error)) return failWith(error);
     throw error;
@@ -126,7 +126,7 @@ interface Run {
 }
 
 /**
- * Starts the agent and waits until it ends. Returns the error that stopped it, or null after SIGTERM, SIGINT or
+ * Starts the agent and waits until it ends. Returns the error that stopped it, or the exit code after SIGTERM, SIGINT or
  * `rollcall leave`. If the host's address has changed, returns the configuration with which to start again, because
  * gossip, Raft and the catalog learn a new address only when the agent starts.
  */
@@ -141,7 +141,8 @@ async function runOnce({
   manager,
   signals,
   uncaught,
-}: Run): Promise<Error | AgentConfig | null> {
+}: Run): Promise<Error | AgentConfig | number> {
+  let normalExitCode = 0;
   let current = config;
   let newAddress: AddressChoice | null = null;
   let end: (failure: Error | null) => void = () => {};
@@ -169,7 +170,10 @@ async function runOnce({
         return next;
       },
       configSignature: () => signatureOf(config.configPaths),
-      onEnd: (failure) => end(failure),
+      onEnd: (failure) => {
+        if (failure === null) normalExitCode = exitCodeAfterLeave();
+        end(failure);
+      },
     });
     logger.info(`agent ${config.nodeName} started`, { nodeId: folder.meta.nodeId, server: config.server });
     const removeSignalHandlers = handleSignals({ signals, logger, manager }, agent, () => {
@@ -191,7 +195,7 @@ async function runOnce({
     // With a new node id or a new address the agent starts again in this process.
     const startsAgain = newAddress !== null || isExpected(failure, 'NODE_ID_IN_USE');
     if (!startsAgain) manager.stopping();
-    const exitCode = startsAgain ? exitFailed : failure === null ? 0 : exitCodeOf(failure);
+    const exitCode = startsAgain ? exitFailed : failure === null ? normalExitCode : exitCodeOf(failure);
     const timer = setTimeout(
       () => exitProcess(exitCode),
       newAddress === null ? stopTimeoutMs : restartTimeoutMs,
@@ -199,7 +203,7 @@ async function runOnce({
     await Promise.all([stopFollowing(), agent.stop(failure)]);
     clearTimeout(timer);
     removeSignalHandlers();
-    return failure ?? (newAddress && withAddress(current, newAddress));
+    return failure ?? (newAddress === null ? normalExitCode : withAddress(current, newAddress));
   } catch (error) {
     if (isExpected(error, 'NODE_ID_IN_USE')) return error;
     throw error;

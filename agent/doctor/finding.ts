@@ -1,3 +1,4 @@
+import { plainMessage } from '../../proto/text/plain-words.ts';
 /** One result of `rollcall doctor`, as the HTTP API returns it. */
 export interface Finding {
   /** What was examined, such as `disk`. */
@@ -15,14 +16,14 @@ export interface Diagnosis {
 
 export type Result = Omit<Finding, 'Subject'>;
 
-export const passing = (Message: string): Result => ({ Status: 'passing', Message, Advice: '' });
-export const skipped = (Message: string): Result => ({ Status: 'skipped', Message, Advice: '' });
-export const warning = (Message: string, Advice: string): Result => ({ Status: 'warning', Message, Advice });
-export const critical = (Message: string, Advice: string): Result => ({
-  Status: 'critical',
-  Message,
-  Advice,
-});
+function result(Status: Result['Status'], message: string, Advice = ''): Result {
+  return { Status, Message: plainMessage(message), Advice };
+}
+
+export const passing = (message: string): Result => result('passing', message);
+export const skipped = (message: string): Result => result('skipped', message);
+export const warning = (message: string, advice: string): Result => result('warning', message, advice);
+export const critical = (message: string, advice: string): Result => result('critical', message, advice);
 
 /** Returns `problems`, or one passing result with `message` if that list is empty. */
 export function orPassing(problems: readonly Result[], message: string): readonly Result[] {

@@ -5,6 +5,7 @@
 import type { Clock, Timer } from '../../proto/host.ts';
 import { builtInChecks, builtInRow, isAboutSecondAgent } from '../../proto/schema/built-in-checks.ts';
 import { labelsOf } from '../../proto/schema/check-labels.ts';
+import { plainMessage } from '../../proto/text/plain-words.ts';
 import type { LocalState } from './local-state.ts';
 import type { LocalCheck } from './types.ts';
 
@@ -70,7 +71,7 @@ export class AgentChecks {
     const before = this.#reports.get(id);
     if (problem === null && before === undefined) return;
     const status = problem === null ? 'passing' : severity;
-    const output = (problem ?? recovery.output).slice(0, outputLengthMax);
+    const output = plainMessage(problem ?? recovery.output).slice(0, outputLengthMax);
     const nowWallMs = this.#clock.wallMs();
     const isSame = before !== undefined && this.#state.check(id)?.status === status;
     this.#reports.set(id, {

@@ -26,6 +26,7 @@ import { hashRows } from '../../proto/schema/rows-digest.ts';
 import type { CatalogStatus } from '../../proto/schema/rpc/journal.ts';
 import { compareIntervalMs, scaleFactor } from '../../proto/sync-interval.ts';
 import { Backoff } from '../../proto/tasks.ts';
+import { plainMessage } from '../../proto/text/plain-words.ts';
 import { BatchSender, isInvalid, type RefusedRecord } from './batch-sender.ts';
 import { sendComparison } from './comparison-sender.ts';
 import type { Journal } from './journal.ts';
@@ -163,7 +164,7 @@ export class AntiEntropy {
     return {
       comparedAtWallMs: this.#comparedAtWallMs,
       failures: this.#backoff.failures,
-      lastFailure: this.#lastFailure,
+      lastFailure: plainMessage(this.#lastFailure),
     };
   }
 

@@ -2,6 +2,7 @@
 import { messageOf } from '../../proto/errors.ts';
 import { discoveryStatus } from '../../proto/schema/consul-status.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
+import { plainMessage } from '../../proto/text/plain-words.ts';
 import type { ResultStatus } from '../status-machine.ts';
 import { type CheckResult, type CheckType, critical, passing } from './check-type.ts';
 
@@ -32,7 +33,9 @@ export function aliasCheck(source: AliasSource): CheckType<SpecOf<'alias'>> {
       try {
         return aliasResult(await source.checksOf(node, service, checkId));
       } catch (error) {
-        return critical(`Cannot read the checks of ${node} from the catalog: ${messageOf(error)}`);
+        return critical(
+          `Cannot read the checks of ${node} from the catalog: ${plainMessage(messageOf(error))}`,
+        );
       }
     },
   };

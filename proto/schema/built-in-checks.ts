@@ -3,6 +3,8 @@
  * them specially. For example, if a user could register a check `_node_maintenance`, it would suppress the
  * notifications of the whole host.
  */
+
+import { serfHealthName } from '../text/plain-words.ts';
 import type { OwnCheck } from './catalog.ts';
 import { consulServiceName, nodeMaintenance, serfHealth, serviceMaintenancePrefix } from './constants.ts';
 
@@ -23,7 +25,7 @@ export const agentPrefix = '_agent_';
 export const builtInChecks = {
   serfHealth: {
     id: serfHealth,
-    name: 'Serf Health Status',
+    name: serfHealthName,
     notes: '',
     type: '',
     writers: ['leader', 'catalog'],

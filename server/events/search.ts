@@ -11,6 +11,7 @@ import type { EventSearch, FoundEvents } from '../../proto/rpc.ts';
 import { labelsOf } from '../../proto/schema/check-labels.ts';
 import type { HealthEvent } from '../../proto/schema/event.ts';
 import { runPromptly, runSliced, type Work } from '../../proto/slices/scheduler.ts';
+import { shownCheckName } from '../../proto/text/plain-words.ts';
 import type { Catalog } from '../catalog/catalog.ts';
 import type { EventIndex } from './event-index.ts';
 import type { IndexColumns } from './index-columns.ts';
@@ -132,5 +133,7 @@ async function* readAll(
  */
 function checkNameOf(catalog: Catalog, { Node, Check }: HealthEvent, access: Access): string {
   const row = catalog.check(Node, Check);
-  return row !== undefined && canReadService(access, row.serviceId, row.serviceName) ? row.name : '';
+  return row !== undefined && canReadService(access, row.serviceId, row.serviceName)
+    ? shownCheckName(row.name)
+    : '';
 }

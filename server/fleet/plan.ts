@@ -20,6 +20,7 @@ import { type FleetSource, fleetDefinitionsMax } from '../../proto/schema/rpc/fl
 import type { Work } from '../../proto/slices/scheduler.ts';
 import { joinNames } from '../../proto/text/join-names.ts';
 import { makeSecret } from '../../proto/text/own-secrets.ts';
+import { suggest } from '../../proto/text/suggest.ts';
 import { tryParseJson } from '../../proto/text/try-parse-json.ts';
 import { commandLevels } from '../../proto/version.ts';
 import { notFinalizedText } from '../fsm/command-level.ts';
@@ -92,6 +93,37 @@ export function* planApply(
   const taken = takenName(state, { put, remove: removed });
   if (taken !== null) throw invalid(taken);
   return { after, given: all, changed, removed };
+}
+
+/** Plans the removal of the named definitions. Each name that is not stored gets a warning. */
+export function* planRemoval(
+  state: Readonly<State>,
+  kind: FleetKind,
+  names: readonly string[],
+): Work<{ plan: Plan; warnings: string[] }> {
+  const after = state.fleetRevision;
+  const removed: FleetRow[] = [];
+  const warnings: string[] = [];
+  for (const name of new Set(names)) {
+    const row = state.fleet[kind].get(name);
+    if (row === undefined)
+      warnings.push(`there is no ${fleetKindNames[kind]} "${name}": ${removalAdvice(state, kind, name)}`);
+    else removed.push(row);
+    yield;
+  }
+  return { plan: { after, given: [], changed: [], removed }, warnings };
+}
+
+function removalAdvice({ fleet }: Readonly<State>, kind: FleetKind, name: string): string {
+  const other = fleetKinds.find((each) => fleet[each].has(name));
+  if (other !== undefined) return `it is a ${fleetKindNames[other]}`;
+  const near = suggest(name, fleet[kind].keys());
+  if (near !== undefined) return `did you mean "${near}"?`;
+  const local =
+    kind === 'fleet_checks'
+      ? ". For a host's own check, edit the files of that host and run `rollcall reload` there"
+      : '';
+  return `\`rollcall export\` shows what was applied${local}`;
 }
 
 function parseGiven(kind: FleetKind, source: string, at: string): FleetDefinitions[FleetKind] {

@@ -10,6 +10,7 @@ import { filterSliced, forEachSliced, sortSliced } from '../../proto/slices/list
 import type { Work } from '../../proto/slices/scheduler.ts';
 import { formatAddress } from '../../proto/text/address.ts';
 import { isoTime } from '../../proto/text/iso-time.ts';
+import { shownCheckId, shownCheckName } from '../../proto/text/plain-words.ts';
 import { suggest } from '../../proto/text/suggest.ts';
 import {
   type Host,
@@ -42,7 +43,14 @@ export function listChecks(hosts: Iterable<Host>, query: ListQuery): Work<ListPa
     // outdated status.
     statusOf: ({ host: { node }, check }) =>
       recorded || node.state === 'alive' ? rollcallStatus(check) : node.state,
-    textsOf: ({ check }) => [check.name, check.id, check.serviceName, check.node, check.output, check.status],
+    textsOf: ({ check }) => [
+      shownCheckName(check.name),
+      shownCheckId(check.id),
+      check.serviceName,
+      check.node,
+      check.output,
+      check.status,
+    ],
     tagsOf: ({ check }) => check.serviceTags,
     labelsOf: ({ host, check }) => labelsIn(host, [check]),
     rowOf: ({ host, check }) => checkJson(host, check, query.outputMax),
@@ -58,7 +66,7 @@ function checkJson(host: Host, check: CheckRow, outputMax: number): ListedCheck 
     NodeKind: nodeKindOf(host.node),
     NodeSince: nodeSinceOf(host),
     ID: check.id,
-    Name: check.name || check.id,
+    Name: shownCheckName(check.name) || check.id,
     Type: check.type,
     Notes: cutText(check.notes, outputMax),
     ServiceID: check.serviceId,
@@ -164,8 +172,8 @@ const namesOfField: Readonly<Record<NameQuery['fields'][number], (host: Host) =>
   Node: ({ node }) => [node.name],
   ServiceID: ({ services }) => services.map(({ id }) => id),
   ServiceName: ({ services }) => services.map(({ name }) => name),
-  CheckID: ({ checks }) => checks.map(({ id }) => id),
-  Name: ({ checks }) => checks.map(({ name }) => name),
+  CheckID: ({ checks }) => checks.map(({ id }) => shownCheckId(id)),
+  Name: ({ checks }) => checks.map(({ name }) => shownCheckName(name)),
 };
 
 export function* listNames(
@@ -178,7 +186,10 @@ export function* listNames(
   });
   all.delete('');
   let names = yield* filterSliced(all, (name) => name.startsWith(prefix));
-  if (near !== '') names = all.has(near) ? [near] : yield* nearest(near, names);
+  if (near !== '')
+    names = [near, shownCheckId(near), shownCheckName(near)].some((name) => all.has(name))
+      ? [near]
+      : yield* nearest(near, names);
   const sorted = yield* sortSliced(names, (a, b) => (a < b ? -1 : 1));
   return { Names: sorted.slice(0, namesMax), Matching: names.length, Total: all.size };
 }

@@ -2,6 +2,7 @@
 import { builtInChecks } from '../../proto/schema/built-in-checks.ts';
 import type { RouteMatch, Severity } from '../../proto/schema/notify/settings.ts';
 import { patternsMatcher } from '../../proto/text/glob.ts';
+import { checkPattern } from '../../proto/text/plain-words.ts';
 
 /**
  * The properties by which a route can select a node, a check or a whole service. Properties that do not apply are '' or
@@ -44,7 +45,7 @@ function conditionsOf(match: RouteMatch): Condition[] {
     ...selects(match.kind, (subject) => [kindOf(subject)]),
     ...selectsNode(match.node),
     ...selects(match.service, ({ service, serviceName }) => [service, serviceName]),
-    ...selects(match.check, checkNamesOf),
+    ...selects(match.check?.map(checkPattern), checkNamesOf),
     ...selects(match.tag, ({ tags }) => tags),
     ...selects(match.datacenter, ({ datacenter }) => [datacenter]),
     ...selectsEntries(match, 'labels'),

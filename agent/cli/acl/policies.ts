@@ -1,6 +1,6 @@
 /** `rollcall acl policy …` */
 import { readFile } from 'node:fs/promises';
-import { Command } from 'commander';
+import { Command, Option } from 'commander';
 import { messageOf } from '../../../proto/errors.ts';
 import type { Policy } from '../../http/consul/acl-schemas.ts';
 import { apiOf, collect, printJson, type SharedOptions, withAgent } from '../common-options.ts';
@@ -33,7 +33,14 @@ export function addPolicyCommands(policies: Command, io: Io): void {
         collect,
       );
   const withSelection = (command: Command) =>
-    command.option('--id <id>', 'id of the policy, or its beginning').option('--name <name>', 'name');
+    command
+      // Only `update` has a use for both options: there --name is the new name.
+      .addOption(
+        new Option('--id <id>', 'id of the policy, or its beginning').conflicts(
+          command.name() === 'update' ? [] : 'name',
+        ),
+      )
+      .option('--name <name>', 'name');
 
   withContent(add('create', 'Create a policy.'))
     .requiredOption('--name <name>', 'name of the policy')

@@ -22,7 +22,7 @@ function listOf(title: string, items: readonly string[]): string {
 export function formatToken(token: Token): string {
   const { Policies = [], Roles = [], ServiceIdentities = [], NodeIdentities = [] } = token;
   const fields = [
-    ['AccessorID', token.AccessorID],
+    ['ID', token.AccessorID],
     ['SecretID', token.SecretID],
     ['Description', token.Description],
     ['Local', String(token.Local)],

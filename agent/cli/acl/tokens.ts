@@ -49,10 +49,10 @@ export function addTokenCommands(tokens: Command, io: Io): void {
       .option('--service-identity <name>', 'all that an instance of this service needs', collect)
       .option('--node-identity <node:datacenter>', 'all that the agent of this node needs', collect);
   const withId = (command: Command) =>
-    command.requiredOption('--id <accessor>', 'accessor id of the token, its beginning, or "anonymous"');
+    command.requiredOption('--id <id>', 'id of the token, its beginning, or "anonymous"');
 
   withRights(add('create', 'Create a token and print its secret.'))
-    .option('--accessor <uuid>', 'accessor id; default: a random one')
+    .option('--accessor <uuid>', 'id of the token; default: a random one')
     .option('--secret <uuid>', 'secret; default: a random one')
     .option('--expires-ttl <duration>', 'time until the token expires')
     .option('--secret-file <file>', 'write the secret to this new file instead; - prints only the secret')
@@ -112,6 +112,11 @@ export function addTokenCommands(tokens: Command, io: Io): void {
 
 async function createToken(options: CreateOptions, io: Io): Promise<void> {
   const { accessor, secret, expiresTtl, secretFile } = options;
+  if (secretFile === '-' && options.format === 'json')
+    throw new Exit(
+      exitUsage,
+      '--secret-file - prints only the secret, so it cannot be used with --format json',
+    );
   const api = apiOf(options, io);
   const body = { ...bodyOf(options), AccessorID: accessor, SecretID: secret, ExpirationTTL: expiresTtl };
   const create = async () => {

@@ -19,8 +19,8 @@ export function command(io: Io): Command {
       loadOrExit(request, io),
       import('../../daemon/run-agent.ts'),
     ]);
-    const failure = await runAgent(config, () => loadConfigInChild(request));
-    if (failure !== null) throw new Exit(failure.exitCode, failure.reason);
+    const { exitCode, reason } = await runAgent(config, () => loadConfigInChild(request));
+    if (exitCode !== 0) throw new Exit(exitCode, reason);
   });
 }
 

@@ -4,6 +4,7 @@ import { Command, Option } from 'commander';
 import { serfHealth } from '../../../proto/schema/constants.ts';
 import { formatDuration } from '../../../proto/text/duration.ts';
 import { joinNames } from '../../../proto/text/join-names.ts';
+import { shownCheckId, storedCheckId } from '../../../proto/text/plain-words.ts';
 import type { ApiLocalCheck, ApiCheck as CatalogCheck } from '../../http/consul/row-schemas.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import type { Api } from '../http-api.ts';
@@ -12,6 +13,7 @@ import { anyEquals, requireNode, similarNames, unknownName, warnIfHidden } from 
 import { shortDuration, timeOrAge } from '../output/age.ts';
 import { firstLine, printTable } from '../output/table.ts';
 import { wrap } from '../output/width.ts';
+import { isSelected, requireSelected, type Selection, selectionOfPath, withSelection } from '../selection.ts';
 import { type Io, stripControlChars } from '../terminal.ts';
 import { type WatchOptions, watch, withWatch } from '../watch.ts';
 
@@ -23,10 +25,9 @@ type AddedKeys = 'RollcallStatus' | 'LastChange' | Exclude<keyof ApiLocalCheck, 
 type ApiCheck = Omit<ApiLocalCheck, AddedKeys> &
   Partial<Pick<ApiLocalCheck, AddedKeys> & Pick<CatalogCheck, 'OutputLive' | 'OutputTime'>>;
 
-interface Options extends SharedOptions, WatchOptions {
+interface Options extends SharedOptions, WatchOptions, Selection {
   readonly local?: boolean;
   readonly stale?: boolean;
-  readonly node?: string;
   readonly status?: string;
 }
 
@@ -37,22 +38,23 @@ const nameFields = ['Node', 'ServiceID', 'ServiceName', 'CheckID', 'Name'] as co
 const order = ['critical', 'stale', 'warning', 'maintenance', 'pending', 'passing'];
 
 export function command(io: Io): Command {
-  return withWatch(withAgent(new Command()))
+  return withSelection(withWatch(withAgent(new Command())), 'checks')
     .argument(
       '[name]',
       'only checks of this node or service, or with this id or name; shows the whole output',
     )
     .option('--local', 'only checks of this agent; needs no server')
-    .option('--stale', 'read from any server, also without a leader')
-    .option('--node <name>', 'only checks of this node')
+    .addOption(new Option('--stale', 'read from any server, also without a leader').conflicts('local'))
     .addOption(new Option('--status <status>', 'only checks with this status').choices(order))
     .action((name: string | undefined, options: Options) =>
-      watch(options, io, (screen) => show(name, options, screen)),
+      watch(options, io, (screen) => show(name && storedCheckId(name), options, screen)),
     );
 }
 
 async function show(name: string | undefined, options: Options, io: Io): Promise<void> {
   const api = apiOf(options, io);
+  const path = options.local ? undefined : await selectionOfPath(api, name, options);
+  if (path !== undefined) return show(undefined, { ...options, ...path }, io);
   const found = await read(name, options, api);
   const named = name === undefined ? found : found.filter((check) => namesOf(check).includes(name));
   const isAboutHosts =
@@ -67,9 +69,11 @@ async function show(name: string | undefined, options: Options, io: Io): Promise
     if (!known?.includes(name)) throw unknownName('node, service or check', name, known ?? []);
   }
   const checks = named
-    .filter((check) => options.node === undefined || check.Node === options.node)
+    .filter((check) => isSelected(check, options))
     .filter((check) => options.status === undefined || statusOf(check) === options.status)
     .toSorted(byWorst);
+  if (checks.length === 0 && away.length === 0 && !options.local)
+    await requireSelected(api, { ...options, node: undefined });
   const notes = awaySentences(away).map((sentence) => `${sentence}\n`);
   if (options.format === 'json') {
     await printJson(io, checks);
@@ -82,14 +86,14 @@ async function show(name: string | undefined, options: Options, io: Io): Promise
     check.Node,
     ...kind.cells(check.Node),
     check.ServiceID,
-    check.CheckID,
+    shownCheckId(check.CheckID),
     timeOrAge(check.LastChange, io.display),
     outputAgeOf(check) + firstLine(textOf(check)),
   ]);
   await printTable(io, ['Status', 'Node', ...kind.header, 'Service', 'Check', 'Since', 'Output'], rows, {
     optional: ['Service'],
   });
-  if (name !== undefined) for (const check of checks) await printOutput(check, io);
+  if ((name ?? options.check) !== undefined) for (const check of checks) await printOutput(check, io);
   if (notes.length > 0) await io.print(`\n${notes.join('')}`);
   await warnAboutOverrides(checks, io);
 }
@@ -116,7 +120,7 @@ async function printOutput(check: ApiCheck, io: Io): Promise<void> {
     .split(/\r?\n/)
     .flatMap((line) => wrap(stripControlChars(line), io.display.columns - 4))
     .map((line) => `  | ${line}\n`);
-  await io.print(`\n${stripControlChars(`${check.Node}/${check.CheckID}`)}\n${lines.join('')}`);
+  await io.print(`\n${stripControlChars(`${check.Node}/${shownCheckId(check.CheckID)}`)}\n${lines.join('')}`);
 }
 
 function textOf(check: ApiCheck): string {
@@ -132,12 +136,12 @@ function namesOf(check: ApiCheck): string[] {
  * API uses Consul's statuses: a request for `critical` also returns checks that are stale or in maintenance.
  */
 async function read(name: string | undefined, options: Options, api: Api): Promise<readonly ApiCheck[]> {
-  const { local, node, status = 'any' } = options;
+  const { local, node, service, status = 'any' } = options;
   if (local) return Object.values(await api.json('/v1/agent/checks'));
   const query = {
     output: 'live',
     stale: options.stale ? '' : undefined,
-    filter: name && anyEquals(nameFields, name),
+    filter: name ? anyEquals(nameFields, name) : service && anyEquals(['ServiceID', 'ServiceName'], service),
   };
   if (node) return api.json(`/v1/health/node/${encodeURIComponent(node)}`, query);
   return api.json(`/v1/health/state/${status === 'maintenance' ? 'critical' : status}`, query);

@@ -5,13 +5,14 @@ import { Command } from 'commander';
 import { type LoadRequest, type LoadResult, loadConfig } from '../../config/load.ts';
 import { formatProblem, type Problem } from '../../config/problems.ts';
 import { critical, type Diagnosis, type Finding, warning } from '../../doctor/finding.ts';
-import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
+import { apiOf, connectionGroup, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { findEnrolledConfig } from '../enrollment/local-tokens.ts';
 import { HttpError, parseJson } from '../http-api.ts';
 import { adviceFor } from '../output/advice.ts';
 import { paintStatus } from '../output/colors.ts';
 import { wrap } from '../output/width.ts';
-import { type Display, Exit, exitFailed, type Io, stripControlChars } from '../terminal.ts';
+import { type Display, Exit, exitFailed, exitUsage, type Io, stripControlChars } from '../terminal.ts';
+import { givenOptions } from '../usage/argument-rules.ts';
 import { becomeOwner, becomeServiceUser, hostOfService, serviceWith } from '../validate/as-service.ts';
 import type { ServiceUnit } from '../validate/service-unit.ts';
 import { startProblemsOf } from '../validate/start-problems.ts';
@@ -31,8 +32,16 @@ export function command(io: Io): Command {
       'after',
       '\nTests without a running agent do not have the restrictions of the systemd service.',
     )
-    .action(async (options: SharedOptions) => {
+    .action(async (options: SharedOptions, doctor: Command) => {
       const flags = Object.entries(options).filter(([name]) => agentFlags.includes(name));
+      const unused = givenOptions(doctor).find(
+        ({ helpGroupHeading }) => helpGroupHeading === connectionGroup,
+      );
+      if (flags.length > 0 && unused !== undefined)
+        throw new Exit(
+          exitUsage,
+          `${unused.long} is for a running agent, and cannot be used with the options of an agent that is not running`,
+        );
       const diagnosis = await io.progress('Examining the host and its connections', () =>
         flags.length > 0 ? examineHost(Object.fromEntries(flags), io) : askAgent(options, io),
       );

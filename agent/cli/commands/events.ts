@@ -2,10 +2,11 @@
 
 import { Command, Option } from 'commander';
 import { messageOf } from '../../../proto/errors.ts';
-import { kindsWithoutProblems } from '../../../proto/schema/constants.ts';
+import { kindsWithoutProblems, serfHealth } from '../../../proto/schema/constants.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import type { LocalRecord } from '../../../proto/schema/local-event.ts';
 import { parseWarnAfter } from '../../../proto/schema/warn-after.ts';
+import { storedCheckId } from '../../../proto/text/plain-words.ts';
 import type { GapRecord, PositionRecord } from '../../client/index.ts';
 import { apiOf, collect, durationMs, type SharedOptions, wholeNumber, withAgent } from '../common-options.ts';
 import {
@@ -19,6 +20,7 @@ import {
 } from '../events/event-client.ts';
 import { EventCommand } from '../events/exec-retry.ts';
 import { followOpenProblems } from '../events/open-problems.ts';
+import { isInPeriod, offsetBefore, type Period, pointInTime } from '../events/period.ts';
 import type { Api } from '../http-api.ts';
 import {
   anyEquals,
@@ -28,20 +30,21 @@ import {
   list,
   requireNode,
   similarNames,
+  splitPath,
   unknownName,
   warnIfHidden,
 } from '../names.ts';
 import { formatRecord } from '../output/format-event.ts';
 import { Exit, exitFailed, exitUsage, type Io } from '../terminal.ts';
 
-interface Options extends SharedOptions, SelectionOptions {
+interface Options extends SharedOptions, SelectionOptions, Period {
   readonly follow?: boolean;
   readonly local?: boolean;
   readonly open?: boolean;
   readonly after?: number;
   readonly cursor?: string;
   readonly warnAfter?: string;
-  readonly last: number;
+  readonly last?: number;
   readonly exec?: string;
   readonly execTimeout: number;
   readonly execAttempts?: number;
@@ -54,6 +57,7 @@ const execTimeoutMs = 60_000;
 
 export function command(io: Io): Command {
   return withAgent(new Command())
+    .argument('[name]', 'only events of this node, service, check or NODE/CHECK')
     .option('-f, --follow', 'print new events until stopped')
     .addOption(
       new Option('--local', 'events seen by gossip; works without servers, may be incomplete').conflicts([
@@ -61,26 +65,39 @@ export function command(io: Io): Command {
         'tag',
         'label',
         'cursor',
+        'since',
+        'until',
       ]),
     )
     .addOption(
       new Option(
         '--cursor <name>',
         'with --follow: resume from this cursor, and acknowledge each event after --exec succeeded',
-      ).conflicts('after'),
+      ).conflicts(['after', 'last', 'since']),
     )
     .option(
       '--warn-after <time>',
-      'the servers warn when an event has waited this long for --cursor, or never (a new cursor has 5m)',
+      'with --cursor: the servers warn when an event has waited this long, or never (a new cursor has 5m)',
     )
     .addOption(
       new Option(
         '--open',
         'begin with the open problems, once for each cursor; --kind is problem.* (default) or alert.*',
-      ).conflicts(['after', 'last', 'local']),
+      ).conflicts(['after', 'last', 'local', 'since', 'until']),
     )
     .option('--after <offset>', 'events after this offset; 0: from the oldest', wholeNumber)
-    .option('--last <n>', 'number of newest events to print', wholeNumber, lastDefault)
+    .option('--since <time>', 'start: a duration such as 1h or 7d, a day or a time', pointInTime)
+    .addOption(
+      new Option('--until <time>', 'end, in the same form').argParser(pointInTime).conflicts('follow'),
+    )
+    .addOption(
+      new Option(
+        '--last <n>',
+        `number of newest events to print (default: ${lastDefault}; all with --since, none with --follow)`,
+      )
+        .argParser(wholeNumber)
+        .conflicts('after'),
+    )
     .option(
       '--kind <kind>',
       'only events of this kind, such as problem.* or node.failed; repeatable',
@@ -99,33 +116,36 @@ export function command(io: Io): Command {
     .option('--filter <expression>', 'only events that match, such as: Node == "web-1" and To == "critical"')
     .option('--exec <command>', 'run this command for each event, with the event as JSON on standard input')
     .addOption(
-      new Option('--exec-timeout <time>', 'kill the command after this time')
+      new Option('--exec-timeout <time>', 'with --exec: kill the command after this time')
         .argParser(durationMs)
         .default(execTimeoutMs, '1m'),
     )
     .option(
       '--exec-attempts <n>',
-      'skip an event after this number of failed runs; 0: retry forever (default: 0 with --follow, else 1)',
+      'with --exec: skip an event after this number of failed runs; 0: retry forever (default: 0 with --follow, else 1)',
       wholeNumber,
     )
     .addHelpText(
       'after',
       "\nTo hear once of every failure and once of its end: rollcall events --follow --open --kind 'alert.*'\n'problem.*' also has warnings, silenced failures and whole services.\nThese events repeat others, so the text output has them only with --kind, --status, --filter or --exec.\nA failed command is retried after 1 s, 2 s, … up to 1 m; later events wait.\nWith --format json each record is one line.",
     )
-    .action((options: Options) => showEvents(options, io));
+    .action((name: string | undefined, options: Options) => showEvents(name, options, io));
 }
 
-async function showEvents(given: Options, io: Io): Promise<void> {
+async function showEvents(name: string | undefined, given: Options, io: Io): Promise<void> {
+  requireValidOptions(given);
   const api = apiOf(given, io);
-  const options = withDefaultKinds(await withChecksOfServices(api, given));
+  const options = withDefaultKinds(
+    await withChecksOfServices(api, withAliveCheck(await withName(api, name, given))),
+  );
   const { follow = false } = options;
-  requireCursorOptions(options);
   const signal = io.stopSignal();
   const command = commandOf(options, signal, io);
   if (follow) await warnOfUnknownNames(api, options, io);
   let isEmpty = true;
   const records = options.local ? fromGossip(api, options, signal, io) : fromLog(api, options, signal, io);
   for await (const record of withExitErrors(api, records)) {
+    if ('Kind' in record && hasPeriod(options) && !isInPeriod(record.Time, options)) continue;
     isEmpty = false;
     await print(record, options, io);
     // If the `--exec` command was interrupted, leave the loop. The event then stays unacknowledged, so a cursor
@@ -137,6 +157,35 @@ async function showEvents(given: Options, io: Io): Promise<void> {
   if (isEmpty && !follow) await explainNoEvents(api, options, io);
   if (signal.aborted && !follow) throw new Exit(exitFailed, 'stopped before the end');
   if (command !== null && command.skipped > 0) throw new Exit(exitFailed);
+}
+
+function hasPeriod({ since, until }: Period): boolean {
+  return (since ?? until) !== undefined;
+}
+
+/** Adds the argument to `--node`, `--service` or `--check`. A name that the catalog lacks may be a removed node. */
+async function withName(api: Api, name: string | undefined, options: Options): Promise<Options> {
+  if (name === undefined) return options;
+  const add = (key: 'node' | 'service' | 'check', value: string) => ({ [key]: collect(value, options[key]) });
+  if (!options.local && !(await isKnownName(api, ['Node'], name))) {
+    if (await isKnownName(api, ['ServiceID', 'ServiceName'], name))
+      return { ...options, ...add('service', name) };
+    if (await isKnownName(api, ['CheckID'], name)) return { ...options, ...add('check', name) };
+  }
+  const [node, check] = splitPath(name);
+  return { ...options, ...add('node', node), ...(check !== '' && add('check', check)) };
+}
+
+/** Turns `--check _agent_alive` into `--kind 'node.*'`, because the changes of that check are logged as node events. */
+function withAliveCheck(options: Options): Options {
+  const { check = [], ...others } = options;
+  if (!check.map(storedCheckId).includes(serfHealth)) return options;
+  if (check.length === 1 && options.kind === undefined && !options.open)
+    return { ...others, kind: ['node.*'] };
+  throw new Exit(
+    exitUsage,
+    "the events of a failed host belong to no check: select them with --kind 'node.*'",
+  );
 }
 
 /**
@@ -201,7 +250,8 @@ function commandOf(options: Options, signal: AbortSignal, io: Io): EventCommand 
 }
 
 async function* fromLog(api: Api, options: Options, signal: AbortSignal, io: Io): AsyncGenerator<Shown> {
-  const { after, last, follow } = options;
+  const { last = lastDefault, follow } = options;
+  const after = options.after ?? (await startOffset(api, options, signal));
   const selection = selectionOf(options);
   const start = {
     ...selection,
@@ -217,17 +267,25 @@ async function* fromLog(api: Api, options: Options, signal: AbortSignal, io: Io)
     yield* makeFollowingClient(api, io).records({ ...start, ...cursorOptionsOf(options) });
   } else if (after !== undefined) yield* makeClient(api).read(start);
   else if (Object.keys(selection).length === 0) yield* makeClient(api).read({ ...start, last });
-  else if (last > 0) yield* await newestMatching(api, options, signal);
+  else if (last > 0) yield* await newestMatching(api, { ...options, last }, signal);
+}
+
+/** Returns the offset after which to read, or undefined for only the newest or only new events. */
+async function startOffset(api: Api, options: Options, signal: AbortSignal): Promise<number | undefined> {
+  const { since, until, follow, last } = options;
+  if (since !== undefined || (follow && last)) return offsetBefore(api, options, signal);
+  return until === undefined ? undefined : offsetBefore(api, { last: lastDefault, ...options }, signal);
 }
 
 function cursorOptionsOf({ cursor, warnAfter }: Options) {
   return { ...(cursor !== undefined && { cursor }), ...(warnAfter !== undefined && { warnAfter }) };
 }
 
-function requireCursorOptions({ cursor, follow, warnAfter }: Options): void {
-  if (cursor !== undefined && !follow) throw new Exit(exitUsage, '--cursor needs --follow');
+function requireValidOptions({ local, follow, last, warnAfter, since = 0, until = Infinity }: Options): void {
+  if (local && follow && last)
+    throw new Exit(exitUsage, '--last cannot be used with both --local and --follow');
+  if (until <= since) throw new Exit(exitUsage, '--until must be later than --since');
   if (warnAfter === undefined) return;
-  if (cursor === undefined) throw new Exit(exitUsage, '--warn-after needs --cursor');
   try {
     parseWarnAfter(warnAfter, '--warn-after');
   } catch (error) {
@@ -239,7 +297,11 @@ function requireCursorOptions({ cursor, follow, warnAfter }: Options): void {
  * Returns the newest events that match the filters, oldest first. The result also has a record for each gap (a range of
  * offsets that is missing from the event log) between or after those events.
  */
-async function newestMatching(api: Api, options: Options, signal: AbortSignal): Promise<Shown[]> {
+async function newestMatching(
+  api: Api,
+  options: Options & { last: number },
+  signal: AbortSignal,
+): Promise<Shown[]> {
   const events: HealthEvent[] = [];
   let gaps: GapRecord[] = [];
   for await (const { Events, Gaps } of searchLog(api, options, options.last)) {
@@ -254,7 +316,7 @@ async function newestMatching(api: Api, options: Options, signal: AbortSignal): 
 
 async function* fromGossip(api: Api, options: Options, signal: AbortSignal, io: Io): AsyncGenerator<Shown> {
   if (options.follow) yield* makeFollowingClient(api, io).localEvents({ ...selectionOf(options), signal });
-  else yield* await readLocal(api, options, options.last);
+  else yield* await readLocal(api, options, options.last ?? lastDefault);
 }
 
 async function print(record: Shown, options: Options, io: Io): Promise<void> {

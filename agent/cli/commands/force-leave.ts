@@ -7,8 +7,9 @@ import { tryParseJson } from '../../../proto/text/try-parse-json.ts';
 import { isRecord } from '../../../proto/type-guards.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { HttpError, pathSegment } from '../http-api.ts';
+import { readKinds } from '../listed-nodes.ts';
 import { anyEquals, memberNames, unknownName } from '../names.ts';
-import { type Io, stripControlChars } from '../terminal.ts';
+import { Exit, exitFailed, type Io, stripControlChars } from '../terminal.ts';
 
 const statusAlive = 1;
 const statusLeaving = 2;
@@ -34,17 +35,17 @@ export function command(io: Io): Command {
         .catch(async (error) => {
           // The servers may know a node that this agent does not list, and refuse for another reason.
           if (error instanceof HttpError && !error.message.includes('No node found')) throw error;
+          const kind = (await readKinds(api)).get(node);
+          if (kind !== undefined)
+            throw new Exit(
+              exitFailed,
+              `${node} is not a host. Use: rollcall remove ${kind === 'job' ? 'cron-job' : kind} ${node}`,
+            );
           const names = await memberNames(api);
           throw names === undefined || names.includes(node) ? error : unknownName('node', node, names);
         });
       const result = tryParseJson(answer);
       const isRevoked = isRecord(result) && result.Revoked === true;
-      if (options.format === 'json')
-        return printJson(io, {
-          Node: node,
-          Pruned: options.prune === true,
-          ...(isRevoked && { Revoked: true }),
-        });
       if (options.revoke && !isRevoked)
         await io.printError(`${stripControlChars(node)} is not enrolled, or is revoked already.\n`);
       // Ignore errors after a revocation: this command's own token may have belonged to the revoked node.
@@ -56,6 +57,16 @@ export function command(io: Io): Command {
       const status = members?.find(({ Name }) => Name === node)?.Status;
       const isAlive = status === statusAlive || status === statusLeaving;
       const name = stripControlChars(node);
+      if (isAlive && !isRevoked && !options.revoke) {
+        const text = `${name} is alive and was not removed. Run \`sudo rollcall leave\` on that host. If you cannot log in there, add --revoke`;
+        throw new Exit(exitFailed, text);
+      }
+      if (options.format === 'json')
+        return printJson(io, {
+          Node: node,
+          Pruned: options.prune === true,
+          ...(isRevoked && { Revoked: true }),
+        });
       if (isRevoked) {
         const running = `Its agent stays a gossip member while it has the gossip key: stop or block it, and see docs/how-to/lock-out-a-stolen-host.md.\n`;
         return io.print(
@@ -63,9 +74,6 @@ export function command(io: Io): Command {
         );
       }
       const gone = options.prune ? 'was removed' : 'has left';
-      const alive = options.revoke
-        ? 'is alive in gossip'
-        : 'is alive and was not changed: force-leave is for failed members';
-      await io.print(`${name} ${isAlive ? alive : gone}.\n`);
+      await io.print(`${name} ${isAlive ? 'is alive in gossip' : gone}.\n`);
     });
 }

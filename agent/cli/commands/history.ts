@@ -4,6 +4,7 @@ import { Command } from 'commander';
 import { isMaintenanceId } from '../../../proto/schema/built-in-checks.ts';
 import { serfHealth } from '../../../proto/schema/constants.ts';
 import { localTimezone } from '../../../proto/text/period.ts';
+import { storedCheckId } from '../../../proto/text/plain-words.ts';
 import type { ApiHistory } from '../../http/events/history-schemas.ts';
 import { apiOf, printJson, type SharedOptions, wholeNumber, withAgent } from '../common-options.ts';
 import { type Api, HttpError, type Query } from '../http-api.ts';
@@ -13,6 +14,7 @@ import {
   checksOfNode,
   namesOf,
   similarNames,
+  splitPath,
   unknownName,
   warnIfHidden,
 } from '../names.ts';
@@ -128,6 +130,10 @@ async function find(
   name: string,
 ): Promise<{ subjects: readonly Subject[]; count: number; isNode?: true }> {
   if (name === '') throw new Exit(exitUsage, 'the name is empty');
+  if (storedCheckId(name) === serfHealth) {
+    const { subjects, count } = await findChecks(api, { check: serfHealth, recorded: 'true' });
+    return { subjects: subjects.map(({ node }) => ({ node, check: '' })), count, isNode: true };
+  }
   if ((await api.json('/v1/lists/nodes', { node: name, limit: '0' })).Total > 0) {
     const { subjects, count } = await findChecks(api, { node: name });
     return { subjects: [{ node: name, check: '' }, ...subjects], count: count + 1, isNode: true };
@@ -135,6 +141,7 @@ async function find(
   const named = await findChecks(api, { named: name });
   if (named.count > 0) return named;
   const [node, check] = splitPath(name);
+  if (storedCheckId(check) === serfHealth) return { subjects: [{ node, check: '' }], count: 0 };
   const onNode = check === '' ? [] : checksNamed(await checksWithEvents(api, node), check);
   const subjects = onNode.map(({ CheckID }) => ({ node, check: CheckID }));
   return { subjects: subjects.length > 0 ? subjects : [{ node, check }], count: subjects.length };
@@ -152,12 +159,6 @@ async function findChecks(api: Api, query: Query) {
 async function checksWithEvents(api: Api, node: string) {
   const checks = await checksOfNode(api, node);
   return checks.filter(({ CheckID }) => CheckID !== serfHealth && !isMaintenanceId(CheckID));
-}
-
-/** Splits NODE/CHECK at the first slash. Check ids may contain slashes, but node names cannot. */
-function splitPath(name: string): [node: string, check: string] {
-  const [node = '', ...check] = name.split('/');
-  return [node, check.join('/')];
 }
 
 async function unknown(api: Api, name: string, io: Io): Promise<Exit> {

@@ -7,6 +7,9 @@ export function command(io: Io): Command {
   return withAgent(new Command()).action(async (options: SharedOptions) => {
     await io.progress('Leaving the cluster', () => apiOf(options, io).put('/v1/agent/leave'));
     if (options.format === 'json') await printJson(io, { Left: true });
-    else await io.print('The agent has left.\n');
+    else
+      await io.print(
+        'The agent has left.\nIf it is a service of systemd, keep it from starting at the next boot: sudo systemctl disable rollcall\n',
+      );
   });
 }

@@ -7,7 +7,7 @@ import { versionWarnings } from '../../doctor/versions.ts';
 import type { ApiMember } from '../../http/consul/row-schemas.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import type { Api } from '../http-api.ts';
-import { nodesHidden } from '../names.ts';
+import { nodesHidden, unknownName } from '../names.ts';
 import { printTable } from '../output/table.ts';
 import { type Io, stripControlChars } from '../terminal.ts';
 import { type WatchOptions, watch, withWatch } from '../watch.ts';
@@ -24,15 +24,21 @@ interface Options extends SharedOptions, WatchOptions {
 
 export function command(io: Io): Command {
   return withWatch(withAgent(new Command()))
+    .argument('[name]', 'only this member')
     .addOption(new Option('--status <state>', 'only members in this state').choices(states.slice(1)))
-    .action((options: Options) => watch(options, io, (screen) => show(options, screen)));
+    .action((name: string | undefined, options: Options) =>
+      watch(options, io, (screen) => show(name, options, screen)),
+    );
 }
 
-async function show(options: Options, io: Io): Promise<void> {
+async function show(name: string | undefined, options: Options, io: Io): Promise<void> {
   const api = apiOf(options, io, 'recovery');
   const all = await markRevoked((await api.json('/v1/agent/members')) ?? [], apiOf(options, io));
   if (all.length === 0) await io.printError(`rollcall: ${nodesHidden}\n`);
+  const names = all.map(({ Name }) => Name);
+  if (name !== undefined && !names.includes(name)) throw unknownName('member', name, names);
   const members = all
+    .filter(({ Name }) => name === undefined || Name === name)
     .filter((member) => options.status === undefined || stateOf(member) === options.status)
     .toSorted((a, b) => (a.Name < b.Name ? -1 : 1));
   if (options.format === 'json') return printJson(io, members);
@@ -50,9 +56,9 @@ async function show(options: Options, io: Io): Promise<void> {
   });
   const revoked = members.filter((member) => member.Revoked && stateOf(member) === 'alive');
   if (revoked.length > 0) {
-    const names = stripControlChars(joinNames(revoked.map(({ Name }) => Name)));
+    const hosts = stripControlChars(joinNames(revoked.map(({ Name }) => Name)));
     await io.printError(
-      `Revoked and not monitored, but still in gossip: ${names}. \`rollcall keyring rotate\` locks such hosts out.\n`,
+      `Revoked and not monitored, but still in gossip: ${hosts}. \`rollcall keyring rotate\` locks such hosts out.\n`,
     );
   }
   // The member list is most needed while no server responds, so this request may fail.

@@ -1,15 +1,19 @@
 /** `rollcall problems`: what is wrong now, and who was notified. */
-import { Command } from 'commander';
+import { Command, Option } from 'commander';
 import { combineProblems, countProblems, notifiedText } from '../../../proto/problem-summary.ts';
 import type { ApiProblem } from '../../../proto/schema/api/problem.ts';
+import { serfHealth } from '../../../proto/schema/constants.ts';
 import type { ProblemCounts } from '../../../proto/schema/lists.ts';
 import { type NodeKind, nodeKindNames } from '../../../proto/schema/node-kind.ts';
 import { expectedText, headlineOf, nodesText, outputOf } from '../../text/problems.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
+import type { Api } from '../http-api.ts';
 import { awaySentences, readExpectedHosts, readKinds } from '../listed-nodes.ts';
+import { checkNameFields, requireName } from '../names.ts';
 import { timeOrAge } from '../output/age.ts';
 import { paintStatus } from '../output/colors.ts';
 import { cutEnd, wrap } from '../output/width.ts';
+import { isSelected, requireSelected, type Selection, selectionOfPath, withSelection } from '../selection.ts';
 import { type Display, type Io, stripControlChars } from '../terminal.ts';
 import { type WatchOptions, watch, withWatch } from '../watch.ts';
 
@@ -20,15 +24,63 @@ const indent = ' '.repeat(10);
  */
 const outputLinesMax = 4;
 
-export function command(io: Io): Command {
-  return withWatch(withAgent(new Command())).action((options: SharedOptions & WatchOptions) =>
-    watch(options, io, (screen) => show(options, screen)),
-  );
+interface Options extends SharedOptions, WatchOptions, Selection {
+  readonly status?: string;
 }
 
-async function show(options: SharedOptions, io: Io): Promise<void> {
+export function command(io: Io): Command {
+  return withSelection(withWatch(withAgent(new Command())), 'problems')
+    .argument('[name]', 'only problems of this node, service, check or NODE/CHECK')
+    .addOption(
+      new Option('--status <status>', 'only problems with this status or severity').choices([
+        'critical',
+        'warning',
+        'stale',
+        'failed',
+        'missing',
+      ]),
+    )
+    .action((name: string | undefined, options: Options) =>
+      watch(options, io, (screen) => show(name, options, screen)),
+    );
+}
+
+/** Returns the problems that match, together with their causes. Throws `Exit` for an unknown name. */
+async function select(
+  api: Api,
+  problems: readonly ApiProblem[],
+  name: string | undefined,
+  options: Options,
+): Promise<ApiProblem[]> {
+  const path = await selectionOfPath(api, name, options);
+  if (path !== undefined) return select(api, problems, undefined, { ...options, ...path });
+  const matching = problems.filter(
+    ({ ID, Kind, Node, ServiceID, ServiceName, CheckID, CheckName, Status, Severity }) => {
+      const row = {
+        Node,
+        ServiceID,
+        ServiceName,
+        CheckID: Kind === 'node' ? serfHealth : CheckID,
+        Name: CheckName,
+      };
+      const isNamed = name === ID || name === Node || isSelected(row, { check: name });
+      return isNamed && isSelected(row, options) && [undefined, Status, Severity].includes(options.status);
+    },
+  );
+  if (matching.length === 0) {
+    await requireSelected(api, options);
+    if (name !== undefined)
+      await requireName(api, 'node, service or check', ['Node', 'Name', ...checkNameFields], name);
+  }
+  const ids = new Set(matching.flatMap(({ ID, Causes }) => [ID, ...Causes]));
+  return problems.filter(({ ID }) => ids.has(ID));
+}
+
+async function show(name: string | undefined, options: Options, io: Io): Promise<void> {
   const api = apiOf(options, io);
-  const list = await api.json('/v1/problems');
+  const all = await api.json('/v1/problems');
+  const isWhole = (name ?? options.node ?? options.service ?? options.check ?? options.status) === undefined;
+  const list = isWhole ? all : { ...all, Problems: await select(api, all.Problems, name, options) };
   if (options.format === 'json') return printJson(io, list);
   const kinds = list.Problems.length === 0 ? undefined : await readKinds(api);
   const entries = [false, true].flatMap((isExpected) =>
@@ -41,7 +93,12 @@ async function show(options: SharedOptions, io: Io): Promise<void> {
   // These hosts are no problem yet, but they explain a summary such as "No open problems; 4 of 5 hosts alive".
   const away = list.Nodes.Alive < list.Nodes.Expected ? await readExpectedHosts(api) : [];
   const notes = awaySentences(away).map((text) => wrap(text, io.display.columns).join('\n'));
-  await io.print(`${[summaryOf(countProblems(list)), ...entries, ...notes].join('\n\n')}\n`);
+  // Always count the whole cluster, because a check without a problem of its own may be on a host that has failed.
+  const summary = summaryOf(countProblems(all));
+  const heading = isWhole
+    ? summary
+    : `Matching problems: ${entries.length || 'none'}. Whole cluster: ${summary}`;
+  await io.print(`${[heading, ...entries, ...notes].join('\n\n')}\n`);
 }
 
 export function summaryOf(counts: ProblemCounts): string {
@@ -87,8 +144,9 @@ function formatProblem(problem: ApiProblem, label: string, display: Display, kin
 /** Returns the name of the failing node, check or service, including the name that `rollcall ack` accepts for it. */
 function subjectOf({ ID, Kind, Node, ServiceName, CheckID, CheckName }: ApiProblem): string {
   if (Kind === 'service') return `service ${ServiceName} (${ID})`;
-  const names = [CheckName === CheckID ? '' : CheckName, ServiceName && `service ${ServiceName}`].filter(
-    Boolean,
-  );
+  const names = [
+    [CheckID, ServiceName].includes(CheckName) ? '' : CheckName,
+    ServiceName && `service ${ServiceName}`,
+  ].filter(Boolean);
   return [Node, CheckID].filter(Boolean).join('/') + (names.length === 0 ? '' : ` (${names.join(', ')})`);
 }

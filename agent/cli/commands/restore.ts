@@ -13,7 +13,7 @@ import { loadArchive } from '../backup/saved-snapshot.ts';
 import { apiOf, collect, withAgent } from '../common-options.ts';
 import { type HostOptions, hostFlagsOf, withHostOptions } from '../enrollment/host-options.ts';
 import { findEnrolledConfig } from '../enrollment/local-tokens.ts';
-import { Exit, exitFailed, type Io } from '../terminal.ts';
+import { Exit, exitFailed, exitUsage, type Io } from '../terminal.ts';
 
 interface Options extends HostOptions, ConfirmOptions {
   readonly identity?: readonly string[];
@@ -48,6 +48,14 @@ export function command(io: Io): Command {
       const saved = await loadArchive(file, snapshot);
       const namesConfig = restore.getOptionValueSource('config') === 'cli';
       if (await isForRunningCluster(options, namesConfig, io)) {
+        const [unused] = Object.keys(hostFlagsOf(options));
+        if (unused !== undefined) {
+          const { long } = restore.options.find((option) => option.attributeName() === unused)!;
+          throw new Exit(
+            exitUsage,
+            `${long} is for a restore on a new server, but this agent belongs to a running cluster. Nothing was changed.`,
+          );
+        }
         const archive = async () => Buffer.from(snapshot);
         return restoreIntoCluster({ file, saved, archive, needsYes: true }, options, io);
       }

@@ -5,11 +5,12 @@ import { builtInChecks, isLivenessCheckId } from '../../../proto/schema/built-in
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import type { LocalEvent } from '../../../proto/schema/local-event.ts';
 import { isFailureEvidence } from '../../../proto/text/failure-sentence.ts';
+import { quoted } from '../../enrollment/advice.ts';
 import type { ApiCheck } from '../../http/consul/row-schemas.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { readLocal, searchLog } from '../events/event-client.ts';
 import { type Api, HttpError } from '../http-api.ts';
-import { requireNode, warnIfHidden } from '../names.ts';
+import { checkNameFields, isKnownName, requireNode, warnIfHidden } from '../names.ts';
 import { ago } from '../output/age.ts';
 import { formatRecord } from '../output/format-event.ts';
 import { agentLines, formatEvidence } from '../output/format-evidence.ts';
@@ -81,6 +82,15 @@ async function printFailedCheck(api: Api, node: string, options: SharedOptions, 
   await printSince(since, io);
 }
 
+/** Throws `Exit` with the right commands if the name is that of a service or check, and not of a node. */
+async function refuseServiceOrCheck(api: Api, name: string): Promise<void> {
+  if (!name.includes('/') && !(await isKnownName(api, checkNameFields, name))) return;
+  if (await isKnownName(api, ['Node'], name)) return;
+  const word = quoted(name);
+  const text = `${name} is not a host. For a service or check, \`rollcall history ${word}\` shows when it failed, and \`rollcall checks ${word}\` shows its output`;
+  throw new Exit(exitFailed, stripControlChars(text));
+}
+
 function inLog(logSince: string): string {
   return `in the event log${logSince && `, which begins at ${logSince}`}`;
 }
@@ -107,6 +117,7 @@ async function printFromLog(
       await io.print(`It returned at ${when}.\n  ${stripControlChars(returned.Output)}\n`);
     }
     if (found.length > 0) return;
+    await refuseServiceOrCheck(apiOf(options, io), node);
     if (!(await requireNode(apiOf(options, io), node))) await warnIfHidden(apiOf(options, io), io);
     throw noFailure(node, inLog(logSince));
   }

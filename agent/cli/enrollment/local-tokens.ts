@@ -38,7 +38,8 @@ export function findLocalToken(
       if (token === '') continue;
       const configDir = realpathSync(folder);
       const recoveryToken = readToken(join(folder, recoveryTokenName));
-      if (recoveryToken !== '') return { token, ownAgent: { configDir, recoveryToken } };
+      if (recoveryToken !== '')
+        return { token, ownAgent: { configDir, recoveryToken, isService: folder === defaultConfigDir } };
       const text = `cannot read ${join(configDir, recoveryTokenName)}, which is needed to verify the agent before ${name} is sent: use sudo, or set --token-file`;
       throw new Exit(exitFailed, text);
     }

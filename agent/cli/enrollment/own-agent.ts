@@ -1,8 +1,9 @@
 /** Verifies that the other side of a connection is the agent of this host. `agent-proof.ts` explains the proof. */
 import { randomBytes } from 'node:crypto';
 import type { Socket } from 'node:net';
-import { challengeHeader, proofFor, proofHeader } from '../../http/access/agent-proof.ts';
+import { challengeHeader, enrolledHeader, proofFor, proofHeader } from '../../http/access/agent-proof.ts';
 import { connectionError } from '../http-request.ts';
+import { Exit, exitFailed } from '../terminal.ts';
 
 const headerCharsMax = 64 * 1024;
 
@@ -12,6 +13,8 @@ export interface OwnAgent {
   readonly configDir: string;
   /** The agent's recovery token, which is the HMAC key of its proof. */
   readonly recoveryToken: string;
+  /** Whether `configDir` is that of the systemd service. */
+  readonly isService: boolean;
 }
 
 /** Thrown if the program on the agent's port answers without the correct proof. */
@@ -57,6 +60,13 @@ export async function requireProof(
   // reads the request.
   if (lines[0]!.startsWith('http/1.1 429 '))
     throw connectionError('TOO_MANY_CONNECTIONS', 'too many connections');
+  // Any program could send this header. That does no harm, because the token is not sent either way.
+  if (lines.includes(`${enrolledHeader}: false`)) {
+    const restart = agent.isService
+      ? '`sudo systemctl restart rollcall`'
+      : `restart it with --config ${agent.configDir}`;
+    throw new Exit(exitFailed, `The agent still runs without its enrollment: ${restart}`);
+  }
   throw new NoProofError(agent);
 }
 

@@ -1,5 +1,6 @@
 /** Uses `rollcall/client` in commands: connection problems are printed to standard error, errors become an `Exit`. */
 import { Readable } from 'node:stream';
+import { plainMessage } from '../../../proto/text/plain-words.ts';
 import {
   type Client,
   ConnectionError,
@@ -52,7 +53,8 @@ export function makeFollowingClient(api: Api, io: Io): Client {
   return makeClient(api, {
     onError: (message) => {
       // Print a connection error only once, although each reconnect attempt reports it again.
-      if (message !== problem) void io.printError(`rollcall: ${stripControlChars(message)}; retrying\n`);
+      if (message !== problem)
+        void io.printError(`rollcall: ${stripControlChars(plainMessage(message))}; retrying\n`);
       problem = message;
     },
     onOpen: () => {

@@ -19,7 +19,10 @@ const nameFields: Readonly<Record<string, readonly NameField[]>> = {
   ack: ['Node'],
   checks: anyName,
   'force-leave': ['Node'],
+  events: anyName,
   history: anyName,
+  members: ['Node'],
+  problems: anyName,
   run: ['ServiceName', 'CheckID'],
   why: ['Node'],
 };

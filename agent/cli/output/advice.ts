@@ -7,7 +7,7 @@ const advice: ReadonlyArray<readonly [RegExp, string]> = [
     /anonymous token is used/,
     'On an enrolled host, run the command as the user who enrolled it, usually with sudo.\nOtherwise set a token with --token, --token-file or ROLLCALL_HTTP_TOKEN.',
   ],
-  [/^ACL not found/, 'The token is unknown or has expired. Use its SecretID, not its AccessorID.'],
+  [/^The token is unknown/, 'Use the secret of the token (SecretID), and not its ID.'],
   [/^--token-file: EACCES/, 'Run the command with sudo, or as the owner of the file.'],
   [
     /^ExpirationTime cannot be more/,
@@ -18,7 +18,7 @@ const advice: ReadonlyArray<readonly [RegExp, string]> = [
     'Start that agent first. To stop the notifications about a host that is off, use `rollcall silence add`.',
   ],
   [
-    /^No (cluster leader|known Consul servers)/,
+    /^No (cluster leader|server is reachable)/,
     '`rollcall doctor` shows the cause. Without a leader, use `rollcall top`,\n`members`, `checks --local`, `events --local`, or --stale where it exists.',
   ],
 ];

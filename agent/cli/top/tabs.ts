@@ -1,6 +1,7 @@
 /** The lists of `rollcall top`. */
 import { notifiedText } from '../../../proto/problem-summary.ts';
 import { formatAddress } from '../../../proto/text/address.ts';
+import { shownCheckId } from '../../../proto/text/plain-words.ts';
 import { outputOf } from '../../text/problems.ts';
 import { stateOf, typeOf } from '../commands/members.ts';
 import { ago } from '../output/age.ts';
@@ -55,7 +56,7 @@ export const tabs: readonly Tab[] = [
         const text = Status === 'maintenance' ? Notes : Output;
         return {
           key: `${Node}/${ID}`,
-          cells: [Status, Node, ServiceName, ID, ago(Since, nowWallMs), firstLine(text)],
+          cells: [Status, Node, ServiceName, shownCheckId(ID), ago(Since, nowWallMs), firstLine(text)],
           details: () => text,
         };
       }),

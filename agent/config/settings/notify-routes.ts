@@ -6,6 +6,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { builtInChecks } from '../../../proto/schema/built-in-checks.ts';
 import type { NotifySettings, RouteConfig, RouteMatch } from '../../../proto/schema/notify/settings.ts';
 import { matchesGlob, matchesPatterns, splitPatterns } from '../../../proto/text/glob.ts';
+import { aliveCheck, checkPattern } from '../../../proto/text/plain-words.ts';
 import type { Path } from '../sources/source-tree.ts';
 
 /** An error in a route. Its path is relative to the route. */
@@ -98,7 +99,9 @@ function kindError(kind: string, match: RouteMatch): string | null {
     .filter(({ patterns }) => !matchesPatterns(patterns, []))
     .map(({ path }) => path[0]);
   if (kind === 'check')
-    return match.check?.every((pattern) => pattern === id) ? `${id} has the kind node` : null;
+    return match.check?.every((pattern) => checkPattern(pattern) === id)
+      ? `${match.check[0]} has the kind node`
+      : null;
   if (kind === 'service') {
     const missing = ['node', 'check'].find((field) => required.includes(field));
     return missing === undefined ? null : `the problem of a whole service has no ${missing}`;
@@ -106,7 +109,9 @@ function kindError(kind: string, match: RouteMatch): string | null {
   const missing = ['service', 'tag', 'labels'].find((field) => required.includes(field));
   if (missing !== undefined) return `a failed node has no ${missing}; select it by node or meta`;
   if (match.severity?.includes('critical') === false) return 'a failed node is always critical';
-  return matchesPatterns(match.check ?? [], [id, name]) ? null : `the check of a failed node is ${id}`;
+  return matchesPatterns(match.check?.map(checkPattern) ?? [], [id, name])
+    ? null
+    : `the check of a failed node is ${aliveCheck.id}`;
 }
 
 /**

@@ -14,6 +14,8 @@ import type { AgentConfig } from '../../config/agent-config.ts';
 
 export const challengeHeader = 'x-rollcall-challenge';
 export const proofHeader = 'x-rollcall-proof';
+/** An agent that has started without an enrollment sends this header in place of a proof. */
+export const enrolledHeader = 'x-rollcall-enrolled';
 
 /**
  * Computes the proof for one connection, in hexadecimal. `side` says whether `socket` is the agent's or the command's
@@ -47,6 +49,7 @@ export function answerChallenge(
   const challenge = request.headers[challengeHeader];
   if (typeof challenge !== 'string') return;
   const { enrollment, aclTokens } = config();
+  if (!enrollment) response.setHeader(enrolledHeader, 'false');
   if (!enrollment || aclTokens.agentRecovery === '') return;
   response.setHeader(proofHeader, proofFor(aclTokens.agentRecovery, challenge, request.socket, 'agent'));
 }

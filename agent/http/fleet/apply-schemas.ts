@@ -61,4 +61,15 @@ export const operations = {
       'Returns all definitions that `rollcall apply` has stored. The definitions may contain passwords, so reading them requires a write permission.',
     answer: definitions,
   },
+  'DELETE /v1/apply': {
+    summary:
+      'Removes single definitions, as `rollcall remove` does. A name that is not stored is skipped, and is reported in `Warnings`.',
+    query: {
+      kind: '`fleet_checks`, `targets` or `cron_jobs`.',
+      name: 'Name of a target or cron job, or id of a fleet check. It can be given up to 100 times.',
+      'dry-run': 'Only report what would be removed.',
+      by: 'Name of the author, for the event `definitions.applied`.',
+    },
+    answer: applied,
+  },
 } satisfies Operations;

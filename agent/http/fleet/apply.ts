@@ -30,6 +30,7 @@ const timeoutMs = 25_000;
 export const applyRoutes = defineRoutes(schemas, {
   'PUT /v1/apply': { access: 'operator:write', handler: apply, streams: true },
   'GET /v1/apply': { access: 'operator:write', handler: list },
+  'DELETE /v1/apply': { access: 'operator:write', handler: remove },
 });
 
 async function apply(request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse<ApiApplyResult>> {
@@ -46,6 +47,17 @@ async function apply(request: ApiRequest, { rpc }: RouteContext): Promise<ApiRes
   const params = { definitions, prune, dryRun, by: request.get('by') };
   const { changes, unchanged, warnings, offset } = await rpc.call('fleet.put', params, { timeoutMs });
   return json({ Changes: changes.map(changeJson), Unchanged: unchanged, Warnings: warnings, Offset: offset });
+}
+
+async function remove(request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse<ApiApplyResult>> {
+  const kind = fleetKinds.find((each) => each === request.get('kind'));
+  if (kind === undefined)
+    throw new ExpectedError('BAD_REQUEST', `Invalid kind: it must be one of ${fleetKinds.join(', ')}`);
+  const names = request.all('name');
+  if (names.length === 0) throw new ExpectedError('BAD_REQUEST', 'Missing name');
+  const params = { kind, names, dryRun: request.flag('dry-run'), by: request.get('by') };
+  const { changes, warnings, offset } = await rpc.call('fleet.remove', params, { timeoutMs });
+  return json({ Changes: changes.map(changeJson), Unchanged: 0, Warnings: warnings, Offset: offset });
 }
 
 function changeJson({ kind, name, before, after, hosts }: FleetChange): ApiApplyResult['Changes'][number] {

@@ -6,6 +6,7 @@
 import { isExpected, messageOf } from '../../../proto/errors.ts';
 import type { ServerStatus } from '../../../proto/rpc.ts';
 import { formatAddress } from '../../../proto/text/address.ts';
+import { plainMessage } from '../../../proto/text/plain-words.ts';
 import { withToken } from '../../acl/with-token.ts';
 import type { Member } from '../../gossip/membership.ts';
 import { serverAddressFromTags } from '../../gossip-runtime/member-tags.ts';
@@ -48,7 +49,7 @@ async function clusterStatus(request: ApiRequest, context: RouteContext): Promis
     Agent: facts.node,
     Datacenter: facts.datacenter,
     Version: acl === null || (status !== null && !status.isRestricted) ? facts.version : '',
-    Error: typeof answer === 'string' ? answer : '',
+    Error: typeof answer === 'string' ? plainMessage(answer) : '',
     ConnectedTo: context.poolStatus()?.used?.name ?? '',
     Leader: status?.leaderName ?? '',
     Term: status?.term ?? 0,

@@ -1,6 +1,7 @@
 /** Requests to the agent that served the page. */
 import { signal } from '@preact/signals';
 import { createTokenCommand, tokenOptionsFor } from '../../../proto/acl/refusal-advice.ts';
+import { plainMessage } from '../../../proto/text/plain-words.ts';
 import { root } from './root.ts';
 
 /** Storage key of the token. It includes the path prefix, because one proxy may serve several clusters. */
@@ -69,7 +70,7 @@ export async function request<T>(
   deniesByDefault.value = response.headers.get('X-Consul-Default-ACL-Policy') === 'deny';
   const text = await response.text();
   if (response.status === 403 && /acl|token|permission/i.test(text)) needsToken.value = true;
-  if (!response.ok) throw new ApiError(response.status, text);
+  if (!response.ok) throw new ApiError(response.status, plainMessage(text));
   return (text === '' ? undefined : JSON.parse(text)) as T;
 }
 

@@ -1,5 +1,6 @@
 /** What the token allows, so that the page offers only actions that can succeed. It offers none until it knows. */
 import { computed, signal } from '@preact/signals';
+import { unknownTokenText } from '../../../proto/text/plain-words.ts';
 import type { Rights } from '../../http/ui/cluster-status-schemas.ts';
 import { ApiError, isReadOnly, isTokenUnknown, request } from './api.ts';
 
@@ -23,7 +24,8 @@ export function startRights(): void {
       setTimeout(startRights, everyMs);
     },
     (error: unknown) => {
-      if (error instanceof ApiError && error.message.startsWith('ACL not found')) isTokenUnknown.value = true;
+      if (error instanceof ApiError && error.message.startsWith(unknownTokenText))
+        isTokenUnknown.value = true;
       setTimeout(startRights, retryMs);
     },
   );

@@ -1,6 +1,7 @@
 /** The locks and the sessions that hold them. */
 import { createTokenCommand } from '../../../proto/acl/refusal-advice.ts';
 import type { ListedLock, LockPage } from '../../../proto/schema/lists.ts';
+import { shownCheckId } from '../../../proto/text/plain-words.ts';
 import { deniesByDefault, isReadOnly, withParams } from '../data/api.ts';
 import { useLive } from '../data/live.ts';
 import { usePager } from '../parts/pager.tsx';
@@ -31,7 +32,7 @@ const columns: Columns<ListedLock> = {
   Node: ({ Session }) => Session && <a href={nodeHref(Session.Node)}>{Session.Node}</a>,
   'Session since': ({ Session }) => Session && <When ms={Date.parse(Session.Created)} />,
   TTL: ({ Session }) => Session && (Session.TTL || 'none'),
-  Checks: ({ Session }) => Session && (Session.Checks.join(', ') || 'none'),
+  Checks: ({ Session }) => Session && (Session.Checks.map(shownCheckId).join(', ') || 'none'),
 };
 
 export function Locks() {

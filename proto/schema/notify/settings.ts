@@ -112,7 +112,7 @@ const match = z
     ),
     service: texts.describe('Selects problems by the name or id of their service.'),
     check: texts.describe(
-      'Selects problems by the name or id of their check. `serfHealth` selects failed and missing hosts.',
+      'Selects problems by the name or id of their check. `_agent_alive` selects failed and missing hosts.',
     ),
     tag: texts.describe('Selects problems by a tag of their service.'),
     severity: z

@@ -107,6 +107,15 @@ export const fleetRpc = {
     warnings: readonly string[];
     offset: number;
   }>(),
+  /** Removes definitions by name, and answers like `fleet.put`. A name that is not stored only causes a warning. */
+  'fleet.remove': call(
+    z.object({
+      kind: z.enum(fleetKinds),
+      names: z.array(z.string().max(1_024)).min(1).max(100),
+      dryRun: z.boolean(),
+      by: z.string().max(256),
+    }),
+  ).returns<{ changes: readonly FleetChange[]; warnings: readonly string[]; offset: number }>(),
   /** Returns all stored definitions, sorted by name. */
   'fleet.list': call(noParams).returns<{ definitions: readonly FleetSource[] }>(),
   /**

@@ -15,6 +15,7 @@ import { consulStatus } from '../../../proto/schema/consul-status.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import { sessionDraft } from '../../../proto/schema/rpc/sessions.ts';
 import { formatDuration } from '../../../proto/text/duration.ts';
+import { shownCheckId } from '../../../proto/text/plain-words.ts';
 import type { NodeExitsState } from '../catalog/node-exits.ts';
 import type { Change } from '../change.ts';
 import type { StateHead } from '../core-state.ts';
@@ -270,7 +271,10 @@ function isFailing(status: string): boolean {
 }
 
 function checkReason(id: string, status: string | undefined): Reason {
-  return { cause: 'check', text: `its check ${id} ${status === undefined ? 'was removed' : `is ${status}`}` };
+  return {
+    cause: 'check',
+    text: `its check ${shownCheckId(id)} ${status === undefined ? 'was removed' : `is ${status}`}`,
+  };
 }
 
 /**

@@ -5,6 +5,7 @@
 
 import type { CheckRow } from '../../../proto/schema/catalog.ts';
 import { serfHealth } from '../../../proto/schema/constants.ts';
+import { shownCheckName } from '../../../proto/text/plain-words.ts';
 import type { Instance, ServiceInstances } from '../../catalog/discovery.ts';
 import { end, momentOf, pause, put } from './lifecycle.ts';
 import type { MissingInstance } from './missing-instances.ts';
@@ -147,7 +148,7 @@ export function retireService(change: ProblemChange, name: string, cause: 'opera
 /** One sentence about a check that keeps an instance out of service discovery. */
 function causeText({ node, id, name, status, serviceId }: CheckRow): string {
   if (id === serfHealth) return `The node ${node} has failed.`;
-  const text = `The check "${name || id}" on ${node} ${status === 'pending' ? 'has no result yet' : `is ${status}`}.`;
+  const text = `The check "${shownCheckName(name) || id}" on ${node} ${status === 'pending' ? 'has no result yet' : `is ${status}`}.`;
   return serviceId === '' ? `${text} If it should only notify, give it affects_discovery: false.` : text;
 }
 

@@ -7,6 +7,7 @@ import { isMaintenanceId } from '../../../proto/schema/built-in-checks.ts';
 import type { CheckRow, NodeRow, ServiceRow } from '../../../proto/schema/catalog.ts';
 import { labelsOf } from '../../../proto/schema/check-labels.ts';
 import type { ProblemSubject } from '../../../proto/schema/rpc/problems.ts';
+import { shownCheckName } from '../../../proto/text/plain-words.ts';
 import type { Catalog } from '../../catalog/catalog.ts';
 
 /**
@@ -110,7 +111,7 @@ export function subjectOf(catalog: Catalog, node: string, check = ''): ProblemSu
     service: row?.serviceId ?? '',
     serviceName: row?.serviceName ?? '',
     check,
-    checkName: row?.name ?? check,
+    checkName: shownCheckName(row?.name ?? check),
     tags: fittingTags(service?.tags ?? []),
     datacenter: nodeRow?.datacenter ?? '',
     labels: checkLabels(row),

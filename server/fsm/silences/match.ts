@@ -1,9 +1,10 @@
 /** Which silence applies to an alert at a given time. */
 
-import { clockSetMs } from '../../../proto/schema/constants.ts';
+import { clockSetMs, serfHealth } from '../../../proto/schema/constants.ts';
 import type { Silence, SilenceMatch, SilenceStatus } from '../../../proto/schema/rpc/silences.ts';
 import { type NextTime, parseCron } from '../../../proto/text/cron.ts';
 import { matchesGlob } from '../../../proto/text/glob.ts';
+import { checkPattern, shownCheckName } from '../../../proto/text/plain-words.ts';
 import { ownValue } from '../../../proto/type-guards.ts';
 
 /** The properties of a node or check against which a silence's patterns are matched. Names that do not apply are ''. */
@@ -23,12 +24,20 @@ export function matchesSubject(match: SilenceMatch, subject: Subject): boolean {
   return (
     matchesOne(match.node, [subject.node]) &&
     matchesOne(match.service, [subject.service, subject.serviceName]) &&
-    matchesOne(match.check, [subject.check, subject.checkName]) &&
+    matchesCheck(match.check, subject) &&
     matchesOne(match.tag, subject.tags) &&
     Object.entries(match.labels).every(([name, pattern]) =>
       matchesOne(pattern, [ownValue(subject.labels, name) ?? '']),
     )
   );
+}
+
+/** A failed host has no check in its subject. It matches only the whole name of its built-in check, and no wildcard. */
+function matchesCheck(given: string, { check, checkName, service, serviceName }: Subject): boolean {
+  if (given === '') return true;
+  const pattern = checkPattern(given);
+  if (pattern === serfHealth && check === '') return service === '' && serviceName === '';
+  return matchesOne(pattern, [check, shownCheckName(checkName)]);
 }
 
 /**

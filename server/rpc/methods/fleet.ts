@@ -11,7 +11,7 @@ import { runSliced } from '../../../proto/slices/scheduler.ts';
 import { workIndex, workOf } from '../../fleet/agent-work.ts';
 import { cronJobStatus, pingCommand } from '../../fleet/cron-jobs.ts';
 import { effectsOf } from '../../fleet/effects.ts';
-import { commandOf, planApply } from '../../fleet/plan.ts';
+import { commandOf, planApply, planRemoval } from '../../fleet/plan.ts';
 import { cronCheckId, workTopics } from '../../fsm/fleet/state.ts';
 import { sortedEntries } from '../../fsm/table.ts';
 import { costOf } from '../../leader/rate-limits.ts';
@@ -49,6 +49,20 @@ export const fleetMethods = defineMethods(fleetRpc, {
     handle: (_, { consensus }) => {
       const rows = fleetKinds.flatMap((kind) => sortedEntries(consensus.fsm.state.fleet[kind]));
       return { definitions: rows.map(([, { kind, source }]) => ({ kind, source })) };
+    },
+  },
+  'fleet.remove': {
+    access: 'operator:write',
+    runsOn: 'leader',
+    idempotency: 'idempotent',
+    readBarrier: 'default',
+    handle: async ({ kind, names, dryRun, by }, { context, consensus: { fsm, raftNode }, caller }) => {
+      const { plan, warnings } = await runSliced(context.clock, planRemoval(fsm.state, kind, names));
+      const { changes } = await runSliced(context.clock, effectsOf(fsm.state, plan));
+      if (dryRun || changes.length === 0) return { changes, warnings, offset: 0 };
+      const command = commandOf(plan, { by, token: caller.access().accessorId }, context.datacenter);
+      const { event } = await raftNode.propose({ kind: 'fleet.put', v: 1, ...command });
+      return { changes, warnings, offset: event };
     },
   },
   'fleet.indexes': {

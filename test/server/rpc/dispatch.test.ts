@@ -91,6 +91,7 @@ const table: { [M in RpcMethod]: [allowed: Who[], params: ParamsOf<M>] } = {
   'agent.runHistory': [servers, member],
   'agent.values': [ownNode, { node, check: 'serfHealth' }],
   'fleet.indexes': [ownNode, member],
+  'fleet.remove': [operators, { kind: 'targets', names: ['blog'], dryRun: true, by: '' }],
   'fleet.list': [operators, {}],
   'fleet.put': [operators, { definitions: [], prune: false, dryRun: true, by: '' }],
   'fleet.work': [ownNode, { ...member, meta: {}, digest: '' }],

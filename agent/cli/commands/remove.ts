@@ -1,0 +1,48 @@
+/** `rollcall remove KIND NAME…`: removes single definitions that `rollcall apply` has stored. */
+import { Argument, Command } from 'commander';
+import { fleetKindNames } from '../../../proto/schema/constants.ts';
+import type { ApiApplyResult } from '../../http/fleet/apply-schemas.ts';
+import { apiOf, printJson, type SharedOptions, userName, withAgent } from '../common-options.ts';
+import { parseJson } from '../http-api.ts';
+import { Exit, exitFailed, type Io, stripControlChars } from '../terminal.ts';
+
+const kinds = { target: 'targets', check: 'fleet_checks', 'cron-job': 'cron_jobs' } as const;
+
+interface Options extends SharedOptions {
+  readonly dryRun?: boolean;
+  readonly by?: string;
+}
+
+export function command(io: Io): Command {
+  return withAgent(new Command())
+    .addArgument(new Argument('<kind>', 'what to remove').choices(Object.keys(kinds)))
+    .argument('<name...>', 'names of targets or cron jobs, or ids of fleet checks')
+    .option('--dry-run', 'only show what would be removed')
+    .option('--by <name>', 'the author, for the event (default: your user name)')
+    .addHelpText(
+      'after',
+      '\nTo remove a host, run `rollcall leave` on it, or `rollcall force-leave` if it is off.',
+    )
+    .action(async (word: keyof typeof kinds, names: string[], options: Options) => {
+      const api = apiOf(options, io);
+      const query = { kind: kinds[word], name: names, by: options.by ?? userName(io) };
+      const remove = async (dryRun: boolean) =>
+        parseJson<ApiApplyResult>(
+          await api.delete('/v1/apply', { ...query, 'dry-run': `${dryRun}` }),
+          api.base,
+        );
+      // The servers skip unknown names, so that a request can be repeated. For a person, an unknown name is an error.
+      const planned = await remove(true);
+      if (planned.Changes.length < new Set(names).size)
+        throw new Exit(exitFailed, stripControlChars(`nothing was removed: ${planned.Warnings.join('; ')}`));
+      const answer = options.dryRun ? planned : await remove(false);
+      if (options.format === 'json') return printJson(io, answer);
+      const verb = options.dryRun ? 'Would remove' : 'Removed';
+      for (const { Name } of planned.Changes)
+        await io.print(`${verb} ${fleetKindNames[query.kind]} ${stripControlChars(Name)}.\n`);
+      if (!options.dryRun)
+        await io.print(
+          'Also delete the definition from your files, or the next `rollcall apply` adds it again.\n',
+        );
+    });
+}

@@ -1,0 +1,55 @@
+/** `rollcall events --since` and `--until`. The event log is read by offsets, so a time is first turned into an offset. */
+import { InvalidArgumentError } from 'commander';
+import { Calendar, localTimezone } from '../../../proto/text/period.ts';
+import type { Api } from '../http-api.ts';
+import { type SelectionOptions, searchLog } from './event-client.ts';
+
+/** The start and the end in Unix milliseconds. The start belongs to the period, and the end does not. */
+export interface Period {
+  readonly since?: number;
+  readonly until?: number;
+}
+
+const pageEvents = 500;
+/**
+ * The times in the log are not sorted, because an event that an agent reports late has the time at which it happened.
+ * So the search ends only after this many events in a row that are older than the period and were not reported late.
+ */
+const olderEventsMin = 200;
+
+/** Parser of an option that is a point in time; returns Unix milliseconds. */
+export function pointInTime(text: string): number {
+  const wallMs = new Calendar(localTimezone()).parse(text, Date.now());
+  if (wallMs !== null) return wallMs;
+  throw new InvalidArgumentError(
+    'It must be a duration such as 1h or 7d, a day such as 2026-11-22, or a time such as 2026-11-22T03:00.',
+  );
+}
+
+export function isInPeriod(time: string, { since = -Infinity, until = Infinity }: Period): boolean {
+  return Date.parse(time) >= since && Date.parse(time) < until;
+}
+
+/**
+ * Returns the offset after which the log has the selected events of the period, or only the newest `last` of them.
+ * Returns 0 if the log must be read from its start.
+ */
+export async function offsetBefore(
+  api: Api,
+  options: SelectionOptions & Period & { readonly last?: number },
+  signal: AbortSignal,
+): Promise<number> {
+  const { since = -Infinity, last = Infinity } = options;
+  let found = 0;
+  let older = 0;
+  for await (const { Events } of searchLog(api, options, pageEvents)) {
+    for (const { Event: event } of Events) {
+      if (isInPeriod(event.Time, options)) found += 1;
+      if (Date.parse(event.Time) >= since) older = 0;
+      else if (event.Cause !== 'late') older += 1;
+      if (found > last || older === olderEventsMin) return event.Offset;
+    }
+    if (signal.aborted) break;
+  }
+  return 0;
+}

@@ -1,0 +1,56 @@
+/** The options with which `checks` and `problems` select their rows. */
+import type { Command } from 'commander';
+import { shownCheckName, storedCheckId } from '../../proto/text/plain-words.ts';
+import type { Api } from './http-api.ts';
+import {
+  type CheckNames,
+  checkNameFields,
+  isKnownName,
+  requireName,
+  requireNode,
+  splitPath,
+} from './names.ts';
+
+export interface Selection {
+  readonly node?: string;
+  readonly service?: string;
+  readonly check?: string;
+}
+
+/** Adds `--node`, `--service` and `--check`. `rows` is the word for what the command lists. */
+export function withSelection(command: Command, rows: string): Command {
+  return command
+    .option('--node <name>', `only ${rows} of this node`)
+    .option('--service <name>', `only ${rows} of this service`)
+    .option('--check <id>', `only ${rows} with this check id or name`);
+}
+
+/** Whether a row matches all options. `--check disks` also matches the items of that check, such as `disks:/var`. */
+export function isSelected(row: CheckNames, { node, service, check }: Selection): boolean {
+  const { Node, ServiceID, ServiceName, CheckID, Name = '' } = row;
+  const checkNames = [CheckID, Name, shownCheckName(Name), ServiceID, ServiceName];
+  return (
+    (node === undefined || node === Node) &&
+    (service === undefined || service === ServiceID || service === ServiceName) &&
+    (check === undefined || checkNames.includes(storedCheckId(check)) || CheckID.startsWith(`${check}:`))
+  );
+}
+
+/** Throws `Exit` for a misspelled name. Call it for an empty result, which would otherwise look healthy. */
+export async function requireSelected(api: Api, { node, service, check }: Selection): Promise<void> {
+  if (node !== undefined) await requireNode(api, node);
+  if (service !== undefined) await requireName(api, 'service', ['ServiceID', 'ServiceName'], service);
+  if (check !== undefined) await requireName(api, 'check', [...checkNameFields, 'Name'], check);
+}
+
+/** Turns an argument of the form NODE/CHECK into options. Returns undefined if its first part is no node. */
+export async function selectionOfPath(
+  api: Api,
+  name: string | undefined,
+  options: Selection,
+): Promise<Selection | undefined> {
+  const [node, check] = splitPath(name ?? '');
+  const isPath =
+    check !== '' && (options.node ?? options.check) === undefined && (await isKnownName(api, ['Node'], node));
+  return isPath ? { node, check } : undefined;
+}
