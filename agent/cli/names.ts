@@ -85,9 +85,14 @@ export function namesOf({ CheckID, ServiceID = '', ServiceName = '' }: CheckName
   return [shownCheckId(CheckID), ServiceID, ServiceName].filter((name) => name !== '');
 }
 
-/** Returns the checks whose id is `name`. If there are none, returns the checks of the service with that id or name. */
+/**
+ * Returns the checks whose id is `name`, which may also be SERVICE/CHECK as `rollcall events` prints it. If there are
+ * none, returns the checks of the service with that id or name.
+ */
 export function checksNamed<Check extends CheckNames>(checks: readonly Check[], name: string): Check[] {
-  const exact = checks.filter(({ CheckID }) => CheckID === name);
+  const exact = checks.filter(
+    ({ CheckID, ServiceID }) => name === CheckID || name === `${ServiceID}/${CheckID}`,
+  );
   return exact.length > 0 ? exact : checks.filter((check) => namesOf(check).includes(name));
 }
 

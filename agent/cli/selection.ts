@@ -5,6 +5,8 @@ import type { Api } from './http-api.ts';
 import {
   type CheckNames,
   checkNameFields,
+  checksNamed,
+  checksOfNode,
   isKnownName,
   requireName,
   requireNode,
@@ -52,5 +54,11 @@ export async function selectionOfPath(
   const [node, check] = splitPath(name ?? '');
   const isPath =
     check !== '' && (options.node ?? options.check) === undefined && (await isKnownName(api, ['Node'], node));
-  return isPath ? { node, check } : undefined;
+  return isPath ? { node, check: await withoutService(api, node, check) } : undefined;
+}
+
+/** `rollcall events` prints a check as NODE/SERVICE/CHECK. Returns the id of the check for the part after NODE. */
+async function withoutService(api: Api, node: string, name: string): Promise<string> {
+  const named = name.includes('/') ? checksNamed(await checksOfNode(api, node), name) : [];
+  return named.length === 1 ? named[0]!.CheckID : name;
 }

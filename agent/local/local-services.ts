@@ -295,7 +295,7 @@ export class LocalServices {
     if (this.#ports.registrations.sourceOf(id) === 'fleet') {
       throw new ExpectedError(
         'BAD_REQUEST',
-        `"${id}" is a fleet check: change or remove it with \`rollcall apply\``,
+        `"${id}" is a fleet check: change it with \`rollcall apply\`, or run \`rollcall remove check ${id}\``,
       );
     }
     const existed = this.#removeCheck(id);

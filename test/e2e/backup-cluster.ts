@@ -10,7 +10,7 @@ export async function startCluster() {
   const s1 = await hosts.add('s1');
   await s1.runInProcess('init', ...s1.flags);
   s1.start();
-  await expect.poll(() => s1.runInProcess('checks', 's1')).toContain('serfHealth');
+  await expect.poll(() => s1.runInProcess('checks', 's1')).toContain('_agent_alive');
   const addClient = async (name: string) => {
     const host = await hosts.add(name);
     expect(await host.enroll(s1)).toMatch(/^0 /);

@@ -45,9 +45,17 @@ export function addTokenCommands(tokens: Command, io: Io): void {
         collect,
       )
       .option('--policy-name <name>', 'policy of the token; may be repeated', collect)
-      .option('--policy-id <id>', 'the same by id', collect)
-      .option('--service-identity <name>', 'all that an instance of this service needs', collect)
-      .option('--node-identity <node:datacenter>', 'all that the agent of this node needs', collect);
+      .option('--policy-id <id>', 'the same by id; may be repeated', collect)
+      .option(
+        '--service-identity <name>',
+        'all that an instance of this service needs; may be repeated',
+        collect,
+      )
+      .option(
+        '--node-identity <node:datacenter>',
+        'all that the agent of this node needs; may be repeated',
+        collect,
+      );
   const withId = (command: Command) =>
     command.requiredOption('--id <id>', 'id of the token, its beginning, or "anonymous"');
 

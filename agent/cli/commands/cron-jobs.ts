@@ -6,16 +6,19 @@ import { notOfKind } from '../listed-nodes.ts';
 import { relativeTime } from '../output/age.ts';
 import { printTable } from '../output/table.ts';
 import { type Io, isTerminal } from '../terminal.ts';
+import { type WatchOptions, watch, withWatch } from '../watch.ts';
 
 export function command(io: Io): Command {
-  return withAgent(new Command())
+  return withWatch(withAgent(new Command()))
     .argument('[name]', 'print only the URL of this job')
     .addHelpText(
       'after',
       '\nThe path of a URL works at every agent. Only a token with operator:write sees it.',
     )
-    .action((name: string | undefined, options: SharedOptions) =>
-      name === undefined ? list(options, io) : printUrl(name, options, io),
+    .action((name: string | undefined, options: SharedOptions & WatchOptions) =>
+      watch(options, io, (screen) =>
+        name === undefined ? list(options, screen) : printUrl(name, options, screen),
+      ),
     );
 }
 

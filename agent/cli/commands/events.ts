@@ -35,6 +35,7 @@ import {
   warnIfHidden,
 } from '../names.ts';
 import { formatRecord } from '../output/format-event.ts';
+import { selectionOfPath } from '../selection.ts';
 import { Exit, exitFailed, exitUsage, type Io } from '../terminal.ts';
 
 interface Options extends SharedOptions, SelectionOptions, Period {
@@ -173,7 +174,8 @@ async function withName(api: Api, name: string | undefined, options: Options): P
     if (await isKnownName(api, ['CheckID'], name)) return { ...options, ...add('check', name) };
   }
   const [node, check] = splitPath(name);
-  return { ...options, ...add('node', node), ...(check !== '' && add('check', check)) };
+  const known = options.local ? undefined : await selectionOfPath(api, name, {});
+  return { ...options, ...add('node', node), ...(check !== '' && add('check', known?.check ?? check)) };
 }
 
 /** Turns `--check _agent_alive` into `--kind 'node.*'`, because the changes of that check are logged as node events. */

@@ -7,7 +7,6 @@ import { tryParseJson } from '../../../proto/text/try-parse-json.ts';
 import { isRecord } from '../../../proto/type-guards.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { HttpError, pathSegment } from '../http-api.ts';
-import { readKinds } from '../listed-nodes.ts';
 import { anyEquals, memberNames, unknownName } from '../names.ts';
 import { Exit, exitFailed, type Io, stripControlChars } from '../terminal.ts';
 
@@ -35,12 +34,6 @@ export function command(io: Io): Command {
         .catch(async (error) => {
           // The servers may know a node that this agent does not list, and refuse for another reason.
           if (error instanceof HttpError && !error.message.includes('No node found')) throw error;
-          const kind = (await readKinds(api)).get(node);
-          if (kind !== undefined)
-            throw new Exit(
-              exitFailed,
-              `${node} is not a host. Use: rollcall remove ${kind === 'job' ? 'cron-job' : kind} ${node}`,
-            );
           const names = await memberNames(api);
           throw names === undefined || names.includes(node) ? error : unknownName('node', node, names);
         });
@@ -58,7 +51,7 @@ export function command(io: Io): Command {
       const isAlive = status === statusAlive || status === statusLeaving;
       const name = stripControlChars(node);
       if (isAlive && !isRevoked && !options.revoke) {
-        const text = `${name} is alive and was not removed. Run \`sudo rollcall leave\` on that host. If you cannot log in there, add --revoke`;
+        const text = `${name} is alive and was not removed. Run \`sudo rollcall leave\` on that host. For an enrolled client host on which you cannot log in, add --revoke`;
         throw new Exit(exitFailed, text);
       }
       if (options.format === 'json')

@@ -23,7 +23,7 @@ export function command(io: Io): Command {
     .option('--disable', 'disable maintenance mode')
     .option('--node <name>', 'another node, a target or a cron job; without it the node of the agent')
     .option('--service <id>', 'id or name of a service; without it the whole node')
-    .option('--reason <text>', 'reason, shown to other operators')
+    .addOption(new Option('--reason <text>', 'reason, shown to other operators').conflicts('disable'))
     .action(async (options: Options) => {
       if (options.enable || options.disable) return set(options, io);
       if ((options.node ?? options.service ?? options.reason) !== undefined) {

@@ -51,7 +51,7 @@ async function show(options: SharedOptions, io: Io): Promise<void> {
     throw new Exit(
       exitFailed,
       stripControlChars(
-        `${reason}, so nothing is recorded and the problems are unknown. \`rollcall doctor\` shows the cause`,
+        `${reason}, so nothing is recorded and the problems are unknown. \`sudo rollcall doctor\` shows the cause`,
       ),
     );
   }

@@ -8,6 +8,7 @@ const advice: ReadonlyArray<readonly [RegExp, string]> = [
     'On an enrolled host, run the command as the user who enrolled it, usually with sudo.\nOtherwise set a token with --token, --token-file or ROLLCALL_HTTP_TOKEN.',
   ],
   [/^The token is unknown/, 'Use the secret of the token (SecretID), and not its ID.'],
+  [/^it is the last voter/, 'The only server cannot leave. To stop it, run `sudo systemctl stop rollcall`.'],
   [/^--token-file: EACCES/, 'Run the command with sudo, or as the owner of the file.'],
   [
     /^ExpirationTime cannot be more/,
@@ -19,7 +20,7 @@ const advice: ReadonlyArray<readonly [RegExp, string]> = [
   ],
   [
     /^No (cluster leader|server is reachable)/,
-    '`rollcall doctor` shows the cause. Without a leader, use `rollcall top`,\n`members`, `checks --local`, `events --local`, or --stale where it exists.',
+    '`sudo rollcall doctor` shows the cause. Without a leader, use `rollcall top`,\n`members`, `checks --local`, `events --local`, or --stale where it exists.',
   ],
 ];
 

@@ -27,7 +27,15 @@ export function enforceArgumentRules(command: Command): void {
       throw new Exit(exitUsage, `${forms.join(' or ')} can be given only once`);
     });
   }
-  command.hook('preAction', () => requireNeededOptions(command));
+  command.hook('preAction', (_, running) => {
+    requireNeededOptions(command);
+    // A command parses its own options even if they follow the name of a subcommand.
+    const unused = givenOptions(command).find(
+      ({ long }) => !running.options.some((own) => own.long === long),
+    );
+    if (unused !== undefined)
+      throw new Exit(exitUsage, `${unused.long} has no effect with ${running.name()}`);
+  });
 }
 
 function isGiven(command: Command, option: Option): boolean {

@@ -9,9 +9,9 @@ import { connectionGroup } from '../common-options.ts';
 
 /** Each command, with the words that people type in its place. */
 const commandWords = {
-  status: 'health overview summary cluster cluster-info stats',
+  status: 'health overview summary cluster cluster-info stats all',
   members: 'nodes node hosts host servers agents',
-  checks: 'catalog services service svc monitors list ls ps get show describe inspect containers units',
+  checks: 'catalog services service svc monitors list ls ps get show describe inspect containers pods units',
   problems: 'alerts alert incidents issues failed failures errors is-failed',
   events: 'log logs monitor watch tail subscribe',
   targets: 'target websites',
@@ -40,7 +40,7 @@ const host = '(?:(?:hosts?|nodes?|members?) )?';
 const removal = '(?:remove|rm|delete|del|deregister|unregister)';
 const addition = '(?:add|create|new|edit|register)';
 const name = '(?: (?<name>\\S+))?';
-const silence = '(?:silence(?: add)?|mute|downtime|pause|snooze)';
+const silence = '(?:silence(?! (?:list|remove|show|get)\\b)(?: add)?|mute|downtime|pause|snooze)';
 const removeHost =
   'To remove a host that is off: rollcall force-leave NAME\nTo remove a host that runs, on that host: rollcall leave';
 const addHost =
@@ -68,6 +68,10 @@ const answers: ReadonlyArray<readonly [pattern: string, answer: string]> = [
     'Find the id: rollcall silence list\nThen: rollcall silence remove ID',
   ],
   [`(?:${removal} (?:host|node|member)s?|(?:host|node|member)s? ${removal})${name}`, removeHost],
+  [
+    `(?:${removal}|${addition}) (?:receiver|route|contact|notify).*`,
+    'Change `notify` in your file, and run: rollcall apply FILE',
+  ],
   ['leave (?<name>\\S+)', removeHost],
   [`${removal}${name}`, `${removeHost}\nFor what was applied: rollcall remove target|check|cron-job NAME`],
   [`(?:${addition} (?:host|node|server)|(?:host|node|member)s? ${addition})\\b.*`, addHost],
@@ -110,7 +114,15 @@ const answers: ReadonlyArray<readonly [pattern: string, answer: string]> = [
     'logs? (?<name>\\S+)',
     'For its events: rollcall events NAME\nFor the log of an agent: journalctl -u rollcall',
   ],
-  ['(?<verb>ack|history) (?<name>\\S+) (?<check>\\S+)', 'For one check of a host: rollcall VERB NAME/CHECK'],
+  [
+    '(?<verb>ack|history|checks|problems|events) (?<name>\\S+) (?<check>\\S+)',
+    'For one check of a host: rollcall VERB NAME/CHECK',
+  ],
+  [
+    '(?:start|stop|restart) (?<name>\\S+)',
+    'rollcall does not start or stop services. To check one now: rollcall check run NAME',
+  ],
+  ['kv (?:list|ls|keys)\\b.*', 'Use: rollcall kv get --keys'],
   ['ack|why', 'To see what fails: rollcall problems'],
   ['history', 'For the whole cluster: rollcall events --since 24h'],
   ['validate|config (?:check|test|validate)', 'Use: rollcall validate /etc/rollcall.d'],
@@ -129,7 +141,7 @@ const answers: ReadonlyArray<readonly [pattern: string, answer: string]> = [
 /** Words with the same meaning. If a command has one of them as a subcommand or option, it is suggested for the others. */
 const synonyms = [
   'list ls ps status list-peers',
-  'read get explain inspect show describe view cat list status',
+  'read get explain inspect show describe view cat',
   'add create new put set save install',
   'remove delete revoke rm del expire cancel',
   '--node --host --hostname -H',
@@ -148,6 +160,11 @@ const synonyms = [
   '--config --config-dir --config-file',
   '--http-addr --url --address --server',
 ].map((words) => words.split(' '));
+
+/** Options whose value some commands take as their argument. */
+const argumentFlags = '--node --host --service --check --name --id --file --filename --config -f -c'.split(
+  ' ',
+);
 
 /** Options that stand for another option with a value. */
 const optionsWithValue = {
@@ -211,13 +228,16 @@ export function usageAdvice(
   }
   if (code === 'commander.missingMandatoryOptionValue') {
     // commander reports a missing option before an unknown one, although `--duration` is why `--for` is missing.
-    const unknown = command.args.find((word) => word.startsWith('-'));
-    if (unknown !== undefined) return `There is no option ${unknown.split('=')[0]}. ${optionsText(command)}`;
+    const unknown = command.args.find((word) => word.startsWith('-'))?.split('=')[0];
+    if (unknown !== undefined)
+      return `There is no option ${unknown}. ${optionAdvice(command, unknown, usage)}`;
     const needed = command.options.filter(({ mandatory }) => mandatory).map(({ flags }) => flags);
     return (command.args.length > 0 && answerTo(argv)) || `${usage} ${needed.join(' ')}`;
   }
   if (code === 'commander.excessArguments' || code === 'commander.missingArgument')
     return answerTo(argv) || `${usage}\n${optionsText(command)}`;
+  if (message.includes('--watch [time]'))
+    return 'Write a name before --watch, which takes the next word as its time.';
   return message.includes('command-argument') ? answerTo(argv) : '';
 }
 
@@ -231,6 +251,16 @@ function optionAdvice(command: Command, flag: string, usage: string): string {
   const similar = suggest(bare(flag), known.map(bare));
   const near = withValue ?? synonymOf(flag, known) ?? (similar && `--${similar}`);
   if (near !== undefined) return `Did you mean ${near}?`;
+  const value = command.args[command.args.indexOf(flag) + 1] ?? '-';
+  if (
+    argumentFlags.includes(flag) &&
+    command.args[0] === flag &&
+    command.registeredArguments.length === 1 &&
+    !value.startsWith('-')
+  )
+    return `Use: ${pathOf(command)} ${quoted(value)}`;
+  if (flag === '--since' || flag === '--until')
+    return `For a period in the past: rollcall events ${flag} TIME\nFor its uptime: rollcall report ${flag} TIME`;
   const owners = command.commands.filter(({ options }) => options.some(({ long }) => long === flag));
   if (owners.length > 0) return `${flag} is an option of: ${owners.map(pathOf).join(', ')}`;
   return `${usage}\n${optionsText(command)}`;

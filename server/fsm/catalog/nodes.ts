@@ -103,7 +103,7 @@ export function upsertAgentNode(
 export function fleetNodeError({ name, appliedAs }: NodeRow): { error: CommandError } {
   return reject(
     'BAD_REQUEST',
-    `${name} is one of the ${appliedAs}: change or remove it with \`rollcall apply\``,
+    `${name} is one of the ${appliedAs}: change it with \`rollcall apply\`, or run \`rollcall remove ${appliedAs === 'targets' ? 'target' : 'cron-job'} ${name}\``,
   );
 }
 

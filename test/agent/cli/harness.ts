@@ -111,7 +111,8 @@ export async function rollcall(
 /** Runs a command with an agent that sends these replies, by `METHOD path`. */
 export async function ask(answers: Record<string, Reply>, argv: readonly string[]) {
   const agent = await fakeAgent((request) => answers[`${request.method} ${request.path}`]);
-  const result = await rollcall([...argv, '--http-addr', agent.address]);
+  const end = argv.includes('--') ? argv.indexOf('--') : argv.length;
+  const result = await rollcall(argv.toSpliced(end, 0, '--http-addr', agent.address));
   return { ...result, requests: agent.requests };
 }
 

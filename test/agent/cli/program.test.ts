@@ -10,6 +10,12 @@ test('the help lists every command with a description', async () => {
   }
 });
 
+test('the help groups the commands, and begins with the daily ones', async () => {
+  expect((await rollcall(['--help'])).out).toMatch(
+    /^See what is happening:\n {2}status .*^Respond to a problem:\n {2}ack .*^Other commands:\n {2}event /ms,
+  );
+});
+
 test('each command has its own help', async () => {
   const { code, out } = await rollcall(['events', '--help']);
   expect(code).toBe(0);

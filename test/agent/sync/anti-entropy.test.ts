@@ -175,7 +175,7 @@ test('records are kept while no server responds, and a new connection sends them
     await harness.clock.settleFor(1_000);
   }
   expect(harness.records).toHaveLength(20);
-  expect(harness.sync.status()).toMatchObject({ lastFailure: 'No known Consul servers' });
+  expect(harness.sync.status()).toMatchObject({ lastFailure: 'No server is reachable' });
   expect(harness.lines.length).toBeLessThan(12);
   harness.reconnect();
   await harness.clock.settleFor(0);

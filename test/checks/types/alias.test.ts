@@ -36,6 +36,6 @@ test('an alias of another node reads the catalog, and is critical when it cannot
   const unreachable = aliasCheck({ checksOf: () => Promise.reject(new Error('No known Consul servers')) });
   expect(await unreachable.run(spec as SpecOf<'alias'>, context())).toMatchObject({
     status: 'critical',
-    output: 'Cannot read the checks of node-2 from the catalog: No known Consul servers',
+    output: 'Cannot read the checks of node-2 from the catalog: No server is reachable',
   });
 });

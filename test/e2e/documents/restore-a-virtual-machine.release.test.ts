@@ -94,7 +94,7 @@ test('with an image from before its first start, it stops for good, and the guid
 
   await expect
     .poll(() => s2.runInProcess('checks', 's1'))
-    .toMatch(/serfHealth.*critical|critical.*serfHealth/);
+    .toMatch(/_agent_alive.*critical|critical.*_agent_alive/);
   const [onOther, onRestored] = blocksOf(sectionOf(read(page), 'Add a server again that has stopped'));
   await (await guideOn(s2)).run(`{\n${onOther!.text}} >output`);
   const token = /rollcall1-\S+/.exec(s2.read('output'))![0];

@@ -27,6 +27,9 @@ step('a service that was started before enroll logs that it is alone', async () 
 
 step('enroll then asks for a restart, after which the host joins', async () => {
   expect(await enroll(web, tokens.client)).toContain('sudo systemctl restart rollcall');
+  expect((await web.attempt('rollcall status')).output).toContain(
+    'still runs without its enrollment: `sudo systemctl restart rollcall`',
+  );
   await web.run('sudo systemctl restart rollcall', { user: 'admin' });
   await waitUntilHealthy([server], [web]);
 });
@@ -163,6 +166,15 @@ step('it still has the new key after a loss of power', async () => {
   await waitUntilHealthy([server], []);
   await web.boot();
   await waitUntilHealthy([server], [web]);
+});
+
+step('the service stays stopped after leave, and is not restarted after a start by mistake', async () => {
+  const state = async () =>
+    (await web.run('systemctl show rollcall -p SubState -p ExecMainStatus')).split('\n').sort();
+  await web.run('rollcall leave');
+  await expect.poll(state).toEqual(['ExecMainStatus=79', 'SubState=dead']);
+  await web.attempt('systemctl start rollcall');
+  await expect.poll(state).toEqual(['ExecMainStatus=78', 'SubState=failed']);
 });
 
 step('a purge deletes the user of the subscribers only when its files are gone', async () => {

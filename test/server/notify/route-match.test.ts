@@ -24,6 +24,9 @@ const subjects = {
 test.each<[RouteMatch, string]>([
   [{ check: ['serfHealth'] }, 'node'],
   [{ check: ['Serf Health Status'] }, 'node'],
+  [{ check: ['_agent_alive'] }, 'node'],
+  [{ check: ['!_agent_alive'] }, 'disk api shop wholeShop'],
+  [{ check: ['!_agent_*'] }, 'node disk api shop wholeShop'],
   [{ check: ['!serfHealth'] }, 'disk api shop wholeShop'],
   [{ service: ['!api'] }, 'node disk shop wholeShop'],
   [{ service: ['!api', '!shop'] }, 'node disk'],

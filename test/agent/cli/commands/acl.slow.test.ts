@@ -103,7 +103,7 @@ test('a refused command succeeds with the token that its advice names', async ()
     rollcall([...words, '--http-addr', agent.url, '--token', token]);
   const advisedOptions = async (words: string[]) => {
     const { error } = await run(words, weak);
-    expect(error).toMatch(/^rollcall: Permission denied: token with AccessorID/);
+    expect(error).toMatch(/^rollcall: Permission denied: the token lacks permission/);
     return /sudo rollcall acl token create (.*) --secret-file FILE/.exec(error)![1]!.split(' ');
   };
   for (const words of commands) {

@@ -62,7 +62,7 @@ test('an error of the agent is printed, with exit code 1', async () => {
   expect(await rollcall(['checks', '--http-addr', agent.address])).toEqual({
     code: 1,
     out: '',
-    error: expect.stringMatching(/^rollcall: No known Consul servers\n`rollcall doctor`/),
+    error: expect.stringMatching(/^rollcall: No server is reachable\n`sudo rollcall doctor`/),
   });
 });
 

@@ -11,14 +11,15 @@ test('force-leave --prune removes a member whose name has a slash', async () => 
   expect(requests[0]!.query.has('prune')).toBe(true);
 });
 
-test('force-leave reports that an alive member was not changed', async () => {
+test('force-leave fails for an alive member, and names the command that removes it', async () => {
   const answers = {
     'PUT /v1/agent/force-leave/web': {},
     'GET /v1/agent/members': { body: [{ Name: 'web', Status: 2 }] },
   };
-  const { code, out } = await ask(answers, ['force-leave', 'web']);
-  expect({ code, out }).toEqual({
-    code: 0,
-    out: 'web is alive and was not changed: force-leave is for failed members.\n',
-  });
+  for (const format of ['table', 'json'])
+    expect(await ask(answers, ['force-leave', 'web', '--format', format])).toMatchObject({
+      code: 1,
+      out: '',
+      error: expect.stringContaining('web is alive and was not removed. Run `sudo rollcall leave`'),
+    });
 });

@@ -4,7 +4,7 @@ import { ask } from '../harness.ts';
 test('leave prints the reason if the agent refuses', async () => {
   expect(await ask({ 'PUT /v1/agent/leave': {} }, ['leave'])).toMatchObject({
     code: 0,
-    out: 'The agent has left.\n',
+    out: expect.stringMatching(/^The agent has left\.\n.*systemctl disable rollcall\n$/),
   });
   const refused = { status: 500, body: 'refused: the quorum would be lost' };
   expect(await ask({ 'PUT /v1/agent/leave': refused }, ['leave'])).toMatchObject({

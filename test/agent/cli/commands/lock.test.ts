@@ -8,7 +8,7 @@ test.each([
   ['--lock-delay 5m --stop-timeout 2m', '--lock-delay must be at most 60s'],
   ['--ttl 5s', '--ttl must be between 10s and 24h'],
 ])('lock refuses %s', async (options, message) => {
-  const result = await ask({}, ['lock', 'job', 'true', ...options.split(' ')]);
+  const result = await ask({}, ['lock', 'job', ...options.split(' '), '--', 'true']);
   expect(result).toMatchObject({ code: 2, error: expect.stringContaining(message), requests: [] });
 });
 
@@ -18,7 +18,7 @@ test('lock does not wait if the token may not write the key', async () => {
     'PUT /v1/session/destroy/id': { body: true },
     'PUT /v1/txn': { status: 409, body: { Results: null, Errors: [{ What: 'Permission denied' }] } },
   };
-  const { code, error, requests } = await ask(answers, ['lock', 'job', 'true']);
+  const { code, error, requests } = await ask(answers, ['lock', 'job', '--', 'true']);
   expect([code, error]).toEqual([1, 'rollcall: Permission denied\n']);
   expect(requests.at(-1)!.path).toBe('/v1/session/destroy/id');
 });

@@ -102,7 +102,7 @@ test('why uses the gossip events of the agent if no server responds', async () =
   const { code, out } = await ask(answers([local, recovered]), ['why', 'web-2']);
   expect(code).toBe(0);
   expect(out.split('\n').slice(0, 3)).toEqual([
-    'The event log cannot be read (No known Consul servers). This agent received by gossip:',
+    'The event log cannot be read (No server is reachable). This agent received by gossip:',
     'web-2 was declared failed at 2026-11-22T03:12:01.200Z.',
     '  2026-11-22T03:11:56.000Z  server-1 probed 10.0.0.2:8301: no answer within 500 ms.',
   ]);

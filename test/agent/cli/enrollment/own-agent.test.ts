@@ -86,7 +86,6 @@ test.each([
 
 test.each([
   ['the agent of another host', enrolled('another-recovery-token'), {}],
-  ['an agent that is not enrolled', { ...enrolled(), enrollment: null }, {}],
   ['the read-only port', enrolled(), { readOnly: true }],
 ])('%s is refused, unless the user chooses the token', async (_, config, listener) => {
   const { http } = await startApi({ config }, undefined, listener);
@@ -146,4 +145,14 @@ test('the errors name an agent that is not running, and a recovery token that ca
   expect((await rollcall(['members'], env)).error).toContain('(connection refused): start it');
   rmSync(join(env.HOME, 'etc/recovery.token'));
   expect((await rollcall(['checks'], env)).error).toMatch(/cannot read .*recovery.token.*--token-file/);
+});
+
+test('commands ask for a restart of an agent that was started before its host was enrolled', async () => {
+  const { http } = await startApi({ config: { ...enrolled(), enrollment: null } });
+  const env = await userOf(http.address.port);
+  for (const line of ['members', 'status', 'events', 'events --format json'])
+    expect((await rollcall(line.split(' '), env)).error).toMatch(
+      /^rollcall: The agent still runs without its enrollment: restart/,
+    );
+  expect((await rollcall(['members', '--token', 'anonymous'], env)).code).toBe(0);
 });

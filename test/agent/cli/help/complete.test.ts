@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { rollcall } from '../harness.ts';
 
 test.each([
-  ['key', ['keygen', 'keyring']],
+  ['key', ['keyring', 'keygen']],
   ['members --watch --st', ['--status']],
   ['completion ', ['bash', 'zsh', 'fish']],
   ['agent --data-dir ', [':folders']],

@@ -29,6 +29,6 @@ test('without a server, the status has the servers that gossip knows', async () 
   api.members.push({ ...server, state: 'failed' }, { ...server, name: 's2', state: 'left' });
   const response = await api.request('/v1/status/cluster');
   expect(response.status).toBe(200);
-  expect(response.json()).toMatchObject({ Error: 'No known Consul servers', Leader: '' });
+  expect(response.json()).toMatchObject({ Error: 'No server is reachable', Leader: '' });
   expect(response.json()).toMatchObject({ Servers: [{ Name: 's1', State: 'failed' }] });
 });

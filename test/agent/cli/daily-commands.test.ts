@@ -1,0 +1,101 @@
+/** The commands for daily work against one real agent: they share their options, and accept the names that they print. */
+import { mkdtempSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { AgentHarness } from '../agent-harness.ts';
+import { rollcall } from './harness.ts';
+
+const harness = new AgentHarness(afterAll);
+const run = (line: string, linesMax?: number) =>
+  rollcall(line.split(' '), { ROLLCALL_HTTP_ADDR: harness.url }, linesMax);
+
+beforeAll(async () => {
+  harness.write(`services: [{name: shop, checks: [{ttl: 10m, status: critical, start_period: 0s}]}]
+checks: [{id: disk, ttl: 10m, status: passing}]`);
+  await harness.start();
+  await harness.request('PUT', '/v1/agent/check/fail/service:shop');
+  await vi.waitFor(async () => expect((await run('problems')).out).toContain('service:shop'), {
+    timeout: 60_000,
+  });
+});
+
+test.each([
+  ['checks', '_agent_alive', 'serfHealth'],
+  ['checks _agent_alive', 'Agent alive', 'disk'],
+  ['checks serfHealth', '_agent_alive', 'serfHealth'],
+  ['checks --service shop', 'service:shop', 'disk'],
+  ['checks web-1/shop/service:shop', 'service:shop', 'disk'],
+  ['history web-1/shop/service:shop', 'service:shop', 'disk'],
+  ['history web-1/_agent_alive', 'web-1: alive', 'disk'],
+  ['notify explain web-1/_agent_alive', 'If node web-1 fails', 'disk'],
+  ['problems web-1', 'web-1/service:shop', "Service 'shop' check"],
+  ['problems --service shop', 'web-1/service:shop', "Service 'shop' check"],
+  ['problems disk', 'Matching problems: none', 'shop'],
+  ['problems --status warning', 'Matching problems: none', 'shop'],
+  ['events --since 1h', 'node.joined', 'serfHealth'],
+  ['events --since 1h --last 1', 'web-1', 'node.joined'],
+  ['events shop', 'service:shop', 'disk'],
+  ['events web-1/shop/service:shop', 'service:shop', 'disk'],
+  ['events --check _agent_alive', 'node.joined', 'disk'],
+])('rollcall %s prints %s, and not %s', async (line, wanted, unwanted) => {
+  const result = await run(line);
+  expect(result).toEqual({ code: 0, out: expect.stringContaining(wanted), error: '' });
+  expect(result.out).not.toContain(unwanted);
+});
+
+test("Consul's endpoints keep Consul's names", async () => {
+  const names = (await harness.request('GET', '/v1/health/node/web-1')).json<Array<{ Name: string }>>();
+  expect(names.map(({ Name }) => Name).sort()).toEqual([
+    'Serf Health Status',
+    "Service 'shop' check",
+    'disk',
+  ]);
+});
+
+test('events leaves out what is not in the period, and --follow begins with what is', async () => {
+  for (const period of ['--until 1h', '--since 2999-01-01'])
+    expect(await run(`events ${period}`)).toEqual({ code: 0, out: '', error: '' });
+  expect((await run('events --follow --since 1h', 2)).out).toContain('node.joined');
+});
+
+test.each([
+  ['problems wbe-1', 'did you mean "web-1"?'],
+  ['problems --service shpo', 'did you mean "shop"?'],
+  ['checks --check dsik', 'did you mean "disk"?'],
+  ['members wbe-1', 'did you mean "web-1"?'],
+  ['targets list', 'Use: rollcall targets'],
+  ['why shop', '`rollcall history shop`'],
+])('rollcall %s fails with %s', async (line, advice) => {
+  expect(await run(line)).toMatchObject({ code: 1, error: expect.stringContaining(advice) });
+});
+
+test('a silence for _agent_alive applies to the host, and one for a wildcard does not', async () => {
+  const add = async (check: string) => (await run(`silence add --check ${check} --for 1m --reason test`)).out;
+  expect(await add('_agent_alive')).toMatch(/ 1 nodes? and 0 checks/);
+  expect(await add('*')).toMatch(/ 0 nodes and 2 checks/);
+});
+
+test('remove deletes only the named definitions, and nothing if a name is wrong', async () => {
+  const file = join(mkdtempSync(join(harness.folder, 'files-')), 'a.yaml');
+  writeFileSync(
+    file,
+    `targets: [{name: blog, checks: [{id: a, interval: 1m, tcp: "127.0.0.1:1"}]}]
+fleet_checks: [{id: busy, load: true, interval: 1m}]
+cron_jobs: [{name: backup, every: 1d}, {name: cleanup, every: 1d}]`,
+  );
+  await run(`apply ${file}`);
+  const before = await run('export');
+  expect((await run('force-leave blog')).error).toContain('`rollcall remove target blog`');
+  expect((await run('remove cron-job backup claenup')).error).toContain('did you mean "cleanup"?');
+  expect((await run('remove target backup')).error).toContain('it is a cron job');
+  expect((await run('remove target blog --dry-run')).out).toBe('Would remove target blog.\n');
+  expect(await run('export')).toEqual(before);
+
+  for (const what of ['target blog', 'check busy', 'cron-job backup']) await run(`remove ${what} --by ada`);
+  expect((await harness.request('GET', '/v1/apply')).json()).toMatchObject({
+    fleet_checks: [],
+    targets: [],
+    cron_jobs: [{ name: 'cleanup' }],
+  });
+  expect((await run('events --kind definitions.applied')).out).toContain('ada removed target blog');
+});
