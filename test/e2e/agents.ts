@@ -6,6 +6,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { request } from 'undici';
 import { ManagedProcess } from '../../examples/demo/process.ts';
+import { replaceFlags } from '../agent/cli/replace-flags.ts';
 import { freePort } from '../ports.ts';
 
 /** `agent/cli/main.ts`, compiled by `npm run build`. */
@@ -110,9 +111,8 @@ export class TestFleet {
         '--server-port',
         `${own.server}`,
       ],
-      ...flags,
     ];
-    const agent = new TestAgent(name, own, folder, args, env);
+    const agent = new TestAgent(name, own, folder, replaceFlags(args, flags), env);
     this.agents.push(agent);
     return agent;
   }

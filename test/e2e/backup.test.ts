@@ -16,6 +16,7 @@ import {
 } from 'node:fs';
 import { dirname } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import { replaceFlags } from '../agent/cli/replace-flags.ts';
 import { EnrolledWalkthrough } from '../docs/enrolled-walkthrough.ts';
 import { describeWithPeers } from '../peers.ts';
 import { freePort } from '../ports.ts';
@@ -130,7 +131,9 @@ test('a backup or restore that cannot work says why, and changes nothing', async
   expect(await s1.run('restore', file, ...s1.flags)).toMatch(/^1 .*already has the data of a cluster/);
   writeFileSync(`${file}.cut`, readFileSync(file).subarray(0, -5));
   expect(await s9.run('restore', `${file}.cut`, ...s9.flags)).toMatch(/^1 .*damaged or incomplete/);
-  expect(await s9.run('restore', file, ...s9.flags, '--node', 'WEB-1')).toMatch(/^1 .*choose another name/);
+  expect(await s9.run('restore', file, ...replaceFlags(s9.flags, ['--node', 'WEB-1']))).toMatch(
+    /^1 .*choose another name/,
+  );
   expect(await s9.run('restore', file, ...s9.flags, '--dry-run')).toMatch(
     /^0 .*in place of s1.*node=web-1 +until .*: moving/s,
   );

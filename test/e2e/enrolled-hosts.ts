@@ -6,6 +6,7 @@ import { expect } from 'vitest';
 import { ManagedProcess } from '../../examples/demo/process.ts';
 import type { Role } from '../../proto/enrollment/join-token.ts';
 import { rollcall } from '../agent/cli/harness.ts';
+import { replaceFlags } from '../agent/cli/replace-flags.ts';
 import { freePorts, type Ports, program } from './agents.ts';
 
 export class EnrolledHost {
@@ -73,7 +74,11 @@ export class EnrolledHost {
 
   /** With a new token from `server`. */
   async enroll(server: EnrolledHost, role: Role = 'client', ...more: string[]): Promise<string> {
-    return this.runInProcess('enroll', await server.joinToken(role), ...this.flags, '--wait', '60s', ...more);
+    return this.runInProcess(
+      'enroll',
+      await server.joinToken(role),
+      ...replaceFlags([...this.flags, '--wait', '60s'], more),
+    );
   }
 }
 

@@ -42,7 +42,7 @@ describeWithPeers('the guides to operating a cluster', ['curl', 'dig'], () => {
       8501: await freePort(),
       '0.0.0.0': '127.0.0.1',
       'revoke ID': `revoke "$(sudo rollcall join-token list | awk 'NR == 2 { print $1 }')"`,
-      TOKEN_ID: `"$(sudo rollcall acl token list | grep -B 1 'Description: *shop' | awk 'NR == 1 { print $2 }')"`,
+      PUBLIC_ID: `"$(sudo rollcall acl token list | grep -B 1 'Description: *shop' | awk 'NR == 1 { print $2 }')"`,
     });
     [server2, server3, web] = await Promise.all([
       cluster.enroll('server-2', 'server'),

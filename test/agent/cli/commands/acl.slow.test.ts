@@ -19,7 +19,12 @@ async function start() {
   const acl = (...args: string[]) => run([...args, '--token', SecretID]);
   await acl('policy', 'create', '--name', 'nodes', '--rules', 'node_prefix "" { policy = "read" }');
   const secretFor = async (...options: string[]) =>
-    (await acl('token', 'create', '--secret-file', '-', ...options)).out.trim();
+    (
+      await rollcall(['acl', 'token', 'create', '--secret-file', '-', ...options], {
+        ROLLCALL_HTTP_ADDR: agent.url,
+        ROLLCALL_HTTP_TOKEN: SecretID,
+      })
+    ).out.trim();
   /** Sends a request such as `GET /v1/kv/a`, and resolves with its status. */
   const statusOf = async (secret: string, request: string, body?: string) => {
     const [method, path] = request.split(' ') as [string, string];
@@ -100,7 +105,7 @@ test('a refused command succeeds with the token that its advice names', async ()
   ];
   const weak = await secretFor('--policy-name', 'nodes');
   const run = (words: string[], token: string) =>
-    rollcall([...words, '--http-addr', agent.url, '--token', token]);
+    rollcall(words, { ROLLCALL_HTTP_ADDR: agent.url, ROLLCALL_HTTP_TOKEN: token });
   const advisedOptions = async (words: string[]) => {
     const { error } = await run(words, weak);
     expect(error).toMatch(/^rollcall: Permission denied: the token lacks permission/);

@@ -115,7 +115,7 @@ test('one agent checks a target, which has evidence, measured values and mainten
   expect(values.json<{ Values: unknown[] }>().Values).toHaveLength(1);
   expect((await run('ack', 'blog')).code).toBe(0);
   await outputOf('events', '--kind', 'incident.acknowledged').toContain('blog/home');
-  expect((await run('force-leave', 'blog')).error).toContain('remove it with `rollcall apply`');
+  expect((await run('force-leave', 'blog')).error).toContain('`rollcall remove target blog`');
   await run('maint', '--enable', '--node', 'blog', '--reason', 'moving');
   await outputOf('events', '--node', 'blog').toMatch(/maintenance\.started .* moving/);
   expect((await harness.request('GET', '/v1/targets')).json()).toEqual([]);

@@ -29,6 +29,7 @@ import type { ParamsOf } from '../../../../proto/rpc.ts';
 import { EnrollmentExchanges } from '../../../../server/enrollment/exchanges.ts';
 import { silent } from '../../../server/fakes.ts';
 import { fakeAgent, rollcall } from '../harness.ts';
+import { replaceFlags } from '../replace-flags.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'rollcall-enroll-'));
 afterAll(() => rmSync(root, { recursive: true }));
@@ -113,9 +114,9 @@ function newHost() {
     etc,
     data,
     command,
-    init: (...more: string[]) => command(['init', ...flags, ...more]),
+    init: (...more: string[]) => command(['init', ...replaceFlags(flags, more)]),
     enroll: (token: string, ...more: string[]) =>
-      command(['enroll', token, ...flags, '--wait', '1ms', ...more]),
+      command(['enroll', token, ...replaceFlags([...flags, '--wait', '1ms'], more)]),
     files: () =>
       Object.fromEntries(
         [etc, join(data, 'enrollment')].flatMap((at) =>

@@ -112,7 +112,7 @@ test('why uses the gossip events of the agent if no server responds', async () =
   expect(await ask(answers([]), ['why', 'web-2'])).toMatchObject({
     code: 1,
     error:
-      'rollcall: no failure of web-2 among the gossip events of this agent; the event log: No known Consul servers\n',
+      'rollcall: no failure of web-2 among the gossip events of this agent; the event log: No server is reachable\n',
   });
 });
 

@@ -70,7 +70,7 @@ test.each([
     for (const word of named.split(' ')) {
       command = command.commands.find((inner) => inner.name() === word) ?? command;
       expect(command, named).not.toBe(program);
-      if (word.startsWith('--')) expect(command.options.map(({ long }) => long)).toContain(word);
+      if (/^--./.test(word)) expect(command.options.map(({ long }) => long)).toContain(word);
     }
   }
 });
