@@ -62,3 +62,9 @@ test.each([false, true])(
     expect(lines[0]).toContain('["(hidden)"]');
   },
 );
+
+test("Consul's error messages are logged in plain words", () => {
+  const { lines, logger } = written(true);
+  logger.warn('cannot sync: No known Consul servers', { error: "token with AccessorID 'a-b' lacks permission" });
+  expect(JSON.parse(lines[0]!)).toMatchObject({ msg: 'cannot sync: No server is reachable', error: 'the token lacks permission' });
+});

@@ -60,7 +60,7 @@ export class GuideCluster {
     const guide = new EnrolledWalkthrough(host, await freePort(), replacements);
     this.#guides.push(guide);
     await guide.systemctl('start');
-    await expect.poll(() => host.runInProcess('checks', host.name)).toMatch(/^0 .*serfHealth/s);
+    await expect.poll(() => host.runInProcess('checks', host.name)).toMatch(/^0 .*_agent_alive/s);
     return guide;
   }
 }

@@ -214,7 +214,7 @@ test('after `rollcall leave` the agent does not start again', async () => {
   expect(await client.run('leave')).toMatch(/^0 /);
   await clientAgent.ended;
   await expect.poll(async () => (await get('/v1/catalog/nodes', secret)).status).toBe(403);
-  expect(await client.run('agent', '--config', `${client.home}/etc`)).toMatch(/^1 .*web-1 was removed/);
+  expect(await client.run('agent', '--config', `${client.home}/etc`)).toMatch(/^78 .*web-1 was removed/);
 });
 
 test('a server that was off beyond the end of its certificate signs a new one', async () => {

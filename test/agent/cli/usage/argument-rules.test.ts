@@ -38,15 +38,15 @@ function samplesOf({ argChoices, parseArg, description }: Option | Argument): st
 }
 
 test('every option that is given twice keeps both values or is refused, as its help says', async () => {
-  const withValues = all.flatMap(([path, { options }]) =>
-    options.filter(({ required, optional }) => required || optional).map((option) => ({ path, option })),
+  const commands = commandsOf(await buildProgram(new Terminal(), () => true));
+  const withValues = commands.flatMap(([path, command]) =>
+    command.options.filter(({ required, optional }) => required || optional).map((option) => ({ path, command, option })),
   );
   expect(withValues.length).toBeGreaterThan(500);
-  for (const { path, option } of withValues) {
+  for (const { path, command, option } of withValues) {
     const label = `${path.join(' ')} ${option.long}`;
     const [first = '', second = ''] = samplesOf(option);
     expect(second, `samplesOf needs two values for ${label}`).not.toBe('');
-    const command = await fresh(path);
     const parse = () =>
       command.parseOptions([option.short ?? option.long!, first, `${option.long}=${second}`]);
     if (!/repeat(able|ed)/.test(option.description)) {
