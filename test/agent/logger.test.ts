@@ -65,6 +65,11 @@ test.each([false, true])(
 
 test("Consul's error messages are logged in plain words", () => {
   const { lines, logger } = written(true);
-  logger.warn('cannot sync: No known Consul servers', { error: "token with AccessorID 'a-b' lacks permission" });
-  expect(JSON.parse(lines[0]!)).toMatchObject({ msg: 'cannot sync: No server is reachable', error: 'the token lacks permission' });
+  logger.warn('cannot sync: No known Consul servers', {
+    error: "token with AccessorID 'a-b' lacks permission",
+  });
+  expect(JSON.parse(lines[0]!)).toMatchObject({
+    msg: 'cannot sync: No server is reachable',
+    error: 'the token lacks permission',
+  });
 });

@@ -40,7 +40,9 @@ function samplesOf({ argChoices, parseArg, description }: Option | Argument): st
 test('every option that is given twice keeps both values or is refused, as its help says', async () => {
   const commands = commandsOf(await buildProgram(new Terminal(), () => true));
   const withValues = commands.flatMap(([path, command]) =>
-    command.options.filter(({ required, optional }) => required || optional).map((option) => ({ path, command, option })),
+    command.options
+      .filter(({ required, optional }) => required || optional)
+      .map((option) => ({ path, command, option })),
   );
   expect(withValues.length).toBeGreaterThan(500);
   for (const { path, command, option } of withValues) {
