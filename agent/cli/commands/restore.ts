@@ -59,6 +59,14 @@ export function command(io: Io): Command {
       const saved = await loadArchive(file, snapshot);
       const namesConfig = restore.getOptionValueSource('config') === 'cli';
       if (await isForRunningCluster(options, namesConfig, io)) {
+        const [unused] = Object.keys(hostFlagsOf(options));
+        if (unused !== undefined) {
+          const { long } = restore.options.find((option) => option.attributeName() === unused)!;
+          throw new Exit(
+            exitUsage,
+            `${long} is for a restore on a new server, but this agent belongs to a running cluster. Nothing was changed.`,
+          );
+        }
         const archive = async () => Buffer.from(snapshot);
         const configDir = findEnrolledConfig(apiOf(options, io).base, io) ?? options.config;
         const steps = backup && (await remainingSteps(backup, saved.state, { configDir }, io));

@@ -5,6 +5,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { matchesGlob, matchesPatterns, splitPatterns } from '../../text/glob.ts';
 import type { Path } from '../../text/key-path.ts';
+import { aliveCheck, checkPattern } from '../../text/plain-words.ts';
 import { builtInChecks } from '../built-in-checks.ts';
 import type { NotifySettings, RouteConfig, RouteMatch } from './settings.ts';
 
@@ -112,7 +113,9 @@ function kindError(kind: string, match: RouteMatch): string | null {
     .filter(({ patterns }) => !matchesPatterns(patterns, []))
     .map(({ path }) => path[0]);
   if (kind === 'check')
-    return match.check?.every((pattern) => pattern === id) ? `${id} has the kind node` : null;
+    return match.check?.every((pattern) => checkPattern(pattern) === id)
+      ? `${match.check[0]} has the kind node`
+      : null;
   if (kind === 'service') {
     const missing = ['node', 'check'].find((field) => required.includes(field));
     return missing === undefined ? null : `the problem of a whole service has no ${missing}`;
@@ -120,7 +123,9 @@ function kindError(kind: string, match: RouteMatch): string | null {
   const missing = ['service', 'tag', 'labels'].find((field) => required.includes(field));
   if (missing !== undefined) return `a failed node has no ${missing}; select it by node or meta`;
   if (match.severity?.includes('critical') === false) return 'a failed node is always critical';
-  return matchesPatterns(match.check ?? [], [id, name]) ? null : `the check of a failed node is ${id}`;
+  return matchesPatterns(match.check?.map(checkPattern) ?? [], [id, name])
+    ? null
+    : `the check of a failed node is ${aliveCheck.id}`;
 }
 
 /**

@@ -126,6 +126,15 @@ export const fleetRpc = {
   }>(),
   /** Returns all stored definitions, sorted by name. `notify` is JSON without secrets, or '' if none is applied. */
   'fleet.list': call(noParams).returns<{ definitions: readonly FleetSource[]; notify: string }>(),
+  /** Removes definitions by name, and answers like `fleet.put`. A name that is not stored only causes a warning. */
+  'fleet.remove': call(
+    z.object({
+      kind: z.enum(fleetKinds),
+      names: z.array(z.string().max(1_024)).min(1).max(100),
+      dryRun: z.boolean(),
+      by: z.string().max(256),
+    }),
+  ).returns<{ changes: readonly FleetChange[]; warnings: readonly string[]; offset: number }>(),
   /**
    * Tells an agent when to call `fleet.work` again. The stream sends an index immediately, and another whenever the
    * checks and targets assigned to this agent may have changed.
