@@ -43,8 +43,10 @@ export interface EnrollmentPlan {
   readonly certificateTtlMs: number;
   /** Whether `enrollment.yaml` already exists. */
   readonly exists: boolean;
-  /** Returns the new text of the file, or null if the file already has these settings. */
-  textWith(cluster: ClusterSettings): string | null;
+  /** The `applied_checks.allow` of the existing `enrollment.yaml`. */
+  readonly allowedBefore: readonly string[];
+  /** Returns the new text of the file, or null if the file already has these settings. If `cluster` is null, only `--meta` and `--allow` apply. */
+  textWith(cluster: ClusterSettings | null): string | null;
 }
 
 export interface ClusterSettings {
@@ -59,10 +61,22 @@ export interface ClusterSettings {
   readonly certificateTtl?: string | undefined;
 }
 
+/** What `--meta` and `--allow` change. Whatever they do not name stays as an earlier run has set it. */
+export interface ProfileChange {
+  /** Keys of `node_meta`. An empty value removes the key. */
+  readonly meta: Readonly<Record<string, string>>;
+  /** Values to add to `applied_checks.allow`. */
+  readonly allow: readonly string[];
+  /** Whether the values that earlier runs have allowed are removed first. */
+  readonly dropsAllowed: boolean;
+}
+
 export interface PlanRequest {
   readonly configDir: string;
-  /** The command's flags, which override those saved by an earlier run. `server` must be given. */
+  /** The command's flags, which override those saved by an earlier run. Without `server`, the host keeps its role and its servers. */
   readonly flags: AgentFlags;
+  /** Default: no change. */
+  readonly profile?: ProfileChange;
   /**
    * HOST[:PORT] of the servers. This host advertises the local address through which it reaches them. The first server
    * of a cluster has no such list.
@@ -79,18 +93,20 @@ export interface PlanRequest {
  */
 export async function planEnrollment(request: PlanRequest): Promise<EnrollmentPlan> {
   const { own, others, paths } = await readFolder(request.configDir);
-  const flags = { ...(own && flagsIn(own)), ...request.flags };
+  const before = own && (toPlain(own) as Settings);
+  const flags = { server: before?.server === true, ...(own && flagsIn(own)), ...request.flags };
+  const servers = request.flags.server === undefined ? listIn(before, 'retry_join') : request.servers;
   if (flags.dataDir !== undefined) flags.dataDir = resolve(flags.dataDir);
   else if (valueAt(others, ['data_dir']) === undefined) flags.dataDir = defaultDataDir;
   requireAgreement(others, flags, own === undefined);
   const ownTtl = own && valueAt(own, ttlPath);
   const ttl = request.certificateTtl ?? (ownTtl && String(toPlain(ownTtl)));
-  const extra = ttl === undefined ? undefined : ttlLayer(ttl);
-  const loaded = await loadConfig({ paths, flags, extra, servers: request.servers }, request.host);
+  const changed = request.profile ? withProfile(before ?? {}, request.profile, others) : { ...before };
+  const extra = mergeLayers([profileLayer(changed), ...(ttl === undefined ? [] : [ttlLayer(ttl)])]);
+  const loaded = await loadConfig({ paths, flags, extra, servers }, request.host);
   const { config, problems } = loaded;
   if (config === null) throw errorOf(problems);
   const dataDir = config.dataDir!;
-  const before = own && (toPlain(own) as Settings);
   // Always write the node name. The certificate and the tokens are issued for that name, so it must not change with the
   // host name.
   const ofFlags = toPlain(flagLayer({ ...flags, node: config.nodeName })) as Settings;
@@ -98,11 +114,13 @@ export async function planEnrollment(request: PlanRequest): Promise<EnrollmentPl
     config: { ...config, dataDir },
     certificateTtlMs: toMs(String(toPlain(valueAt(loaded.tree, ttlPath)!))),
     exists: own !== undefined,
+    allowedBefore: listIn(before?.applied_checks, 'allow') ?? [],
     textWith(cluster) {
-      const kept = { ...before };
-      if (cluster.join) delete kept.bootstrap_expect;
-      if (cluster.dropsJoin) delete kept.retry_join;
-      const settings = merged(merged(kept, ofFlags), clusterSettings(dataDir, cluster));
+      const kept = { ...changed };
+      if (cluster?.join) delete kept.bootstrap_expect;
+      if (cluster?.dropsJoin) delete kept.retry_join;
+      const settings =
+        cluster === null ? kept : merged(merged(kept, ofFlags), clusterSettings(dataDir, cluster));
       return isDeepStrictEqual(settings, before) ? null : heading + stringify(settings, { lineWidth: 0 });
     },
   };
@@ -140,10 +158,6 @@ async function readFolder(folder: string) {
  * checked only on the first run of the command, because an operator may override them later.
  */
 function requireAgreement(others: SourceObject, flags: AgentFlags, isFirstRun: boolean): void {
-  const refuse = (key: string, reason: string) => {
-    const place = formatPlace(valueAt(others, key.split('.'))!.at);
-    throw new ExpectedError('BAD_REQUEST', `${place}: ${key} ${reason}: remove it there`);
-  };
   const secure = { acl: { enabled: true, default_policy: 'deny' } };
   for (const [key, wanted] of leavesOf({
     ...(toPlain(flagLayer(flags)) as Settings),
@@ -153,10 +167,61 @@ function requireAgreement(others: SourceObject, flags: AgentFlags, isFirstRun: b
     if (found === undefined) continue;
     const given = key === 'data_dir' ? resolve(String(toPlain(found))) : toPlain(found);
     if (String(given).toLowerCase() !== String(wanted).toLowerCase())
-      refuse(key, `must be ${wanted} for this command`);
+      refuse(others, key, `must be ${wanted} for this command`);
   }
   const reserved = reservedKeys.find((key) => valueAt(others, key.split('.')) !== undefined);
-  if (isFirstRun && reserved !== undefined) refuse(reserved, 'is for a cluster that is set up by hand');
+  if (isFirstRun && reserved !== undefined)
+    refuse(others, reserved, 'is for a cluster that is set up by hand');
+}
+
+function refuse(others: SourceObject, key: string, reason: string): never {
+  const place = formatPlace(valueAt(others, key.split('.'))!.at);
+  throw new ExpectedError('BAD_REQUEST', `${place}: ${key} ${reason}: remove it there`);
+}
+
+/** Returns the settings after `--meta` and `--allow`. Throws if another file would keep an option from having its effect. */
+function withProfile(
+  before: Settings,
+  { meta, allow, dropsAllowed }: ProfileChange,
+  others: SourceObject,
+): Settings {
+  const { node_meta: otherMeta, applied_checks: otherPolicy } = toPlain(others) as Settings;
+  for (const [key, value] of Object.entries(blockOf(otherMeta))) {
+    if (Object.hasOwn(meta, key) && String(value) !== meta[key])
+      refuse(others, `node_meta.${key}`, `contradicts --meta ${key}=${meta[key]}`);
+  }
+  if (allow.length > 0 && blockOf(otherPolicy).enabled === false)
+    refuse(others, 'applied_checks.enabled', 'is false, so --allow would have no effect');
+  if (dropsAllowed && listIn(otherPolicy, 'allow')?.some((right) => !allow.includes(right)))
+    refuse(others, 'applied_checks.allow', 'contradicts --allow none');
+
+  const pairs = Object.entries({ ...blockOf(before.node_meta), ...meta }).filter(([key]) => meta[key] !== '');
+  const kept = dropsAllowed ? [] : (listIn(before.applied_checks, 'allow') ?? []);
+  const policy = withEntry(blockOf(before.applied_checks), 'allow', [...new Set([...kept, ...allow])].sort());
+  return withEntry(withEntry(before, 'node_meta', Object.fromEntries(pairs)), 'applied_checks', policy);
+}
+
+/** Sets a key to a list or a block, or removes the key if that value is empty. */
+function withEntry(settings: Settings, key: string, value: object): Settings {
+  const { [key]: _, ...rest } = settings;
+  return Object.keys(value).length === 0 ? rest : { ...settings, [key]: value };
+}
+
+function blockOf(value: unknown): Settings {
+  return isRecord(value) ? value : {};
+}
+
+function listIn(block: unknown, key: string): string[] | undefined {
+  const value = blockOf(block)[key];
+  return value ? [value].flat().map(String) : undefined;
+}
+
+function profileLayer({ node_meta, applied_checks }: Settings): SourceObject {
+  const at = { file: enrollmentFileName, line: 0, column: 0 };
+  return fromPlain(
+    { node_meta: blockOf(node_meta), applied_checks: blockOf(applied_checks) },
+    at,
+  ) as SourceObject;
 }
 
 function clusterSettings(dataDir: string, { join, certificateTtl }: ClusterSettings): Settings {

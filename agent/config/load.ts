@@ -8,6 +8,7 @@ import type { AgentConfig } from './agent-config.ts';
 import { defaultLayer, devLayer } from './defaults.ts';
 import { type Definitions, readDefinitions } from './definitions/definitions.ts';
 import { expandDefinitions } from './definitions/expand.ts';
+import { isPackagedChecksFile } from './definitions/packaged-checks.ts';
 import { formatProblem, type Problem, Problems } from './problems.ts';
 import { resolveConfig } from './resolve.ts';
 import { applyRules, hostLayer } from './rules.ts';
@@ -91,7 +92,8 @@ export async function loadConfig(
     references,
     problems,
   );
-  const definitions = readDefinitions(expanded, { complete }, problems);
+  const packagedFile = files.find(isPackagedChecksFile)?.path;
+  const definitions = readDefinitions(expanded, { complete, packagedFile }, problems);
   const { folder } = host;
   // Choose no address for a partial configuration, which may be meant for another host.
   const advertised = complete

@@ -26,6 +26,7 @@ import { MemoryDisk } from '../host/memory-disk.ts';
 import { makeDataDirPrivate } from '../host/private-data-dir.ts';
 import { startHttp } from '../http/server.ts';
 import type { AgentHost } from '../start/context.ts';
+import { findHostLimits } from './find-limits.ts';
 import { countSurvivedKills, runtimeFolder, takePreviousKill } from './previous-kill.ts';
 import type { TlsReloader } from './tls-reloader.ts';
 
@@ -68,6 +69,7 @@ export async function openHost(
     ...(disk instanceof FallbackDisk && { directDisk: new RealDisk() }),
     bootId: await readBootId(),
     previousKill,
+    limits: await findHostLimits(),
     ...(onDiskProblem === undefined ? {} : { onDiskProblem }),
     startGossip,
     startHttp,

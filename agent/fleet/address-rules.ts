@@ -3,44 +3,14 @@
  * check result: a cloud's metadata service, which hands out credentials, and this agent's API. The rules are applied to
  * every connection after the host name is resolved, so that neither a DNS record nor a redirect can bypass them.
  */
-import { BlockList, isIPv6 } from 'node:net';
+import { type BlockList, isIPv6 } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import type { CheckType, CheckTypes } from '../../checks/types/check-type.ts';
 import { type CheckHost, checkTypes } from '../../checks/types/index.ts';
 import { refusal } from '../../checks/types/refused.ts';
 import type { CheckSpec } from '../../proto/schema/definitions.ts';
 import { type FleetPolicy, type FleetRight, refusalOf } from '../../proto/schema/fleet-rights.ts';
-
-/** Builds a `BlockList` from networks in CIDR notation. It also matches an IPv4 address that is written as IPv6. */
-function listOf(networks: readonly string[]): BlockList {
-  const list = new BlockList();
-  for (const [address = '', bits] of networks.map((network) => network.split('/'))) {
-    list.addSubnet(address, Number(bits), familyOf(address));
-  }
-  return list;
-}
-
-function familyOf(address: string): 'ipv4' | 'ipv6' {
-  return isIPv6(address) ? 'ipv6' : 'ipv4';
-}
-
-/**
- * Addresses that a check distributed with `rollcall apply` may only connect to if this host's configuration allows
- * `link_local`. The last three entries are the metadata services of Alibaba Cloud, and of AWS and Google Cloud over
- * IPv6.
- */
-const linkLocal = listOf([
-  '169.254.0.0/16',
-  'fe80::/10',
-  '100.100.100.200/32',
-  'fd00:ec2::/32',
-  'fd20:ce::254/128',
-]);
-/**
- * Loopback addresses, including the unspecified addresses `0.0.0.0` and `::`, because a connection to them also reaches
- * this host.
- */
-const loopback = listOf(['127.0.0.0/8', '0.0.0.0/8', '::1/128', '::/128']);
+import { isListed, linkLocal, listOf, loopback } from '../../proto/text/address-lists.ts';
 
 /**
  * Returns the permissions that this host's configuration must grant before a check distributed with `rollcall apply`
@@ -48,12 +18,11 @@ const loopback = listOf(['127.0.0.0/8', '0.0.0.0/8', '::1/128', '::/128']);
  * port.
  */
 export function rightsFor(
-  withZone: string,
+  address: string,
   port: number | undefined,
   apiPorts: ReadonlySet<number>,
 ): FleetRight[] {
-  const address = withZone.replace(/%.*/, '');
-  const isIn = (list: BlockList) => list.check(address, familyOf(address));
+  const isIn = (list: BlockList) => isListed(address, list);
   const isApi = (port === undefined || apiPorts.has(port)) && (isIn(loopback) || isIn(ownAddresses()));
   return [...(isIn(linkLocal) ? (['link_local'] as const) : []), ...(isApi ? (['agent_api'] as const) : [])];
 }

@@ -25,6 +25,7 @@ import type { LocalState } from './local-state.ts';
 import { Maintenance, type MaintenanceReasons } from './maintenance.ts';
 import type { Registrations, Source, StoredValue } from './registrations.ts';
 import { ServiceRemovals } from './service-removals.ts';
+import { chooseSharedChecks, type SharedCheck } from './shared-checks.ts';
 import type { CheckMetrics, CheckRun, LocalCheck, TtlUpdateResult } from './types.ts';
 import { ValueHistory } from './value-history.ts';
 
@@ -82,6 +83,10 @@ export class LocalServices {
    * includes fleet checks that a local check overrides.
    */
   #fleet: ReadonlyMap<string, CheckDefinition> = new Map();
+  /** The default checks of the package, keyed by id, including those that another check replaces. */
+  #defaults = new Map<string, CheckDefinition>();
+  /** The fleet checks and default checks that run, keyed by id. */
+  #shared: ReadonlyMap<string, SharedCheck> = new Map();
   /** Ids of the fleet checks that do not run because a local check has the same id. */
   #overridden: ReadonlySet<string> = new Set();
   readonly values: ValueHistory;
@@ -128,8 +133,9 @@ export class LocalServices {
     const checked = new Set(registrations.apiChecks().map(({ serviceId }) => serviceId));
     for (const service of registrations.services())
       if (!checked.has(service.id)) state.putService(rowOf(service));
+    // Set the fleet checks first, so that no default check takes the place of a fleet check for a moment.
+    this.#fleet = byId(fleet);
     this.apply(settings);
-    this.setFleetChecks(fleet);
     this.agentChecks.restore();
     this.#removeUnregistered();
     this.#maintenance.restore();
@@ -146,13 +152,20 @@ export class LocalServices {
   #apply(settings: LocalSettings): readonly DefinitionChange[] {
     const before = this.#registered();
     this.#runApiChecks(settings);
-    const missing = this.#ports.registrations.missingFrom(settings);
+    const { registrations } = this.#ports;
+    const own = settings.checks.filter(({ isDefault }) => !isDefault);
+    const missing = registrations.missingFrom({ services: settings.services, checks: own });
     for (const id of missing.services) this.deregisterService(id);
-    for (const id of missing.checks) this.#removeCheck(id);
-    this.#reportReplacedChecks([...settings.checks, ...settings.services.flatMap(({ checks }) => checks)]);
+    this.#defaults = byId(settings.checks.filter(({ isDefault }) => isDefault));
+    for (const id of missing.checks) {
+      // The default check or its fleet check takes over the status, so that a failure stays one problem.
+      if (this.#defaults.has(id) && registrations.check(id)?.serviceId === '') registrations.removeCheck(id);
+      else this.#removeCheck(id);
+    }
+    this.#reportReplacedChecks([...own, ...settings.services.flatMap(({ checks }) => checks)]);
     for (const service of settings.services) this.#putService(service, 'file');
-    for (const check of settings.checks) this.#putCheck(check, 'file');
-    this.#runFleetWork();
+    for (const check of own) this.#putCheck(check, 'file');
+    this.#runSharedChecks({ hasNewDefaults: true });
     return diffDefinitions(before, this.#registered());
   }
 
@@ -162,27 +175,32 @@ export class LocalServices {
    * check with the same id.
    */
   setFleetChecks(checks: readonly CheckDefinition[]): void {
-    const before = this.#fleet;
-    this.#fleet = new Map(checks.map((check) => [check.id, check]));
-    for (const [id, { serviceId }] of before) {
-      const isGone = this.#fleet.get(id)?.serviceId !== serviceId;
-      if (isGone && this.#ports.registrations.sourceOf(id) === 'fleet') this.#removeCheck(id);
-    }
-    this.#runFleetWork();
+    this.#fleet = byId(checks);
+    this.#runSharedChecks();
   }
 
-  #runFleetWork(): void {
+  /** Starts, replaces and removes fleet checks and default checks. A replaced check keeps its status until its next run. */
+  #runSharedChecks({ hasNewDefaults = false } = {}): void {
     const { registrations } = this.#ports;
-    for (const definition of this.#fleet.values()) {
-      const { id, serviceId } = definition;
-      if (registrations.isOfAdministrator(id) || registrations.check(id) === definition) continue;
-      if (!this.#hasOwner(serviceId)) continue;
+    const mayRun = ({ id, serviceId }: CheckDefinition) =>
+      !registrations.isOfAdministrator(id) && this.#hasOwner(serviceId);
+    const before = this.#shared;
+    this.#shared = chooseSharedChecks(
+      [...this.#defaults.values()].filter(mayRun),
+      [...this.#fleet.values()].filter(mayRun),
+    );
+    for (const [id, { definition, source }] of before) {
+      const isGone = this.#shared.get(id)?.definition.serviceId !== definition.serviceId;
+      if (isGone && registrations.sourceOf(id) === source) this.#removeCheck(id);
+    }
+    for (const [id, { definition, source }] of this.#shared) {
+      if (registrations.check(id) === definition && !hasNewDefaults) continue;
       if (registrations.sourceOf(id) === 'api') {
-        this.#ports.onDropped(id, 'a fleet check has this id, and the client did not have node:write');
+        this.#ports.onDropped(id, `a ${source} check has this id, and the client did not have node:write`);
         // Remove the client's check first. Otherwise the fleet check would inherit the status that the client had set.
         this.#removeCheck(id);
       }
-      this.#putCheck(definition, 'fleet');
+      this.#putCheck(definition, source);
     }
     this.#markOverrides();
   }
@@ -209,10 +227,14 @@ export class LocalServices {
 
   #catalogDefinition(definition: CheckDefinition): OwnCheck['definition'] {
     const { registrations } = this.#ports;
-    const { id } = definition;
+    const { id, itemOf: definedId = id } = definition;
+    const source = registrations.sourceOf(definedId);
+    const refusedId = this.#shared.get(id)?.refusedId;
     return {
       ...withLabels(definition),
-      ...(registrations.sourceOf(definition.itemOf ?? id) === 'fleet' && { FleetCheck: true }),
+      ...(source === 'fleet' && { FleetCheck: true }),
+      ...(source !== 'api' && this.#defaults.has(definedId) && { HasDefault: true }),
+      ...(refusedId !== undefined && { RefusedFleetCheck: refusedId }),
       ...(registrations.isOfAdministrator(id) && this.hasFleetCheck(id) && { OverridesFleetCheck: true }),
     };
   }
@@ -276,7 +298,7 @@ export class LocalServices {
   registerCheck(definition: CheckDefinition, { hasNodeWrite }: ClientRights = {}): void {
     this.#assertIdIsFree(definition);
     this.#putCheck(definition, 'api', hasNodeWrite);
-    this.#runFleetWork();
+    this.#runSharedChecks();
   }
 
   /**
@@ -298,8 +320,10 @@ export class LocalServices {
         `"${id}" is a fleet check: change or remove it with \`rollcall apply\``,
       );
     }
+    // Like every check from a file, a default check stays removed until the next reload.
+    if (this.#ports.registrations.sourceOf(id) === 'default') this.#defaults.delete(id);
     const existed = this.#removeCheck(id);
-    this.#runFleetWork();
+    this.#runSharedChecks();
     return existed;
   }
 
@@ -361,7 +385,7 @@ export class LocalServices {
         }
       }
       this.#putService(definition, 'api', options.hasNodeWrite);
-      this.#runFleetWork();
+      this.#runSharedChecks();
     });
   }
 
@@ -373,7 +397,7 @@ export class LocalServices {
     });
     this.#maintenance.save();
     const existed = registrations.removeService(id);
-    this.#runFleetWork();
+    this.#runSharedChecks();
     return existed;
   }
 
@@ -557,6 +581,10 @@ export class LocalServices {
       ...this.agentChecks.lastReport(row.id),
     };
   }
+}
+
+function byId(checks: readonly CheckDefinition[]): Map<string, CheckDefinition> {
+  return new Map(checks.map((check) => [check.id, check]));
 }
 
 function rowOf({ checks: _checks, token: _token, ...row }: ServiceDefinition): OwnService {

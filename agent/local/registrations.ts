@@ -4,7 +4,8 @@
  */
 import type { CheckDefinition, ServiceDefinition } from '../../proto/schema/definitions.ts';
 
-export type Source = 'file' | 'api' | 'fleet';
+/** `default` is the unchanged `checks.yaml` of the package, and `file` any other configuration file. */
+export type Source = 'file' | 'api' | 'fleet' | 'default';
 
 /** Handle for one value that `PersistedValues` keeps on disk. */
 export interface StoredValue<T> {

@@ -25,6 +25,7 @@ Requires: libgcc_s.so.1()(64bit)
 Requires(post): /usr/sbin/useradd
 Requires(post): /usr/bin/getent
 Requires(post): coreutils
+Recommends: iputils
 
 %description
 Agents detect failed hosts by gossip and run checks. Servers write every

@@ -5,6 +5,7 @@ import { messageOf } from '../../proto/errors.ts';
 import type { Clock, Disk, Random } from '../../proto/host.ts';
 import type { StreamNetwork } from '../../proto/rpc/client.ts';
 import type { ProcessKill } from '../../proto/schema/absence.ts';
+import type { HostLimit } from '../../proto/schema/host-limits.ts';
 import type { AgentIdentity } from '../../proto/schema/journal.ts';
 import type { DataFolder } from '../../proto/store/data-dir.ts';
 import type { AgentConfig } from '../config/agent-config.ts';
@@ -34,6 +35,8 @@ export interface AgentHost {
   readonly bootedMs?: number;
   /** The signal that ended the previous process of this agent. Null or missing if no signal ended it, or if that is not known. */
   readonly previousKill?: ProcessKill | null;
+  /** What checks cannot do on this host. Default: none. */
+  readonly limits?: readonly HostLimit[];
   /** What checks need from the host, such as running programs and opening connections. */
   readonly checkHost: Omit<CheckHost, 'aliases' | 'leaderClock'>;
   readonly network: StreamNetwork;
@@ -92,7 +95,7 @@ export function agentContext(options: AgentOptions): AgentContext {
     current,
     secrets,
     refusals,
-    identity: agentIdentity(config, folder.meta.nodeId),
+    identity: agentIdentity(config, folder.meta.nodeId, options.host.limits),
     running,
     onBug: (error, where) => {
       const stack = error instanceof Error ? error.stack : undefined;

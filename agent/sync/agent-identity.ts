@@ -1,6 +1,7 @@
 /** Builds the description of this agent's node that the servers write into the catalog. */
 
 import { missingAfterDefaultMs } from '../../proto/schema/constants.ts';
+import type { HostLimit } from '../../proto/schema/host-limits.ts';
 import type { AgentIdentity } from '../../proto/schema/journal.ts';
 import { commandLevels } from '../../proto/version.ts';
 import type { AgentConfig } from '../config/agent-config.ts';
@@ -17,6 +18,7 @@ export function agentIdentity(
     appliedChecks,
   }: AgentConfig,
   nodeId: string,
+  limits: readonly HostLimit[] = [],
 ): AgentIdentity {
   const family = host.includes(':') ? 'ipv6' : 'ipv4';
   const settings = {
@@ -25,6 +27,7 @@ export function agentIdentity(
     ...(enrollment !== null && port > 0 && { gossipPort: port }),
     ...(pendingStatus !== 'critical' && { pendingStatus }),
     ...((!appliedChecks.enabled || appliedChecks.allow.length > 0) && { appliedChecks }),
+    ...(limits.length > 0 && { limits }),
   };
   return {
     node: nodeName,

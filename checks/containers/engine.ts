@@ -319,7 +319,7 @@ export class Engine {
     if (!(error instanceof NetworkError)) throw error;
     switch (error.code) {
       case 'EACCES':
-        return `permission denied for ${socketPath}. The user that runs the check needs access to the socket and its folder, for Docker through the group docker`;
+        return `permission denied for ${socketPath}. The user that runs the check needs access to the socket and its folder, for Docker through the group docker. To give the agent access, run \`sudo rollcall enroll --allow containers\` and restart the agent`;
       case 'ECONNREFUSED':
         return `nothing listens at ${socketPath}. Is Docker or the Podman service running?`;
       case 'ETIMEDOUT':

@@ -24,6 +24,8 @@ export { showWithSystemctl } from '../containers/engine-service.ts';
 
 /** The socket of the Podman service that runs as root. */
 export const podmanSocket = '/run/podman/podman.sock';
+/** The socket of Podman that `rollcall enroll --allow containers` creates for the agent. */
+export const ownPodmanSocket = '/run/rollcall-podman.sock';
 
 /** Keys in the memory of the check: the time of its first run, and the socket that has responded. */
 const firstRunKey = 'engine:first-run';
@@ -67,7 +69,7 @@ export function containerCheck(
           const isMissing = error instanceof NetworkError && error.code === 'ENOENT';
           if (isMissing && index + 1 < paths.length) continue;
           const reason = isMissing
-            ? `there is no socket at ${paths.join(' or ')}. Start Docker or podman.socket, or set container_socket`
+            ? `there is no socket at ${paths.join(' or ')}. Start Docker, set container_socket, or for Podman run \`sudo rollcall enroll --allow containers\``
             : engine.explain(error);
           return shortened(await listingFailure(reason, engine, records, isNamed), context);
         }

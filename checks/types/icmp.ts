@@ -4,9 +4,11 @@
  */
 import type { SpawnResult } from '../../proto/host.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
+import { hostLimits } from '../../proto/schema/host-limits.ts';
 import { textOf } from '../output-buffer.ts';
 import type { Sandbox } from '../script/sandbox.ts';
 import { type CheckType, cannotCheck, critical } from './check-type.ts';
+import { notPermitted, pingThroughLoader } from './ping-program.ts';
 import { compareToThresholds, metric } from './thresholds.ts';
 
 /** The line of a response, with the round-trip time in milliseconds. */
@@ -16,27 +18,26 @@ const outputBytesMin = 1_024;
 /** Allows for several ICMP errors per packet, because iputils counts each error toward the limit of `-c`. */
 const countPerSecond = 10;
 
-const notPermitted = /socket: (Operation not permitted|Permission denied)/;
-const permissionAdvice =
-  'ping may not open a socket: give the agent CAP_NET_RAW. Run `sudo systemctl edit rollcall`, add the lines [Service], ' +
-  'CapabilityBoundingSet=CAP_NET_RAW and AmbientCapabilities=CAP_NET_RAW, and restart the service';
-
 export function icmpCheck(sandbox: Sandbox): CheckType<SpecOf<'icmp'>> {
   return {
     async run({ host, warningMs, criticalMs }, context) {
       // With `-w` or `-c 1`, iputils ends at the first ICMP error, even a redirect that is followed by the response. So the
       // agent stops ping. The count only ends a ping whose agent was killed.
       const count = countPerSecond * Math.ceil(context.timeoutMs / 1_000);
-      const args = ['ping', '-n', '-c', String(count), host];
-      const run = await sandbox.run(
-        { args, cwd: '/', env: { LC_ALL: 'C' }, isSystemTool: true, stopAtOutput: response },
-        { ...context, outputBytesMax: Math.max(context.outputBytesMax, outputBytesMin) },
-      );
+      const ping = (command: readonly string[]) => {
+        const args = [...command, '-n', '-c', String(count), host];
+        return sandbox.run(
+          { args, cwd: '/', env: { LC_ALL: 'C' }, isSystemTool: true, stopAtOutput: response },
+          { ...context, outputBytesMax: Math.max(context.outputBytesMax, outputBytesMin) },
+        );
+      };
+      let run = await ping(['ping']);
+      if (run.ok && run.result.startError === 'EPERM') run = await ping(pingThroughLoader);
       if (!run.ok) return cannotCheck(`icmp checks need the host's ping program: ${run.reason}`);
       const pingOutput = textOf(run.result.output);
       const roundTrip = response.exec(pingOutput)?.[1];
       if (notPermitted.test(pingOutput))
-        return cannotCheck(`ICMP ${host}: ${permissionAdvice}\n${pingOutput}`);
+        return cannotCheck(`ICMP ${host}: ${hostLimits.ping_socket}\n${pingOutput}`);
       if (roundTrip === undefined) {
         if (hasTried(run.result, pingOutput)) return critical(`ICMP ${host}: no response\n${pingOutput}`);
         return cannotCheck(

@@ -58,7 +58,7 @@ function entry<Module, Spec extends CheckSpec>(
 const entries: { readonly [Name in RunnableName]: Entry<SpecOf<Name>> } = {
   script: entry('process', () => import('./script.ts'), (m, host) => m.scriptCheck(host.sandbox)),
   docker: entry('network', () => import('./docker.ts'), (m, host) => m.dockerCheck(host.http, host.clock, host.dockerSocket, m.showWithSystemctl(host.sandbox))),
-  container: entry('network', () => import('./container.ts'), (m, host) => m.containerCheck(host.http, host.clock, [host.dockerSocket, m.podmanSocket], m.showWithSystemctl(host.sandbox))),
+  container: entry('network', () => import('./container.ts'), (m, host) => m.containerCheck(host.http, host.clock, [host.dockerSocket, m.ownPodmanSocket, m.podmanSocket], m.showWithSystemctl(host.sandbox))),
   os_service: entry('process', () => import('./os-service.ts'), (m, host) => m.osServiceCheck(host.sandbox, host.clock, host.facts)),
   http: entry('network', () => import('./http.ts'), (m, host) => m.httpCheck(host.http, host.clock)),
   tcp: entry('network', () => import('./tcp.ts'), (m, host) => m.tcpCheck(host.dialer)),

@@ -21,6 +21,8 @@ export const agentSettings = z.object({
   pendingStatus: z.enum(['passing', 'warning']).optional(),
   /** The highest command level that the agent supports, which says which fleet checks it can run. Default: 1. */
   level: z.int().positive().optional(),
+  /** What checks cannot do on the host; see `host-limits.ts`. A newer agent may report limits that this version does not know. */
+  limits: z.array(z.string().max(64)).max(64).readonly().optional(),
   /** Only an enrolled agent reports its gossip port; see `server/enrollment/verified-address.ts`. */
   gossipPort: z.int().min(1).max(65_535).optional(),
   appliedChecks: z

@@ -65,6 +65,10 @@ export const catalogDefinition = z.object({
   FleetCheck: flag,
   /** True if the host's administrator has defined this check, and a fleet check with its id therefore does not run. */
   OverridesFleetCheck: flag,
+  /** True for a default check of the package, for a fleet check that replaces a default check, and for their items. */
+  HasDefault: flag,
+  /** On the warning that a host refuses a fleet check and runs its default check instead: the id of the fleet check. */
+  RefusedFleetCheck: text,
   /** On the check of a failing mount, unit or container: the id of the check whose pattern found that item. */
   ItemOf: text,
   Labels: mapOf(z.string().max(4_096), labelsMax),

@@ -78,5 +78,5 @@ export function refusalOf({ enabled, allow }: FleetPolicy, needed: readonly Flee
   const missing = needed.filter((right) => !allow.includes(right));
   if (missing.length === 0) return null;
   const what = missing.map((right) => uses[right]).join(' and ');
-  return `the check ${what}, which needs applied_checks.allow: [${missing.join(', ')}] on the host`;
+  return `the check ${what}, which needs applied_checks.allow: [${missing.join(', ')}] on the host (\`rollcall enroll --allow ${missing.join(',')}\` sets it)`;
 }

@@ -7,11 +7,12 @@ import type { Work } from '../../proto/slices/scheduler.ts';
 import { hasExtensions } from '../../proto/text/cron.ts';
 import { joinNames } from '../../proto/text/join-names.ts';
 import { spellingAdvice } from '../../proto/text/suggest.ts';
-import { agentNodes, parsedOrNull, refusalOn } from '../fsm/fleet/definitions.ts';
+import { agentNodes, parsedOrNull } from '../fsm/fleet/definitions.ts';
 import type { FleetRow } from '../fsm/fleet/state.ts';
 import { isSelected } from '../fsm/fleet-selection.ts';
 import type { State } from '../fsm/state.ts';
 import { requirementsKey } from '../targets/assign.ts';
+import { needsOf, obstacleFinder, ownAddressIn } from './obstacles.ts';
 import type { Plan } from './plan.ts';
 import { findUnknownNames } from './unknown-names.ts';
 
@@ -71,10 +72,11 @@ export function* effectsOf(
       );
     }
     if (kind === 'targets') {
-      const key = `${definition.agents} ${requirementsKey(definition)}`;
+      const key = `${definition.agents} ${requirementsKey(definition)} ${JSON.stringify(needsOf(definition.checks))}`;
       const group = targets.get(key) ?? [definition, []];
       targets.set(key, group);
       group[1].push(definition.name);
+      warnings.push(...ownAddressWarnings(definition));
     }
     yield;
   }
@@ -93,11 +95,11 @@ export function* effectsOf(
 
 /**
  * Returns the host's own check that has the same id as the fleet check (a check that the servers distribute to many
- * hosts), if there is one.
+ * hosts), if there is one. A default check of the package does not count, because the fleet check replaces it.
  */
 function localCheckOn({ catalog }: Readonly<State>, host: NodeRow, check: FleetCheck): CheckRow | undefined {
   const row = catalog.check(host.name, check.definition.id);
-  return row?.definition.FleetCheck ? undefined : row;
+  return row?.definition.FleetCheck || row?.definition.HasDefault ? undefined : row;
 }
 
 /**
@@ -119,12 +121,13 @@ function fleetWarnings(state: Readonly<State>, check: FleetCheck, hosts: readonl
   }
   const refusing = new Map<string, string[]>();
   const withServiceCheck: string[] = [];
+  const obstacleOn = obstacleFinder([check]);
   for (const row of hosts) {
     const local = localCheckOn(state, row, check);
     if (local && !isOverriding(local)) withServiceCheck.push(row.name);
     const reason = isOverriding(local)
-      ? 'a local check has the same id: give the fleet check another id, or remove the local check'
-      : refusalOn(row, [check]);
+      ? 'a local check has the same id: give the fleet check another id, or remove the local check. The checks of the package count as local if their checks.yaml was changed'
+      : obstacleOn(row);
     if (reason === null) continue;
     const names = refusing.get(reason) ?? [];
     refusing.set(reason, names);
@@ -140,12 +143,25 @@ function fleetWarnings(state: Readonly<State>, check: FleetCheck, hosts: readonl
   ];
 }
 
+function ownAddressWarnings({ name, select: { node }, checks }: Target): string[] {
+  // With one named agent, `localhost` is a definite host. Its port may be a tunnel to the target.
+  if (node.length === 1 && !/[*?!]/.test(node[0]!)) return [];
+  return checks.flatMap(({ definition: { id, spec } }) => {
+    const address = ownAddressIn(spec);
+    if (address === undefined) return [];
+    return `targets ${name}: the check "${id}" uses ${address}, so each agent would check its own host. Use an address at which other hosts reach the target, or put the check into fleet_checks and select the hosts that run the service`;
+  });
+}
+
 function targetWarning({ select, checks, spread }: Target, agents: readonly NodeRow[]): string | null {
   const selected = agents.filter((row) => isSelected(select, row));
   if (selected.length === 0)
     return 'no agent matches the selector, so the status stays unknown until one does';
-  const able = selected.filter((row) => refusalOn(row, checks) === null);
-  if (able.length === 0) return `no agent will check, because ${refusalOn(selected[0]!, checks)}`;
+  const obstacleOn = obstacleFinder(checks);
+  const able = selected.filter((row) => obstacleOn(row) === null);
+  if (able.length === 0) return `no agent will check, because ${obstacleOn(selected[0]!)}`;
+  if (able.every((row) => row.state === 'failed'))
+    return `all agents that could check have failed: ${joinNames(able.map(({ name }) => name))}`;
   if (spread !== '' && !able.some(({ meta }) => meta !== null && Object.hasOwn(meta, spread))) {
     const keys = new Set(able.flatMap(({ meta }) => Object.keys(meta ?? {})));
     return `no agent has "${spread}" in its node_meta, so spread has no effect: ${spellingAdvice(spread, keys)}`;

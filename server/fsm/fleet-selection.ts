@@ -20,9 +20,13 @@ export function isSelected({ node, meta }: Selector, host: Pick<NodeRow, 'name' 
   );
 }
 
-/** Returns the name of the fleet check from which this check comes, or '' for any other check. */
+/**
+ * Returns the name of the fleet check whose removal also removes this check, or '' if there is none. If the host has a
+ * default check with the same id, the check stays: a full disk must not be reported as removed and then as a new problem.
+ */
 export function fleetCheckOf({ id, definition }: Pick<CheckRow, 'id' | 'definition'>): string {
-  if (definition.FleetCheck !== true) return '';
+  if (definition.FleetCheck !== true || definition.HasDefault === true) return '';
+  if (typeof definition.RefusedFleetCheck === 'string') return definition.RefusedFleetCheck;
   return typeof definition.ItemOf === 'string' ? definition.ItemOf : id;
 }
 

@@ -67,14 +67,18 @@ export class GuideCluster {
 
 export class EnrolledWalkthrough extends Walkthrough {
   protected override readonly notRun =
-    /\b(npm|docker|podman|apt|apt-get|dnf|usermod|journalctl|ssh) |\brollcall (init|enroll)\b|systemctl (?!(start|stop|restart|reload) rollcall(\s|$))/;
+    /\b(npm|docker|podman|apt|apt-get|dnf|usermod|journalctl|ssh) |\brollcall (init|enroll)\b(?! --(meta|allow|config) )|systemctl (?!(start|stop|restart|reload) rollcall(\s|$))/;
   readonly host: EnrolledHost;
   /** Receives the requests of the `systemctl` script, because the agent is a child of the test. */
   readonly #serviceManager: Server;
 
   constructor(host: EnrolledHost, managerPort: number, replacements: Replacements) {
     const paths = pathsOf(host.home);
-    super(host.home, host.ports, { ...paths, ...replacements });
+    super(host.home, host.ports, {
+      ...paths,
+      'rollcall enroll --': `rollcall enroll --config ${host.home}/etc --`,
+      ...replacements,
+    });
     this.host = host;
     for (const path of Object.values(paths)) mkdirSync(path, { recursive: true });
     const scripts = {

@@ -13,7 +13,7 @@ import { isExpected, messageOf } from '../../../proto/errors.ts';
 import { keyFromBase64 } from '../../../proto/gossip/encryption.ts';
 import { formatAddress } from '../../../proto/text/address.ts';
 import { formatDuration } from '../../../proto/text/duration.ts';
-import { type EnrollmentPlan, planEnrollment } from '../../config/enrollment-file.ts';
+import { type EnrollmentPlan, type ProfileChange, planEnrollment } from '../../config/enrollment-file.ts';
 import { loadConfig } from '../../config/load.ts';
 import { isCertificateFor } from '../../daemon/own-certificate.ts';
 import { examineReachability } from '../../doctor/reachability.ts';
@@ -33,9 +33,15 @@ import {
   tokenAdvice,
   withHostOptions,
 } from '../enrollment/host-options.ts';
+import {
+  finishProfile,
+  type ProfileOptions,
+  profileOf,
+  withProfileOptions,
+} from '../enrollment/host-profile.ts';
 import { Exit, exitFailed, exitUsage, type Io, stripControlChars } from '../terminal.ts';
 
-interface Options extends HostOptions {
+interface Options extends HostOptions, ProfileOptions {
   readonly tokenFile?: string;
   readonly wait?: number;
 }
@@ -62,7 +68,7 @@ interface Outcome {
 const defaultWaitMs = 10_000;
 
 export function command(io: Io): Command {
-  return withHostOptions(new Command())
+  return withProfileOptions(withHostOptions(new Command()))
     .argument(
       '[token]',
       'join token from `rollcall init` or `rollcall join-token create` (default: ROLLCALL_JOIN_TOKEN)',
@@ -71,22 +77,37 @@ export function command(io: Io): Command {
     .option('--wait <time>', 'how long to try again while no server answers (default: 10s)', durationMs)
     .addHelpText(
       'after',
-      '\nIt can be repeated, also after an interruption, and then uses no further place of the token.',
+      '\nIt can be repeated, also after an interruption, and then uses no further place of the token.\nOn an enrolled host, --meta and --allow need no token, and keep the values of earlier runs.',
     )
     .action(async (given: string | undefined, options: Options) => {
-      const { config: configDir, tokenFile, wait: waitMs = defaultWaitMs, ...hostFlags } = options;
-      const token = parseJoinToken(await tokenText(given, tokenFile, io));
+      const {
+        config: configDir,
+        tokenFile,
+        wait: waitMs = defaultWaitMs,
+        meta,
+        allow,
+        ...hostFlags
+      } = options;
+      const profile = profileOf({ meta, allow });
+      const text = await tokenText(given, tokenFile, io);
+      if (text === undefined) {
+        const isOnlyProfile = (meta ?? allow) !== undefined && Object.keys(hostFlags).length === 0;
+        if (!isOnlyProfile) throw missingToken();
+        return changeProfile(configDir, profile, io);
+      }
+      const token = parseJoinToken(text);
       const cluster = await io
         .progress('Looking for a server', () => findCluster(token, waitMs))
         .catch(explainNoServer);
       const flags = { ...hostFlags, server: token.role === 'server', datacenter: cluster.datacenter };
-      const plan = await planEnrollment({ configDir, flags, servers: cluster.servers });
+      const plan = await planEnrollment({ configDir, flags, profile, servers: cluster.servers });
       const files = await HostFiles.open(configDir, plan.config.dataDir);
       const clusterId = await files.clusterId();
       await requireSameCluster(files, token);
       const attempt = { token, cluster, plan, files, clusterId, waitMs };
       const outcome = await io.progress('Enrolling this host', () => files.locked(() => enroll(attempt)));
-      const { needsRestart, note } = outcome;
+      const access = await finishProfile(configDir, plan, profile, io);
+      const needsRestart = outcome.needsRestart || access.hasChanged;
       const reachability = await io.progress('Testing whether the servers can reach this host', () =>
         testReachability(attempt, outcome),
       );
@@ -95,7 +116,8 @@ export function command(io: Io): Command {
       const paragraphs = [
         needsRestart
           ? `${who}. Its configuration is ${configDir}/enrollment.yaml.\n`
-          : `${who}. ${change}.\n${note}`,
+          : `${who}. ${change}.\n${outcome.note}`,
+        ...access.paragraphs,
         addressAdvice(plan.config),
         await startAdvice(files, needsRestart),
         await tokenAdvice(files, plan.config, token.role, io),
@@ -105,11 +127,27 @@ export function command(io: Io): Command {
     });
 }
 
+/** Applies `--meta` and `--allow` to a host that is already enrolled. No server takes part. */
+async function changeProfile(configDir: string, profile: ProfileChange, io: Io): Promise<void> {
+  const plan = await planEnrollment({ configDir, flags: {}, profile });
+  if (!plan.exists) throw missingToken();
+  const files = await HostFiles.open(configDir, plan.config.dataDir);
+  await files.locked(() => files.writeConfiguration(plan.textWith(null)));
+  const access = await finishProfile(configDir, plan, profile, io);
+  const hasChanged = files.hasChanged || access.hasChanged;
+  const paragraphs = [
+    `${plan.config.nodeName} is already enrolled. ${hasChanged ? 'Its settings were updated' : 'Nothing was changed'}.\n`,
+    ...access.paragraphs,
+    await startAdvice(files, hasChanged),
+  ];
+  await io.print(paragraphs.join('\n'));
+}
+
 async function tokenText(
   given: string | undefined,
   tokenFile: string | undefined,
   { env }: Io,
-): Promise<string> {
+): Promise<string | undefined> {
   if (given !== undefined && tokenFile !== undefined)
     throw new Exit(exitUsage, 'give either a token or --token-file');
   const file = tokenFile ?? (given === undefined ? env.ROLLCALL_JOIN_TOKEN_FILE : undefined);
@@ -118,9 +156,11 @@ async function tokenText(
       throw new Exit(exitUsage, `cannot read the join token: ${messageOf(error)}`);
     });
   }
-  const text = given ?? env.ROLLCALL_JOIN_TOKEN;
-  if (text) return text;
-  throw new Exit(
+  return (given ?? env.ROLLCALL_JOIN_TOKEN) || undefined;
+}
+
+function missingToken(): Exit {
+  return new Exit(
     exitUsage,
     'a join token is missing: give it as an argument, with --token-file, or in ROLLCALL_JOIN_TOKEN',
   );

@@ -25,9 +25,15 @@ import {
   tokenAdvice,
   withHostOptions,
 } from '../enrollment/host-options.ts';
+import {
+  finishProfile,
+  type ProfileOptions,
+  profileOf,
+  withProfileOptions,
+} from '../enrollment/host-profile.ts';
 import { Exit, exitFailed, exitUsage, type Io } from '../terminal.ts';
 
-interface Options extends HostOptions, Pick<SharedOptions, 'format'> {
+interface Options extends HostOptions, ProfileOptions, Pick<SharedOptions, 'format'> {
   readonly datacenter?: string;
   readonly certificateTtl?: string;
 }
@@ -37,7 +43,7 @@ const caDays = 20 * 365;
 const joinTokenTtlMs = 24 * 3_600_000;
 
 export function command(io: Io): Command {
-  return withFormat(withHostOptions(new Command(), 'datacenter'))
+  return withFormat(withProfileOptions(withHostOptions(new Command(), 'datacenter')))
     .option(
       '--certificate-ttl <time>',
       'lifetime of the certificates, which renew themselves (default: 2160h)',
@@ -46,14 +52,24 @@ export function command(io: Io): Command {
       'after',
       '\nRun it on one host only. A repetition keeps all keys and prints the commands again.',
     )
-    .action(async ({ config: configDir, format, certificateTtl, ...flags }: Options) => {
-      const plan = await planEnrollment({ configDir, flags: { ...flags, server: true }, certificateTtl });
+    .action(async ({ config: configDir, format, certificateTtl, meta, allow, ...flags }: Options) => {
+      const profile = profileOf({ meta, allow });
+      const plan = await planEnrollment({
+        configDir,
+        flags: { ...flags, server: true },
+        profile,
+        certificateTtl,
+      });
       if (plan.config.ports.server === 0)
         throw new Exit(exitUsage, 'a join token needs a fixed port: set --server-port');
       const files = await HostFiles.open(configDir, plan.config.dataDir);
       await requireFirstServer(files, plan);
       const init = await files.locked(() => writeFiles(files, plan, certificateTtl));
+      const access = await finishProfile(configDir, plan, profile, io);
+      files.hasChanged ||= access.hasChanged;
       await printResult(files, plan, init, format, io);
+      for (const text of access.paragraphs)
+        await (format === 'json' ? io.printError(text) : io.print(`\n${text}`));
     });
 }
 

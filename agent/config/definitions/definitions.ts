@@ -43,6 +43,8 @@ interface Placed<Definition> {
 export interface DefinitionOptions {
   /** False if only some files are validated; settings and services may then be in other files. */
   readonly complete: boolean;
+  /** Path of the unchanged `checks.yaml` of the package, whose checks are defaults. Default: none. */
+  readonly packagedFile?: string | undefined;
 }
 
 export function readDefinitions(
@@ -52,14 +54,13 @@ export function readDefinitions(
 ): Definitions {
   const read = readList(tree, 'services', parseServiceDefinition, problems);
   const services = onePerId(read, 'service', problems);
-  const alone = readList(tree, 'checks', parseCheckDefinition, problems);
+  const alone = withDefaultsMarked(readList(tree, 'checks', parseCheckDefinition, problems), options);
   const all = [...alone, ...services.flatMap(checksOf)];
   const checks = onePerId(all, 'check', problems, (one, other) => one.serviceId === other.serviceId);
   const kept = new Set(checks.map((placed) => placed.definition));
   if (options.complete) reportUnknownServices(alone, services, problems);
   reportForbiddenScripts(tree, checks, options, problems);
   const definitions = services.map(({ definition }) => definition);
-  reportRelativePrograms(checks, problems);
   // A failing node check takes all services of the host out of DNS, which deserves a warning only if the host has
   // services. If only some files are validated, the services may be in other files. Assume so for YAML files, but warn
   // about Consul's files only if a service is known.
@@ -74,6 +75,19 @@ export function readDefinitions(
       checks: definition.checks.filter((check) => kept.has(check)),
     })),
   };
+}
+
+/** Marks the checks of the package as defaults, and leaves out those that another file defines, whatever its name is. */
+function withDefaultsMarked(
+  checks: ReadonlyArray<Placed<CheckDefinition>>,
+  { packagedFile }: DefinitionOptions,
+): Placed<CheckDefinition>[] {
+  const own = checks.filter(({ tree }) => tree.at.file !== packagedFile);
+  const ownIds = new Set(own.map(({ definition }) => definition.id));
+  const defaults = checks
+    .filter(({ definition }) => !ownIds.has(definition.id))
+    .map((placed) => ({ ...placed, definition: { ...placed.definition, isDefault: true } }));
+  return [...defaults, ...own];
 }
 
 function readList<Definition>(
@@ -199,25 +213,6 @@ function reportForbiddenScripts(
     const message = 'runs a program, which is off: set enable_local_script_checks: true';
     if (options.complete) problems.error(tree.at, path, message);
     else problems.warning(tree.at, path, `${message} where it is used`);
-  }
-}
-
-/**
- * Warns about a script check whose program has a relative path while its working directory is `/`. Scripts are never
- * stored there, so the check would always be critical.
- */
-function reportRelativePrograms(checks: ReadonlyArray<Placed<CheckDefinition>>, problems: Problems): void {
-  for (const { definition, tree, path } of checks) {
-    const { spec } = definition;
-    if (spec.type !== 'script' || spec.cwd !== '/') continue;
-    const [program = '', script = ''] = spec.args;
-    const relative = /^[^/]+\//.test(program) ? program : /^\.\.?\//.test(script) ? script : undefined;
-    if (relative === undefined) continue;
-    problems.warning(
-      placeOfValue(tree, ['args']),
-      [...path, 'args'],
-      `${relative} is relative to /: use the absolute path, or set cwd`,
-    );
   }
 }
 

@@ -1,4 +1,6 @@
 /** Validates `depends_on` within one configuration. It reports unknown checks and dependency cycles. */
+
+import type { CronJob, FleetCheck, Target } from '../../../proto/schema/definitions/fleet.ts';
 import type { CheckDefinition, ServiceDefinition } from '../../../proto/schema/definitions.ts';
 import { suggest } from '../../../proto/text/suggest.ts';
 import type { Problems } from '../problems.ts';
@@ -43,6 +45,36 @@ export function reportDependencies(
     [...first.path, 'depends_on'],
     `depends on itself: ${trail.join(' → ')}`,
   );
+}
+
+export interface PlacedFleetDefinition extends Omit<PlacedCheck, 'definition'> {
+  readonly definition: FleetCheck | Target | CronJob;
+}
+
+/** Warns about a dependency cycle among the fleet checks, or among the targets and cron jobs, of one `rollcall apply`. */
+export function reportFleetCycle(all: readonly PlacedFleetDefinition[], problems: Problems): void {
+  const entries = all.map(({ definition }) => fleetDependencies(definition));
+  const circle = findCircle(new Map(entries));
+  const first = all[entries.findIndex(([key]) => key === circle[0])];
+  if (first === undefined) return;
+  const trail = [...circle, circle[0]].join(' → ');
+  problems.warning(
+    first.tree.at,
+    first.path,
+    `depends on itself: ${trail}. The dependencies of a cycle hold back no notification`,
+  );
+}
+
+function fleetDependencies(
+  given: PlacedFleetDefinition['definition'],
+): [key: string, dependencies: string[]] {
+  if ('definition' in given) {
+    const local = (given.definition.dependsOn ?? []).filter(({ node }) => node === '');
+    return [checkKey(given.name), local.map(({ check }) => checkKey(check))];
+  }
+  const checks = 'checks' in given ? given.checks.map(({ definition }) => definition) : [given];
+  const onNodes = checks.flatMap(({ dependsOn = [] }) => dependsOn).filter(({ check }) => check === '');
+  return [given.name, onNodes.map(({ node }) => node)];
 }
 
 type Graph = ReadonlyMap<string, readonly string[]>;

@@ -21,6 +21,7 @@ import {
 } from '../sources/source-tree.ts';
 import { validateSettings } from '../validate.ts';
 import { report } from './definitions.ts';
+import { type PlacedFleetDefinition, reportFleetCycle } from './dependencies.ts';
 import { expandDefinitions } from './expand.ts';
 import { findUnreadFiles } from './unread-files.ts';
 
@@ -105,6 +106,7 @@ function withValidKeys(tree: SourceObject, problems: Problems): SourceObject {
 function definitionsIn(tree: SourceObject, problems: Problems): FleetFiles['definitions'] {
   const definitions: FleetFiles['definitions'] = {};
   const places = new Map<string, Place>();
+  const valid: PlacedFleetDefinition[] = [];
   for (const kind of fleetKinds) {
     const found = valueAt(tree, [kind]);
     if (found?.kind !== 'list') continue;
@@ -116,6 +118,7 @@ function definitionsIn(tree: SourceObject, problems: Problems): FleetFiles['defi
         report(parsed.ok ? 'warning' : 'error', item, path, problem, problems);
       }
       if (!parsed.ok) return value;
+      valid.push({ definition: parsed.definition, tree: item, path });
       const { name } = parsed.definition;
       const first = places.get(uniqueName(kind, name));
       if (first === undefined) places.set(uniqueName(kind, name), item.at);
@@ -123,5 +126,6 @@ function definitionsIn(tree: SourceObject, problems: Problems): FleetFiles['defi
       return value;
     });
   }
+  reportFleetCycle(valid, problems);
   return definitions;
 }

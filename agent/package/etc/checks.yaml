@@ -1,6 +1,7 @@
 # Checks of this host. More examples are in /usr/lib/rollcall/examples/checks.
 # See what one of them finds: rollcall check test /etc/rollcall.d/checks.yaml#host-disks
-# A check in this file overrides a fleet check with the same id.
+# These checks are defaults: a fleet check (`rollcall apply`) or a check in another file replaces the check with the same id.
+# If you change this file in any way, all its checks override the fleet checks with their ids. The original is /usr/lib/rollcall/etc/checks.yaml.
 checks:
   # Each file system that is too full, read-only, not responding, or in /etc/fstab but not mounted.
   - id: host-disks

@@ -186,6 +186,8 @@ export interface CheckDefinition {
   readonly dependsOn?: readonly Dependency[];
   /** Set by the agent on the check of a failing mount, unit or container: the id of the check whose pattern found it. */
   readonly itemOf?: string;
+  /** Set by the agent on a check from the unchanged `checks.yaml` of the package. A fleet check replaces such a check. */
+  readonly isDefault?: boolean;
   readonly spec: CheckSpec;
 }
 

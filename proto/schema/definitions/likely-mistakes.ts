@@ -25,8 +25,13 @@ export function likelyMistake(spec: CheckSpec): readonly [key: string, message: 
     ];
   }
   if (spec.type !== 'script' && spec.type !== 'docker') return null;
-  if (!isCommandLine(spec.args[0] ?? '') && !spec.args.some((arg) => shellOperator.test(arg))) return null;
-  return ['args', `looks like a command line, but no shell reads it: ${argsAdvice}`];
+  const [program = '', script = ''] = spec.args;
+  if (isCommandLine(program) || spec.args.some((arg) => shellOperator.test(arg)))
+    return ['args', `looks like a command line, but no shell reads it: ${argsAdvice}`];
+  // Scripts are never stored in `/`, so a check with a relative path would always be critical.
+  const relative = /^[^/$]+\//.test(program) ? program : /^\.\.?\//.test(script) ? script : undefined;
+  if (spec.type !== 'script' || spec.cwd !== '/' || relative === undefined) return null;
+  return ['args', `${relative} is relative to /: use the absolute path, or set cwd`];
 }
 
 /** How to write `args`, for someone who has written a whole command line. */

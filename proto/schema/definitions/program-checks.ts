@@ -128,7 +128,7 @@ export const container = checkTypeSchema({
       .string()
       .optional()
       .describe(
-        'Path of the Unix socket of Docker or Podman; default: /var/run/docker.sock, or /run/podman/podman.sock if that does not exist.',
+        'Path of the Unix socket of Docker or Podman; default: the first that exists of /var/run/docker.sock, /run/rollcall-podman.sock and /run/podman/podman.sock.',
       ),
     exclude: excludeKey,
   },

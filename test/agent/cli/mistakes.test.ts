@@ -88,6 +88,12 @@ test.each([
   [fleetCheck('args: ["/bin/ls /var/backups"]'), 'write one item for each word'],
   [fleetCheck('args: [ps, ax, "|", grep, nginx]'), '[sh, -c, "COMMAND"]'],
   [fleetCheck('args: [check_ssh, $HOSTADDRESS$]'), '$HOSTADDRESS$ is a macro of Nagios'],
+  [fleetCheck('args: [./check.sh]'), './check.sh is relative to /'],
+  [fleetCheck('load: true, depends_on: [{check: a}]'), 'depends on itself: check a → check a'],
+  [
+    `${target('depends_on: [{node: backup}]')}\n${job('every: 1h, depends_on: [{node: nas}]')}`,
+    'nas → backup → nas',
+  ],
   [fleetCheck('args: [/bin/true]'), 'needs applied_checks.allow: [programs] on the host'],
   [fleetCheck('http: "http://a/", header: {Key: ["${API_KEY}"]}'), 'write ${env:API_KEY}'],
   ['fleet_checks: [{id: disk, disk: /, interval: 1m}]', 'give the fleet check another id'],

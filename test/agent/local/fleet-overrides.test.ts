@@ -25,3 +25,17 @@ test('a local check that is added later is reported once, and marked for as long
   local.apply(settings());
   expect(marks()).toEqual(['FleetCheck']);
 });
+
+test('a changed file wins over a fleet check, which wins over a default, and no switch removes the check', () => {
+  const { local, records, overridden } = localHost();
+  const packaged = { ...localCheck, name: 'default', isDefault: true };
+  local.start(settings(packaged), [{ ...fleetCheck, name: 'fleet' }]);
+  local.apply(settings(packaged));
+  expect(overridden).toEqual([]);
+  local.apply(settings({ ...localCheck, name: 'file' }));
+  local.apply(settings(packaged));
+  local.setFleetChecks([]);
+  local.apply(settings());
+  const changes = records.map((record) => (record.kind === 'check.put' ? record.check.name : record.kind));
+  expect(changes).toEqual(['fleet', 'file', 'fleet', 'default', 'check.remove']);
+});

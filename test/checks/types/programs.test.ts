@@ -148,10 +148,10 @@ test('icmp: a response after a redirect passes, and ends the run', async () => {
   expect(result).toMatchObject({ status: 'passing', output: 'ICMP 10.9.0.1: response after 0.100 ms' });
 });
 
-test('icmp: a missing capability is not reported as a host that does not respond', async () => {
+test('icmp: a missing permission is not reported as a host that does not respond', async () => {
   const { spec } = define({ icmp: '192.0.2.3', interval: '10s' });
   const { output } = await icmpCheck(sandbox).run(spec as SpecOf<'icmp'>, context());
-  expect(output).toMatch(/^ICMP 192.0.2.3: ping may not open a socket: give the agent CAP_NET_RAW/);
+  expect(output).toMatch(/^ICMP 192.0.2.3: ping may not open a socket: the sysctl net.ipv4.ping_group_range/);
 });
 
 test('icmp and os_service checks name the missing program', async () => {

@@ -87,6 +87,17 @@ step('a second run changes nothing', async () => {
   expect(await Promise.all(hosts.map(agentPid))).toEqual(pids);
 });
 
+step('it changes the metadata of enrolled hosts', async () => {
+  const options = `--limit server-3,rpm-1 --extra-vars '{"rollcall_meta": {"rack": 4}}'`;
+  expect(changedHosts(stdoutOf(await playbook(current, options), 'the playbook'))).toEqual([
+    'rpm-1',
+    'server-3',
+  ]);
+  await expect
+    .poll(() => get(server1, '/v1/catalog/nodes?node-meta=zone:a&node-meta=rack:4'))
+    .toMatchObject([{ Node: 'rpm-1' }, { Node: 'server-3' }]);
+});
+
 step('with --check and a higher version, it reports the upgrade', async () => {
   const output = stdoutOf(await playbook(next, '--check --limit server-2,rpm-1'), 'the playbook');
   expect(changedHosts(output)).toEqual(['rpm-1', 'server-2']);
@@ -273,6 +284,8 @@ async function prepareInventory(): Promise<void> {
     // The RPM database of a Debian system is empty, so rpm does not know that the libraries are installed.
     `${entryOf(rpmHost)} rollcall_package_format=rpm rollcall_rpm_options="['--nodeps']"`,
     '[all:vars]',
+    'rollcall_meta={"zone": "a"}',
+    'rollcall_allow=["programs"]',
     'ansible_user=admin',
     'ansible_python_interpreter=/usr/bin/python3',
     `ansible_ssh_private_key_file=${folder}/key`,

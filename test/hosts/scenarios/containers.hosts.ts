@@ -1,8 +1,7 @@
 /** The packaged agent on a host with Debian's Docker and Podman, through a reboot and a power cut. */
 import { expect } from 'vitest';
-import { checksOf, eventLog, failuresIn, init, put } from '../cluster.ts';
+import { checksOf, eventLog, failuresIn, put, start } from '../cluster.ts';
 import type { Outcome } from '../commands.ts';
-import { documentedBlock } from '../documents.ts';
 import { importImage } from '../engines.ts';
 import { install } from '../packages.ts';
 import { Scenario } from '../scenario.ts';
@@ -14,25 +13,15 @@ const host = scenario.host('single', { interfaces: { eth0: '10.20.0.11' }, hasEn
 /** The steps start each run themselves, so that no run overlaps with a command. */
 const timing = 'interval: 24h, timeout: 5m, start_period: 0s';
 const checks = `
-checks:
-  - {id: docker, container: "*", ${timing}}
-  - {id: podman, container: "*", container_socket: /run/podman-api.sock, ${timing}}
+fleet_checks:
+  - {id: docker, select: {meta: {role: docker}}, container: "*", ${timing}}
+  - {id: podman, container: "*", container_socket: /run/rollcall-podman.sock, ${timing}}
 `;
 const failedJob = 'host-units:backup.service';
 const lostContainers = ['docker:app', 'podman:app'];
 
 step('builds, commands, a stop and a container that is not healthy yet cause no failure', async () => {
   await Promise.all([install(host), host.run(importImage)]);
-  const access = documentedBlock(
-    'docs/how-to/monitor-containers.md',
-    '1. Give the agent access to the socket',
-    'ini',
-  );
-  await host.write('/etc/systemd/system/rollcall.service.d/docker.conf', access);
-  await host.write(
-    '/etc/systemd/system/podman.socket.d/access.conf',
-    '[Socket]\nListenStream=\nListenStream=/run/podman-api.sock\nSocketGroup=rollcall\n',
-  );
   await host.write('/etc/systemd/system/backup.service', '[Service]\nType=oneshot\nExecStart=false\n');
   await host.write(
     '/etc/systemd/system/backup.timer',
@@ -40,11 +29,16 @@ step('builds, commands, a stop and a container that is not healthy yet cause no 
   );
   // The unit's command for a shutdown fails if no container runs.
   await host.write('/etc/systemd/system/podman-restart.service.d/stop.conf', '[Service]\nExecStop=\n');
-  await host.run('systemctl stop podman.socket; systemctl enable --now podman.socket backup.timer');
+  await host.run('systemctl enable --now backup.timer');
   // A slow machine must not make the packaged checks time out.
   await host.run(`sed -i '/^    interval:/a\\    timeout: 5m' /etc/rollcall.d/checks.yaml`);
-  await host.write('/etc/rollcall.d/containers.yaml', checks);
-  await init(host);
+  await host.write('/root/fleet.yaml', checks);
+  const output = await host.run('sudo rollcall init --meta role=docker --allow containers', {
+    user: 'admin',
+  });
+  expect(output).toMatch(/group docker.*rollcall-podman.socket.*can become root/s);
+  await start(host);
+  await expect.poll(() => host.run('rollcall apply /root/fleet.yaml')).toContain('unchanged');
   await expectFailing([]);
   await withEachEngine(`
     $E run -d --network=host --name app box serve
@@ -86,6 +80,12 @@ step('the check does not start a stopped Docker', async () => {
   await host.run('systemctl stop docker');
   await expect.poll(async () => (await runCheck('docker')).output).toContain('docker.service was stopped');
   expect(await host.run('systemctl is-active docker.socket docker.service')).toBe('active\ninactive');
+});
+
+step('--allow none takes the access to both engines away', async () => {
+  expect(await host.run('rollcall enroll --allow none')).toContain('sudo systemctl restart rollcall');
+  expect(await host.run('id --groups --name rollcall')).toBe('rollcall');
+  await host.run('test ! -e /run/rollcall-podman.sock');
 });
 
 async function withEachEngine(script: string): Promise<void> {

@@ -14,11 +14,13 @@ server: true
 bootstrap_expect: 1
 encrypt: \${file:/run/credentials/rollcall.service/rollcall.encrypt}
 enable_local_script_checks: true
+applied_checks: {allow: [programs]}
 checks:
   - {id: identity, args: [sh, -c, 'echo "user=$(id -un) socket=$NOTIFY_SOCKET."'], interval: 3s}
   - {id: temporary-file, args: [mktemp], interval: 3s}
   - {id: other-file, args: [touch, /srv/open-to-all/file], interval: 3s}
   - {id: sudo, args: [sudo, -n, id], interval: 3s}
+  - {id: capabilities, args: [grep, ^Cap, /proc/self/status], interval: 1h}
   - {id: ping, icmp: 10.20.0.1, interval: 3s}
   - {id: crash-loop, os_service: crash-loop, interval: 3s}
 `;
@@ -58,10 +60,23 @@ step('a unit in a crash loop is critical', async () => {
   await expect.poll(() => resultOf('crash-loop')).toMatch(/^critical: .*auto-restart/);
 });
 
-step('an ICMP check names the missing capability, and works with the drop-in of the guide', async () => {
-  await expect.poll(() => resultOf('ping')).toMatch(/^critical: .*CAP_NET_RAW/s);
-  await follow(host, 'docs/how-to/install.md', 'ICMP checks');
+step('an ICMP check works as installed, and scripts have no capability', async () => {
   await expect.poll(() => resultOf('ping')).toMatch(/^passing: /);
+  await expect.poll(() => resultOf('capabilities')).toMatch(/^passing: (Cap\w+:\s+0+\s*){5}$/);
+});
+
+step('a fleet check replaces a check of the package, and apply knows what the service forbids', async () => {
+  await host.write(
+    '/root/fleet.yaml',
+    `fleet_checks:
+  - {id: host-memory, icmp: 10.20.0.1, interval: 1m}
+  - {id: root, args: [sudo, id], interval: 1h}`,
+  );
+  const output = await host.run('rollcall apply /root/fleet.yaml 2>&1');
+  expect(output.match(/^warning: .*/gm)).toEqual([expect.stringMatching(/root: .* forbids sudo/)]);
+  await expect.poll(() => resultOf('host-memory')).toMatch(/^passing: ICMP/);
+  await host.run('echo "fleet_checks: []" >/root/fleet.yaml; rollcall apply --prune /root/fleet.yaml');
+  await expect.poll(() => resultOf('host-memory')).toMatch(/memory/i);
 });
 
 step('a script can use sudo only with the drop-in of the guide', async () => {

@@ -8,11 +8,11 @@ import {
 } from '../../../proto/schema/definitions/fleet.ts';
 import { keyLevels } from '../../../proto/schema/definitions/key-levels.ts';
 import { defaultFleetPolicy } from '../../../proto/schema/fleet-rights.ts';
-import type { Work } from '../../../proto/slices/scheduler.ts';
 import { effectsOf } from '../../../server/fleet/effects.ts';
 import { planApply } from '../../../server/fleet/plan.ts';
 import { FsmHarness, identityOf } from '../fsm-harness.ts';
 import { useHigherCommandLevel } from '../higher-command-level.ts';
+import { finish } from './sources.ts';
 
 useHigherCommandLevel();
 const added = { 'check.udp': 2, 'check.method=PATCH': 2, 'targets.from.spread': 2 };
@@ -23,10 +23,6 @@ afterAll(() => {
 
 const udp = { id: 'syslog', udp: 'localhost:514', interval: '10s' };
 const http = { id: 'web', http: 'http://localhost/', interval: '10s' };
-
-function finish<Result>(work: Work<Result>): Result {
-  for (let step = work.next(); ; step = work.next()) if (step.done) return step.value;
-}
 
 /** A cluster at this level with the hosts `old`, whose agent supports level 1, and `new`. */
 function warningsAt(level: number, kind: FleetKind, definition: object): string[] {

@@ -2,6 +2,7 @@
 
 import { expect, test } from 'vitest';
 import { isExpected } from '../../../proto/errors.ts';
+import { define } from '../../checks/fakes.ts';
 import { sourcesOf } from '../../server/fleet/sources.ts';
 import { withoutProblems } from '../../server/fsm-harness.ts';
 import { apply, callLeader } from './applying.ts';
@@ -131,6 +132,56 @@ test('a host that refuses applied checks is named by apply, and has a warning in
   expect(system.devices.checkers('router', system.hosts, 5_000).map(({ name }) => name)).toEqual([
     's1',
     'a2',
+  ]);
+});
+
+test('a failure stays one problem while a fleet check replaces a default check, and when the default returns', async () => {
+  const check = { ...gateway, start_period: '0s' };
+  const system = await started(([first]) => {
+    first!.configure = (config) => ({
+      ...config,
+      checks: [{ ...define({ ...check, name: 'default' }), isDefault: true }],
+    });
+  });
+  const [host, server] = [system.clients[0]!, system.servers[0]!];
+  const fleetCheck = { ...check, name: 'fleet', select: { node: 'a1' } };
+  const runningAfter = async (...fleet_checks: object[]) => {
+    await apply(system, { fleet_checks }, true);
+    await system.clock.settleFor(10_000);
+    const query = { query: { of: 'all' }, mode: 'default', maxStaleMs: null } as const;
+    const { rows } = await callLeader(system, 'catalog.query', query);
+    return rows.checks.flatMap(({ id, name, status }) =>
+      id.startsWith('gateway') ? `${id} ${name} ${status}` : [],
+    );
+  };
+  system.devices.set('router', false);
+  await system.clock.settleFor(10_000);
+  expect(await apply(system, { fleet_checks: [fleetCheck] })).toMatchObject({
+    changes: [{ hosts: { names: ['a1'] } }],
+    warnings: [],
+  });
+  expect(await runningAfter(fleetCheck)).toEqual(['gateway fleet critical']);
+  server.end('kill');
+  host.end('kill');
+  host.start();
+  await system.clock.settleFor(10_000);
+  server.start();
+  await system.clock.settleFor(20_000);
+  expect(await runningAfter()).toEqual(['gateway default critical']);
+  await runningAfter(fleetCheck);
+  expect(await runningAfter({ ...fleetCheck, select: { node: 'other' } })).toEqual([
+    'gateway default critical',
+  ]);
+  await runningAfter(fleetCheck);
+  expect(await runningAfter({ ...fleetCheck, tcp: undefined, args: ['true'] })).toEqual([
+    'gateway default critical',
+    'gateway:refused fleet warning',
+  ]);
+  host.end('kill');
+  expect(await runningAfter()).toEqual(['gateway default critical']);
+  const kinds = system.referenceLog.events.flatMap(({ Check, Kind }) => (Check === 'gateway' ? Kind : []));
+  expect(kinds.filter((kind) => /^(problem.(opened|resolved)|check.removed)/.test(kind))).toEqual([
+    'problem.opened',
   ]);
 });
 

@@ -145,6 +145,59 @@ test('init writes a secure configuration and private files, and a repetition cha
   expect(host.files()).toEqual(files);
 });
 
+test.each(['init', 'enroll'])(
+  '%s takes --meta and --allow, which can be changed later without a token',
+  async (name) => {
+    const [{ token }, host] = [await startServer(), newHost()];
+    const setUp = (...options: string[]) =>
+      name === 'init' ? host.init(...options) : host.enroll(token, ...options);
+    const change = (...options: string[]) => host.command(['enroll', '--config', host.etc, ...options]);
+    const profile = async () => {
+      const { config } = await loadConfig({ paths: [host.etc], flags: {} });
+      return [config!.nodeMeta, config!.appliedChecks.allow];
+    };
+    expect((await change('--meta=role=web')).text).toContain('a join token is missing');
+    const { text } = await setUp(
+      '--meta=role=web',
+      '--meta=Rack=007',
+      '--allow=programs',
+      '--allow=containers',
+    );
+    expect(text).toMatch(/become root.*No access to a socket was granted/s);
+    expect((await setUp()).text).toContain('Nothing was changed');
+    await setUp('--meta=db=yes', '--allow=env');
+    expect(await profile()).toEqual([
+      { role: 'web', Rack: '007', db: 'yes' },
+      ['containers', 'env', 'programs'],
+    ]);
+    const options = ['--meta=role=db', '--meta=Rack=', '--allow=none,file'];
+    expect((await change(...options)).text).toContain('Its settings were updated');
+    expect(await profile()).toEqual([{ role: 'db', db: 'yes' }, ['file']]);
+    expect((await change(...options)).text).toContain('Nothing was changed');
+  },
+);
+
+test.each([
+  ['--meta=web', 'write KEY=VALUE'],
+  ['--meta=a.b=c', 'a key has 1 to 128'],
+  ['--meta=a=1,b=2', 'its own --meta'],
+  ['--meta=a=1 --meta=a=2', 'given twice'],
+  ['--meta=role=web', 'node_meta.role contradicts --meta role=web'],
+  ['--allow=plugins', 'use --allow programs'],
+  ['--allow=container', 'did you mean "containers"'],
+  ['--allow=programs', '--allow would have no effect'],
+  ['--allow=none', 'contradicts --allow none'],
+])('enroll refuses %s before it uses the token', async (options, advice) => {
+  const [{ token, leader }, host] = [await startServer(), newHost()];
+  mkdirSync(host.etc);
+  writeFileSync(
+    join(host.etc, 'own.yaml'),
+    'node_meta: {role: db}\napplied_checks: {enabled: false, allow: [env]}',
+  );
+  expect((await host.enroll(token, ...options.split(' '))).text).toContain(advice);
+  expect([leader.requests, existsSync(host.data)]).toEqual([[], false]);
+});
+
 test('init continues after an interruption, but creates no second cluster after its data directory was emptied', async () => {
   const host = newHost();
   await host.init();

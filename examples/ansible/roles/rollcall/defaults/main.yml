@@ -8,6 +8,13 @@ rollcall_package_format: "{{ 'deb' if ansible_facts.os_family == 'Debian' else '
 # Further options of `rpm --upgrade`.
 rollcall_rpm_options: []
 
+# The metadata of a host (`--meta`), such as {role: web}. To remove a key from a host, give the key an empty value.
+rollcall_meta: {}
+
+# What checks from `rollcall apply` may use on a host (`--allow`), such as [programs, containers]. The list replaces the
+# host's earlier list, and null leaves that list as it is. With containers or docker, the agent and its scripts can become root.
+rollcall_allow: null
+
 # Further options of `rollcall init` and `rollcall enroll`, such as [--node, web-1]. They apply only when a host enrolls.
 rollcall_enroll_options: []
 

@@ -32,7 +32,7 @@
     # These tasks see tokens, so Ansible must not log them. The last task shows their error messages, which contain no token.
     - name: Create the cluster
       ansible.builtin.command:
-        argv: "{{ ['rollcall', 'init'] + rollcall_enroll_options }}"
+        argv: "{{ ['rollcall', 'init'] + rollcall_profile_options + rollcall_enroll_options }}"
       register: rollcall_init
       changed_when: true
       failed_when: false
@@ -65,7 +65,7 @@
     # The token goes through standard input, because every user of a host can read the arguments of its processes.
     - name: Join the cluster
       ansible.builtin.command:
-        argv: "{{ ['rollcall', 'enroll', '--token-file', '/dev/stdin'] + rollcall_enroll_options }}"
+        argv: "{{ ['rollcall', 'enroll', '--token-file', '/dev/stdin'] + rollcall_profile_options + rollcall_enroll_options }}"
         stdin: "{{ rollcall_token.stdout }}"
       register: rollcall_enroll
       changed_when: true

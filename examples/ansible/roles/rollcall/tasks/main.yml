@@ -36,6 +36,10 @@
   ansible.builtin.include_tasks: enroll.yml
   when: rollcall_enrolled.rc != 0
 
+- name: Update the metadata of an enrolled host, and what it allows
+  ansible.builtin.include_tasks: profile.yml
+  when: rollcall_enrolled.rc == 0 and rollcall_profile_options | length > 0 and not ansible_check_mode
+
 - name: Enable and start the service
   ansible.builtin.systemd:
     name: rollcall

@@ -5,6 +5,10 @@ rollcall_role: "{{ 'server' if inventory_hostname in rollcall_servers else 'clie
 # A host is enrolled if it has both files. An interrupted enrollment lacks the second.
 rollcall_enrollment_test: test -e /var/lib/rollcall/enrollment/cert.pem -a -e /etc/rollcall.d/enrollment.yaml
 
+rollcall_profile_options: >-
+  {{ rollcall_meta.items() | map('join', '=') | map('regex_replace', '^', '--meta=') | list
+     + ([] if rollcall_allow is none else ['--allow=' ~ (['none', rollcall_allow] | flatten | join(','))]) }}
+
 # dpkg and rpm write a prerelease such as 1.0.0-rc.1 as 1.0.0~rc.1.
 rollcall_package_version: "{{ rollcall_version | replace('-', '~') }}"
 rollcall_needs_package: "{{ rollcall_installed.stdout != 'installed ' ~ rollcall_package_version }}"

@@ -1,0 +1,133 @@
+/**
+ * The options `--meta` and `--allow` of `rollcall init` and `rollcall enroll`. They set the profile of a host: its
+ * metadata, and what it allows to the checks of `rollcall apply`.
+ */
+import type { Command } from 'commander';
+import { type FleetRight, fleetRights } from '../../../proto/schema/fleet-rights.ts';
+import { nodeMeta } from '../../../proto/schema/node-meta.ts';
+import { suggest } from '../../../proto/text/suggest.ts';
+import type { EnrollmentPlan, ProfileChange } from '../../config/enrollment-file.ts';
+import { collect } from '../common-options.ts';
+import { Exit, exitUsage, type Io } from '../terminal.ts';
+import { type AccessChange, setContainerAccess } from './container-access.ts';
+
+export interface ProfileOptions {
+  readonly meta?: readonly string[] | undefined;
+  readonly allow?: readonly string[] | undefined;
+}
+
+/** What each right gives to the people who may run `rollcall apply`. */
+const grants: Readonly<Record<FleetRight, string>> = {
+  programs: 'run any script or plugin as the user of the agent, who can read the keys of this host',
+  docker: 'run any program inside any Docker container, which may give root on this host',
+  containers: 'read the state of containers',
+  key_files: 'use any certificate or key file that the agent can read',
+  file: 'send any file that the agent can read, including its keys, to another host',
+  env: 'send any environment variable of the agent to another host',
+  link_local: 'connect to link-local addresses, where a cloud hands out the credentials of this host',
+  agent_api: 'connect to the HTTP API of this agent',
+};
+
+/** Answers to the words that users try in place of a right. */
+const guesses: ReadonlyArray<readonly [RegExp, string]> = [
+  [/^(plugins?|scripts?|exec|nagios)$/, 'for scripts and plugins, use --allow programs'],
+  [/^podman$/, 'for Docker and Podman, use --allow containers'],
+  [/^(icmp|ping)$/, 'ICMP checks need no --allow'],
+];
+
+export function withProfileOptions(command: Command): Command {
+  return command
+    .option(
+      '--meta <key=value>',
+      'metadata of this host, such as role=web; KEY= removes a key (repeatable)',
+      collect,
+    )
+    .option(
+      '--allow <what>',
+      `what checks from \`rollcall apply\` may use here: ${fleetRights.join(', ')}; none removes what was allowed before (repeatable)`,
+      collect,
+    );
+}
+
+/** Validates the options. Throws an `Exit` that names the wrong option. */
+export function profileOf({ meta = [], allow = [] }: ProfileOptions): ProfileChange {
+  const pairs = new Map<string, string>();
+  for (const text of meta) {
+    const [key, value] = parsePair(text);
+    if ((pairs.get(key) ?? value) !== value)
+      throw new Exit(
+        exitUsage,
+        `--meta ${key} is given twice, but a key has one value: use two keys, as in --meta web=yes --meta db=yes`,
+      );
+    pairs.set(key, value);
+  }
+  const words = allow.flatMap((text) => text.split(',')).map((word) => word.trim());
+  return {
+    meta: Object.fromEntries(pairs),
+    allow: words.filter((word) => word !== 'none').map(parseRight),
+    dropsAllowed: words.includes('none'),
+  };
+}
+
+function parsePair(text: string): [key: string, value: string] {
+  const wrong = (reason: string) => new Exit(exitUsage, `--meta ${JSON.stringify(text)}: ${reason}`);
+  const [, key, value = ''] = /^([^=]*)=(.*)$/.exec(text) ?? [];
+  if (key === undefined) throw wrong('write KEY=VALUE, such as role=web');
+  if (/[, ][\w-]+=/.test(value)) throw wrong('give each key its own --meta');
+  if (value.includes('${')) throw wrong('a value cannot refer to a variable or file');
+  const { error } = nodeMeta.safeParse({ [key]: value });
+  if (error) throw wrong(error.issues[0]!.message);
+  return [key, value];
+}
+
+function parseRight(word: string): FleetRight {
+  const right = fleetRights.find((each) => each === word);
+  if (right !== undefined) return right;
+  const near = suggest(word, fleetRights);
+  const advice =
+    guesses.find(([pattern]) => pattern.test(word))?.[1] ??
+    (near === undefined ? `use ${fleetRights.join(', ')} or none` : `did you mean "${near}"?`);
+  throw new Exit(exitUsage, `--allow ${JSON.stringify(word)} is not known: ${advice}`);
+}
+
+/**
+ * Gives the agent the access to containers that `--allow` needs, or takes it away. Call it after `enrollment.yaml` is
+ * written. The paragraphs of the result say what the options have set, and what the risk is.
+ */
+export async function finishProfile(
+  configDir: string,
+  { config, allowedBefore }: EnrollmentPlan,
+  change: ProfileChange,
+  io: Io,
+): Promise<AccessChange> {
+  const paragraphs: string[] = [];
+  if (Object.keys(change.meta).length > 0) {
+    const pairs = Object.entries(config.nodeMeta).map(([key, value]) => `${key}=${value}`);
+    paragraphs.push(`Metadata of this host: ${pairs.join(', ') || 'none'}.\n`);
+  }
+  const { allow } = config.appliedChecks;
+  if (change.allow.length > 0) paragraphs.push(describeRights(allow));
+  else if (change.dropsAllowed)
+    paragraphs.push('Checks from `rollcall apply` have no additional rights on this host.\n');
+  const isWanted = needsSocket(change.allow);
+  const isWithdrawn = needsSocket(allowedBefore) && !needsSocket(allow);
+  if (!isWanted && !isWithdrawn) return { hasChanged: false, paragraphs };
+  const access = await setContainerAccess(configDir, isWanted, io);
+  return { ...access, paragraphs: [...paragraphs, ...access.paragraphs] };
+}
+
+function needsSocket(allow: readonly string[]): boolean {
+  return allow.includes('containers') || allow.includes('docker');
+}
+
+function describeRights(allow: readonly string[]): string {
+  const lines = [
+    'On this host, everybody who may run `rollcall apply` can:',
+    ...fleetRights.filter((right) => allow.includes(right)).map((right) => `  - ${grants[right]} (${right})`),
+  ];
+  if (allow.includes('programs') && needsSocket(allow))
+    lines.push('  - become root, because programs can use the socket of Docker or Podman too');
+  if (allow.includes('docker') && !allow.includes('containers'))
+    lines.push('For `container` checks, which only read the state of containers, use --allow containers.');
+  return `${lines.join('\n')}\nTo take these rights back, run \`rollcall enroll --allow none\`.\n`;
+}

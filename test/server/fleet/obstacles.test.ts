@@ -1,0 +1,77 @@
+// biome-ignore-all lint/suspicious/noTemplateCurlyInString: definitions contain such references
+import { expect, test } from 'vitest';
+import { effectsOf } from '../../../server/fleet/effects.ts';
+import { planApply } from '../../../server/fleet/plan.ts';
+import { FsmHarness, identityOf } from '../fsm-harness.ts';
+import { finish, sourcesOf } from './sources.ts';
+
+/** The warnings in a cluster with the hosts `able` and `limited`. */
+function warningsOf(definitions: Parameters<typeof sourcesOf>[0]): string[] {
+  const harness = new FsmHarness();
+  for (const [name, limits] of Object.entries({ able: [], limited: ['ping_socket', 'sudo', 'other_user'] })) {
+    const settings = { limits, appliedChecks: { enabled: true, allow: ['programs', 'env'] } };
+    const identity = { ...identityOf(name), settings };
+    harness.commit({ kind: 'sync', v: 1, identity, journalId: 'j', revision: 0, services: [], checks: [] });
+  }
+  const { state } = harness.fsm;
+  return finish(effectsOf(state, finish(planApply(state, sourcesOf(definitions), false)))).warnings;
+}
+
+const check = (keys: object) => ({ id: 'a', interval: '1m', ...keys });
+const target = (keys: object, node = '*') => ({
+  name: 'nas',
+  from: { select: { node } },
+  checks: [check(keys)],
+});
+
+test.each([
+  { http: 'http://user@LOCALHOST:8080/' },
+  { http: 'http://127.1/' },
+  { http: 'https://[::ffff:127.0.0.1]/' },
+  { tcp: ':22' },
+  { udp: '0.0.0.0:53' },
+  { grpc: '[::]:50051/shop' },
+  { h2ping: 'shop.localhost:443' },
+  { tls: 'localhost.' },
+  { icmp: '::1' },
+  { snmp: '127.0.1.1', snmp_community: 'public' },
+  { dns: 'example.com', dns_server: '127.0.0.1' },
+  { args: ['check_ssh', '-H', 'localhost'] },
+  { args: ['sh', '-c', 'curl http://127.0.0.1/'] },
+])('%j is a mistake in a target, unless one named agent checks it, and not in a fleet check', (keys) => {
+  expect(warningsOf({ targets: [target(keys)] })).toEqual([
+    expect.stringMatching(/its own host.*fleet_checks/),
+  ]);
+  const fleet_checks = [check({ ...keys, select: { node: 'able' } })];
+  expect(warningsOf({ targets: [target(keys, 'able')], fleet_checks })).toEqual([]);
+});
+
+test.each([
+  { http: 'http://localhost.example.com/' },
+  { http: 'http://localhost/', proxy: 'http://nas:3128' },
+  { tcp: '${env:ADDRESS}' },
+  { dns: 'example.com', dns_server: '127.0.0.53' },
+  { icmp: '192.0.2.1' },
+])('a target with %j gets no warning', (keys) => {
+  expect(warningsOf({ targets: [target(keys)] })).toEqual([]);
+});
+
+test.each([
+  [{ icmp: '192.0.2.1' }, /on limited, because ping may not/],
+  [{ args: ['/usr/bin/sudo', 'id'] }, /on limited, because .* forbids sudo/],
+  [{ args: ['id'], user: 'nagios' }, /on limited, because .* as root/],
+  [{ http: 'http://169.254.169.254/' }, /on able, limited, because .*--allow link_local/],
+  [{ http: 'http://localhost:8500/' }, /on able, limited, because .*--allow agent_api/],
+])('the warning about the fleet check %j names the hosts that cannot run it', (keys, warning) => {
+  expect(warningsOf({ fleet_checks: [check(keys)] })).toEqual([expect.stringMatching(warning)]);
+});
+
+test('of two targets with the same agents, only the one that no agent can ping gets a warning', () => {
+  const targets = [
+    { ...target({ tcp: 'web:80' }, 'limited'), name: 'web' },
+    target({ icmp: 'nas' }, 'limited'),
+  ];
+  expect(warningsOf({ targets })).toEqual([
+    expect.stringMatching(/^targets nas: no agent will check, because ping/),
+  ]);
+});
