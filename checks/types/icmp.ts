@@ -2,13 +2,11 @@
  * Sends a ping every second until the first response, with the host's `ping` program: raw sockets need privileges that the
  * agent should not have.
  */
-import type { SpawnResult } from '../../proto/host.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
 import { hostLimits } from '../../proto/schema/host-limits.ts';
 import { textOf } from '../output-buffer.ts';
 import type { Sandbox } from '../script/sandbox.ts';
-import { type CheckType, cannotCheck, critical } from './check-type.ts';
-import { notPermitted, pingThroughLoader } from './ping-program.ts';
+import { type CheckType, cannotCheck, critical, type RunContext } from './check-type.ts';
 import { compareToThresholds, metric } from './thresholds.ts';
 
 /** The line of a response, with the round-trip time in milliseconds. */
@@ -18,31 +16,52 @@ const outputBytesMin = 1_024;
 /** Allows for several ICMP errors per packet, because iputils counts each error toward the limit of `-c`. */
 const countPerSecond = 10;
 
-export function icmpCheck(sandbox: Sandbox): CheckType<SpecOf<'icmp'>> {
+interface PingOutcome {
+  readonly output: string;
+  readonly timedOut: boolean;
+}
+
+/** Lets another service ping `host` until the output matches or the time is over. Resolves with null if that service is not available. */
+export type PingService = (
+  host: string,
+  stopAtOutput: RegExp,
+  context: Pick<RunContext, 'timeoutMs' | 'outputBytesMax' | 'signal'>,
+) => Promise<PingOutcome | null>;
+
+/**
+ * Whether the output of ping, or the error code of its start, says that this process may not ping. The start fails with
+ * EPERM if the file of ping has a capability that the service lacks.
+ */
+export function isPingForbidden(text: string): boolean {
+  return /^EPERM$|socket: (Operation not permitted|Permission denied)|are you root|Lacking privilege/.test(
+    text,
+  );
+}
+
+export function icmpCheck(sandbox: Sandbox, service?: PingService): CheckType<SpecOf<'icmp'>> {
   return {
     async run({ host, warningMs, criticalMs }, context) {
       // With `-w` or `-c 1`, iputils ends at the first ICMP error, even a redirect that is followed by the response. So the
       // agent stops ping. The count only ends a ping whose agent was killed.
       const count = countPerSecond * Math.ceil(context.timeoutMs / 1_000);
-      const ping = (command: readonly string[]) => {
-        const args = [...command, '-n', '-c', String(count), host];
-        return sandbox.run(
-          { args, cwd: '/', env: { LC_ALL: 'C' }, isSystemTool: true, stopAtOutput: response },
-          { ...context, outputBytesMax: Math.max(context.outputBytesMax, outputBytesMin) },
-        );
-      };
-      let run = await ping(['ping']);
-      if (run.ok && run.result.startError === 'EPERM') run = await ping(pingThroughLoader);
+      const args = ['ping', '-n', '-c', String(count), host];
+      const limits = { ...context, outputBytesMax: Math.max(context.outputBytesMax, outputBytesMin) };
+      const run = await sandbox.run(
+        { args, cwd: '/', env: { LC_ALL: 'C' }, isSystemTool: true, stopAtOutput: response },
+        limits,
+      );
       if (!run.ok) return cannotCheck(`icmp checks need the host's ping program: ${run.reason}`);
-      const pingOutput = textOf(run.result.output);
-      const roundTrip = response.exec(pingOutput)?.[1];
-      if (notPermitted.test(pingOutput))
-        return cannotCheck(`ICMP ${host}: ${hostLimits.ping_socket}\n${pingOutput}`);
+      const { startError, output, timedOut, durationMs } = run.result;
+      const own = { output: startError ?? textOf(output), timedOut };
+      const timeoutMs = Math.max(1, context.timeoutMs - durationMs);
+      const ping = isPingForbidden(own.output)
+        ? await service?.(host, response, { ...limits, timeoutMs })
+        : own;
+      if (!ping) return cannotCheck(`ICMP ${host}: ${hostLimits.ping_socket}\n${own.output}`);
+      const roundTrip = response.exec(ping.output)?.[1];
       if (roundTrip === undefined) {
-        if (hasTried(run.result, pingOutput)) return critical(`ICMP ${host}: no response\n${pingOutput}`);
-        return cannotCheck(
-          `ICMP ${host}: this host could not send a ping\n${run.result.startError ?? pingOutput}`,
-        );
+        if (hasTried(ping)) return critical(`ICMP ${host}: no response\n${ping.output}`);
+        return cannotCheck(`ICMP ${host}: this host could not send a ping\n${ping.output}`);
       }
       const thresholds = { warning: warningMs, critical: criticalMs };
       const rtt = { ...metric('rtt', Number(roundTrip), 'ms', thresholds), min: 0 };
@@ -63,6 +82,6 @@ const notSent = /send(?:msg|to): (?:Operation not permitted|Network (?:is )?unre
  * False if ping gave up before it sent anything, for example with "connect: Network is unreachable" on a host
  * without IPv6. In that case ping ends by itself, and prints no statistics.
  */
-function hasTried({ timedOut }: SpawnResult, output: string): boolean {
+function hasTried({ timedOut, output }: PingOutcome): boolean {
   return !notSent.test(output) && (timedOut || output.includes(' transmitted') || unknownName.test(output));
 }

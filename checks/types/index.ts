@@ -9,6 +9,7 @@ import type { Sandbox } from '../script/sandbox.ts';
 import type { AliasSource } from './alias.ts';
 import type { CheckType, CheckTypes } from './check-type.ts';
 import type { LeaderClock } from './clock.ts';
+import type { PingService } from './icmp.ts';
 import { refusedCheck } from './refused.ts';
 
 export interface CheckHost {
@@ -23,6 +24,8 @@ export interface CheckHost {
   readonly leaderClock: LeaderClock;
   /** Path of the Docker engine's Unix socket. */
   readonly dockerSocket: string;
+  /** Default: none. */
+  readonly pingService?: PingService;
   /** Returns network clients that only connect to the addresses that `filter` allows. */
   restrictedTo(filter: AddressFilter): Partial<CheckHost>;
 }
@@ -67,7 +70,7 @@ const entries: { readonly [Name in RunnableName]: Entry<SpecOf<Name>> } = {
   h2ping: entry('network', () => import('./h2ping.ts'), (m, host) => m.h2pingCheck(host.http2)),
   dns: entry('network', () => import('./dns.ts'), (m, host) => m.dnsCheck(host.resolver)),
   tls: entry('network', () => import('./tls.ts'), (m, host) => m.tlsCheck(host.dialer, host.clock)),
-  icmp: entry('process', () => import('./icmp.ts'), (m, host) => m.icmpCheck(host.sandbox)),
+  icmp: entry('process', () => import('./icmp.ts'), (m, host) => m.icmpCheck(host.sandbox, host.pingService)),
   snmp: entry('network', () => import('./snmp.ts'), (m, host) => m.snmpCheck(host.dialer, host.clock)),
   alias: entry('network', () => import('./alias.ts'), (m, host) => m.aliasCheck(host.aliases)),
   disk: entry('host', () => import('./disk.ts'), (m, host) => m.diskCheck(host)),

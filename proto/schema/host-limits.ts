@@ -9,7 +9,7 @@ export const hostLimits = {
   ping_program:
     'the program ping was missing when the agent started: install it, on Debian with `apt-get install iputils-ping`',
   ping_socket:
-    'ping may not open a socket: the sysctl net.ipv4.ping_group_range must include the group of the agent',
+    'ping may not open a socket: the sysctl net.ipv4.ping_group_range must include the group of the agent, or rollcall-ping.socket must be active',
   sudo: 'the service of the agent forbids sudo: see "Scripts with sudo" in docs/how-to/install.md',
   other_user: 'only an agent that runs as root can run a script as another user: remove `user`',
 } as const;

@@ -117,6 +117,8 @@ describeWithPeers('the Debian package', ['dpkg-deb'], () => {
     const expected = [
       ...started,
       ...manPages,
+      '/usr/lib/systemd/system/rollcall-ping.socket',
+      '/usr/lib/systemd/system/rollcall-ping@.service',
       '/usr/lib/systemd/system/rollcall-subscriber@.service',
       '/usr/lib/rollcall/sbom.cdx.json',
     ];

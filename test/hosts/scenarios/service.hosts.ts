@@ -21,6 +21,7 @@ checks:
   - {id: other-file, args: [touch, /srv/open-to-all/file], interval: 3s}
   - {id: sudo, args: [sudo, -n, id], interval: 3s}
   - {id: capabilities, args: [grep, ^Cap, /proc/self/status], interval: 1h}
+  - {id: lost-ping, icmp: 10.20.0.99, interval: 1h, timeout: 5s}
   - {id: ping, icmp: 10.20.0.1, interval: 3s}
   - {id: crash-loop, os_service: crash-loop, interval: 3s}
 `;
@@ -62,6 +63,8 @@ step('a unit in a crash loop is critical', async () => {
 
 step('an ICMP check works as installed, and scripts have no capability', async () => {
   await expect.poll(() => resultOf('ping')).toMatch(/^passing: /);
+  await expect.poll(() => resultOf('lost-ping')).toMatch(/^critical: .*no response/);
+  await expect.poll(() => host.run('ps -eo args')).not.toContain('10.20.0.99');
   await expect.poll(() => resultOf('capabilities')).toMatch(/^passing: (Cap\w+:\s+0+\s*){5}$/);
 });
 
@@ -77,6 +80,13 @@ step('a fleet check replaces a check of the package, and apply knows what the se
   await expect.poll(() => resultOf('host-memory')).toMatch(/^passing: ICMP/);
   await host.run('echo "fleet_checks: []" >/root/fleet.yaml; rollcall apply --prune /root/fleet.yaml');
   await expect.poll(() => resultOf('host-memory')).toMatch(/memory/i);
+});
+
+step('where sysctls are writable, as outside of containers, the agent pings by itself', async () => {
+  // These sysctls belong to the network namespace of the test host.
+  await host.run('mount --bind /proc/sys/net /proc/sys/net; mount -o remount,bind,rw /proc/sys/net');
+  await host.run('systemctl restart rollcall; systemctl stop rollcall-ping.socket');
+  await expect.poll(() => host.run('rollcall check run ping')).toContain('ping: passing');
 });
 
 step('a script can use sudo only with the drop-in of the guide', async () => {
