@@ -40,6 +40,7 @@ import {
   withProfileOptions,
 } from '../enrollment/host-profile.ts';
 import { Exit, exitFailed, exitUsage, type Io, stripControlChars } from '../terminal.ts';
+import { hostForFiles } from '../validate/as-service.ts';
 
 interface Options extends HostOptions, ProfileOptions {
   readonly tokenFile?: string;
@@ -100,7 +101,13 @@ export function command(io: Io): Command {
         .progress('Looking for a server', () => findCluster(token, waitMs))
         .catch(explainNoServer);
       const flags = { ...hostFlags, server: token.role === 'server', datacenter: cluster.datacenter };
-      const plan = await planEnrollment({ configDir, flags, profile, servers: cluster.servers });
+      const plan = await planEnrollment({
+        configDir,
+        host: await hostForFiles([configDir], io),
+        flags,
+        profile,
+        servers: cluster.servers,
+      });
       const files = await HostFiles.open(configDir, plan.config.dataDir);
       const clusterId = await files.clusterId();
       await requireSameCluster(files, token);
@@ -129,7 +136,12 @@ export function command(io: Io): Command {
 
 /** Applies `--meta` and `--allow` to a host that is already enrolled. No server takes part. */
 async function changeProfile(configDir: string, profile: ProfileChange, io: Io): Promise<void> {
-  const plan = await planEnrollment({ configDir, flags: {}, profile });
+  const plan = await planEnrollment({
+    configDir,
+    host: await hostForFiles([configDir], io),
+    flags: {},
+    profile,
+  });
   if (!plan.exists) throw missingToken();
   const files = await HostFiles.open(configDir, plan.config.dataDir);
   await files.locked(() => files.writeConfiguration(plan.textWith(null)));

@@ -32,6 +32,7 @@ import {
   withProfileOptions,
 } from '../enrollment/host-profile.ts';
 import { Exit, exitFailed, exitUsage, type Io } from '../terminal.ts';
+import { hostForFiles } from '../validate/as-service.ts';
 
 interface Options extends HostOptions, ProfileOptions, Pick<SharedOptions, 'format'> {
   readonly datacenter?: string;
@@ -56,6 +57,7 @@ export function command(io: Io): Command {
       const profile = profileOf({ meta, allow });
       const plan = await planEnrollment({
         configDir,
+        host: await hostForFiles([configDir], io),
         flags: { ...flags, server: true },
         profile,
         certificateTtl,
