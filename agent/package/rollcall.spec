@@ -25,6 +25,7 @@ Requires: libgcc_s.so.1()(64bit)
 Requires(post): /usr/sbin/useradd
 Requires(post): /usr/bin/getent
 Requires(post): coreutils
+Recommends: iputils
 
 %description
 Agents detect failed hosts by gossip and run checks. Servers write every
@@ -73,6 +74,8 @@ fi
 /usr/bin/rollcall
 /usr/lib/rollcall
 /usr/lib/systemd/system/rollcall.service
+/usr/lib/systemd/system/rollcall-ping.socket
+/usr/lib/systemd/system/rollcall-ping@.service
 /usr/lib/systemd/system/rollcall-subscriber@.service
 /usr/share/bash-completion/completions/rollcall
 /usr/share/fish/vendor_completions.d/rollcall.fish

@@ -82,5 +82,5 @@ export function refusalOf(
   const missing = needed.filter((right) => !allow.includes(right));
   if (missing.length === 0) return null;
   const what = missing.map((right) => uses[right]).join(' and ');
-  return `${subject} ${what}, which needs applied_checks.allow: [${missing.join(', ')}] on the host`;
+  return `${subject} ${what}, which needs applied_checks.allow: [${missing.join(', ')}] on the host (\`rollcall enroll --allow ${missing.join(',')}\` sets it)`;
 }

@@ -25,6 +25,7 @@ import {
 } from '../sources/source-tree.ts';
 import { validateSettings } from '../validate.ts';
 import { report } from './definitions.ts';
+import { type PlacedFleetDefinition, reportFleetCycle } from './dependencies.ts';
 import { expandDefinitions } from './expand.ts';
 import { findUnreadFiles } from './unread-files.ts';
 
@@ -146,6 +147,7 @@ function locate(notify: SourceNode | undefined, message: string): string {
 function definitionsIn(tree: SourceObject, problems: Problems): FleetFiles['definitions'] {
   const definitions: FleetFiles['definitions'] = {};
   const places = new Map<string, Place>();
+  const valid: PlacedFleetDefinition[] = [];
   for (const kind of fleetKinds) {
     const found = valueAt(tree, [kind]);
     if (found?.kind !== 'list') continue;
@@ -157,6 +159,7 @@ function definitionsIn(tree: SourceObject, problems: Problems): FleetFiles['defi
         report(parsed.ok ? 'warning' : 'error', item, path, problem, problems);
       }
       if (!parsed.ok) return value;
+      valid.push({ definition: parsed.definition, tree: item, path });
       const { name } = parsed.definition;
       const first = places.get(uniqueName(kind, name));
       if (first === undefined) places.set(uniqueName(kind, name), item.at);
@@ -164,5 +167,6 @@ function definitionsIn(tree: SourceObject, problems: Problems): FleetFiles['defi
       return value;
     });
   }
+  reportFleetCycle(valid, problems);
   return definitions;
 }
