@@ -3,21 +3,21 @@ import { readdir, readFile, stat } from 'node:fs/promises';
 import { dirname, isAbsolute, join, normalize } from 'node:path';
 import { messageOf } from '../../../proto/errors.ts';
 import { defaultFleetPolicy, refusalOf } from '../../../proto/schema/fleet-rights.ts';
-import { destinationRights, destinationsOf } from '../../../proto/schema/notify/applied.ts';
+import { destinationRights, type NotifyDestination } from '../../../proto/schema/notify/applied.ts';
+import type { NotifySettings } from '../../../proto/schema/notify/settings.ts';
 import type { Backup, SavedFile } from '../../../proto/store/backup-file.ts';
 import { isRecord } from '../../../proto/type-guards.ts';
 import { loadConfig } from '../../config/load.ts';
 import { formatProblem } from '../../config/problems.ts';
-import { referencedFiles } from '../../config/sources/env-and-file-refs.ts';
 import { readText } from '../../config/sources/files.ts';
 import { toPlain } from '../../config/sources/source-tree.ts';
 import { adminTokenNames, enrollmentFiles, recoveryTokenName } from '../../enrollment/files.ts';
 import { isInside } from '../enrollment/host-files.ts';
 import type { Io } from '../terminal.ts';
-import { hostForFiles, serviceWith } from '../validate/as-service.ts';
+import { asAgentUser, hostForFiles, serviceWith } from '../validate/as-service.ts';
 import { credentialsFolder } from '../validate/service-unit.ts';
 import { Accounts } from './accounts.ts';
-import { certificateKey, scriptName, usesOfNotify, usesOfWatches } from './requirements.ts';
+import { certificateKey, scriptName, type Use, usesOfNotify, usesOfWatches } from './requirements.ts';
 import { findSubscribers } from './subscribers.ts';
 
 const fileBytesMax = 16 * 1024 * 1024;
@@ -64,7 +64,7 @@ export interface CollectedFiles
  */
 export async function collectFiles(
   { configDir, dataDir }: { readonly configDir: string; readonly dataDir: string },
-  { settings, references, notify = settings.notify }: ServerConfiguration,
+  { settings, references, notify }: ServerConfiguration,
   io: Io,
 ): Promise<CollectedFiles> {
   const service = await serviceWith([configDir], io);
@@ -72,13 +72,11 @@ export async function collectFiles(
   // The subscribers of this host belong to the agent of the systemd service, and not to an agent that a user has started.
   const own = service === null ? { subscribers: [], files: [], uses: [] } : await findSubscribers(io);
   const uses = [
-    ...(await usesOfNotify(notify, env)),
+    ...(await usesOfNotify(notify === undefined ? settings.notify : null, env)),
     ...(await usesOfWatches(settings.watches, env)),
     ...own.uses,
   ];
-  const usedFiles: string[] = [];
-  for (const { name, isOnlyNamed } of uses)
-    if (!isOnlyNamed && !(await stat(name).catch(() => null))?.isDirectory()) usedFiles.push(name);
+  const usedFiles = await filesOf(uses);
   const serviceFiles = [...(service?.unit.files ?? []), ...own.files].filter(
     (path) => !packagedPath.test(path) && !path.startsWith('/run/'),
   );
@@ -103,13 +101,22 @@ export async function collectFiles(
     const [user, group] = [accounts.nameOf('passwd', facts.uid), accounts.nameOf('group', facts.gid)];
     files.set(path, { path, content, mode: facts.mode & 0o777, user, group });
   };
-  for (const path of found) {
+  const collect = async (path: string): Promise<void> => {
     const isOwn = ownTokens.includes(path) || isInside(path, enrollmentFiles(dataDir).directory);
     if (isOwn || isInside(path, credentialsFolder) || (packagedPath.test(path) && !isInside(path, configDir)))
-      continue;
+      return;
     if (isInside(path, dataDir))
       leftOut.push(`${path}: it is in the data directory; move it to ${configDir}`);
     else await add(path).catch((error: unknown) => leftOut.push(`${path}: ${messageOf(error)}`));
+  };
+  for (const path of found) await collect(path);
+  // The author of an applied block may have no rights on this host, and must not make root read a file such as /etc/shadow.
+  if (notify !== undefined) {
+    await asAgentUser(service, dataDir, async () => {
+      const applied = await usesOfNotify(notify, env);
+      uses.push(...applied);
+      for (const path of await filesOf(applied)) if (!found.has(path)) await collect(path);
+    });
   }
   return {
     files: [...files.values()],
@@ -125,22 +132,38 @@ export async function collectFiles(
   };
 }
 
-/**
- * Adds the files that the applied `notify` block (JSON, or '') names. Only regular files of receivers that this server allows are
- * added, because the author of the block may have no rights on this host.
- */
-export async function withAppliedFiles(
+/** Adds those receivers and the heartbeat of the applied `notify` block (JSON, or '' for none) that this server allows. */
+export function withAppliedFiles(
   configuration: ServerConfiguration,
   appliedNotify: string,
-): Promise<ServerConfiguration> {
+): ServerConfiguration {
+  if (appliedNotify === '') return configuration;
   const policy = { ...defaultFleetPolicy, ...Object(configuration.settings.applied_checks) };
-  const references = [...configuration.references];
-  for (const each of destinationsOf(JSON.parse(appliedNotify || '{}'))) {
-    if (refusalOf(policy, destinationRights(each)) !== null) continue;
-    for (const path of [...pathsIn(each), ...referencedFiles(JSON.stringify(each))])
-      if (!(await stat(path).catch(() => null))?.isDirectory()) references.push(path);
+  const isAllowed = (each: NotifyDestination) => refusalOf(policy, destinationRights(each)) === null;
+  const { receivers = [], heartbeat }: NotifySettings = JSON.parse(appliedNotify);
+  const notify = {
+    receivers: receivers.filter(isAllowed),
+    ...(heartbeat && isAllowed(heartbeat) && { heartbeat }),
+  };
+  return { ...configuration, notify };
+}
+
+/** Returns the files to save for these uses. Folders are not saved. */
+async function filesOf(uses: readonly Use[]): Promise<string[]> {
+  const paths = new Set<string>();
+  for (const { kind, name, isOnlyNamed } of uses) {
+    if (isOnlyNamed || (kind !== 'file' && kind !== 'program') || !isAbsolute(name)) continue;
+    const path = normalize(name);
+    // A path that cannot be examined is returned too, so that reading it reports the reason.
+    if (
+      await stat(path).then(
+        (facts) => facts.isFile(),
+        ({ code }) => code !== 'ENOENT',
+      )
+    )
+      paths.add(path);
   }
-  return { ...configuration, references };
+  return [...paths];
 }
 
 /** Returns the paths in the settings: certificates and keys, and the programs of receivers, checks and watches. */

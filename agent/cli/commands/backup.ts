@@ -92,7 +92,7 @@ async function run(file: string, options: Options, io: Io): Promise<void> {
   const keys = await readKeys(host);
   if (fingerprintOf(keys.ca) !== saved.state.caFingerprint)
     throw new Exit(exitFailed, `${host.paths.ca} is not the CA of the running cluster: use another server`);
-  const applied = await withAppliedFiles(configuration, saved.state.appliedNotify);
+  const applied = withAppliedFiles(configuration, saved.state.appliedNotify);
   const { leftOut, ...collected } = await collectFiles(host, applied, io);
   const archive = await packBackup({
     version: programVersion,

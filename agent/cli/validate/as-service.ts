@@ -1,6 +1,6 @@
 /** Lets `rollcall validate` and `rollcall doctor` see the files as the systemd service would. */
 import { execFileSync, spawnSync } from 'node:child_process';
-import { realpath } from 'node:fs/promises';
+import { realpath, stat } from 'node:fs/promises';
 import { userInfo } from 'node:os';
 import { resolve } from 'node:path';
 import { Command } from 'commander';
@@ -60,9 +60,18 @@ function realPaths(paths: readonly string[]): Promise<string[]> {
  * Permanently switches this process to the user and groups of the service. Returns false if this process is neither
  * root nor that user. Throws `Exit` if the user or one of the groups does not exist.
  */
-export function becomeServiceUser({ user, group, supplementaryGroups }: ServiceUnit): boolean {
+export function becomeServiceUser(unit: ServiceUnit): boolean {
+  const { user } = unit;
   if (process.geteuid?.() !== 0) return [userInfo().username, String(process.geteuid?.())].includes(user);
   if (user === 'root') return true;
+  switchToServiceUser(unit, 'set');
+  return true;
+}
+
+/** Selects `setuid` and `setgid`, which are permanent, or `seteuid` and `setegid`, which root can undo. */
+type Setter = 'set' | 'sete';
+
+function switchToServiceUser({ user, group, supplementaryGroups }: ServiceUnit, set: Setter): void {
   const idOrName = (text: string) => (/^\d+$/.test(text) ? Number(text) : text);
   const ids = (flag: string) =>
     execFileSync('id', [flag, user], { encoding: 'utf8', stdio: 'pipe' }).trim().split(' ');
@@ -70,9 +79,8 @@ export function becomeServiceUser({ user, group, supplementaryGroups }: ServiceU
     const gid = group || ids('-g')[0]!;
     // Leave out the user's primary group, which `id -G` lists first, because the unit's `Group=` replaces it.
     process.setgroups!([gid, ...ids('-G').slice(1), ...supplementaryGroups].map(idOrName));
-    process.setgid!(idOrName(gid));
-    process.setuid!(idOrName(user));
-    return true;
+    process[`${set}gid`]!(idOrName(gid));
+    process[`${set}uid`]!(idOrName(user));
   } catch (error) {
     throw new Exit(
       exitFailed,
@@ -81,14 +89,39 @@ export function becomeServiceUser({ user, group, supplementaryGroups }: ServiceU
   }
 }
 
-/** Permanently switches this process, which must be root, to the user and groups of a file's owner. */
-export function becomeOwner({ uid, gid }: { readonly uid: number; readonly gid: number }): void {
+/** Switches this process, which must be root, to the user and groups of a file's owner, by default permanently. */
+export function becomeOwner(
+  { uid, gid }: { readonly uid: number; readonly gid: number },
+  set: Setter = 'set',
+): void {
   // Fall back to the group `gid` if the user has no entry in /etc/passwd, as is common in a container.
   const groups = spawnSync('id', ['-G', `${uid}`], { encoding: 'utf8' }).stdout?.match(/\d+/g) ?? [];
   const all = groups.length > 0 ? groups.map(Number) : [gid];
   process.setgroups!(all);
-  process.setgid!(all[0]!);
-  process.setuid!(uid);
+  process[`${set}gid`]!(all[0]!);
+  process[`${set}uid`]!(uid);
+}
+
+/**
+ * If this process is root, runs `work` as the user of the service or, without a service, as the owner of the data directory. The whole
+ * process has that user until `work` ends.
+ */
+export async function asAgentUser<T>(
+  service: Service | null,
+  dataDir: string,
+  work: () => Promise<T>,
+): Promise<T> {
+  if (process.geteuid?.() !== 0) return work();
+  const [gid, groups] = [process.getegid!(), process.getgroups!()];
+  try {
+    if (service === null) becomeOwner(await stat(dataDir), 'sete');
+    else switchToServiceUser(service.unit, 'sete');
+    return await work();
+  } finally {
+    process.seteuid!(0);
+    process.setegid!(gid);
+    process.setgroups!(groups);
+  }
 }
 
 /**

@@ -80,11 +80,6 @@ export async function resolveRefs(
   }
 }
 
-/** Returns the paths of the `${file:…}` references in a text. */
-export function referencedFiles(text: string): string[] {
-  return [...text.matchAll(marks)].flatMap(([, where, name]) => (where === 'file' ? [name!] : []));
-}
-
 type Found = { readonly value: string } | { readonly wrong: string };
 
 function fromEnvironment(name: string, env: ReferenceOptions['env']): Found {

@@ -5,7 +5,6 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { withAppliedFiles } from '../../../../agent/cli/backup/collect-files.ts';
 import { AgentHarness } from '../../agent-harness.ts';
 import { rollcall } from '../harness.ts';
 
@@ -89,21 +88,6 @@ test('a receiver reads and connects only as far as the server allows', async () 
   expect(await apply(rules('more', 'http://169.254.169.254/'), '--dry-run')).toContain('allow: [link_local]');
   await apply(rules('more', harness.url.replace('127.0.0.1', 'localhost')));
   expect(await run('notify', 'test', 'more')).toMatch(/did not accept .*allow: \[agent_api\]/);
-});
-
-test('a backup takes the files of applied receivers only if the server allows them, and no folders', async () => {
-  const file = join(harness.folder, 'url');
-  const receivers = [file, harness.folder].map((path) => ({
-    name: 'a',
-    type: 'slack',
-    url: `\${file:${path}}`,
-  }));
-  const filesWith = async (allow: string[]) => {
-    const configuration = { settings: { applied_checks: { allow } }, errors: [], references: [] };
-    return (await withAppliedFiles(configuration, JSON.stringify({ receivers }))).references;
-  };
-  expect(await filesWith(['file'])).toEqual([file]);
-  expect(await filesWith([])).toEqual([]);
 });
 
 test('`notify: files` goes back to the files', async () => {

@@ -1,0 +1,37 @@
+import { chmodSync, chownSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { collectFiles, withAppliedFiles } from '../../../../agent/cli/backup/collect-files.ts';
+import { Terminal } from '../harness.ts';
+
+test('a backup takes a file of an applied receiver only if the server allows it and the agent can read it', async () => {
+  const home = mkdtempSync(join(tmpdir(), 'rollcall-applied-'));
+  onTestFinished(() => rmSync(home, { recursive: true }));
+  const host = { configDir: `${home}/etc`, dataDir: `${home}/data` };
+  chmodSync(home, 0o755);
+  mkdirSync(host.dataDir);
+  if (process.getuid!() === 0) chownSync(host.dataDir, 65_534, 65_534);
+  for (const [name, mode] of Object.entries({ url: 0o644, beat: 0o644, unrelated: 0o644, shadow: 0 })) {
+    writeFileSync(join(home, name), name);
+    chmodSync(join(home, name), mode);
+  }
+  const urlIn = (name: string) => ({ url: `\${file:${join(home, name)}}` });
+  const receivers = ['url', 'shadow', '.'].map((name) => ({ name, type: 'slack', ...urlIn(name) }));
+  const applied = JSON.stringify({ receivers, heartbeat: urlIn('beat') });
+  const collectWith = (allow: string[]) => {
+    const configuration = { settings: { applied_checks: { allow } }, errors: [], references: [] };
+    return collectFiles(host, withAppliedFiles(configuration, applied), new Terminal());
+  };
+
+  const { files, leftOut, requirements } = await collectWith(['file']);
+  expect(files.flatMap(({ content }) => content?.toString() ?? [])).toEqual(['url', 'beat']);
+  expect(leftOut).toEqual([expect.stringContaining('shadow: EACCES')]);
+  expect(requirements).toContainEqual({
+    kind: 'file',
+    name: `${home}/shadow`,
+    usedBy: 'the receiver shadow',
+  });
+  expect(process.geteuid!()).toBe(process.getuid!());
+  expect(await collectWith([])).toMatchObject({ files: [], requirements: [] });
+});
