@@ -6,8 +6,8 @@ import { notOfKind } from '../listed-nodes.ts';
 import { relativeTime } from '../output/age.ts';
 import { printTable } from '../output/table.ts';
 import { type Io, isTerminal } from '../terminal.ts';
-import { runCommand } from './cron-jobs-run.ts';
 import { type WatchOptions, watch, withWatch } from '../watch.ts';
+import { runCommand } from './cron-jobs-run.ts';
 
 export function command(io: Io): Command {
   return withWatch(withAgent(new Command()))

@@ -80,7 +80,13 @@ async function remove(request: ApiRequest, { rpc }: RouteContext): Promise<ApiRe
   if (names.length === 0) throw new ExpectedError('BAD_REQUEST', 'Missing name');
   const params = { kind, names, dryRun: request.flag('dry-run'), by: request.get('by') };
   const { changes, warnings, offset } = await rpc.call('fleet.remove', params, { timeoutMs });
-  return json({ Changes: changes.map(changeJson), Unchanged: 0, Warnings: warnings, Offset: offset });
+  return json({
+    Changes: changes.map(changeJson),
+    Unchanged: 0,
+    Warnings: warnings,
+    Rerouted: { Count: 0, Problems: [] },
+    Offset: offset,
+  });
 }
 
 function changeJson({ kind, name, before, after, hosts }: FleetChange): ApiApplyResult['Changes'][number] {
