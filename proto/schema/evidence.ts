@@ -24,7 +24,8 @@ export function boundedJson(lengthMax: number) {
 
 export const evidence = boundedJson(64 * 1024);
 
-function isJson(value: unknown, levelsLeft: number): boolean {
+/** Whether the value is JSON with at most this many levels of lists and maps. */
+export function isJson(value: unknown, levelsLeft: number): boolean {
   if (value === null || typeof value === 'string' || typeof value === 'boolean') return true;
   if (typeof value === 'number') return Number.isFinite(value);
   const isContainer = Array.isArray(value) || (isRecord(value) && !(value instanceof Uint8Array));

@@ -12,7 +12,7 @@ import { spellingAdvice } from '../../proto/text/suggest.ts';
 import type { State } from '../fsm/state.ts';
 import { instanceSubjects } from '../notify/instance-subjects.ts';
 import { recipientsOf, serviceRecipientsOf } from '../notify/routing.ts';
-import { findingTexts } from '../notify/rules.ts';
+import { allRules, findingTexts } from '../notify/rules.ts';
 import type { Plan } from './plan.ts';
 
 const listedMax = 100;
@@ -83,26 +83,30 @@ export function serverWarningsOf(
 ): string[] {
   const serversByText = new Map<string, string[]>();
   for (const [name, findings] of servers) {
+    if (findings?.refused[0]?.[0] === allRules)
+      throw new ExpectedError('BAD_REQUEST', `notify: on ${name}, ${findingTexts(findings)[0]}`);
     for (const text of textsOf(block, findings))
       serversByText.set(text, [...(serversByText.get(text) ?? []), name]);
   }
   const warnings = [...serversByText].map(([text, names]) => `on ${joinNames(names.sort())}, ${text}`);
-  if (block === null) return warnings;
-  const { receivers = [] } = block;
   const answers = servers.flatMap(([, findings]) => findings ?? []);
+  if (block === null) {
+    if (current?.receivers.length && !answers.some(({ hasOwnReceivers }) => hasOwnReceivers))
+      throw nobodyNotified(
+        'no server has receivers in its files',
+        'add them there and run `rollcall reload` first',
+      );
+    return warnings;
+  }
+  const { receivers = [] } = block;
   const isUsable = (name: string) => answers.some(({ refused }) => !refused.some(([each]) => each === name));
   if (!receivers.map(destinationName).some(isUsable)) {
     const reason =
       receivers.length === 0
         ? 'the applied rules have no receivers, and the servers then ignore the receivers in their files'
         : 'no server can use any of the receivers';
-    if (current?.receivers.length && block.receivers?.length !== 0) {
-      const advice = answers[0]?.refused[0]?.[1] ?? 'apply the receivers too';
-      throw new ExpectedError(
-        'BAD_REQUEST',
-        `notify: nobody would be notified any more, because ${reason}: ${advice}`,
-      );
-    }
+    if (current?.receivers.length && block.receivers?.length !== 0)
+      throw nobodyNotified(reason, answers[0]?.refused[0]?.[1] ?? 'apply the receivers too');
     warnings.push(`nobody is notified, because ${reason}`);
   }
   if (block.routes?.length === 0)
@@ -110,6 +114,13 @@ export function serverWarningsOf(
   if (current?.heartbeat && block.heartbeat === undefined)
     warnings.push('the heartbeat stops, because the applied rules have no notify.heartbeat');
   return warnings;
+}
+
+function nobodyNotified(reason: string, advice: string): ExpectedError {
+  return new ExpectedError(
+    'BAD_REQUEST',
+    `notify: nobody would be notified any more, because ${reason}: ${advice}`,
+  );
 }
 
 function textsOf(block: NotifySettings | null, findings: NotifyFindings | null): string[] {

@@ -107,11 +107,19 @@ function merged(stored: NotifySettings, given: NotifySettings): NotifySettings {
   return { ...stored, ...given, ...(receivers && { receivers: [...receivers, ...others] }) };
 }
 
-/** Returns the definitions in a block by their names, such as `receiver ops` and `notify routes`. */
-export function partsOf({ receivers = [], ...others }: NotifySettings) {
+/**
+ * Returns the definitions in a block by their names, such as `receiver ops` and `notify routes`. An empty list of receivers is a
+ * definition too, because it overrides the receivers in the servers' files.
+ */
+export function partsOf(block: NotifySettings) {
+  const { receivers = [], ...others } = block;
   const parts = [
     ...receivers.map((value) => ({ kind: 'receivers' as const, name: value.name, value })),
-    ...Object.entries(others).map(([name, value]) => ({ kind: 'notify' as const, name, value })),
+    ...Object.entries(receivers.length === 0 ? block : others).map(([name, value]) => ({
+      kind: 'notify' as const,
+      name,
+      value,
+    })),
   ];
   return new Map(parts.map((part) => [`${fleetKindNames[part.kind]} ${part.name}`, part]));
 }

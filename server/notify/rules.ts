@@ -63,6 +63,8 @@ const savedCopy = z.object({
 /** Interval at which a server checks that it can still use the applied receivers. */
 const examineMs = 5_000;
 const admitMsMax = 2_000;
+/** The name in `NotifyFindings.refused` if a server cannot read the block, and therefore uses its files. */
+export const allRules = 'the applied rules';
 
 export class NotifyRules implements NotifyPorts {
   readonly #ports: RulesPorts;
@@ -178,8 +180,8 @@ export class NotifyRules implements NotifyPorts {
     const hasOwnReceivers = (this.configInFiles()?.receivers.length ?? 0) > 0;
     if (block === null) {
       const reason =
-        'the server cannot read them and uses its files: upgrade all servers to the same version';
-      return { files: [], hasOwnReceivers, refused: [['the applied rules', reason]] };
+        'the server does not know one of their keys or time zones: use the same versions of rollcall and Node.js on all servers';
+      return { files: [], hasOwnReceivers, refused: [[allRules, reason]] };
     }
     const refused: Array<[string, string]> = [];
     for (const each of destinationsOf(block)) {

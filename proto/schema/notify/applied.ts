@@ -5,6 +5,7 @@
 
 import type { Path } from '../../text/key-path.ts';
 import { isRecord } from '../../type-guards.ts';
+import { isJson } from '../evidence.ts';
 import { type FleetRight, referencesIn } from '../fleet-rights.ts';
 import { type NotifySettings, notifySchema, type ReceiverConfig } from './settings.ts';
 
@@ -12,7 +13,7 @@ import { type NotifySettings, notifySchema, type ReceiverConfig } from './settin
 export const useFiles = 'files';
 /** Replaces a secret in `rollcall export`. In a file for `rollcall apply`, it keeps the stored secret. */
 export const hiddenValue = '(hidden)';
-export const appliedNotifyMax = { length: 512 * 1024, receivers: 500, routes: 500 } as const;
+export const appliedNotifyMax = { length: 512 * 1024, receivers: 500, routes: 500, depth: 24 } as const;
 
 /** A receiver or the heartbeat. Only these have secrets and references. */
 export type NotifyDestination = ReceiverConfig | { readonly url: string };
@@ -23,6 +24,8 @@ const sharedKeys = ['name', 'type', 'timeout', 'interval'];
 /** Returns the first error in the keys and values of an applied block, or null. The message quotes no secret. */
 export function findAppliedError(block: unknown): { path: Path; message: string } | null {
   if (!isRecord(block)) return { path: [], message: `must be a map, or the word ${useFiles}` };
+  if (!isJson(block, appliedNotifyMax.depth))
+    return { path: [], message: `must be JSON of at most ${appliedNotifyMax.depth} levels` };
   for (const key of ['receivers', 'routes'] as const) {
     if (Array.isArray(block[key]) && block[key].length > appliedNotifyMax[key])
       return { path: [key], message: `must have at most ${appliedNotifyMax[key]} items` };

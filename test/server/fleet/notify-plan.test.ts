@@ -3,6 +3,7 @@ import { notifyConfigOf } from '../../../proto/schema/notify/settings.ts';
 import { serverWarningsOf } from '../../../server/fleet/notify-effects.ts';
 import { planNotify } from '../../../server/fleet/notify-plan.ts';
 import { exportedNotify } from '../../../server/fleet/notify-secrets.ts';
+import { allRules } from '../../../server/notify/rules.ts';
 
 const url = 'https://example.com/SECRET';
 const chat = { name: 'chat', type: 'slack', url } as const;
@@ -65,6 +66,10 @@ test('only prune removes what the files lack', () => {
 
 test.each([
   [{}, 'notify: is empty'],
+  [
+    { receivers: [{ ...chat, type: 'webhook', body: { a: JSON.parse('['.repeat(30) + ']'.repeat(30)) } }] },
+    'at most 24 levels',
+  ],
   [null, 'notify: must be a map'],
   [{ receivers: [null] }, 'notify.receivers[0]: '],
   [{ receivers: [chat, chat] }, 'is the name of another receiver'],
@@ -84,4 +89,22 @@ test('rules that would end all notifications are refused, unless they say so', (
   for (const block of [{ heartbeat: { url } }, { receivers: [chat] }])
     expect(() => serverWarningsOf(block, current, servers)).toThrow('nobody would be notified any more');
   expect(serverWarningsOf({ receivers: [] }, current, servers).at(-1)).toContain('nobody is notified');
+});
+
+test('an empty list of receivers can be applied and removed again', () => {
+  const none = { receivers: [] };
+  expect(plan(none, true).block).toEqual(none);
+  expect(plan(none, true, '').changes).toMatchObject([{ name: 'receivers', after: '[]' }]);
+  expect(plan('files', false, JSON.stringify(none)).changes).toMatchObject([
+    { name: 'receivers', after: null },
+  ]);
+});
+
+test('apply refuses files without receivers, and rules that one server cannot read', () => {
+  const block = { receivers: [chat] };
+  const findings = { refused: [], files: [], hasOwnReceivers: false };
+  const s1 = ['s1', findings] as const;
+  const s2 = ['s2', { ...findings, refused: [[allRules, 'too old']] }] as const;
+  expect(() => serverWarningsOf(null, notifyConfigOf(block), [s1])).toThrow('no server has receivers');
+  expect(() => serverWarningsOf(block, null, [s1, s2])).toThrow('on s2, the applied rules cannot be used');
 });
