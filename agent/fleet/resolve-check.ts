@@ -3,6 +3,7 @@
  * configuration file.
  */
 
+import { readFile, stat } from 'node:fs/promises';
 import { parseResolvedCheck } from '../../proto/schema/definitions/fleet.ts';
 import type { CheckSpec } from '../../proto/schema/definitions.ts';
 import { type FleetPolicy, referencesIn, refusalOf, rightsNeeded } from '../../proto/schema/fleet-rights.ts';
@@ -44,8 +45,15 @@ export async function resolveOnThisHost(
 ): Promise<{ value: unknown; secrets: readonly string[] } | { reason: string }> {
   const problems = new Problems();
   const tree = fromPlain(given, { file: '', line: 0, column: 0 }) as SourceObject;
-  const filled = await resolveRefs(tree, () => true, { env: process.env, complete: true }, problems);
+  const options = { env: process.env, read: readRegularFile, complete: true };
+  const filled = await resolveRefs(tree, () => true, options, problems);
   const [problem] = problems.sorted([]);
   if (problem !== undefined) return { reason: problem.message };
   return { value: toPlain(filled), secrets: collectSecrets(filled) };
+}
+
+/** Reading a device such as /dev/zero would fill the memory, and reading a pipe would block a thread for ever. */
+async function readRegularFile(path: string): Promise<string> {
+  if (!(await stat(path)).isFile()) throw new Error('it is not a regular file');
+  return readFile(path, 'utf8');
 }

@@ -64,6 +64,7 @@ export interface Destination {
   readonly headers?: Readonly<Record<string, string>> | undefined;
   readonly env?: Readonly<Record<string, string>> | undefined;
   readonly args?: readonly string[];
+  readonly body?: unknown;
   readonly username?: string | undefined;
   readonly password?: string | undefined;
 }
@@ -99,7 +100,7 @@ export function credentialsInArgs(args: readonly string[]): string[] {
 }
 
 /**
- * Returns the header values and URL parts of a notification receiver or of the heartbeat that might be tokens. They
+ * Returns the header values and the parts of the URL and body of a notification receiver or of the heartbeat that might be tokens. They
  * might also be ordinary words, so the short ones are hidden only in the responses of that receiver, not in all texts.
  */
 export function possibleSecretsOf({
@@ -108,13 +109,23 @@ export function possibleSecretsOf({
   args = [],
   env = {},
   headers = {},
+  body = '',
 }: Destination): string[] {
   const allUrls = [url, ...urls, ...args, ...Object.values(env)].filter(
     (text) => /^https?:/i.test(text) && URL.canParse(text),
   );
   const values = Object.entries(headers).flatMap(([name, value]) => (publicHeader.test(name) ? [] : [value]));
-  return [...allUrls.flatMap((text) => partsOf(new URL(text))), ...values].filter(
+  return [...allUrls.flatMap((text) => partsOf(new URL(text))), ...values, ...credentialsInBody(body)].filter(
     (value) => !flag.test(value),
+  );
+}
+
+/** Finds `"token": "VALUE"` and `token=VALUE` in the body of a webhook. A value with a placeholder is not a secret. */
+function credentialsInBody(body: unknown): string[] {
+  const text = typeof body === 'string' ? body : JSON.stringify(body);
+  const pairs = [...text.matchAll(/"([\w-]+)"\s*:\s*"([^"]*)"|(?:^|&)([\w-]+)=([^&]*)/g)];
+  return credentialsIn(pairs.map((pair) => [pair[1] ?? pair[3]!, pair[2] ?? pair[4]])).filter(
+    (value) => !value.includes('${'),
   );
 }
 

@@ -114,7 +114,11 @@ export async function withAppliedFiles(
   const references = [...configuration.references];
   for (const each of destinationsOf(JSON.parse(appliedNotify || '{}'))) {
     if (refusalOf(policy, destinationRights(each)) !== null) continue;
-    for (const path of [...pathsIn(each), ...referencedFiles(JSON.stringify(each))])
+    // The keys inside of `body`, `headers` and `labels` need no right, so a key such as `ca_file` there must not count.
+    const named = Object.entries(each).flatMap(([key, value]) =>
+      key === 'body' || isRecord(value) ? [] : pathsIn(value, key),
+    );
+    for (const path of [...named, ...referencedFiles(JSON.stringify(each))])
       if (!(await stat(path).catch(() => null))?.isDirectory()) references.push(path);
   }
   return { ...configuration, references };

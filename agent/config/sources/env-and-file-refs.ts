@@ -88,7 +88,8 @@ type Found = { readonly value: string } | { readonly wrong: string };
 
 function fromEnvironment(name: string, env: ReferenceOptions['env']): Found {
   const value = env[name];
-  return value === undefined
+  // A name such as `toString` finds an inherited function.
+  return typeof value !== 'string'
     ? {
         wrong:
           "is not set in the agent's environment: for the systemd service, set it in /etc/default/rollcall and restart",

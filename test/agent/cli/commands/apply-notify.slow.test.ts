@@ -6,6 +6,7 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { withAppliedFiles } from '../../../../agent/cli/backup/collect-files.ts';
+import { resolveOnThisHost } from '../../../../agent/fleet/resolve-check.ts';
 import { AgentHarness } from '../../agent-harness.ts';
 import { rollcall } from '../harness.ts';
 
@@ -13,6 +14,7 @@ const harness = new AgentHarness(afterAll);
 const paths: string[] = [];
 const site = createServer((request, response) => {
   paths.push(request.url!);
+  if (request.url === '/echo') return void request.pipe(response.writeHead(400));
   response.writeHead(request.url!.includes('wrong') ? 404 : 200).end(`this is ${request.url}`);
 });
 let siteUrl = '';
@@ -91,13 +93,37 @@ test('a receiver reads and connects only as far as the server allows', async () 
   expect(await run('notify', 'test', 'more')).toMatch(/did not accept .*allow: \[agent_api\]/);
 });
 
+test.each(['{token: SECRET-3}', '"a=b&token=SECRET-4", headers: {Content-Type: text/plain}'])(
+  'an answer that repeats the body %s shows no secret',
+  async (body) => {
+    await apply(`notify: {receivers: [{name: more, type: webhook, url: "${siteUrl}/echo", body: ${body}}]}`);
+    expect(await run('notify', 'test', 'more')).toMatch(/400.*token.*\(hidden\)/);
+  },
+);
+
+test.each([
+  ['env:toString', 'is not set'],
+  ['file:/dev/null', 'not a regular file'],
+])('the reference %s has no value', async (reference, reason) => {
+  expect(await resolveOnThisHost({ token: `\${${reference}}` })).toEqual({
+    reason: expect.stringContaining(reason),
+  });
+});
+
 test('a backup takes the files of applied receivers only if the server allows them, and no folders', async () => {
   const file = join(harness.folder, 'url');
-  const receivers = [file, harness.folder].map((path) => ({
+  const receivers: object[] = [file, harness.folder].map((path) => ({
     name: 'a',
     type: 'slack',
     url: `\${file:${path}}`,
   }));
+  receivers.push({
+    name: 'b',
+    type: 'webhook',
+    url: siteUrl,
+    headers: { ca_file: file },
+    body: { args: [file] },
+  });
   const filesWith = async (allow: string[]) => {
     const configuration = { settings: { applied_checks: { allow } }, errors: [], references: [] };
     return (await withAppliedFiles(configuration, JSON.stringify({ receivers }))).references;
