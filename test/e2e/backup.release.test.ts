@@ -1,6 +1,9 @@
 /** Variants of the restore in `backup.test.ts` that need many starts of servers. */
 
+import { once } from 'node:events';
 import { chmodSync, mkdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
 import { ManagedProcess } from '../../examples/demo/process.ts';
 import { program } from './agents.ts';
@@ -138,4 +141,47 @@ test('an interrupted restore keeps the server from starting until the restore is
   await restoreOn(s9, file);
   await positionOf(s9);
   expect((await call(s9, s9, '/v1/kv/saved?raw')).text).toBe('yes');
+});
+
+test('a restored server notifies the applied receivers, and no client or log has their secrets', async () => {
+  const paths: string[] = [];
+  const site = createServer((request, response) => response.end(String(paths.push(request.url!))));
+  await once(site.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => void site.close());
+  const url = `http://127.0.0.1:${(site.address() as AddressInfo).port}/SECRET`;
+  const { hosts, s1, addClient, file } = await startCluster();
+  const [urlFile, rules] = [`${s1.home}/url`, `${s1.home}/rules.json`];
+  writeFileSync(urlFile, `${url}-file`);
+  writeFileSync(`${s1.home}/etc/allow.yaml`, 'applied_checks: {allow: [file]}');
+  await s1.agent!.stop();
+  s1.start();
+  await expect.poll(() => s1.runInProcess('checks', 's1')).toContain('passing');
+  const web = await addClient('web-1');
+  const receivers = [
+    { name: 'plain', type: 'webhook', url },
+    { name: 'from-file', type: 'webhook', url: `\${file:${urlFile}}` },
+  ];
+  writeFileSync(rules, JSON.stringify({ notify: { receivers, heartbeat: { url: `${url}-ping` } } }));
+  expect(await s1.run('apply', rules)).toMatch(/^0 /);
+  expect(await s1.run('backup', file)).toMatch(/^0 /);
+  await s1.agent!.kill();
+  rmSync(urlFile);
+  const s9 = await hosts.add('s9');
+  paths.length = 0;
+  const output = await restoreOn(s9, file, '--allow-outside-writes');
+  await expectWorking(web, s9);
+  const denied = [await web.run('export'), await web.run('notify', 'test', 'plain')];
+  for (const text of denied) expect(text).toMatch(/^1 /);
+  await web.agent!.kill();
+  await expect.poll(() => [...new Set(paths)].sort()).toEqual(['/SECRET', '/SECRET-file', '/SECRET-ping']);
+  const shown = [
+    output,
+    ...denied,
+    await s9.run('events'),
+    await s9.run('export'),
+    s1.log(),
+    s9.log(),
+    web.log(),
+  ];
+  expect(shown.join()).not.toContain('SECRET');
 });

@@ -210,7 +210,18 @@ function apply(w: World): Request {
     { kind: 'targets', source: target },
     { kind: 'cron_jobs', source: { name: 'backup', every: '1m', grace: '1m', labels: labels(w) } },
   ].filter(() => w.random.chance(0.7));
-  return request('fleet.put', { definitions, prune: w.random.chance(0.2), dryRun: false, by: 'ada' });
+  const notify = {
+    receivers: [{ name: 'ops', type: 'webhook', url: 'https://example.com/hook', body: { a: 'b' } }],
+    routes: [{ receiver: 'ops', match: { node: 'router', labels: labels(w) }, hours: '09:00-17:00' }],
+    heartbeat: { url: 'https://example.com/ping' },
+  };
+  return request('fleet.put', {
+    definitions,
+    ...(w.random.chance(0.3) && { notify }),
+    prune: w.random.chance(0.2),
+    dryRun: false,
+    by: 'ada',
+  });
 }
 
 function targetReport(w: World): Request {

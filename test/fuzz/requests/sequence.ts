@@ -305,12 +305,18 @@ function textOf(state: Readonly<State>): string {
 }
 
 /** The generators have applied definitions and the records of a snapshot as objects, so that their fields are mutated too. */
-function withEncodedParts(body: { definitions?: unknown; step?: unknown; records?: unknown }): object {
+function withEncodedParts(body: {
+  definitions?: unknown;
+  notify?: unknown;
+  step?: unknown;
+  records?: unknown;
+}): object {
   if (body.step === 'piece')
     return { ...body, records: hasDepthAtMost(body, 100) ? encode(body.records) : null };
   if (!Array.isArray(body.definitions)) return body;
   return {
     ...body,
+    ...(body.notify !== undefined && { notify: JSON.stringify(body.notify) }),
     definitions: body.definitions.map((each) => ({ ...each, source: JSON.stringify(each?.source) })),
   };
 }
