@@ -5,6 +5,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { resolveOnThisHost } from '../../../../agent/fleet/resolve-check.ts';
 import { AgentHarness } from '../../agent-harness.ts';
 import { rollcall } from '../harness.ts';
 
@@ -12,6 +13,7 @@ const harness = new AgentHarness(afterAll);
 const paths: string[] = [];
 const site = createServer((request, response) => {
   paths.push(request.url!);
+  if (request.url === '/echo') return void request.pipe(response.writeHead(400));
   response.writeHead(request.url!.includes('wrong') ? 404 : 200).end(`this is ${request.url}`);
 });
 let siteUrl = '';
@@ -88,6 +90,23 @@ test('a receiver reads and connects only as far as the server allows', async () 
   expect(await apply(rules('more', 'http://169.254.169.254/'), '--dry-run')).toContain('allow: [link_local]');
   await apply(rules('more', harness.url.replace('127.0.0.1', 'localhost')));
   expect(await run('notify', 'test', 'more')).toMatch(/did not accept .*allow: \[agent_api\]/);
+});
+
+test.each(['{token: SECRET-3}', '"a=b&token=SECRET-4", headers: {Content-Type: text/plain}'])(
+  'an answer that repeats the body %s shows no secret',
+  async (body) => {
+    await apply(`notify: {receivers: [{name: more, type: webhook, url: "${siteUrl}/echo", body: ${body}}]}`);
+    expect(await run('notify', 'test', 'more')).toMatch(/400.*token.*\(hidden\)/);
+  },
+);
+
+test.each([
+  ['env:toString', 'is not set'],
+  ['file:/dev/null', 'not a regular file'],
+])('the reference %s has no value', async (reference, reason) => {
+  expect(await resolveOnThisHost({ token: `\${${reference}}` })).toEqual({
+    reason: expect.stringContaining(reason),
+  });
 });
 
 test('`notify: files` goes back to the files', async () => {
