@@ -20,6 +20,7 @@ import { Autopilot, type AutopilotLimits } from './leader/autopilot.ts';
 import { watchClock } from './leader/clock-watch.ts';
 import type { EnrollmentConfig, LeaderContext, LeaderTask, RetentionLimits } from './leader/context.ts';
 import { CursorLeases } from './leader/cursor-leases.ts';
+import { expireMaintenance } from './leader/expire-maintenance.ts';
 import { expireProblems } from './leader/expire-problems.ts';
 import { finalizeAfterWait, finalizeNow } from './leader/finalize-upgrade.ts';
 import { writeInitialEnrollment } from './leader/initial-enrollment.ts';
@@ -93,6 +94,7 @@ const tasks: readonly LeaderTask[] = [
   createLinkKey,
   watchOutages,
   expireProblems,
+  expireMaintenance,
   createInitialToken,
   watchCronJobs,
   writeInitialEnrollment,

@@ -96,5 +96,11 @@ function levelOf(key: string, value: SourceNode): PolicyRule['access'] {
       `Invalid ${key} policy: it must be "write"; node and service rules decide who may read a check`,
     );
   }
+  if (key === 'oncall' && level !== 'write') {
+    throw wrong(
+      value.at,
+      'Invalid oncall policy: it must be "write"; operator = "read" allows listing silences',
+    );
+  }
   return level;
 }

@@ -21,7 +21,7 @@ import type { RefusedRecord } from '../sync/batch-sender.ts';
 import { Journal } from '../sync/journal.ts';
 import { LocalServices, type LocalServicesPorts, type LocalSettings } from './local-services.ts';
 import { LocalState, type PersistedRows } from './local-state.ts';
-import type { MaintenanceReasons } from './maintenance.ts';
+import type { SavedMaintenance } from './maintenance.ts';
 import { PersistedValues } from './persisted-values.ts';
 import { type ApiRegistrations, Registrations, type StoredValue } from './registrations.ts';
 import { JournalReplay, reconcileCheckStates } from './restore-state.ts';
@@ -61,6 +61,7 @@ export interface LocalRuntimePorts {
   /** Whether many hosts have failed, see `LocalServicesPorts.isOutage`. Default: never. */
   readonly isOutage?: () => Promise<boolean>;
   readonly accessOf?: LocalServicesPorts['accessOf'];
+  readonly askTimeLeft?: LocalServicesPorts['askTimeLeft'];
 }
 
 interface Opened {
@@ -107,13 +108,14 @@ export class LocalRuntime {
       clock,
       state: this.state,
       registrations,
-      maintenance: store.value<MaintenanceReasons>('maintenance'),
+      maintenance: store.value<SavedMaintenance>('maintenance'),
       onDropped: (id, reason) =>
         logger.warn(`removed check ${id}, which an API client had registered: ${reason}`),
       onOverride: (id) =>
         logger.warn(`the fleet check ${id} does not run on this host, because a local check has the same id`),
       isOutage: ports.isOutage ?? (async () => false),
       accessOf: ports.accessOf,
+      askTimeLeft: ports.askTimeLeft,
       onServiceRemoved: (serviceId, checkId, criticalMs) =>
         logger.warn(
           `removed service ${serviceId}: its check ${checkId} was critical for ${formatDuration(criticalMs)}`,

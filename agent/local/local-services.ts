@@ -22,8 +22,8 @@ import { LocalAliases } from './alias-checks.ts';
 import { FailureOutputs } from './failure-outputs.ts';
 import { ItemChecks } from './item-checks.ts';
 import type { LocalState } from './local-state.ts';
-import { Maintenance, type MaintenanceReasons } from './maintenance.ts';
-import type { Registrations, Source, StoredValue } from './registrations.ts';
+import { Maintenance, type MaintenancePorts } from './maintenance.ts';
+import type { Registrations, Source } from './registrations.ts';
 import { ServiceRemovals } from './service-removals.ts';
 import type { CheckMetrics, CheckRun, LocalCheck, TtlUpdateResult } from './types.ts';
 import { ValueHistory } from './value-history.ts';
@@ -39,12 +39,11 @@ export interface ClientRights {
   readonly hasNodeWrite?: boolean;
 }
 
-export interface LocalServicesPorts {
+export interface LocalServicesPorts extends MaintenancePorts {
   readonly node: string;
   readonly clock: Clock;
   readonly state: LocalState;
   readonly registrations: Registrations;
-  readonly maintenance: StoredValue<MaintenanceReasons>;
   /** Called when the agent itself removes a check that an API client had registered. */
   onDropped(id: string, reason: string): void;
   /**
@@ -89,7 +88,7 @@ export class LocalServices {
 
   constructor(ports: LocalServicesPorts) {
     this.#ports = ports;
-    this.#maintenance = new Maintenance(ports.state, ports.maintenance);
+    this.#maintenance = new Maintenance(ports);
     this.agentChecks = new AgentChecks(ports.clock, ports.state);
     const { node, clock, accessOf } = ports;
     const report = this.#setAliasStatus.bind(this);
@@ -236,6 +235,7 @@ export class LocalServices {
 
   async stop(): Promise<void> {
     this.#removals.stop();
+    this.#maintenance.stop();
     this.agentChecks.stop();
     await this.#runner.stop();
     this.#aliasAccess?.stop();
@@ -381,8 +381,8 @@ export class LocalServices {
    * Enables or disables maintenance mode for a service, or for the whole node if `serviceId` is null. An empty `reason`
    * selects the default text.
    */
-  setMaintenance(serviceId: string | null, enable: boolean, reason: string): void {
-    this.#maintenance.set(serviceId, enable, reason);
+  setMaintenance(serviceId: string | null, enable: boolean, reason: string, durationMs?: number): void {
+    this.#maintenance.set(serviceId, enable, reason, durationMs);
   }
 
   async saved(): Promise<void> {

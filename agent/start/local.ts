@@ -56,6 +56,7 @@ export async function openLocal(context: AgentContext, servers: () => Servers): 
     checkTypes,
     accessOf: config.acl === null ? undefined : (token) => servers().acl!.accessOf(token),
     isOutage: () => isOutage(rpc()),
+    askTimeLeft: () => rpc().call('maintenance.timeLeft', { node: config.nodeName }),
   });
   running.onStop(() => local.stop());
   const record = local.record.bind(local);

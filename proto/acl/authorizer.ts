@@ -11,6 +11,12 @@ const weights = { deny: 2, write: 1, read: 0 } as const;
 /** Resources whose names are matched case-insensitively, because the catalog also ignores their case. */
 const ignoresCase: ReadonlySet<Resource> = new Set(['agent', 'node', 'service', 'session']);
 
+/**
+ * The resources that the default policy `allow` does not cover. As in Consul, only an explicit rule grants `acl`. Rules for
+ * `check` and `oncall` override other rules, so granting them by default would bypass those rules.
+ */
+const needsRule: ReadonlySet<Resource> = new Set(['acl', 'check', 'oncall']);
+
 export class Authorizer {
   readonly #default: DefaultPolicy;
   readonly #exact = new Map<string, Access>();
@@ -90,9 +96,7 @@ export class Authorizer {
    */
   #grants(found: Access | undefined, resource: Resource, wanted: 'read' | 'write'): boolean {
     if (found !== undefined) return found === 'write' || found === wanted;
-    // The default policy `allow` does not cover two resources. As in Consul, only an explicit rule grants `acl`. A
-    // `check` rule overrides the node and service rules, so granting `check` by default would bypass those rules.
-    return this.#default === 'allow' && resource !== 'acl' && resource !== 'check';
+    return this.#default === 'allow' && !needsRule.has(resource);
   }
 
   #find(resource: Resource, name: string): Access | undefined {

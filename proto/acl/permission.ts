@@ -1,6 +1,6 @@
 /**
- * The resources that ACL rules can grant access to. The names are those of Consul's rule language, except `check`
- * and `cursor`, which rollcall adds.
+ * The resources that ACL rules can grant access to. The names are those of Consul's rule language, except `check`,
+ * `cursor` and `oncall`, which rollcall adds.
  */
 
 export const resources = [
@@ -12,6 +12,7 @@ export const resources = [
   'key',
   'keyring',
   'node',
+  'oncall',
   'operator',
   'query',
   'service',
@@ -21,7 +22,7 @@ export const resources = [
 export type Resource = (typeof resources)[number];
 
 /** Resources whose rules take no name, as in `operator = "read"`. */
-export const unnamedResources: ReadonlySet<Resource> = new Set(['acl', 'keyring', 'operator']);
+export const unnamedResources: ReadonlySet<Resource> = new Set(['acl', 'keyring', 'oncall', 'operator']);
 
 /** A resource and an access level, written as in Consul's error messages: `service:write`. */
 export type Permission = `${Resource}:${'read' | 'write'}`;

@@ -25,7 +25,8 @@ export function tokenOptionsFor(message: string): string {
   if (access === 'read' && viewedResources.includes(resource)) return '--viewer';
   if (permission === 'cursor:write') return `--subscriber ${shellWord(name)}`;
   if (permission === 'service:write') return `--service-identity ${shellWord(name)}`;
-  // The commands of an operator also read, for example to find the check that a silence is for.
+  if (permission === 'oncall:write') return '--on-call';
+  // The commands of an operator also read, for example to check the name of a node.
   if (permission === 'operator:write') return `--viewer ${allowOption(permission)}`;
   return allowOption(permission as Permission, unnamedResources.has(resource) ? undefined : name);
 }

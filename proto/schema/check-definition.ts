@@ -7,6 +7,7 @@
 
 import { z } from 'zod';
 import { boundedMap } from './bounded.ts';
+import { maintenanceMsMax } from './limits.ts';
 
 /**
  * Limits on the labels and dependencies of one check. A check from `rollcall apply` can have 32 labels and 64
@@ -58,6 +59,13 @@ export const catalogDefinition = z.object({
   StartPeriodMs: z.number().nonnegative().optional(),
   AffectsDiscovery: flag,
   Scheduled: flag,
+  /**
+   * On the maintenance check of an agent: when the maintenance ends by itself. `UntilMs` is in Unix milliseconds on the clock of the agent,
+   * and changes when that clock is set. `ID` changes only when somebody enables the maintenance again.
+   */
+  TimeLimit: z
+    .object({ ID: z.int(), DurationMs: z.int().positive().max(maintenanceMsMax), UntilMs: z.int() })
+    .optional(),
   /**
    * True if the check is a fleet check: one that `rollcall apply` has stored for many hosts, not one from the agent's
    * own configuration.

@@ -53,3 +53,6 @@ export const comparedRowsMax = 125;
  * about a megabyte if all check outputs have their default maximum size.
  */
 export const batchRecordsMax = 256;
+
+/** The longest time limit of maintenance mode. */
+export const maintenanceMsMax = 366 * 24 * 3_600_000;

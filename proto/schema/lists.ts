@@ -9,7 +9,12 @@ const text = z.string();
 const count = z.int().nonnegative();
 const names = z.array(text).readonly();
 const texts = z.record(text, text);
-const maintenance = text.nullable().describe('The reason; null if it is not in maintenance.');
+const maintenance = {
+  Maintenance: text.nullable().describe('The reason; null if it is not in maintenance.'),
+  MaintenanceUntil: text
+    .optional()
+    .describe('When the maintenance ends by itself. Missing if it has no time limit.'),
+};
 export const nodeKind = z
   .enum(nodeKinds)
   .describe('A `target` is checked by agents from outside, and a `job` is a cron job.');
@@ -31,7 +36,7 @@ export const listedCheck = z
     Status: text.describe('The last recorded one, also if the node has failed.'),
     Since: text,
     Output: text.describe('Of the last change of status.'),
-    Maintenance: maintenance,
+    ...maintenance,
   })
   .meta({ id: 'ListedCheck' });
 export type ListedCheck = Readonly<z.infer<typeof listedCheck>>;
@@ -53,7 +58,7 @@ export const listedNode = z.object({
     .boolean()
     .optional()
     .describe('True if no server could confirm the shutdown of this host, so it may have crashed.'),
-  Maintenance: maintenance,
+  ...maintenance,
   Services: names.describe('The first 100 names. Of a host that is away: those that it had.'),
   ServiceCount: count,
 });
@@ -75,7 +80,7 @@ export const listedInstance = z.object({
   ID: text,
   Address: text.describe('With the port, if it has one.'),
   Status: text,
-  Maintenance: maintenance,
+  ...maintenance,
   HasOwnMaintenance: z.boolean().describe('False if only its node is in maintenance.'),
   Checks: z.array(listedCheck).readonly().describe('The worst 20 of the instance and its node.'),
   CheckCount: count,

@@ -25,9 +25,10 @@ import { retentionDefaults } from './retention.ts';
  *   targets   the agent of the node, for its results of targets (hosts or URLs without an agent)
  *   token     a token that may write only services, on any node; `node` is the node that this write changes
  *   cron      the URL of the cron job with this name
+ *   silences  the host, for adding and removing its own silences. Each such write makes the leader look at all problems
  */
 export type Writer =
-  | { readonly kind: 'node' | 'targets' | 'cron'; readonly node: string }
+  | { readonly kind: 'node' | 'targets' | 'cron' | 'silences'; readonly node: string }
   | { readonly kind: 'token'; readonly node: string; readonly accessorId: string };
 
 /**
@@ -183,7 +184,7 @@ export class RateLimits {
    */
   #allowance({ kind }: Writer): Allowance {
     const { rowsMax, bytesMax, eventsPerSecond, bytesPerSecond } = this.#limits;
-    if (kind === 'cron') {
+    if (kind === 'cron' || kind === 'silences') {
       const rate = { events: eventsPerSecond * cronShare, bytes: bytesPerSecond * cronShare };
       return {
         rate,
@@ -264,6 +265,8 @@ function limitText(writer: Writer, unit: keyof Cost, perSecond: number): string 
       return `${node} has reached ${limit} for the results of targets, so some of its results are not used. Find the targets that keep changing with \`rollcall events\`, ${raise}`;
     case 'token':
       return `The token ${writer.accessorId} has reached ${limit} in the catalog, so its writes get status 429. Stop the client that uses it, ${raise}`;
+    case 'silences':
+      return `${node} has reached ${limit} for its own silences. Add and remove silences less often, ${raise}`;
     case 'cron':
       return `The URL of the cron job ${node} has reached ${limit}. Some reports get status 429, so its status may be out of date. Call the URL less often, ${raise}`;
   }

@@ -15,7 +15,7 @@ import {
   type Host,
   instanceStatus,
   isOrdinary,
-  maintenanceOf,
+  maintenanceJson,
   nodeSinceOf,
   nodeStatus,
   pairs,
@@ -68,7 +68,7 @@ function checkJson(host: Host, check: CheckRow, outputMax: number): ListedCheck 
     Status: rollcallStatus(check),
     Since: check.lastChange,
     Output: cutText(check.output, outputMax),
-    Maintenance: maintenanceOf(host, check.serviceId),
+    ...maintenanceJson(host, check.serviceId),
   };
 }
 
@@ -100,7 +100,7 @@ const nodeList: List<Host, ListedNode> = {
       Status: nodeStatus(host),
       ExpectedBy: isoTime(host.absence?.dueWallMs ?? null),
       ...(host.absence?.isUnconfirmed && { ShutdownUnconfirmed: true }),
-      Maintenance: maintenanceOf(host, ''),
+      ...maintenanceJson(host, ''),
       Services: services.slice(0, nodeServicesMax),
       ServiceCount: services.length,
     };
@@ -145,7 +145,7 @@ export function listInstances(hosts: Iterable<Host>, query: ListQuery): Work<Lis
         ID: row.id,
         Address: addressOf({ host, row }),
         Status: instanceStatus(host, row.id),
-        Maintenance: maintenanceOf(host, row.id),
+        ...maintenanceJson(host, row.id),
         HasOwnMaintenance: host.checks.some(({ id }) => id === serviceMaintenancePrefix + row.id),
         Checks: checks.slice(0, instanceChecksMax).map((check) => checkJson(host, check, query.outputMax)),
         CheckCount: checks.length,

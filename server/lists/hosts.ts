@@ -16,6 +16,7 @@ import {
 } from '../../proto/schema/constants.ts';
 import { nodeKindOf } from '../../proto/schema/node-kind.ts';
 import { isoTime } from '../../proto/text/iso-time.ts';
+import { maintenanceEndWallMs } from '../fsm/catalog/maintenance-limits.ts';
 import type { AbsentNode } from '../fsm/problems/state.ts';
 import type { State } from '../fsm/state.ts';
 import { worstStatus } from './page.ts';
@@ -26,6 +27,7 @@ export interface Host {
   readonly checks: readonly CheckRow[];
   /** Set for a host that is expected back, but whose services and checks are no longer in the catalog. */
   readonly absence: Absence | null;
+  readonly maintenanceLimits?: ReturnType<State['maintenanceLimits']['get']>;
 }
 
 interface Absence {
@@ -37,6 +39,8 @@ interface Absence {
   readonly dueWallMs: number | null;
   /** Whether no server could confirm the shutdown. */
   readonly isUnconfirmed: boolean;
+  /** The reason if the whole host is in maintenance. */
+  readonly maintenance?: string;
   /** The names of the services that the host had. */
   readonly services: readonly string[];
 }
@@ -60,8 +64,9 @@ export function hostsOf(
     if (kind && nodeKindOf(row) !== kind) continue;
     const [services, checks] = [catalog.servicesOf(name), catalog.checksOf(name)];
     const absent = row === undefined || row.state === 'left' ? state.absentNodes.get(name) : undefined;
+    const maintenanceLimits = state.maintenanceLimits.get(name);
     if (absent !== undefined) {
-      const absence = absenceOf(state, absent);
+      const absence = { ...absenceOf(state, absent), maintenance: absent.maintenance[nodeMaintenance] };
       const nodeState = absence.status === 'failed' ? 'failed' : 'left';
       const known = {
         name,
@@ -69,11 +74,11 @@ export function hostsOf(
         meta: absent.subject.meta,
         state: nodeState,
       } as const;
-      hosts.push({ node: known, services, checks, absence });
+      hosts.push({ node: known, services, checks, absence, maintenanceLimits });
     } else if (row !== undefined && (row.state !== 'left' || services.length + checks.length > 0)) {
       // A node that has left for good is skipped. The catalog keeps its row only to remember which of its agent's
       // changes were applied.
-      hosts.push({ node: row, services, checks, absence: null });
+      hosts.push({ node: row, services, checks, absence: null, maintenanceLimits });
     }
   }
   return access.readsAll ? hosts : readable(hosts, access);
@@ -133,11 +138,27 @@ export function isOrdinary({ id }: CheckRow): boolean {
  * Returns the reason for the maintenance of a service or of its node, or null if neither is in maintenance. Pass '' as
  * `serviceId` to ask about the node alone.
  */
-export function maintenanceOf({ checks }: Host, serviceId: string): string | null {
+function maintenanceOf({ checks, absence }: Host, serviceId: string): string | null {
   const check =
     checks.find(({ id }) => id === nodeMaintenance) ??
     checks.find((each) => each.serviceId === serviceId && each.id.startsWith(serviceMaintenancePrefix));
-  return check?.notes ?? null;
+  return check?.notes ?? absence?.maintenance ?? null;
+}
+
+/** Returns the fields of a list's row about maintenance. If a service and its node are both in maintenance, the later end counts. */
+export function maintenanceJson(host: Host, serviceId: string) {
+  const Maintenance = maintenanceOf(host, serviceId);
+  if (Maintenance === null) return { Maintenance };
+  const ids =
+    host.absence === null
+      ? [nodeMaintenance, serviceMaintenancePrefix + serviceId].filter((id) =>
+          host.checks.some((check) => check.id === id),
+        )
+      : [nodeMaintenance];
+  const endWallMs = Math.max(
+    ...ids.map((id) => maintenanceEndWallMs(host.maintenanceLimits, id) ?? Infinity),
+  );
+  return { Maintenance, ...(Number.isFinite(endWallMs) && { MaintenanceUntil: isoTime(endWallMs) }) };
 }
 
 export function nodeSinceOf({ checks, absence }: Host): string {

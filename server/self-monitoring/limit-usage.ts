@@ -100,7 +100,7 @@ export function usagesOf(state: Readonly<State>, wallMs: number): Record<StateLi
     }),
     silences: usageOf({
       ...rowsOf(state.silences),
-      counts: (silence) => lastEnd(silence) > wallMs,
+      counts: (silence) => silence.host === undefined && lastEnd(silence) > wallMs,
       groupings: [({ by }) => `the author ${quoted(by)}`],
     }),
     cursors: usageOf({

@@ -201,7 +201,7 @@ describeWithPeers('the web page', ['chromium'], () => {
     await page.getByText('by Ada: new disk').waitFor({ state: 'detached' });
     await open('/ui/services/shop', 'shop');
     await submit('Maintenance …');
-    await page.getByText('In maintenance: new disk (Ada)').waitFor();
+    await page.getByText(/In maintenance until .+: new disk \(Ada\)/).waitFor();
     await press('End maintenance');
     await page.getByText('In maintenance').waitFor({ state: 'detached' });
     expect(errors).toEqual([]);
@@ -427,10 +427,16 @@ notify: {page_url: "${pageUrl}", receivers: [{name: ops, type: exec, args: [tee,
     await page.getByText('you may only look').waitFor();
     await page.getByText('Next deadline').waitFor();
     expect(await page.getByText('Show the secret URL').count()).toBe(0);
+    await acl('update', '--id', viewer.AccessorID, '--on-call');
+    await page.reload();
+    await silence.first().waitFor();
+    await page.getByRole('button', { name: 'Maintenance' }).waitFor();
+    await page.getByText('Next deadline').waitFor();
+    expect(await page.getByText('Show the secret URL').count()).toBe(0);
     const opened = page.waitForEvent('popup');
     await page.evaluate('void window.open("/ui", "_blank", "noopener")');
     const tab = await opened;
-    await tab.getByText('you may only look').waitFor({ timeout });
+    await tab.getByText('Use another token').waitFor({ timeout });
     await tab.getByRole('button', { name: 'Log out' }).click();
     await waitForHeading('An access token is needed');
     await tab.close();

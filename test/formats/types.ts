@@ -10,7 +10,7 @@ import type { SavedCronReports } from '../../agent/fleet/cron-reports.ts';
 import type { StoredWork } from '../../agent/fleet/fleet-work.ts';
 import type { SavedRotation } from '../../agent/gossip-runtime/key-rotation.ts';
 import type { PersistedRows } from '../../agent/local/local-state.ts';
-import type { MaintenanceReasons } from '../../agent/local/maintenance.ts';
+import type { SavedMaintenance } from '../../agent/local/maintenance.ts';
 import type { ApiRegistrations } from '../../agent/local/registrations.ts';
 import type { SavedRun } from '../../agent/server-client/run-history.ts';
 import type { KnownServer } from '../../agent/server-client/server-pool.ts';
@@ -69,7 +69,7 @@ export interface Formats extends RaftCommands, RpcMethods {
   'file local/checks.state.json': readonly SavedCheck[];
   'file local/cron-reports.state.json': SavedCronReports;
   'file local/key-rotation.state.json': SavedRotation | null;
-  'file local/maintenance.state.json': MaintenanceReasons;
+  'file local/maintenance.state.json': SavedMaintenance;
   'file local/refused-records.state.json': readonly unknown[];
   'file local/registrations.state.json': ApiRegistrations;
   'file local/rows.state.json': PersistedRows;

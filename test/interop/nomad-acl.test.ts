@@ -54,7 +54,7 @@ describeWithPeers('Nomad with access control', ['nomad'], () => {
         const rows = await agent.get<unknown[]>(`/v1/${path}&token=${root}`);
         return rows?.length === count && rows;
       });
-    await list('acl/policies?', 1);
+    await list('acl/policies?', 2);
     // Only workload identities can register the service and read the key.
     const policy = await agent.fetch('PUT', `/v1/acl/policy?token=${root}`, policyOf('read'));
     await agent.fetch('PUT', `/v1/acl/token?token=${root}`, {

@@ -41,7 +41,7 @@ const bugs: readonly Mutant[] = [
     name: 'dependency-ignored',
     bug: 'problems are notified while their parent is down',
     file: 'server/notify/suppression/suppression.ts',
-    from: 'causeOf(state, subject, inputs)',
+    from: 'causeOf(state, subject, inputs, { isIgnored })',
     to: 'null',
   },
   {

@@ -1,6 +1,7 @@
 /** `rollcall acl token …` */
 import { Command } from 'commander';
 import { anonymousId } from '../../../proto/acl/access.ts';
+import { onCallPolicyName } from '../../../proto/acl/on-call.ts';
 import type { Token } from '../../http/consul/acl-schemas.ts';
 import { apiOf, collect, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { type Api, pathSegment } from '../http-api.ts';
@@ -11,6 +12,7 @@ import { createWithSecretFile } from './secret-file.ts';
 
 interface TokenOptions extends SharedOptions, GeneratedPolicyOptions {
   readonly description?: string;
+  readonly onCall?: boolean;
   readonly policyName?: readonly string[];
   readonly policyId?: readonly string[];
   readonly serviceIdentity?: readonly string[];
@@ -38,6 +40,7 @@ export function addTokenCommands(tokens: Command, io: Io): void {
     command
       .option('--description <text>', 'description of the token')
       .option('--viewer', 'may look at the web page, lists and metrics, but not at keys, and change nothing')
+      .option('--on-call', 'like --viewer, and may also acknowledge, silence, and start and end maintenance')
       .option('--subscriber <cursor>', 'may read nodes, services and their events, and move this cursor')
       .option(
         '--allow <right>',
@@ -69,7 +72,7 @@ export function addTokenCommands(tokens: Command, io: Io): void {
     withId(
       add(
         'update',
-        'Change a token. --viewer, --subscriber and --allow add rights; other options replace the values of their kind.',
+        'Change a token. --viewer, --on-call, --subscriber and --allow add rights; other options replace the values of their kind.',
       ),
     ),
   )
@@ -127,6 +130,7 @@ async function createToken(options: CreateOptions, io: Io): Promise<void> {
 function bodyOf(options: TokenOptions) {
   const { description, policyName = [], policyId = [], serviceIdentity = [], nodeIdentity = [] } = options;
   const names = [...policyName, ...generatePolicies(options).map(({ Name }) => Name)];
+  if (options.onCall) names.push(onCallPolicyName);
   return {
     Description: description,
     Policies: [...names.map((Name) => ({ Name })), ...policyId.map((ID) => ({ ID }))],

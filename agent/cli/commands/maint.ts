@@ -1,9 +1,15 @@
 /** `rollcall maint`: turns maintenance mode on or off, or lists what is in maintenance. */
 
 import { Command, Option } from 'commander';
+import { tokenOptionsFor } from '../../../proto/acl/refusal-advice.ts';
+import { isMaintenanceId } from '../../../proto/schema/built-in-checks.ts';
+import type { OwnCheck } from '../../../proto/schema/catalog.ts';
 import { nodeMaintenance, serviceMaintenancePrefix } from '../../../proto/schema/constants.ts';
+import { durationText, formatDuration } from '../../../proto/text/duration.ts';
+import { isoTime } from '../../../proto/text/iso-time.ts';
 import type { ApiLocalService } from '../../http/consul/row-schemas.ts';
-import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
+import type { ApiMaintenance } from '../../http/ui/remote-work-schemas.ts';
+import { apiOf, durationMs, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { type Api, pathSegment } from '../http-api.ts';
 import { list, requireNode, unknownName } from '../names.ts';
 import { printTable } from '../output/table.ts';
@@ -15,19 +21,23 @@ interface Options extends SharedOptions {
   readonly node?: string;
   readonly service?: string;
   readonly reason?: string;
+  /** In milliseconds. */
+  readonly for?: number;
 }
 
 export function command(io: Io): Command {
   return withAgent(new Command())
     .addOption(new Option('--enable', 'enable maintenance mode').conflicts('disable'))
     .option('--disable', 'disable maintenance mode')
+    .option('--for <time>', 'end by itself after this time, such as 1h (default: no time limit)', durationMs)
     .option('--node <name>', 'another node, a target or a cron job; without it the node of the agent')
     .option('--service <id>', 'id or name of a service; without it the whole node')
     .option('--reason <text>', 'reason, shown to other operators')
     .action(async (options: Options) => {
+      if (options.for !== undefined && !options.enable) throw new Exit(exitUsage, '--for needs --enable');
       if (options.enable || options.disable) return set(options, io);
-      if ((options.node ?? options.service ?? options.reason) !== undefined) {
-        throw new Exit(exitUsage, '--node, --service and --reason need --enable or --disable');
+      if ((options.service ?? options.reason) !== undefined) {
+        throw new Exit(exitUsage, '--service and --reason need --enable or --disable');
       }
       return show(options, io);
     });
@@ -37,20 +47,52 @@ async function set(options: Options, io: Io): Promise<void> {
   const enable = options.enable === true;
   const api = apiOf(options, io);
   const { node, service } = options;
-  const query = { enable: String(enable), reason: options.reason };
+  const query = {
+    enable: String(enable),
+    reason: options.reason,
+    for: options.for === undefined ? undefined : formatDuration(options.for),
+  };
   if (node !== undefined) {
     await requireNode(api, node);
     await api.put(`/v1/health/maintenance/${pathSegment(node)}`, { ...query, service });
-  } else if (service === undefined) await api.put('/v1/agent/maintenance', query);
+  } else if (service === undefined) await setOnThisNode(api, query);
   else {
-    for (const id of await serviceIds(api, service))
-      await api.put(`/v1/agent/service/maintenance/${pathSegment(id)}`, query);
+    for (const id of await serviceIds(api, service)) await setOnThisNode(api, query, id);
   }
   const what = service === undefined ? ['node', node ?? []].flat().join(' ') : `service ${service}`;
+  const Until = isoTime(options.for === undefined ? null : Date.now() + options.for);
   if (options.format === 'json') {
-    return printJson(io, { Service: options.service ?? '', Maintenance: enable });
+    return printJson(io, { Service: options.service ?? '', Maintenance: enable, Until });
   }
-  await io.print(`Maintenance mode of the ${what} is ${enable ? 'on' : 'off'}.\n`);
+  const end =
+    options.for === undefined
+      ? ''
+      : ` It ends by itself in ${durationText(options.for)}, at ${timeOf(Until)}.`;
+  await io.print(`Maintenance mode of the ${what} is ${enable ? 'on' : 'off'}.${end}\n`);
+}
+
+/**
+ * Tries Consul's route first, which accepts the token of a service. rollcall's route also lets root on this host change a service,
+ * and its refusal names the right for on-call work, instead of a right that also allows registrations.
+ */
+async function setOnThisNode(
+  api: Api,
+  query: Record<string, string | undefined>,
+  service?: string,
+): Promise<void> {
+  const path =
+    service === undefined ? '/v1/agent/maintenance' : `/v1/agent/service/maintenance/${pathSegment(service)}`;
+  await api.put(path, query).catch(async (error: Error) => {
+    if (tokenOptionsFor(error.message) === '') throw error;
+    const { Agent } = await api.json('/v1/status/cluster').catch(() => Promise.reject(error));
+    if (!Agent) throw error;
+    await api.put(`/v1/health/maintenance/${pathSegment(Agent)}`, { ...query, service });
+  });
+}
+
+/** Formats a time like `2026-12-24 22:00:00Z`. */
+function timeOf(iso: string): string {
+  return `${iso.slice(0, 19).replace('T', ' ')}Z`;
 }
 
 /** Resolves `--service` to service ids. A service name selects all its instances on this agent. */
@@ -66,18 +108,36 @@ async function serviceIds(api: Api, name: string): Promise<string[]> {
   );
 }
 
+/** Asks only the agent, so that the command also works without servers. */
+async function localMaintenance(api: Api): Promise<ApiMaintenance[]> {
+  const checks = Object.values(await api.json('/v1/agent/checks')).filter(({ CheckID }) =>
+    isMaintenanceId(CheckID),
+  );
+  return checks.map(({ CheckID, Node, Notes, Definition }) => ({
+    Node,
+    Service: CheckID === nodeMaintenance ? '' : CheckID.slice(serviceMaintenancePrefix.length),
+    Reason: Notes,
+    Until: isoTime((Definition as OwnCheck['definition']).TimeLimit?.UntilMs ?? null),
+  }));
+}
+
 async function show(options: Options, io: Io): Promise<void> {
-  const checks = Object.values(await apiOf(options, io).json('/v1/agent/checks'));
-  const found = checks.flatMap(({ CheckID, Node, Notes }) => {
-    if (CheckID === nodeMaintenance) return [{ Node, Service: '', Reason: Notes }];
-    if (!CheckID.startsWith(serviceMaintenancePrefix)) return [];
-    return [{ Node, Service: CheckID.slice(serviceMaintenancePrefix.length), Reason: Notes }];
-  });
+  const api = apiOf(options, io);
+  const { node } = options;
+  const found = await (node === undefined
+    ? localMaintenance(api)
+    : api.json(`/v1/health/maintenance/${pathSegment(node)}`));
   if (options.format === 'json') return printJson(io, found);
-  if (found.length === 0) return io.print('Maintenance mode is off for this node and its services.\n');
+  if (found.length === 0)
+    return io.print(`Maintenance mode is off for ${node ?? 'this node'} and its services.\n`);
   await printTable(
     io,
-    ['Node', 'Service', 'Reason'],
-    found.map((row) => [row.Node, row.Service, row.Reason]),
+    ['Node', 'Service', 'Ends', 'Reason'],
+    found.map(({ Node, Service, Until, Reason }) => [
+      Node,
+      Service,
+      Until === '' ? 'never' : timeOf(Until),
+      Reason,
+    ]),
   );
 }

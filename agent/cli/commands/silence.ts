@@ -1,20 +1,30 @@
 /** `rollcall silence …`: stops the notifications of matching failures for some time. */
 
 import { Command, InvalidArgumentError } from 'commander';
+import { tokenOptionsFor } from '../../../proto/acl/refusal-advice.ts';
 import { formatDuration } from '../../../proto/text/duration.ts';
 import type { AddedSilence, ApiSilence } from '../../http/notify/silences-schemas.ts';
-import { apiOf, durationMs, printJson, type SharedOptions, userName, withAgent } from '../common-options.ts';
+import {
+  apiOf,
+  collect,
+  durationMs,
+  printJson,
+  type SharedOptions,
+  userName,
+  withAgent,
+} from '../common-options.ts';
 import { type Api, parseJson, pathSegment } from '../http-api.ts';
 import { isKnownName, requireNode } from '../names.ts';
 import { printTable } from '../output/table.ts';
-import { Exit, exitFailed, type Io, isTerminal, stripControlChars } from '../terminal.ts';
+import { Exit, exitFailed, exitUsage, type Io, isTerminal, stripControlChars } from '../terminal.ts';
 import { type WatchOptions, watch, withWatch } from '../watch.ts';
 
-interface AddOptions extends SharedOptions {
-  readonly node?: string;
-  readonly service?: string;
-  readonly check?: string;
-  readonly tag?: string;
+const selectors = ['node', 'service', 'check', 'tag'] as const;
+type Selection<Value> = { readonly [Name in (typeof selectors)[number]]?: Value };
+/** Maximum number of silences that one command adds. */
+const addedMax = 100;
+
+interface AddOptions extends SharedOptions, Selection<readonly string[]> {
   readonly label?: Readonly<Record<string, string>>;
   readonly for: string;
   readonly reason: string;
@@ -29,11 +39,13 @@ export function command(io: Io): Command {
   const silence = new Command();
   silence.addCommand(
     withAgent(new Command('add'))
-      .description('Silence the notifications of what matches all patterns (* and ? are wildcards).')
-      .option('--node <pattern>', 'nodes, and the checks on them')
-      .option('--service <pattern>', 'checks of services with this id or name')
-      .option('--check <pattern>', 'checks with this id or name')
-      .option('--tag <pattern>', 'checks of services with this tag')
+      .description(
+        'Silence the notifications of what matches all patterns (* and ? are wildcards). A repeated option adds one silence for each value.',
+      )
+      .option('--node <pattern>', 'nodes, and the checks on them; repeatable', collect)
+      .option('--service <pattern>', 'checks of services with this id or name; repeatable', collect)
+      .option('--check <pattern>', 'checks with this id or name; repeatable', collect)
+      .option('--tag <pattern>', 'checks of services with this tag; repeatable', collect)
       .option('--label <name=pattern>', 'checks with this label; repeatable', collectLabel)
       .requiredOption('--for <time>', 'length, such as 2h', checkedDuration)
       .requiredOption('--reason <text>', 'reason, shown to others')
@@ -67,27 +79,48 @@ export function command(io: Io): Command {
 
 async function add(options: AddOptions, io: Io): Promise<void> {
   const api = apiOf(options, io);
-  const { node, service, check } = await resolveNames(api, options);
-  const { tag, label, reason, start, cron, timezone, end } = options;
+  const selections: Array<Selection<string>> = [];
+  // Check all names first, so that a typo in the last name adds no silence.
+  for (const selection of combinationsOf(options)) selections.push(await resolveNames(api, selection));
+  const { label, reason, start, cron, timezone, end } = options;
   const by = options.by ?? userName(io);
-  const match = { Node: node, Service: service, Check: check, Tag: tag, Labels: label };
   const when = { For: options.for, Start: start, Cron: cron, Timezone: timezone, End: end };
-  const body = JSON.stringify({ ...match, ...when, By: by, Reason: reason });
-  const added = parseJson<AddedSilence>(await api.put('/v1/silences', {}, body), api.base);
-  if (options.format === 'json') return printJson(io, added);
-  await io.print(
-    `Silence ${added.ID} (${stateOf(added, io)}) applies to ${added.Nodes} nodes and ${added.Checks} checks.\n`,
-  );
+  for (const { node, service, check, tag } of selections) {
+    const match = { Node: node, Service: service, Check: check, Tag: tag, Labels: label };
+    const body = JSON.stringify({ ...match, ...when, By: by, Reason: reason });
+    const added = parseJson<AddedSilence>(await api.put('/v1/silences', {}, body), api.base);
+    const which = selections.length === 1 ? '' : ` for ${matchOf(added)}`;
+    // Print each silence at once, because the servers may refuse the next one.
+    await (options.format === 'json'
+      ? printJson(io, added)
+      : io.print(
+          `Silence ${added.ID}${which} (${stateOf(added, io)}) applies to ${added.Nodes} nodes and ${added.Checks} checks.\n`,
+        ));
+  }
+}
+
+/** Returns each combination of the values: `--node a --node b --check disk` selects the check `disk` on both nodes. */
+function combinationsOf(options: AddOptions): Array<Selection<string>> {
+  let all: Array<Selection<string>> = [{}];
+  for (const name of selectors) {
+    const values = [...new Set(options[name])];
+    // An empty pattern matches everything, and usually comes from an unset variable in a script.
+    if (values.includes('')) throw new Exit(exitUsage, `--${name} is empty: give a name, or '*' for all`);
+    if (values.length > 0) all = all.flatMap((each) => values.map((value) => ({ ...each, [name]: value })));
+    if (all.length > addedMax)
+      throw new Exit(
+        exitUsage,
+        `these options would add more than ${addedMax} silences: use a pattern such as 'web-*'`,
+      );
+  }
+  return all;
 }
 
 /**
  * Checks the names in the options against the catalog. It rejects an unknown `--node`, and treats `--check NAME` as
  * `--service NAME` if NAME is a service and not a check.
  */
-async function resolveNames(
-  api: Api,
-  options: AddOptions,
-): Promise<Pick<AddOptions, 'node' | 'service' | 'check'>> {
+async function resolveNames(api: Api, options: Selection<string>): Promise<Selection<string>> {
   const { node, service, check } = options;
   if (node !== undefined && !/[*?]/.test(node)) {
     await requireNode(api, node).catch((error: Error) => {
@@ -99,15 +132,34 @@ async function resolveNames(
   }
   if (check === undefined || service !== undefined) return options;
   if (await isKnownName(api, ['CheckID', 'Name'], check)) return options;
-  return (await isKnownName(api, ['ServiceID', 'ServiceName'], check)) ? { node, service: check } : options;
+  return (await isKnownName(api, ['ServiceID', 'ServiceName'], check))
+    ? { ...options, service: check, check: undefined }
+    : options;
 }
 
 async function list(options: SharedOptions & { all?: boolean }, io: Io): Promise<void> {
-  const silences = await apiOf(options, io).json('/v1/silences');
+  const api = apiOf(options, io);
+  let isOwnOnly = false;
+  const silences = await api.json('/v1/silences').catch((error: Error) => {
+    if (tokenOptionsFor(error.message) === '') throw error;
+    isOwnOnly = true;
+    return api.json('/v1/agent/silences').catch(() => Promise.reject(error));
+  });
+  if (isOwnOnly)
+    await io.printError(
+      'This token may list only the silences that this host has added. For all silences, run the command on a server.\n',
+    );
   const shown = silences.filter((each) => options.all || each.ActiveUntil !== '' || each.Next !== '');
   if (options.format === 'json') return printJson(io, shown);
-  if (shown.length === 0) return io.print('There are no silences.\n');
-  const rows = shown.map((each) => [each.ID, stateOf(each, io), matchOf(each), each.By, each.Reason]);
+  if (shown.length === 0)
+    return io.print(isOwnOnly ? 'This host has no silences of its own.\n' : 'There are no silences.\n');
+  const rows = shown.map((each) => [
+    each.ID,
+    stateOf(each, io),
+    matchOf(each),
+    each.ByHost === undefined ? each.By : `${each.By} on ${each.ByHost}`,
+    each.Reason,
+  ]);
   await printTable(io, ['Id', 'State', 'Match', 'By', 'Reason'], rows, { optional: ['By'] });
 }
 
@@ -142,6 +194,8 @@ function collectLabel(
 ): Readonly<Record<string, string>> {
   const at = text.indexOf('=');
   if (at < 1) throw new InvalidArgumentError('It must be NAME=PATTERN.');
+  if (Object.hasOwn(before, text.slice(0, at)))
+    throw new InvalidArgumentError('A silence has one pattern for each label. Add a second silence.');
   return { ...before, [text.slice(0, at)]: text.slice(at + 1) };
 }
 

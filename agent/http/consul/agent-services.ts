@@ -1,6 +1,7 @@
 /** `/v1/agent/service…`: the services of this host. */
 import { createHash } from 'node:crypto';
 import { isIPv4 } from 'node:net';
+import { isOnCallFor } from '../../../proto/acl/on-call.ts';
 import { ExpectedError } from '../../../proto/errors.ts';
 import { serviceFields } from '../../../proto/filter/catalog-fields.ts';
 import { lazyImport } from '../../../proto/lazy-import.ts';
@@ -16,6 +17,7 @@ import type { HashedService } from './agent-services-schemas.ts';
 import { applyFilter } from './filter-fields.ts';
 import { shapeLocalService } from './json-shapes.ts';
 import { requireReplacedChecks, requireServiceWrite, withAliasToken } from './local-access.ts';
+import { parseTimeLimit } from './maintenance-limit.ts';
 import type { ApiLocalService } from './row-schemas.ts';
 
 /** Interval at which a blocking query looks for a change of its service. */
@@ -34,7 +36,7 @@ export const agentServiceRoutes = defineRoutes(schemas, {
     handler: persisted(deregister),
   },
   'PUT /v1/agent/service/maintenance/{service_id}': {
-    access: { inHandler: ['service:write'] },
+    access: { inHandler: ['service:write', 'oncall:write'] },
     handler: persisted(maintenance),
   },
   'GET /v1/agent/service/{service_id}': { access: { inHandler: ['service:read'] }, handler: show },
@@ -89,11 +91,11 @@ function maintenance(request: ApiRequest, context: RouteContext): ApiResponse {
   const { local } = context;
   const id = request.required('Missing service ID');
   const enable = parseEnable(request);
-  requireServiceWrite(request, context, id);
+  if (!isOnCallFor(request.access, context.facts.node)) requireServiceWrite(request, context, id);
   if (!local.services().some((service) => service.id === id)) {
     throw new ExpectedError('NOT_FOUND', `No service registered with ID ${JSON.stringify(id)}`);
   }
-  local.setMaintenance(id, enable, request.get('reason'));
+  local.setMaintenance(id, enable, request.get('reason'), parseTimeLimit(request, enable));
   return empty();
 }
 

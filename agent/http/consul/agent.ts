@@ -1,5 +1,6 @@
 /** `/v1/agent/…`: the agent itself and its membership in the cluster. */
 
+import { isOnCallFor } from '../../../proto/acl/on-call.ts';
 import { ExpectedError } from '../../../proto/errors.ts';
 import { sleep } from '../../../proto/notifier.ts';
 import { mapSliced } from '../../../proto/slices/lists.ts';
@@ -15,6 +16,7 @@ import { agentInfo, agentSelf } from './agent-self.ts';
 import { applyFilter, memberFields } from './filter-fields.ts';
 import { hostInfo } from './host-info.ts';
 import { shapeMember } from './json-shapes.ts';
+import { parseTimeLimit } from './maintenance-limit.ts';
 import type { ApiMember } from './row-schemas.ts';
 
 const schemas = () => import('./agent-schemas.ts');
@@ -45,7 +47,10 @@ export const agentRoutes = defineRoutes(schemas, {
     access: 'agent:write',
     handler: async (_request, context) => json(await context.reload()),
   },
-  'PUT /v1/agent/maintenance': { access: 'node:write', handler: persisted(maintenance) },
+  'PUT /v1/agent/maintenance': {
+    access: { inHandler: ['node:write', 'oncall:write'] },
+    handler: persisted(maintenance),
+  },
 });
 
 async function members(
@@ -119,8 +124,10 @@ async function forceLeave(
   throw error500(`agent: No node found with name '${name}'`, 'NOT_FOUND');
 }
 
-function maintenance(request: ApiRequest, { local }: RouteContext): ApiResponse {
-  local.setMaintenance(null, parseEnable(request), request.get('reason'));
+function maintenance(request: ApiRequest, { local, facts }: RouteContext): ApiResponse {
+  if (!isOnCallFor(request.access, facts.node)) request.access.require('node:write', facts.node);
+  const enable = parseEnable(request);
+  local.setMaintenance(null, enable, request.get('reason'), parseTimeLimit(request, enable));
   return empty();
 }
 

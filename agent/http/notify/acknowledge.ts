@@ -3,6 +3,8 @@
  * Notifications contain a signed link to this route, which needs no token. Chat programs and mail scanners open every
  * link in a message, so `GET` only shows a page with a button, and only `POST` acknowledges.
  */
+
+import { requireSilencing, silencePermissions } from '../../../proto/acl/on-call.ts';
 import { ExpectedError, isExpected } from '../../../proto/errors.ts';
 import { lazyImport } from '../../../proto/lazy-import.ts';
 import { parseBody } from '../body.ts';
@@ -18,7 +20,7 @@ export const ackRoutes = defineRoutes(schemas, {
   // The cryptographic signature in the link authorizes the request, so it needs no ACL token. The `Origin` header
   // cannot be checked: because of the page's `Referrer-Policy`, browsers send `Origin: null` with its form.
   'POST /v1/notify/ack': { access: { inHandler: [] }, signed: true, handler: acknowledgeByLink },
-  'PUT /v1/notify/ack': { access: 'operator:write', handler: acknowledge },
+  'PUT /v1/notify/ack': { access: { inHandler: silencePermissions }, handler: acknowledge },
 });
 
 /**
@@ -29,6 +31,7 @@ async function acknowledge(
   request: ApiRequest,
   { rpc }: RouteContext,
 ): Promise<ApiResponse<Acknowledgement>> {
+  requireSilencing(request.access);
   const { incident, node, check, by } = await parseBody(request, (await schemas()).incidentAck);
   if ((incident === '') === (node === '')) {
     throw new ExpectedError('BAD_REQUEST', 'Specify either an Incident or a Node');

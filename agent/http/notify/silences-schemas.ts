@@ -28,6 +28,7 @@ const silence = z.object({
   Tag: text,
   Labels: z.record(z.string(), text),
   By: text,
+  ByHost: text.optional().describe('The name of the host, if a host has silenced itself.'),
   Reason: text,
   Start: text,
   For: text,
@@ -46,6 +47,10 @@ export const operations = {
   'GET /v1/silences': {
     summary:
       'Lists all silences. A silence is a rule that stops the notifications about certain nodes or checks for a limited time.',
+    answer: z.array(silence),
+  },
+  'GET /v1/agent/silences': {
+    summary: 'Lists the silences that this host has added for itself.',
     answer: z.array(silence),
   },
   'PUT /v1/silences': {

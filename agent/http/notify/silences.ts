@@ -2,6 +2,8 @@
  * `/v1/silences`: lists, adds and removes silences. A silence suppresses the notifications of matching failures for
  * some time.
  */
+
+import { requireSilencing, silencePermissions } from '../../../proto/acl/on-call.ts';
 import { ExpectedError } from '../../../proto/errors.ts';
 import { lazyImport } from '../../../proto/lazy-import.ts';
 import type { SilenceDraft, SilenceStatus } from '../../../proto/schema/rpc/silences.ts';
@@ -16,10 +18,14 @@ import type { AddedSilence, ApiSilence } from './silences-schemas.ts';
 
 const schemas = lazyImport(() => import('./silences-schemas.ts'));
 
+/** A host may silence itself with `node:write`. The servers decide whether a silence is within that right. */
+const changeAccess = { inHandler: [...silencePermissions, 'node:write'] } as const;
+
 export const silenceRoutes = defineRoutes(schemas, {
   'GET /v1/silences': { access: 'operator:read', handler: list },
-  'PUT /v1/silences': { access: 'operator:write', handler: add },
-  'DELETE /v1/silences/{id}': { access: 'operator:write', handler: remove },
+  'GET /v1/agent/silences': { access: 'node:write', handler: listOwn },
+  'PUT /v1/silences': { access: changeAccess, handler: add },
+  'DELETE /v1/silences/{id}': { access: changeAccess, handler: remove },
 });
 
 async function list(_request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse<ApiSilence[]>> {
@@ -27,16 +33,30 @@ async function list(_request: ApiRequest, { rpc }: RouteContext): Promise<ApiRes
   return json(silences.map(silenceJson));
 }
 
+async function listOwn(
+  _request: ApiRequest,
+  { rpc, facts }: RouteContext,
+): Promise<ApiResponse<ApiSilence[]>> {
+  const { silences } = await rpc.call('silence.list', { host: facts.node });
+  return json(silences.map(silenceJson));
+}
+
 /** Adds a silence. `Nodes` and `Checks` in the response count the nodes and checks that it currently matches. */
 async function add(request: ApiRequest, context: RouteContext): Promise<ApiResponse<AddedSilence>> {
+  requireChange(request, context);
   const silence = await parseSilence(request, context);
   const { silence: stored, nodes, checks } = await context.rpc.call('silence.put', { silence });
   return json({ ...silenceJson(stored), Nodes: nodes, Checks: checks });
 }
 
-async function remove(request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse> {
-  await rpc.call('silence.remove', { id: request.required('Missing silence id') });
+async function remove(request: ApiRequest, context: RouteContext): Promise<ApiResponse> {
+  requireChange(request, context);
+  await context.rpc.call('silence.remove', { id: request.required('Missing silence id') });
   return empty();
+}
+
+function requireChange({ access }: ApiRequest, { facts }: RouteContext): void {
+  if (!access.allows('node:write', facts.node)) requireSilencing(access);
 }
 
 async function parseSilence(request: ApiRequest, { random, rpc }: RouteContext): Promise<SilenceDraft> {
@@ -94,6 +114,7 @@ function silenceJson({ match, recurring, ...silence }: SilenceStatus): ApiSilenc
     Tag: match.tag,
     Labels: match.labels,
     By: silence.by,
+    ...(silence.host !== undefined && { ByHost: silence.host }),
     Reason: silence.reason,
     Start: isoTime(silence.startWallMs),
     For: formatDuration(silence.durationMs),

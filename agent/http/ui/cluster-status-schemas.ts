@@ -32,6 +32,7 @@ const clusterStatus = z.object({
 export type ClusterStatus = JsonOf<typeof clusterStatus>;
 
 const rights = z.object({
+  OnCallWrite: z.boolean().describe('Whether the token has `oncall:write`.'),
   OperatorWrite: z.boolean().describe('Whether the token has `operator:write`.'),
   NodeWrite: z.boolean().describe('Whether the token has `node:write` for any node.'),
 });

@@ -29,7 +29,11 @@ export const clusterStatusRoutes = defineRoutes(schemas, {
   'GET /v1/status/rights': {
     access: { inHandler: [] },
     handler: ({ access }) =>
-      json({ OperatorWrite: access.allows('operator:write'), NodeWrite: access.allowsAny('node:write') }),
+      json({
+        OnCallWrite: access.allows('oncall:write'),
+        OperatorWrite: access.allows('operator:write'),
+        NodeWrite: access.allowsAny('node:write'),
+      }),
   },
 });
 

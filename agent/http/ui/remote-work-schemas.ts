@@ -2,6 +2,7 @@
 import { z } from 'zod';
 import { count, text } from '../../../proto/schema/api/fields.ts';
 import type { JsonOf, Operations } from '../openapi/operation.ts';
+import { maintenance } from '../openapi/parameters.ts';
 
 const remoteRun = z.object({
   Node: text,
@@ -13,7 +14,19 @@ const remoteRun = z.object({
 });
 export type RemoteRun = JsonOf<typeof remoteRun>;
 
+const maintenanceRow = z.object({
+  Node: text,
+  Service: text.describe("The id of the service, or '' for the whole node."),
+  Reason: text,
+  Until: text.describe("When the maintenance ends by itself, or '' if it has no time limit."),
+});
+export type ApiMaintenance = JsonOf<typeof maintenanceRow>;
+
 export const operations = {
+  'GET /v1/health/maintenance/{node}': {
+    summary: 'Lists what is in maintenance mode on a node, and until when. The node may be shut down.',
+    answer: z.array(maintenanceRow),
+  },
   'PUT /v1/health/run/{node}': {
     summary: 'Runs a check at once, on any node of the cluster.',
     query: { check: 'Id of the check.' },
@@ -22,9 +35,8 @@ export const operations = {
   'PUT /v1/health/maintenance/{node}': {
     summary: 'Starts or ends maintenance mode for any node of the cluster, or for one of its services.',
     query: {
-      enable: '`true` starts maintenance mode, and `false` ends it.',
+      ...maintenance,
       service: 'Id of the service that enters or leaves maintenance mode. Without it, the whole node does.',
-      reason: 'Why maintenance is needed. The text becomes the output of the maintenance check.',
     },
   },
 } satisfies Operations;

@@ -2,18 +2,26 @@
  * `/v1/health/run/NODE` and `/v1/health/maintenance/NODE`: run a check or set maintenance mode on any node that has an
  * agent. The endpoints in `/v1/agent/…` do the same for the local node only.
  */
+
+import { requireRemoteMaintenance, silencePermissions } from '../../../proto/acl/on-call.ts';
 import { ExpectedError } from '../../../proto/errors.ts';
+import { isoTime } from '../../../proto/text/iso-time.ts';
 import { runCheck, setMaintenance } from '../../local/remote-work.ts';
+import { parseTimeLimit } from '../consul/maintenance-limit.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, empty, json } from '../response.ts';
 import { defineRoutes, type RouteContext } from '../route.ts';
-import type { RemoteRun } from './remote-work-schemas.ts';
+import type { ApiMaintenance, RemoteRun } from './remote-work-schemas.ts';
 
 const schemas = () => import('./remote-work-schemas.ts');
 
 export const remoteWorkRoutes = defineRoutes(schemas, {
   'PUT /v1/health/run/{node}': { access: 'operator:write', handler: run },
-  'PUT /v1/health/maintenance/{node}': { access: 'operator:write', handler: maintenance },
+  'PUT /v1/health/maintenance/{node}': {
+    access: { inHandler: [...silencePermissions, 'node:write'] },
+    handler: maintenance,
+  },
+  'GET /v1/health/maintenance/{node}': { access: { inHandler: ['node:read'] }, handler: listMaintenance },
 });
 
 /** Timeout of the call to the other agent. It must allow for a check that runs for a minute. */
@@ -43,19 +51,40 @@ async function run(request: ApiRequest, context: RouteContext): Promise<ApiRespo
 
 /**
  * Turns maintenance mode on or off for the node or one of its services. The parameters are
- * `?enable=true|false[&service=ID][&reason=TEXT]`.
+ * `?enable=true|false[&service=ID][&reason=TEXT][&for=DURATION]`.
  */
 async function maintenance(request: ApiRequest, { facts, local, rpc }: RouteContext): Promise<ApiResponse> {
   const node = request.required('Missing node name');
-  request.access.require('node:write', node);
+  if (node !== facts.node || !request.access.allows('node:write', node))
+    requireRemoteMaintenance(request.access, node);
   // An empty value is refused, so that an unset variable in a script does not stop the notifications of a node.
   if (request.get('enable') === '') throw new ExpectedError('BAD_REQUEST', 'Missing value for enable');
+  const enable = request.flag('enable');
+  const durationMs = parseTimeLimit(request, enable);
   const wanted = {
     service: request.get('service'),
-    enable: request.flag('enable'),
+    enable,
+    ...(durationMs !== undefined && { durationMs }),
     reason: request.get('reason'),
   };
   if (node === facts.node) await setMaintenance(local, wanted);
   else await rpc.call('agent.maintenance', { node, ...wanted }, { timeoutMs });
   return empty();
+}
+
+async function listMaintenance(
+  request: ApiRequest,
+  { rpc }: RouteContext,
+): Promise<ApiResponse<ApiMaintenance[]>> {
+  const node = request.required('Missing node name');
+  request.access.require('node:read', node);
+  const { rows } = await rpc.call('maintenance.list', { node });
+  return json(
+    rows.map(({ service, reason, untilWallMs }) => ({
+      Node: node,
+      Service: service,
+      Reason: reason,
+      Until: isoTime(untilWallMs),
+    })),
+  );
 }

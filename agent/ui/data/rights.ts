@@ -9,10 +9,15 @@ const retryMs = 3_000;
 
 /** Null before the first response. */
 export const rights = signal<Rights | null>(null);
-/** Whether the page offers to acknowledge, to silence, and to send notifications again. */
+/** Whether the page offers to send notifications again, and shows the URLs of cron jobs. */
 export const mayOperate = computed(() => !isReadOnly.value && rights.value?.OperatorWrite === true);
-/** Whether the page also offers to run checks and to start or end maintenance. */
+/** Whether the page also offers to run checks. */
 export const mayChangeNodes = computed(() => mayOperate.value && rights.value?.NodeWrite === true);
+const isOnCall = computed(() => !isReadOnly.value && rights.value?.OnCallWrite === true);
+/** Whether the page offers to acknowledge and to silence. */
+export const maySilence = computed(() => isOnCall.value || mayOperate.value);
+/** Whether the page offers to start and end maintenance. */
+export const mayMaintain = computed(() => isOnCall.value || mayChangeNodes.value);
 
 /** Keeps `rights` and `isTokenUnknown` current. While no server responds, they keep their last values. */
 export function startRights(): void {

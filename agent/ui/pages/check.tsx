@@ -7,7 +7,7 @@ import { hasRuns, useList, useProblems } from '../data/lists.ts';
 import { CheckHistory } from '../history/history.tsx';
 import { Values } from '../history/values.tsx';
 import { Acknowledge } from '../parts/acknowledge.tsx';
-import { Actions } from '../parts/actions.tsx';
+import { Actions, MaintenanceBanner } from '../parts/actions.tsx';
 import { Job } from '../parts/job.tsx';
 import { Output } from '../parts/output.tsx';
 import { ProblemEntries } from '../parts/problem-list.tsx';
@@ -62,7 +62,7 @@ export function CheckPage({ node, id }: { node: string; id: string }) {
         <ProblemEntries page={problems} selection={selection} />
       ) : (
         <>
-          {check.Maintenance !== null && <p class="banner">In maintenance: {check.Maintenance}</p>}
+          <MaintenanceBanner of={check} />
           {problems?.Rows.map(({ Problem }) => (
             <Acknowledge key={Problem.ID} problem={Problem} />
           ))}

@@ -6,7 +6,7 @@ import { FailureStorySection } from '../history/failure.tsx';
 import { AvailabilityHistory } from '../history/history.tsx';
 import { RecordedEvents } from '../history/recorded-events.tsx';
 import { Values } from '../history/values.tsx';
-import { Actions } from '../parts/actions.tsx';
+import { Actions, MaintenanceBanner } from '../parts/actions.tsx';
 import { CheckList } from '../parts/check-list.tsx';
 import { Job } from '../parts/job.tsx';
 import { usePager } from '../parts/pager.tsx';
@@ -78,7 +78,7 @@ function Summary({ node }: { node: ListedNode }) {
         </span>
       </p>
       {(node.Status === 'shutdown' || node.Status === 'missing') && <Absence node={node} />}
-      {Maintenance !== null && <p class="banner">In maintenance: {Maintenance}</p>}
+      <MaintenanceBanner of={node} />
       <SilenceNote node={Name} check={undefined} />
       <Actions node={Name} isMaintained={State === 'alive' ? Maintenance !== null : undefined} />
     </>

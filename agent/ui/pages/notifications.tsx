@@ -4,6 +4,7 @@ import type { NotifyStatus } from '../../../proto/schema/api/notify.ts';
 import type { ApiSilence } from '../../http/notify/silences-schemas.ts';
 import { request } from '../data/api.ts';
 import { usePolled } from '../data/polled.ts';
+import { mayOperate } from '../data/rights.ts';
 import { silences } from '../data/silences.ts';
 import { ChangeButton } from '../parts/actions.tsx';
 import { EndSilence } from '../parts/silence-note.tsx';
@@ -67,7 +68,9 @@ function Sent({ status, reload }: { status: NotifyStatus; reload: () => void }) 
           </li>
         ))}
       </ul>
-      {failed > 0 && <ChangeButton change={retry}>Send the failed ones again</ChangeButton>}
+      {failed > 0 && mayOperate.value && (
+        <ChangeButton change={retry}>Send the failed ones again</ChangeButton>
+      )}
       <section>
         <h2>Latest notifications</h2>
         {Recent.length === 0 && <p class="quiet">Nothing was sent yet.</p>}

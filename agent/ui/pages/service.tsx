@@ -5,7 +5,7 @@ import { useList } from '../data/lists.ts';
 import { AvailabilityHistory } from '../history/history.tsx';
 import { RecordedEvents } from '../history/recorded-events.tsx';
 import { Values } from '../history/values.tsx';
-import { Actions } from '../parts/actions.tsx';
+import { Actions, MaintenanceBanner } from '../parts/actions.tsx';
 import { CheckList } from '../parts/check-list.tsx';
 import { usePager } from '../parts/pager.tsx';
 import { ProblemList } from '../parts/problem-list.tsx';
@@ -86,7 +86,7 @@ function AbsentHosts({ service }: { service: string }) {
 }
 
 function InstanceSection({ name, instance }: { name: string; instance: ListedInstance }) {
-  const { Node, ID, Address, Maintenance, Checks, CheckCount } = instance;
+  const { Node, ID, Address, Checks, CheckCount } = instance;
   return (
     <section>
       <div class="title">
@@ -99,7 +99,7 @@ function InstanceSection({ name, instance }: { name: string; instance: ListedIns
         </span>
         <Status status={instance.Status} />
       </div>
-      {Maintenance !== null && <p class="banner">In maintenance: {Maintenance}</p>}
+      <MaintenanceBanner of={instance} />
       {instance.NodeState === 'failed' ? (
         <p>The node does not respond.</p>
       ) : (

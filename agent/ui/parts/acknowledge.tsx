@@ -7,7 +7,7 @@ import type { ProblemGroup } from '../../../proto/schema/lists.ts';
 import { type Params, request } from '../data/api.ts';
 import { problemsPath } from '../data/lists.ts';
 import { reload } from '../data/live.ts';
-import { mayOperate } from '../data/rights.ts';
+import { maySilence } from '../data/rights.ts';
 import { NameField, rememberName } from './actions.tsx';
 
 /**
@@ -102,7 +102,7 @@ function Form({ texts, count, waiting }: FormProps) {
           <div key={text}>{text}</div>
         ))}
       </div>
-      {count > 0 && mayOperate.value && (
+      {count > 0 && maySilence.value && (
         <button type="button" aria-expanded={isOpen} onClick={() => setOpen(!isOpen)}>
           Acknowledge …
         </button>

@@ -5,12 +5,19 @@ import { useState } from 'preact/hooks';
 import type { AddedSilence } from '../../http/notify/silences-schemas.ts';
 import type { RemoteRun } from '../../http/ui/remote-work-schemas.ts';
 import { request } from '../data/api.ts';
-import { mayChangeNodes, mayOperate } from '../data/rights.ts';
+import { mayChangeNodes, mayMaintain, maySilence } from '../data/rights.ts';
 import { reloadSilences } from '../data/silences.ts';
 import { formatTime } from '../text/time.ts';
 
 const userKey = 'rollcall-user';
-const lengths = { '30m': '30 minutes', '2h': '2 hours', '8h': '8 hours', '24h': '1 day', '168h': '1 week' };
+const lengths = {
+  '30m': '30 minutes',
+  '1h': '1 hour',
+  '2h': '2 hours',
+  '8h': '8 hours',
+  '24h': '1 day',
+  '168h': '1 week',
+};
 
 interface Target {
   readonly node?: string;
@@ -30,7 +37,7 @@ interface ActionsProps extends Target {
 export function Actions({ canRun = false, isMaintained, serviceId = '', ...target }: ActionsProps) {
   const [form, setForm] = useState<'silence' | 'maintenance' | null>(null);
   const [outcome, setOutcome] = useState('');
-  if (!mayOperate.value) return null;
+  if (!maySilence.value) return null;
   const attempt = async (busy: string, work: () => Promise<string>) => {
     setOutcome(busy);
     setOutcome(await work().catch((error: Error) => `That failed: ${error.message}`));
@@ -42,9 +49,10 @@ export function Actions({ canRun = false, isMaintained, serviceId = '', ...targe
       const answer = await request<RemoteRun>(path, { method: 'PUT', timeoutMs: 70_000 });
       return `${answer.RollcallStatus} after ${answer.DurationMs} ms: ${answer.Output.trim().slice(0, 500)}`;
     });
-  const setMaintenance = (enable: boolean, reason: string) =>
+  const setMaintenance = (enable: boolean, reason: string, length = '') =>
     attempt('One moment …', async () => {
       const query = new URLSearchParams({ enable: `${enable}`, service: serviceId, reason });
+      if (length !== '') query.set('for', length);
       await request(`/v1/health/maintenance/${encodeURIComponent(node)}?${query}`, { method: 'PUT' });
       return enable ? 'Maintenance has started.' : 'Maintenance has ended.';
     });
@@ -67,12 +75,12 @@ export function Actions({ canRun = false, isMaintained, serviceId = '', ...targe
       <button type="button" aria-expanded={form === 'silence'} onClick={() => toggle('silence')}>
         Silence …
       </button>
-      {mayChangeNodes.value && isMaintained === true && (
+      {mayMaintain.value && isMaintained === true && (
         <button type="button" onClick={() => setMaintenance(false, '')}>
           End maintenance
         </button>
       )}
-      {mayChangeNodes.value && isMaintained === false && (
+      {mayMaintain.value && isMaintained === false && (
         <button type="button" aria-expanded={form === 'maintenance'} onClick={() => toggle('maintenance')}>
           Maintenance …
         </button>
@@ -85,12 +93,27 @@ export function Actions({ canRun = false, isMaintained, serviceId = '', ...targe
             setForm(null);
             void (form === 'silence'
               ? silence(fields)
-              : setMaintenance(true, fields.by === '' ? fields.reason : `${fields.reason} (${fields.by})`));
+              : setMaintenance(
+                  true,
+                  fields.by === '' ? fields.reason : `${fields.reason} (${fields.by})`,
+                  fields.length,
+                ));
           }}
         />
       )}
       <output class="outcome">{outcome}</output>
     </div>
+  );
+}
+
+/** Says why a node or service is in maintenance, and until when. */
+export function MaintenanceBanner({ of }: { of: { Maintenance: string | null; MaintenanceUntil?: string } }) {
+  if (of.Maintenance === null) return null;
+  const until = of.MaintenanceUntil && ` until ${formatTime(Date.parse(of.MaintenanceUntil), Date.now())}`;
+  return (
+    <p class="banner">
+      In maintenance{until}: {of.Maintenance}
+    </p>
   );
 }
 
@@ -103,7 +126,7 @@ export function ChangeButton({
   children: ComponentChildren;
 }) {
   const [error, setError] = useState('');
-  if (!mayOperate.value) return null;
+  if (!maySilence.value) return null;
   const click = () => {
     setError('');
     change().catch(({ message }: Error) => setError(`That failed: ${message}`));
@@ -155,18 +178,17 @@ function ReasonForm({
   };
   return (
     <form onSubmit={submit}>
-      {kind === 'silence' && (
-        <label>
-          For{' '}
-          <select name="length" value={length} onChange={(event) => setLength(event.currentTarget.value)}>
-            {Object.entries(lengths).map(([value, name]) => (
-              <option key={value} value={value}>
-                {name}
-              </option>
-            ))}
-          </select>
-        </label>
-      )}
+      <label>
+        For{' '}
+        <select name="length" value={length} onChange={(event) => setLength(event.currentTarget.value)}>
+          {Object.entries(lengths).map(([value, name]) => (
+            <option key={value} value={value}>
+              {name}
+            </option>
+          ))}
+          {kind === 'maintenance' && <option value="">as long as nobody ends it</option>}
+        </select>
+      </label>
       <label>
         Reason <input name="reason" required maxLength={500} />
       </label>

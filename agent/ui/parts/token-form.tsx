@@ -2,14 +2,14 @@
 import { createTokenCommand } from '../../../proto/acl/refusal-advice.ts';
 import { isReadOnly, needsToken, setToken, token } from '../data/api.ts';
 import { hasData, isUnreadable } from '../data/live.ts';
-import { rights } from '../data/rights.ts';
+import { maySilence, rights } from '../data/rights.ts';
 
 export function TokenForm() {
   const submit = (event: SubmitEvent) => {
     event.preventDefault();
     setToken(String(new FormData(event.currentTarget as HTMLFormElement).get('token') ?? '').trim());
   };
-  const mayOnlyLook = hasData.value && !isReadOnly.value && rights.value?.OperatorWrite === false;
+  const mayOnlyLook = hasData.value && !isReadOnly.value && rights.value !== null && !maySilence.value;
   return (
     <>
       <details class="token" open={needsToken.value || isUnreadable.value}>
@@ -19,8 +19,8 @@ export function TokenForm() {
         </summary>
         {mayOnlyLook && (
           <p>
-            For a token that may also acknowledge and silence, run{' '}
-            <code>{createTokenCommand} --viewer --allow operator:write</code> on a server.
+            For a token that may also acknowledge and silence, run <code>{createTokenCommand} --on-call</code>{' '}
+            on a server.
           </p>
         )}
         <form onSubmit={submit}>

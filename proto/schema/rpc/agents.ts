@@ -1,6 +1,6 @@
 /** Requests that a server passes on to the agent of a node. */
 import { z } from 'zod';
-
+import { maintenanceMsMax } from '../limits.ts';
 import type { RunReport } from './liveness.ts';
 import { call, type Nothing, noParams } from './wire.ts';
 
@@ -28,6 +28,9 @@ export interface ValueSeries {
 
 /** Maximum number of checks in one call of `agent.output`. */
 export const outputChecksMax = 10_000;
+
+/** The time in milliseconds after which maintenance ends by itself. */
+export const maintenanceDuration = z.int().positive().max(maintenanceMsMax);
 
 const node = z.string().min(1).max(512);
 const id = z.string().max(1_024);
@@ -81,6 +84,7 @@ export const agentRpc = {
       service: id,
       enable: z.boolean(),
       reason: z.string().max(4_096),
+      durationMs: maintenanceDuration.optional(),
     }),
   ).returns<Nothing>(),
 };

@@ -17,6 +17,7 @@ export * from './keyring.ts';
 export * from './kv.ts';
 export * from './lists.ts';
 export * from './liveness.ts';
+export * from './maintenance.ts';
 export * from './node-claim.ts';
 export * from './notify.ts';
 export * from './operator.ts';

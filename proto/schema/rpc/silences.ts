@@ -3,14 +3,16 @@
 import { z } from 'zod';
 import { boundedMap } from '../bounded.ts';
 import { unixMsMax } from '../limits.ts';
-import { call, type Nothing, noParams } from './wire.ts';
+import { call, type Nothing } from './wire.ts';
 
 const pattern = z.string().max(512);
 const unixMs = z.number().int().nonnegative().max(unixMsMax);
 
-/** Maximum number of silences that the servers store. */
+/** Maximum number of silences that the servers store. The same number applies again to the silences that hosts have added. */
 export const silencesMax = 1_000;
 export const silenceMsMax = 366 * 24 * 3_600_000;
+/** The limits of a host that silences itself: the length of a silence, the silences at one time, and the labels of a silence. */
+export const hostSilenceLimits = { durationMs: 24 * 3_600_000, count: 10, labels: 4 } as const;
 
 /** What a silence applies to, as patterns with `*` and `?`. Every pattern that is not '' must match. */
 export const silenceMatch = z.object({
@@ -35,6 +37,8 @@ export const silence = z.object({
   by: z.string().max(256),
   reason: z.string().max(1_024),
   match: silenceMatch,
+  /** Set if a host has silenced itself. The silence then applies only to the node with exactly this name. */
+  host: pattern.optional(),
   startWallMs: unixMs,
   /** Set if the silence began when it was created, or before a step. `startWallMs` then moves with each step of the servers' clock. */
   isElapsed: z.literal(true).optional(),
@@ -57,7 +61,7 @@ export type Silence = z.infer<typeof silence>;
  * clock.
  */
 export const silenceDraft = silence
-  .omit({ isElapsed: true, bootStop: true })
+  .omit({ isElapsed: true, bootStop: true, host: true })
   .extend({ startWallMs: unixMs.nullable() });
 export type SilenceDraft = z.infer<typeof silenceDraft>;
 
@@ -78,5 +82,8 @@ export const silenceRpc = {
   }>(),
   /** Removes a silence. Rejects with NOT_FOUND for an unknown ID. */
   'silence.remove': call(z.object({ id: z.string() })).returns<Nothing>(),
-  'silence.list': call(noParams).returns<{ silences: readonly SilenceStatus[] }>(),
+  /** Returns all silences, or with `host` only those that this host has added for itself. */
+  'silence.list': call(z.object({ host: pattern.optional() })).returns<{
+    silences: readonly SilenceStatus[];
+  }>(),
 };

@@ -1,6 +1,8 @@
 /** Tokens, policies, roles, auth methods and binding rules in the replicated state. Rows are never changed in place. */
 import { anonymousId } from '../../../proto/acl/access.ts';
-import { resources, unnamedResources } from '../../../proto/acl/permission.ts';
+import { onCallPolicyName } from '../../../proto/acl/on-call.ts';
+import { type Resource, resources, unnamedResources } from '../../../proto/acl/permission.ts';
+import { viewedResources } from '../../../proto/acl/refusal-advice.ts';
 import type {
   AclAuthMethod,
   AclBindingRule,
@@ -38,24 +40,46 @@ export type AclChange = Change<{ acl: AclState }>;
 
 export const managementPolicyId = '00000000-0000-0000-0000-000000000001';
 
-/**
- * The built-in management policy. Like the anonymous token below, it has the same id as in Consul and exists from the
- * start, without a command. Operators cannot change the policy, but can link policies to the anonymous token.
- */
-const managementPolicy: AclPolicy = {
-  id: managementPolicyId,
-  name: 'global-management',
-  description: 'Builtin Policy that grants unlimited access',
-  rules: resources
-    .map((name) =>
-      unnamedResources.has(name) ? `${name} = "write"\n` : `${name}_prefix "" {\n  policy = "write"\n}\n`,
+/** Returns a policy that grants each of the listed resources for all names. */
+function builtInPolicy(
+  names: Pick<AclPolicy, 'id' | 'name' | 'description'>,
+  granted: Readonly<Record<'read' | 'write', readonly Resource[]>>,
+): [id: string, policy: AclPolicy] {
+  const parsedRules = (['read', 'write'] as const).flatMap((access) =>
+    granted[access].map((resource) => ({ resource, name: '', isPrefix: true, access })),
+  );
+  const rules = parsedRules
+    .map(({ resource, access }) =>
+      unnamedResources.has(resource)
+        ? `${resource} = "${access}"\n`
+        : `${resource}_prefix "" {\n  policy = "${access}"\n}\n`,
     )
-    .join(''),
-  parsedRules: resources.map((resource) => ({ resource, name: '', isPrefix: true, access: 'write' })),
-  datacenters: [],
-  createIndex: 1,
-  modifyIndex: 1,
-};
+    .join('');
+  return [names.id, { ...names, rules, parsedRules, datacenters: [], createIndex: 1, modifyIndex: 1 }];
+}
+
+/**
+ * The built-in policies, by id. Like the anonymous token below, they exist from the start, without a command. Operators cannot
+ * change these policies, but can link policies to the anonymous token. That token and the management policy have Consul's ids.
+ */
+export const builtInPolicies: ReadonlyMap<string, AclPolicy> = new Map([
+  builtInPolicy(
+    {
+      id: managementPolicyId,
+      name: 'global-management',
+      description: 'Builtin Policy that grants unlimited access',
+    },
+    { read: [], write: resources },
+  ),
+  builtInPolicy(
+    {
+      id: '00000000-0000-0000-0000-0000000000e2',
+      name: onCallPolicyName,
+      description: 'Built-in policy for on-call work: read, acknowledge, silence and maintenance',
+    },
+    { read: viewedResources, write: ['oncall'] },
+  ),
+]);
 
 const anonymousToken: AclToken = {
   accessorId: anonymousId,
@@ -75,7 +99,7 @@ export function emptyAclState(): AclState {
   return {
     tokens: new Map([[anonymousId, anonymousToken]]),
     accessors: new Map(),
-    policies: new Map([[managementPolicyId, managementPolicy]]),
+    policies: new Map(builtInPolicies),
     roles: new Map(),
     authMethods: new Map(),
     bindingRules: new Map(),
@@ -138,7 +162,7 @@ export function writtenTokens({ tokens }: AclState): AclToken[] {
 }
 
 export function writtenPolicies({ policies }: AclState): AclPolicy[] {
-  return [...policies.values()].filter((policy) => policy !== managementPolicy).sort(byId);
+  return [...policies.values()].filter(({ id }) => !builtInPolicies.has(id)).sort(byId);
 }
 
 const byAccessor = (a: AclToken, b: AclToken) => (a.accessorId < b.accessorId ? -1 : 1);

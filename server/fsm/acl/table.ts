@@ -30,6 +30,7 @@ import { applyRoleDelete, applyRolePut } from './roles.ts';
 import {
   type AclChange,
   type AclState,
+  builtInPolicies,
   emptyAclState,
   linkError,
   linkedIds,
@@ -141,8 +142,8 @@ function applyPolicyPut(change: AclChange, { policy, create }: WireBody<'acl.pol
     const message = `Invalid Policy: A Policy with Name ${JSON.stringify(policy.name)} already exists`;
     return reject('BAD_REQUEST', message);
   }
-  if (policy.id === managementPolicyId) {
-    const message = 'Changing the Rules for the builtin global-management policy is not permitted';
+  if (builtInPolicies.has(policy.id)) {
+    const message = `Changing the Rules for the builtin ${before!.name} policy is not permitted`;
     return reject('BAD_REQUEST', message);
   }
   if (acl.policies.size >= sharedLimits.policies.max && create) {
@@ -157,8 +158,9 @@ function applyPolicyPut(change: AclChange, { policy, create }: WireBody<'acl.pol
 /** Deletes a policy and removes it from all tokens and roles. As in Consul, an unknown id is not an error. */
 function applyPolicyDelete(change: AclChange, { id }: WireBody<'acl.policy.delete'>): ApplyResult {
   const { acl } = change.state;
-  if (id === managementPolicyId) {
-    return reject('BAD_REQUEST', 'Delete operation not permitted on the builtin global-management policy');
+  const builtIn = builtInPolicies.get(id);
+  if (builtIn !== undefined) {
+    return reject('BAD_REQUEST', `Delete operation not permitted on the builtin ${builtIn.name} policy`);
   }
   if (!acl.policies.delete(id)) return unchanged;
   for (const token of [...acl.tokens.values()]) {

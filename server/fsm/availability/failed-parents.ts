@@ -65,7 +65,7 @@ export function healthGivenParents(
   // A host writes its own `depends_on`, and must not decide how much each server searches and stores for each target.
   const isTarget = (name: string) => catalog.node(name)?.appliedAs === 'targets';
   const causes = failures
-    .flatMap((failure) => causeOf(state, failure, inputs, isTarget) ?? [])
+    .flatMap((failure) => causeOf(state, failure, inputs, { isFollowed: isTarget }) ?? [])
     .filter((cause) => cause.node !== node);
   const isParentDown = causes.length === failures.length;
   const shortestMs = (checks: readonly Failure[], key: keyof typeof defaultDetection) =>

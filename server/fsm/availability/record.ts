@@ -8,7 +8,8 @@ import type { CatalogChanges } from '../../catalog/catalog.ts';
 import type { Change } from '../change.ts';
 import { forgetCauses } from '../problems/dependencies.ts';
 import { isDownAfterRemoval } from '../problems/removed-instances.ts';
-import type { ProblemsState } from '../problems/state.ts';
+import type { AbsentNode, ProblemsState } from '../problems/state.ts';
+import { isAbsentInMaintenance } from '../silences/maintenance.ts';
 import { type AppliedTargets, affectedDependents, healthGivenParents } from './failed-parents.ts';
 import { type Health, healthOfParts, type PartHealth } from './health.ts';
 import { type AvailabilityState, type CountedNode, type Part, putTrack, trackOf } from './state.ts';
@@ -40,22 +41,22 @@ export function recordChanges(change: RecordChange, { nodes, services }: Catalog
   if (change.wallMs === 0) return;
   timeOf(change);
   forgetCauses(change.state);
-  const retired: string[] = [];
+  const absent: string[] = [];
   const newest = new Map<string, HealthEvent>();
   for (const event of change.events) {
     const { Kind, Node, Cause } = event;
     const exit = newest.get(Node);
     if (Cause === 'late' && (Kind === 'node.recovered' || Kind === 'node.joined') && exit !== undefined)
       recordAbsence(change, event, Date.parse(exit.ObservedAt));
-    // When a node that has already left is retired (no longer expected back), the catalog does not change. The loop
-    // over the changed `nodes` below would miss that node, so record it here.
-    if (Kind === 'node.retired') {
+    // When a node that has already left is retired (no longer expected back), or its maintenance ends, the catalog does
+    // not change. The loop over the changed `nodes` below would miss that node, so record it here.
+    if (Kind === 'node.retired' || (Kind === 'maintenance.ended' && change.state.absentNodes.has(Node))) {
       recordNode(change, Node, change.wallMs);
-      retired.push(Node);
+      absent.push(Node);
     }
     if (event.ObservedAt !== '') newest.set(Node, event);
   }
-  const dependents = affectedDependents(change.state, { nodes: [...nodes, ...retired], services });
+  const dependents = affectedDependents(change.state, { nodes: [...nodes, ...absent], services });
   for (const node of new Set([...nodes, ...dependents])) {
     const event = newest.get(node);
     recordNode(change, node, event === undefined ? change.wallMs : Date.parse(event.ObservedAt));
@@ -117,7 +118,9 @@ export function recordNode(change: RecordChange, node: string, observedWallMs: n
   let found: readonly PartHealth[] = [];
   if (row !== undefined && state !== 'left') found = healthOfParts(change.catalog, row);
   else if (absentNodes.has(node))
-    found = known?.parts.map(whileAbsent) ?? [{ ...wholeNode, health: 'failed' }];
+    found = known?.parts.map((part) => whileAbsent(absentNodes.get(node)!, part)) ?? [
+      { ...wholeNode, health: 'failed' },
+    ];
   if (row?.appliedAs === 'targets' && found.length > 0) {
     found = found.with(0, { ...wholeNode, health: recordParents(change, node, found[0]!.health) });
     known = countedNodes.get(node);
@@ -195,11 +198,10 @@ const wholeNode = { id: '', service: '' };
 
 /**
  * Returns the health of a node or instance while its host is shut down but expected back. The catalog no longer lists
- * the instances, but they count as failed unless they were in maintenance.
+ * the instances, but they count as failed unless they are in maintenance.
  */
-function whileAbsent(part: Part): PartHealth {
-  const { id, service } = part;
-  return { id, service, health: healthOf(part) === 'maintenance' ? 'maintenance' : 'failed' };
+function whileAbsent(absent: AbsentNode, { id, service }: Part): PartHealth {
+  return { id, service, health: isAbsentInMaintenance(absent, id) ? 'maintenance' : 'failed' };
 }
 
 /**

@@ -30,10 +30,12 @@ import { commandList, count } from '../table.ts';
 import type { AllowedServices } from './allowed-services.ts';
 import type { EventMeta } from './checks.ts';
 import { checkInput, removeCheck } from './checks.ts';
+import { admitTimeLimit, type MaintenanceLimitsState } from './maintenance-limits.ts';
 import type { RevokedNames } from './nodes.ts';
 import { upsertAgentNode } from './nodes.ts';
 import { removeService } from './services.ts';
 import { LimitedRows, setWarning, sizeLimit, warnOfServices, warnOfSize } from './size-limit.ts';
+import { type ProblemsState } from '../problems/state.ts';
 
 export const syncBody = z.object({
   identity: agentIdentity,
@@ -65,7 +67,7 @@ interface Repairs {
  * number (`revision`) of the agent's last change that the catalog has applied.
  */
 export function applySync(
-  change: Change<RevokedNames & FleetSelectors & AllowedServices>,
+  change: Change<RevokedNames & ProblemsState & FleetSelectors & AllowedServices & MaintenanceLimitsState>,
   body: SyncBody,
 ): ApplyResult<Repairs & { revision: number }> {
   const row = upsertAgentNode(change, body.identity);
@@ -87,7 +89,11 @@ const meta: EventMeta = { Cause: 'sync' };
  * removed first, to make room for new rows under the size limit. But the worst check of a service is removed only by
  * the command that writes the service's new checks.
  */
-function repairRows(change: Change<FleetSelectors & AllowedServices>, node: string, body: SyncBody): Repairs {
+function repairRows(
+  change: Change<FleetSelectors & AllowedServices & MaintenanceLimitsState>,
+  node: string,
+  body: SyncBody,
+): Repairs {
   const services = body.services.filter((service) => !isReservedServiceId(service.id));
   const checks = body.checks.filter((check) => checkRowError('agent', check) === null);
   const part: ComparisonPart = body.part ?? {
@@ -105,7 +111,9 @@ function repairRows(change: Change<FleetSelectors & AllowedServices>, node: stri
   // Write each service only once, because that also rewrites all its checks.
   for (const service of new Map(services.map((each) => [each.id, each])).values())
     if (rows.putService(service, meta)) repairs += 1;
-  for (const check of checks) if (rows.putCheck(checkInput(change, node, check), meta)) repairs += 1;
+  for (const check of checks)
+    if (admitTimeLimit(change, node, check) && rows.putCheck(checkInput(change, node, check), meta))
+      repairs += 1;
   if (rows.refused > 0 && body.limit !== undefined) warnOfSize(change, node, body.limit);
   const forbidden = new Set([...(part.refusals?.services ?? []), ...rows.forbidden]);
   const refusals = {

@@ -33,7 +33,7 @@ export const nodeAliveBody = z.object({
 
 /** Adds a new member to the catalog, or marks a failed or left node as alive. `evidence` says why a returning node was gone. */
 export function applyNodeAlive(
-  change: Change<RevokedNames>,
+  change: Change<RevokedNames & ProblemsState>,
   body: z.infer<typeof nodeAliveBody>,
 ): ApplyResult {
   const { identity } = body;

@@ -32,6 +32,7 @@ import { commandList } from '../table.ts';
 import { type AllowedServices, mayRegisterCheck } from './allowed-services.ts';
 import type { EventMeta } from './checks.ts';
 import { checkInput, emitCheckEvent, removeCheck } from './checks.ts';
+import { admitTimeLimit, type MaintenanceLimitsState } from './maintenance-limits.ts';
 import type { RevokedNames } from './nodes.ts';
 import { upsertAgentNode } from './nodes.ts';
 import { removeService } from './services.ts';
@@ -67,7 +68,8 @@ export const rereadRowsMax = 2_000;
  * batch ends.
  */
 export function applyJournal(
-  change: Change<ProblemsState & RevokedNames & FleetSelectors & AllowedServices> & RecordChange,
+  change: Change<ProblemsState & RevokedNames & FleetSelectors & AllowedServices & MaintenanceLimitsState> &
+    RecordChange,
   body: JournalBody,
 ): ApplyResult<{ revision: number }> {
   const row = upsertAgentNode(change, body.identity);
@@ -239,7 +241,7 @@ function observedWallMsOf({ wallMs }: Change, { observedAtWallMs, ageMs }: Journ
 }
 
 function applyRecord(
-  change: Change<ProblemsState & AllowedServices>,
+  change: Change<ProblemsState & AllowedServices & MaintenanceLimitsState>,
   node: string,
   record: JournalRecord,
   rows: LimitedRows,
@@ -264,7 +266,11 @@ function applyRecord(
     case 'check.put':
       if (checkRowError('agent', record.check) !== null) return;
       if (startsAnew(change, node, record.check)) startedAgo(record.check.id, 0);
-      if (keepsRows(change, node)) rows.putCheck(checkInput(change, node, record.check), byAgent);
+      if (
+        keepsRows(change, node) &&
+        admitTimeLimit(change, node, record.check, observedWallMs - record.observedAtWallMs)
+      )
+        rows.putCheck(checkInput(change, node, record.check), byAgent);
       return;
     case 'check.remove':
       if (mayWriteCheckId('agent', record.check)) removeCheck(change, node, record.check, byAgent);

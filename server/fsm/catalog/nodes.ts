@@ -1,6 +1,6 @@
 /** Creates, updates and removes rows of nodes. */
 
-import { builtInChecks } from '../../../proto/schema/built-in-checks.ts';
+import { builtInChecks, builtInRow } from '../../../proto/schema/built-in-checks.ts';
 import type { NodeRow } from '../../../proto/schema/catalog.ts';
 import { serfHealth } from '../../../proto/schema/constants.ts';
 import type { EventCause, HealthEvent } from '../../../proto/schema/event.ts';
@@ -13,6 +13,8 @@ import { isSameData } from '../plain-data.ts';
 import { writeCheck } from './checks.ts';
 import { returnFields } from './node-event-fields.ts';
 import { putConsulService } from './servers.ts';
+import { maintenanceOfAbsent } from './maintenance-limits.ts';
+import { type ProblemsState } from '../problems/state.ts';
 
 /** The part of the enrollment table that keeps revoked hosts out of the catalog. */
 export type RevokedNames = { readonly revokedNames: { has(node: string): boolean } };
@@ -61,7 +63,7 @@ export function identityRefusal(
  * node id.
  */
 export function upsertAgentNode(
-  change: Change<RevokedNames>,
+  change: Change<RevokedNames & ProblemsState>,
   identity: AgentIdentity,
   evidence: HealthEvent['Evidence'] = null,
 ): NodeRow | { error: CommandError } {
@@ -108,7 +110,7 @@ export function fleetNodeError({ name, appliedAs }: NodeRow): { error: CommandEr
 }
 
 /** Marks a failed or left node as alive again, and increments its `life` counter. */
-export function rejoinNode(change: Change, row: NodeRow, evidence: HealthEvent['Evidence'] = null): NodeRow {
+export function rejoinNode(change: Change<ProblemsState>, row: NodeRow, evidence: HealthEvent['Evidence'] = null): NodeRow {
   return comeAlive(
     change,
     row,
@@ -153,7 +155,7 @@ function isLivingAgent(row: NodeRow): boolean {
 }
 
 function comeAlive(
-  change: Change,
+  change: Change<ProblemsState>,
   before: NodeRow | undefined,
   row: NodeRow,
   evidence: HealthEvent['Evidence'],
@@ -170,7 +172,23 @@ function comeAlive(
   });
   updateSerfHealth(change, row.name, 'passing', aliveOutput);
   putConsulService(change, row.id);
+  if (before === undefined || before.id === row.id) resumeMaintenance(change, row.name);
   return row;
+}
+
+/**
+ * Writes the maintenance checks that a host had when it was shut down. Its agent sends them only with the first full sync, and a
+ * check that fails before that sync would be notified. The sync also removes maintenance that has ended meanwhile.
+ */
+function resumeMaintenance(change: Change<ProblemsState>, node: string): void {
+  const absent = change.state.absentNodes.get(node);
+  if (!absent?.hadJournal) return;
+  for (const id of Object.keys(absent.maintenance)) {
+    if (change.catalog.check(node, id) !== undefined) continue;
+    const check = maintenanceOfAbsent(absent, id);
+    const builtIn = check.serviceId === '' ? builtInChecks.nodeMaintenance : builtInChecks.serviceMaintenance;
+    writeCheck(change, { ...builtInRow(builtIn, 'critical', ''), ...check, node, serviceTags: [] });
+  }
 }
 
 function refreshNode(change: Change, row: NodeRow, identity: AgentIdentity): NodeRow {

@@ -9,9 +9,11 @@ import { boundedCheckId, boundedName, boundedTexts, shortenedText } from '../../
 import { builtInChecks, builtInRow, isReservedCheckId } from '../../../proto/schema/built-in-checks.ts';
 import { ownCheck } from '../../../proto/schema/catalog.ts';
 import { fleetKinds } from '../../../proto/schema/constants.ts';
+import { maintenanceDuration } from '../../../proto/schema/rpc/agents.ts';
 import { withKeys } from '../../../proto/with-keys.ts';
 import { registerNode } from '../catalog/catalog-register.ts';
 import { checkInput, type EventMeta, putCheck, removeCheck } from '../catalog/checks.ts';
+import { type MaintenanceLimitsState, setTimeLimit } from '../catalog/maintenance-limits.ts';
 import { deleteNode } from '../catalog/nodes.ts';
 import type { Change } from '../change.ts';
 import type { CoreState } from '../core-state.ts';
@@ -250,17 +252,23 @@ export function applyTargetStatuses(
   return {};
 }
 
-export const maintenanceBody = z.object({ node: boundedName, enable: z.boolean(), reason: shortenedText });
+export const maintenanceBody = z.object({
+  node: boundedName,
+  enable: z.boolean(),
+  reason: shortenedText,
+  durationMs: maintenanceDuration.optional(),
+});
 
 export function applyMaintenance(
-  change: FleetChange,
-  { node, enable, reason }: z.infer<typeof maintenanceBody>,
+  change: Change<FleetState & MaintenanceLimitsState>,
+  { node, enable, reason, durationMs }: z.infer<typeof maintenanceBody>,
 ): ApplyResult {
   if (change.catalog.node(node)?.appliedAs === undefined) {
     return reject('NOT_FOUND', `there is no target or cron job ${JSON.stringify(node)}`);
   }
   const { nodeMaintenance } = builtInChecks;
   const row = builtInRow({ ...nodeMaintenance, notes: reason || nodeMaintenance.notes }, 'critical', '');
+  setTimeLimit(change, node, row.id, enable && durationMs !== undefined ? { id: 0, durationMs } : null);
   if (enable) putCheck(change, checkInput(change, node, row), byOperator, 'newest');
   else removeCheck(change, node, row.id, byOperator);
   return {};

@@ -52,13 +52,14 @@ const caches = new WeakMap<
  * Follows `depends_on` to the root cause of a failure: a dependency that is down and does not itself depend on anything
  * that is down. Returns null if there is no such cause, which includes failures that only depend on each other in a
  * cycle. If `inputs` is given, adds the names of the nodes and services whose state the search has read. A failure on
- * a node for which `isFollowed` returns false counts as a root cause.
+ * a node for which `isFollowed` returns false counts as a root cause. A failure for which `isIgnored` returns true is
+ * no cause at all.
  */
 export function causeOf(
   state: DependencyState,
   failure: Failure,
   inputs?: Inputs,
-  isFollowed = (_node: string) => true,
+  { isFollowed = (_node: string): boolean => true, isIgnored = (_cause: Failure): boolean => false } = {},
 ): Cause | null {
   const { catalog } = state;
   // Fast path for the usual case of no dependencies, because this function is called for every open problem.
@@ -73,7 +74,9 @@ export function causeOf(
     entriesByNode.set(each.node, (entriesByNode.get(each.node) ?? 0) + dependencies.length);
     return dependencies
       .map((dependency) => {
-        const causes = failuresOf(state, dependency, each.node, inputs);
+        const found = failuresOf(state, dependency, each.node, inputs);
+        // Copy the list only if needed, because a service can have hundreds of failed instances.
+        const causes = found.some(isIgnored) ? found.filter((cause) => !isIgnored(cause)) : found;
         return { dependency, causes: causes.length > 0 ? causes : staleParentOf(catalog, dependency, each) };
       })
       .filter(({ causes }) => causes.length > 0);

@@ -44,12 +44,9 @@ export function expectBack(
     services: catalog.servicesOf(name).map((service) => service.name),
     instances: catalog
       .servicesOf(name)
-      .filter(
-        ({ id }) =>
-          !isReservedServiceId(id) &&
-          !maintenance.some(({ serviceId }) => serviceId === '' || serviceId === id),
-      )
+      .filter(({ id }) => !isReservedServiceId(id))
       .map((row) => ({
+        id: row.id,
         node: name,
         subject: serviceSubject(change, row),
         minPassing: row.minPassing ?? null,

@@ -109,10 +109,10 @@ export const absentNode = z.object({
   /** The service name of each instance that ran on the node. A name occurs twice if the node had two instances of that service. */
   services: names,
   /**
-   * The service instances of the node that were not in maintenance when it stopped. They count as failed once
+   * The service instances of the node. Those that are not in maintenance count as failed once
    * the node is reported as missing. `subject` has the names and labels for the problem of their service.
    */
-  instances: z.array(formerInstance),
+  instances: z.array(formerInstance.extend({ id: z.string() })),
   /**
    * The maintenance modes that were enabled on the node or its services when the node stopped. Maps the id of
    * each maintenance check to the reason that the operator gave.

@@ -2,9 +2,13 @@
 import { nodeMaintenance, serviceMaintenancePrefix } from '../../../proto/schema/constants.ts';
 import type { Catalog } from '../../catalog/catalog.ts';
 
+interface AbsentNode {
+  readonly maintenance: Readonly<Record<string, string>>;
+}
+
 interface MaintenanceState {
   readonly catalog: Catalog;
-  readonly absentNodes: ReadonlyMap<string, { readonly maintenance: Readonly<Record<string, string>> }>;
+  readonly absentNodes: ReadonlyMap<string, AbsentNode>;
 }
 
 /**
@@ -20,4 +24,9 @@ export function maintenanceReason(
   return (
     reasonOf(nodeMaintenance) ?? (service === '' ? undefined : reasonOf(serviceMaintenancePrefix + service))
   );
+}
+
+/** Whether a host that is expected back is in maintenance, or its service instance with this id is. */
+export function isAbsentInMaintenance({ maintenance }: AbsentNode, service: string): boolean {
+  return nodeMaintenance in maintenance || serviceMaintenancePrefix + service in maintenance;
 }

@@ -19,6 +19,11 @@ export interface Subject {
   readonly labels: Readonly<Record<string, string>>;
 }
 
+/** Whether the silence is for this subject, at whatever time. */
+export function covers({ host, match }: Silence, subject: Subject): boolean {
+  return (host === undefined || host === subject.node) && matchesSubject(match, subject);
+}
+
 export function matchesSubject(match: SilenceMatch, subject: Subject): boolean {
   return (
     matchesOne(match.node, [subject.node]) &&

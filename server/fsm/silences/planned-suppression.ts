@@ -8,7 +8,7 @@ import type { ProblemSubject } from '../../../proto/schema/rpc/problems.ts';
 import type { Silence } from '../../../proto/schema/rpc/silences.ts';
 import type { State } from '../state.ts';
 import { maintenanceReason } from './maintenance.ts';
-import { activeUntil, matchesSubject, type Subject } from './match.ts';
+import { activeUntil, covers, type Subject } from './match.ts';
 
 export interface PlannedSuppression {
   readonly kind: 'silence' | 'maintenance';
@@ -41,6 +41,24 @@ export function plannedOf(
   return maintenanceOf(state, alert) ?? silenceOf(state, alert, (silence) => activeUntil(silence, nowWallMs));
 }
 
+/** Whether only a silence that the host has added itself applies at `nowWallMs`. Like `plannedOf`, not for the state machine. */
+export function isSilencedByHost(state: Readonly<State>, alert: Named, nowWallMs: number): boolean {
+  const has = (isOfHost: boolean) =>
+    silenceOf(state, alert, (silence) =>
+      (silence.host !== undefined) === isOfHost ? activeUntil(silence, nowWallMs) : null,
+    ) !== null;
+  return has(true) && !has(false) && maintenanceOf(state, alert) === null;
+}
+
+const hostsBySilences = new WeakMap<State['silences'], ReadonlySet<string>>();
+
+/** Returns the hosts with a silence of their own, active or not. It is cached, because it is needed for each instance of a failed parent. */
+export function silencedHosts({ silences }: Readonly<State>): ReadonlySet<string> {
+  if (!hostsBySilences.has(silences))
+    hostsBySilences.set(silences, new Set([...silences.values()].flatMap(({ host }) => host ?? [])));
+  return hostsBySilences.get(silences)!;
+}
+
 /** Returns the maintenance mode that applies to the node or service, or null. */
 export function maintenanceOf(state: Readonly<State>, { node, service }: Named): PlannedSuppression | null {
   const reason = maintenanceReason(state, node, service);
@@ -61,10 +79,12 @@ function silenceOf(
   const subject = state.silences.size === 0 ? null : subjectOf(state, alert);
   for (const silence of subject === null ? [] : state.silences.values()) {
     // Match the patterns first, because computing the times of a recurring silence is slower.
-    const endWallMs = matchesSubject(silence.match, subject!) ? (endOf(silence) ?? 0) : 0;
+    const endWallMs = covers(silence, subject!) ? (endOf(silence) ?? 0) : 0;
     if (endWallMs <= untilWallMs) continue;
     untilWallMs = endWallMs;
-    found = { kind: 'silence', reason: `${silence.reason} (${silence.by})`, untilWallMs };
+    // A host can state any name as the author.
+    const by = silence.host === undefined ? silence.by : `${silence.by} on ${silence.host}`;
+    found = { kind: 'silence', reason: `${silence.reason} (${by})`, untilWallMs };
   }
   return found;
 }

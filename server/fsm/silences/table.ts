@@ -5,19 +5,26 @@
 
 import { z } from 'zod';
 import { boundedName } from '../../../proto/schema/bounded.ts';
-import { type BootStop, type Silence, silence, silenceDraft } from '../../../proto/schema/rpc/silences.ts';
+import {
+  type BootStop,
+  hostSilenceLimits,
+  type Silence,
+  silence,
+  silenceDraft,
+} from '../../../proto/schema/rpc/silences.ts';
 import type { Change } from '../change.ts';
-import { type ApplyResult, unchanged } from '../outcome.ts';
+import { type ApplyResult, reject, unchanged } from '../outcome.ts';
 import { sharedLimits, tooMany } from '../shared-limits.ts';
-import { defineTable } from '../table.ts';
+import { type CommandTime, defineTable } from '../table.ts';
 
 export interface SilencesState {
   /** The silences by id, oldest first. Commands replace the whole map instead of modifying it. */
   silences: Map<string, Silence>;
 }
 
-const silencePutBody = z.object({ silence: silenceDraft });
-const silenceRemoveBody = z.object({ id: boundedName });
+/** In both commands, `host` is set if the caller may change only the silences of that host. */
+const silencePutBody = z.object({ silence: silenceDraft, host: silence.shape.host });
+const silenceRemoveBody = z.object({ id: boundedName, host: silence.shape.host });
 
 export const silencesTable = defineTable({
   name: 'silences',
@@ -42,7 +49,13 @@ export const silencesTable = defineTable({
     state.silences = new Map(Array.from(state.silences, ([id, row]) => [id, moved(row)]));
   },
   commands: {
-    'silence.put': { level: 1, version: 1, schema: silencePutBody, apply: applySilencePut },
+    'silence.put': {
+      level: 1,
+      version: 1,
+      schema: silencePutBody,
+      refusal: putRefusal,
+      apply: applySilencePut,
+    },
     'silence.remove': { level: 1, version: 1, schema: silenceRemoveBody, apply: applySilenceRemove },
   },
 });
@@ -53,21 +66,46 @@ export function setBootStop(state: SilencesState, bootStop: BootStop | null): vo
   state.silences = new Map(Array.from(state.silences, ([id, row]) => [id, updated(row)]));
 }
 
+type PutBody = z.infer<typeof silencePutBody>;
+
+/**
+ * Returns the id of the ended silence that must make room for this silence, null if there is room, or the error. The silences of
+ * hosts have their own limits, so that hosts cannot keep an operator from adding a silence.
+ */
+function roomFor({ silences }: SilencesState, { silence: { id }, host }: PutBody, wallMs: number) {
+  const before = silences.get(id);
+  if (before !== undefined && before.host === host) return { endedId: null };
+  if (before !== undefined) return reject('BAD_REQUEST', `another silence has the id "${id}"`);
+  const ofKind = [...silences.values()].filter((each) => (each.host === undefined) === (host === undefined));
+  const own = ofKind.filter((each) => each.host === host);
+  const isHostFull = host !== undefined && own.length >= hostSilenceLimits.count;
+  if (!isHostFull && ofKind.length < sharedLimits.silences.max) return { endedId: null };
+  const ended = (isHostFull ? own : ofKind).find((each) => lastEnd(each) <= wallMs);
+  if (ended !== undefined) return { endedId: ended.id };
+  if (host === undefined) return tooMany(sharedLimits.silences);
+  return reject(
+    'BAD_REQUEST',
+    isHostFull
+      ? `${host} already has ${own.length} silences of its own: remove one with \`rollcall silence remove\``
+      : `hosts already have ${ofKind.length} silences of their own: on a server, add one silence for many hosts`,
+  );
+}
+
+function putRefusal(state: SilencesState, body: PutBody, { wallMs }: CommandTime) {
+  const room = roomFor(state, body, wallMs);
+  return 'error' in room ? room : null;
+}
+
 /** Adds a silence, or replaces the one with this id. */
-function applySilencePut(
-  change: Change<SilencesState>,
-  { silence }: z.infer<typeof silencePutBody>,
-): ApplyResult {
+function applySilencePut(change: Change<SilencesState>, body: PutBody): ApplyResult {
+  const { silence, host } = body;
+  const room = roomFor(change.state, body, change.wallMs);
+  if ('error' in room) return room;
   const silences = new Map(change.state.silences);
-  if (!silences.has(silence.id) && silences.size >= sharedLimits.silences.max) {
-    const ended = [...silences.values()].find((each) => lastEnd(each) <= change.wallMs);
-    if (ended === undefined) {
-      return tooMany(sharedLimits.silences);
-    }
-    silences.delete(ended.id);
-  }
+  if (room.endedId !== null) silences.delete(room.endedId);
   silences.set(silence.id, {
     ...silence,
+    ...(host !== undefined && { host }),
     startWallMs: silence.startWallMs ?? Math.floor(change.wallMs),
     ...(silence.startWallMs === null && { isElapsed: true }),
   });
@@ -77,9 +115,10 @@ function applySilencePut(
 
 function applySilenceRemove(
   change: Change<SilencesState>,
-  { id }: z.infer<typeof silenceRemoveBody>,
+  { id, host }: z.infer<typeof silenceRemoveBody>,
 ): ApplyResult {
   const silences = new Map(change.state.silences);
+  if (host !== undefined && silences.get(id)?.host !== host) return unchanged;
   if (!silences.delete(id)) return unchanged;
   change.state.silences = silences;
   return {};

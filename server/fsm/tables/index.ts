@@ -5,6 +5,7 @@
 
 import { aclTable } from '../acl/table.ts';
 import { availabilityTable } from '../availability/table.ts';
+import { maintenanceLimitsTable } from '../catalog/maintenance-limits.ts';
 import { nodeExitsTable } from '../catalog/node-exits.ts';
 import { catalogTable } from '../catalog/table.ts';
 import { enrollmentTable } from '../enrollment/table.ts';
@@ -52,6 +53,8 @@ export const tableList = [
   keysTable,
   problemsTable,
   fleetTable,
+  // This table comes after the problems table, which decides whether a removed node is expected back.
+  maintenanceLimitsTable,
   availabilityTable,
   restoreTable,
 ] as const;

@@ -6,7 +6,8 @@ import type { RouteConfig } from '../../../proto/schema/notify/settings.ts';
 import type { Silence } from '../../../proto/schema/rpc/silences.ts';
 import type { Acknowledgement } from '../../fsm/problems/acknowledgements.ts';
 import type { Inputs } from '../../fsm/problems/change-feed.ts';
-import { matchesSubject, statusOf } from '../../fsm/silences/match.ts';
+import { hasParent } from '../../fsm/problems/dependencies.ts';
+import { covers, statusOf } from '../../fsm/silences/match.ts';
 import { namedOf, subjectOf as silenceSubjectOf } from '../../fsm/silences/planned-suppression.ts';
 import { type State, tableIndex } from '../../fsm/state.ts';
 import { earliest, never } from '../now.ts';
@@ -91,10 +92,16 @@ export class SilenceWatch {
     this.untilWallMs = earliest(statuses, (each) => each.activeUntilWallMs ?? each.nextWallMs ?? never);
     if (isFirstCall || changed.length === 0) return [];
     const keys: string[] = [];
+    // Whether a failed parent suppresses a problem depends on the silences that the host of the parent has added.
+    const affectsParents = [...active, ...changed].some(({ host }) => host !== undefined);
     for (const stored of problems.values()) {
       const subject = silenceSubjectOf(state, namedOf(subjectOf(stored)));
       // A silence can also affect a whole service through any of its instances.
-      if (subject.node === '' || changed.some(({ match }) => matchesSubject(match, subject)))
+      if (
+        subject.node === '' ||
+        changed.some((each) => covers(each, subject)) ||
+        (affectsParents && hasParent(state.catalog, subject))
+      )
         keys.push(stored.key);
     }
     return keys;

@@ -19,7 +19,12 @@ import {
 } from '../routing.ts';
 import { type Flap, lastingMs, updateFlap } from '../suppression/flapping.ts';
 import { needsConfirmation } from '../suppression/lost-history.ts';
-import { acknowledgedBy, type Suppression, suppressionOf } from '../suppression/suppression.ts';
+import {
+  acknowledgedBy,
+  hidesOtherHosts,
+  type Suppression,
+  suppressionOf,
+} from '../suppression/suppression.ts';
 import type { IncidentIndex, Membership } from './incident-index.ts';
 import { inputOf } from './inputs.ts';
 import { isRow, type KnownProblems, oldestFirst, problemAt, type StoredProblem } from './known-problems.ts';
@@ -224,7 +229,11 @@ export class Pass {
       const found = this.suppression(cause);
       return found?.kind === 'start_period' && cause.sinceWallMs > failedWallMs ? null : found;
     });
-    return all.includes(null) ? null : (all[0] ?? null);
+    if (all.includes(null)) return null;
+    this.inputs.add(inputOf('services', problem.serviceName));
+    return hidesOtherHosts(this.input.state, problem, this.causes(problem), this.now.wallMs)
+      ? null
+      : (all[0] ?? null);
   }
 
   /**

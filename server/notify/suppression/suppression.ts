@@ -7,8 +7,14 @@ import { type Dependency, labelsOf } from '../../../proto/schema/check-labels.ts
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import { ackKey } from '../../fsm/problems/acknowledgements.ts';
 import type { Inputs } from '../../fsm/problems/change-feed.ts';
-import { causeOf } from '../../fsm/problems/dependencies.ts';
-import { type Named, namedOf, plannedOf } from '../../fsm/silences/planned-suppression.ts';
+import { causeOf, type Failure } from '../../fsm/problems/dependencies.ts';
+import {
+  isSilencedByHost,
+  type Named,
+  namedOf,
+  plannedOf,
+  silencedHosts,
+} from '../../fsm/silences/planned-suppression.ts';
 import type { State } from '../../fsm/state.ts';
 import type { Incident, Member } from '../../fsm/tables/notify.ts';
 import { instanceSubjects } from '../instance-subjects.ts';
@@ -72,6 +78,23 @@ function silenceOfService(
 }
 
 /**
+ * Whether the silence of a host would hide failed instances on other hosts, if the service were suppressed together with its `causes`. A
+ * problem lists only its first causes, so one host with many failing checks can fill that list.
+ */
+export function hidesOtherHosts(
+  state: Readonly<State>,
+  { serviceName }: Problem,
+  causes: readonly Problem[],
+  nowWallMs: number,
+): boolean {
+  if (!causes.some((cause) => isSilencedByHost(state, namedOf(cause), nowWallMs))) return false;
+  const listed = new Set(causes.map(({ node }) => node));
+  for (const { row } of state.catalog.discovery.of(serviceName)?.down ?? [])
+    if (!listed.has(row.node)) return true;
+  return false;
+}
+
+/**
  * Returns the silence, maintenance or failed dependency that would suppress notifications about a node or check, or
  * null. The node or check need not be failing.
  */
@@ -130,11 +153,16 @@ function dependencyOf(
   nowWallMs: number,
   inputs?: Inputs,
 ): Suppression | null {
-  const cause = causeOf(state, subject, inputs);
+  // Nobody is told about a failure that its host has silenced. As a cause, that failure would hide the failures of other hosts too.
+  const isIgnored = (failure: Failure) =>
+    silencedHosts(state).has(failure.node) &&
+    !failure.isMaintenance &&
+    isSilencedByHost(state, namedFailure(state, failure), nowWallMs);
+  const cause = causeOf(state, subject, inputs, { isIgnored });
   if (cause === null) return null;
   const { node, check, isMaintenance = false } = cause;
   const row = state.catalog.check(node, check);
-  const named = { node, check, service: row?.serviceId ?? '', name: row?.name ?? '', labels: labelsOf(row) };
+  const named = namedFailure(state, cause);
   const name = check === '' ? `node ${node}` : `check ${check} on ${node}`;
   const failure = check === '' ? `${node} is down` : `${name} is ${row?.status ?? 'critical'}`;
   // Maintenance cannot be turned off on an agent that is not running, so tell the operator how to remove a node that
@@ -148,4 +176,9 @@ function dependencyOf(
     reason: isMaintenance ? `there is maintenance on ${name}${advice}` : failure,
     parent: { name, node, check, isSilenced: isMaintenance || plannedOf(state, named, nowWallMs) !== null },
   };
+}
+
+function namedFailure({ catalog }: Readonly<State>, { node, check }: Failure): Named {
+  const row = catalog.check(node, check);
+  return { node, check, service: row?.serviceId ?? '', name: row?.name ?? '', labels: labelsOf(row) };
 }

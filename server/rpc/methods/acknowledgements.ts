@@ -3,6 +3,7 @@
  * failures that are notified together).
  */
 
+import { requireSilencing } from '../../../proto/acl/on-call.ts';
 import { ExpectedError } from '../../../proto/errors.ts';
 import { serfHealth } from '../../../proto/schema/constants.ts';
 import { acknowledgementRpc } from '../../../proto/schema/rpc/acknowledgements.ts';
@@ -19,7 +20,7 @@ export const acknowledgementMethods = defineMethods(acknowledgementRpc, {
     access: ({ signature, node, check }, { caller }) => {
       // The signed acknowledgement link in a notification works without an ACL token, but only for the incident that it
       // names. The leader verifies the link's signature.
-      if (signature === null || node !== '' || check !== '') caller.access().require('operator:write');
+      if (signature === null || node !== '' || check !== '') requireSilencing(caller.access());
     },
     runsOn: 'leader',
     idempotency: 'idempotent',

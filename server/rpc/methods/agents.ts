@@ -4,6 +4,7 @@
  * the other servers.
  */
 
+import { requireRemoteMaintenance } from '../../../proto/acl/on-call.ts';
 import { type ErrorCode, ExpectedError, isExpected } from '../../../proto/errors.ts';
 import type { RpcCalls } from '../../../proto/rpc.ts';
 import { targetCheckId } from '../../../proto/schema/constants.ts';
@@ -84,14 +85,14 @@ export const agentMethods = defineMethods(agentRpc, {
     handle: (params, request) => passOn('agent.run', params, request),
   },
   'agent.maintenance': {
-    access: requireOperator,
+    access: ({ node }, { caller }) => requireRemoteMaintenance(caller.access(), node),
     // A node without an agent keeps its maintenance mode only in the catalog, so the leader must write it.
     runsOn: (params, request) => (isFleetNode(params, request) ? 'leader' : 'any'),
     idempotency: 'idempotent',
     handle: async (params, request) => {
       if (!isFleetNode(params, request)) return passOn('agent.maintenance', params, request);
-      const { node, enable, reason } = params;
-      await request.consensus.raftNode.propose({ kind: 'fleet.maintenance', v: 1, node, enable, reason });
+      const { service: _, ...wanted } = params;
+      await request.consensus.raftNode.propose({ kind: 'fleet.maintenance', v: 1, ...wanted });
       return {};
     },
   },

@@ -17,6 +17,7 @@ import { keyringMethods } from './keyring.ts';
 import { kvMethods } from './kv.ts';
 import { listMethods } from './lists.ts';
 import { livenessMethods } from './liveness.ts';
+import { maintenanceMethods } from './maintenance.ts';
 import { nodeClaimMethods } from './node-claim.ts';
 import { notifyMethods } from './notify.ts';
 import { operatorMethods } from './operator.ts';
@@ -51,5 +52,6 @@ export const methods: Readonly<Record<RpcMethod, Method>> = {
   ...selfMonitoringMethods,
   ...sessionMethods,
   ...silenceMethods,
+  ...maintenanceMethods,
   ...snapshotMethods,
 };

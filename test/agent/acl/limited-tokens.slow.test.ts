@@ -307,3 +307,50 @@ test('an alias reads with the token that registered it, also after a restart, an
   await harness.start();
   await untilInCatalog('serfHealth');
 });
+
+test('the policy on-call allows the daily work and nothing else', async () => {
+  const token = await change('/v1/acl/token', { Policies: [{ Name: 'on-call' }] });
+  const { SecretID, Policies } = token.json<{ SecretID: string; Policies: [{ ID: string }] }>();
+  const ask = (route: string, body?: object, secret = SecretID) => {
+    const [method, path] = route.split(' ') as ['PUT', string];
+    return harness.request(method, `/v1/${path}`, body, { 'X-Consul-Token': secret });
+  };
+  await change('/v1/catalog/register', {
+    Node: 'ext',
+    Address: '192.0.2.1',
+    Check: { Name: 'disk', Status: 'critical' },
+  });
+  expect((await ask('PUT notify/ack', { Node: 'ext', Check: 'disk', By: 'ann' })).status).toBe(200);
+  const silence = await ask('PUT silences', { Node: '*', For: '1h', By: 'ann', Reason: 'work' });
+  const allowed = [
+    'GET problems',
+    'GET silences',
+    'GET notify/status',
+    `DELETE silences/${silence.json<{ ID: string }>().ID}`,
+    'PUT agent/maintenance?enable=true&for=1h',
+    'GET health/maintenance/web-1',
+    'PUT health/maintenance/web-1?enable=false',
+    'PUT agent/service/maintenance/payroll?enable=false',
+  ];
+  for (const route of allowed) expect((await ask(route)).status, route).toBe(200);
+  for (const query of ['enable=true&for=', 'enable=true&for=400d', 'enable=false&for=1h'])
+    expect((await ask(`PUT agent/maintenance?${query}`)).status, query).toBe(400);
+  const refused = [
+    'PUT apply',
+    'GET apply',
+    'GET cron-jobs/paths',
+    'GET kv/a',
+    'GET snapshot',
+    'GET acl/tokens',
+    'GET operator/keyring',
+    'DELETE operator/raft/peer?id=x',
+    'PUT agent/force-leave/web-1',
+    'PUT agent/reload',
+    'PUT agent/service/deregister/payroll',
+  ];
+  for (const route of refused) expect((await ask(route)).status, route).toBe(403);
+  expect((await ask('PUT agent/service/register', { Name: 'new' })).status).toBe(403);
+  expect((await ask(`DELETE acl/policy/${Policies[0].ID}`, undefined, root)).text).toContain(
+    'builtin on-call policy',
+  );
+});

@@ -2,7 +2,7 @@
 
 import { LocalServices, type LocalSettings } from '../../../agent/local/local-services.ts';
 import { LocalState } from '../../../agent/local/local-state.ts';
-import type { MaintenanceReasons } from '../../../agent/local/maintenance.ts';
+import type { SavedMaintenance } from '../../../agent/local/maintenance.ts';
 import {
   type ApiRegistrations,
   Registrations,
@@ -43,7 +43,7 @@ interface HostOptions {
   /** State from an earlier start. */
   readonly kept?: {
     readonly api: StoredInMemory<ApiRegistrations>;
-    readonly maintenance: StoredInMemory<MaintenanceReasons>;
+    readonly maintenance: StoredInMemory<SavedMaintenance>;
     readonly states?: readonly SavedCheck[];
   };
   /** Clock of the check types. Default: that of everything else. */
@@ -53,7 +53,7 @@ interface HostOptions {
 /** Checks run in virtual time: only while the test advances `clock`, and not while it pauses `process`. */
 export function localHost({
   node = 'web-1',
-  kept = { api: stored<ApiRegistrations>(), maintenance: stored<MaintenanceReasons>() },
+  kept = { api: stored<ApiRegistrations>(), maintenance: stored<SavedMaintenance>() },
   kindClock,
 }: HostOptions = {}) {
   const clock = new VirtualClock();

@@ -1,17 +1,28 @@
 import { expect, test } from 'vitest';
 import { LocalState } from '../../../agent/local/local-state.ts';
-import { Maintenance, type MaintenanceReasons } from '../../../agent/local/maintenance.ts';
+import { Maintenance, type SavedMaintenance } from '../../../agent/local/maintenance.ts';
+import { ExpectedError } from '../../../proto/errors.ts';
 import type { JournalDraft } from '../../../proto/schema/journal.ts';
+import { VirtualClock } from '../../sim/machine/clock.ts';
 
-function setUp(kept: { value: MaintenanceReasons | undefined } = { value: undefined }) {
+function setUp(
+  kept: { value: SavedMaintenance | undefined } = { value: undefined },
+  clock = new VirtualClock(),
+) {
+  const askTimeLeft = () => Promise.reject(new ExpectedError('NO_LEADER'));
   const records: JournalDraft[] = [];
   const state = new LocalState({ wallMs: () => 0, record: (draft) => void records.push(draft) });
-  const maintenance = new Maintenance(state, {
-    read: () => kept.value,
-    write: (value) => {
-      kept.value = value;
+  const maintenance = new Maintenance({
+    clock,
+    state,
+    askTimeLeft,
+    maintenance: {
+      read: () => kept.value,
+      write: (value) => {
+        kept.value = value;
+      },
+      saved: async () => {},
     },
-    saved: async () => {},
   });
   state.putService({
     ...{ id: 'shop', name: 'shop', tags: [], address: '', port: 0, meta: {}, taggedAddresses: {} },
@@ -48,4 +59,21 @@ test('an unknown service cannot be in maintenance', () => {
   const { maintenance, state } = setUp();
   maintenance.set('nope', true, '');
   expect(state.ownChecks()).toEqual([]);
+});
+
+test('without servers, a time limit continues after a restart, and enabling again replaces the limit', async () => {
+  const clock = new VirtualClock();
+  const { maintenance, kept } = setUp(undefined, clock);
+  maintenance.set(null, true, '', 600_000);
+  maintenance.set('shop', true, '', 60_000);
+  maintenance.set('shop', true, 'for ever');
+  await clock.settleFor(100_000);
+  maintenance.stop();
+  await clock.settleFor(100_000);
+  const { state, maintenance: again } = setUp(kept, clock);
+  again.restore();
+  await clock.settleFor(399_000);
+  expect(state.ownChecks()).toHaveLength(2);
+  await clock.settleFor(2_000);
+  expect(kept.value).toEqual({ shop: { reason: 'for ever' } });
 });

@@ -98,7 +98,14 @@ describeWithPeers('guides to notifications, events and uptime', ['curl'], () => 
     for (const heading of ['Add a silence', 'End a silence early', 'Repeat a silence every week'])
       await server.follow(guide, heading);
     expect(await server.host.run('silence', 'list')).toMatch(/^0 Id .*\n.* weekly backup$/);
+    await client.follow(guide, 'Silence the host that you work on');
+    const [{ ID }] = JSON.parse(
+      /\[.*\]/s.exec(await client.host.run('silence', 'list', '--format', 'json'))![0],
+    );
+    expect(await client.host.run('silence', 'remove', ID)).toMatch(/^0 Removed/);
+    expect(await client.host.run('ack', 'db-1')).toContain('token create --on-call');
     await client.follow(guide, 'Put a host into maintenance mode');
+    await server.follow(guide, 'Let the people on call do this');
   });
 
   test('the routes select the receivers that the guide shows', async () => {

@@ -43,6 +43,7 @@ export const leaderCommands = [
   ...['outage.begin', 'outage.end', 'warning.begin', 'warning.end', 'warning.sent', 'session.expire'],
   ...['node.rateWarning', 'problems.expire', 'targets.assign', 'targets.status', 'cron.deadlines'],
   'cursor.waits',
+  'maintenance.expire',
 ];
 
 export const agents = ['web-1', 'web-2'];
@@ -441,6 +442,7 @@ export const generators: Readonly<Record<string, readonly Generator[]>> = {
         node: w.random.pick(['router', 'backup']),
         service: '',
         enable: w.random.chance(0.5),
+        durationMs: w.random.pick([1, 60_000]),
         reason: 'work',
       }),
   ],

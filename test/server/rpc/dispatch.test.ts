@@ -199,9 +199,11 @@ const table: { [M in RpcMethod]: [allowed: Who[], params: ParamsOf<M>] } = {
   'session.query': [validTokens, { query: allSessions, mode: 'default', maxStaleMs: null }],
   'session.renew': [validTokens, { id: 'x' }],
   'session.versions': [validTokens, { queries: [allSessions], mode: 'default', maxStaleMs: null }],
+  'maintenance.list': [ownNode, { node }],
+  'maintenance.timeLeft': [ownNode, { node }],
   'silence.list': [readers, {}],
-  'silence.put': [operators, { silence }],
-  'silence.remove': [operators, { id: 's' }],
+  'silence.put': [[...operators, 'agent'], { silence }],
+  'silence.remove': [operators, { id: 'of another' }],
   'snapshot.read': [
     servers,
     { meta: { index: 1, term: 1, membership: membershipOf([]), membershipIndex: 0 }, position: 0 },

@@ -93,7 +93,7 @@ test.each(Object.keys(tables) as Array<keyof typeof tables>)(
   (name) => {
     const harness = new FsmHarness();
     const [add, user] = tables[name];
-    const builtInRows = name === 'tokens' || name === 'policies' ? 1 : 0;
+    const builtInRows = name === 'tokens' || name === 'policies' ? harness.fsm.state.acl[name].size : 0;
     for (let n = builtInRows + 1; n < 0.8 * sharedLimits[name].max; n++) add(harness.fsm.state, n);
     expect(warningsOf(harness)).toEqual([]);
     add(harness.fsm.state, 0);

@@ -39,7 +39,7 @@ function draw(def: z.core.$ZodTypes['_zod']['def'], values: Values, field: strin
     case 'optional':
       return random.chance(0.6) ? undefined : inner(def.innerType);
     case 'nullable':
-      return random.chance(0.3) ? null : inner(def.innerType);
+      return random.chance(values.nullShare(field)) ? null : inner(def.innerType);
     case 'readonly':
     case 'default':
     case 'prefault':

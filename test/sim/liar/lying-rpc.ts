@@ -31,6 +31,8 @@ const reportingMethods = allMethods.filter(
     methods[name].access !== 'servers',
 );
 const writingMethods: readonly RpcMethod[] = ['journal.deliver', 'journal.compare', 'catalog.write'];
+/** The share of the requests that add a silence. */
+const silenceShare = 0.1;
 const rpcPort = 8300;
 const timeoutMs = 2_000;
 
@@ -51,7 +53,9 @@ export class LyingRpc {
   /** Sends one request. Resolves with the request if a server has accepted it, and otherwise with null. */
   async lie(values: Values): Promise<object | null> {
     const { random } = values;
-    const method = random.pick(random.pick([allMethods, reportingMethods, reportingMethods, writingMethods]));
+    const method = random.chance(silenceShare)
+      ? 'silence.put'
+      : random.pick(random.pick([allMethods, reportingMethods, reportingMethods, writingMethods]));
     const token = random.chance(0.9)
       ? tokenOf(liarName, 'agent')
       : random.pick(['', ...tokenPurposes.map((purpose) => tokenOf(liarName, purpose))]);
@@ -73,6 +77,7 @@ export class LyingRpc {
         }));
       }
       if (reportingMethods.includes(method)) this.#ports.count('accepted reports');
+      if (method === 'silence.put') this.#ports.count('accepted silences');
       return { method, params };
     } catch (error) {
       if (!isExpected(error)) this.#ports.onBug(error, method);

@@ -40,6 +40,9 @@ const oneOf =
 const textRules: readonly Rule<string>[] = [
   [/(^\.node|identity\.node|body\.node(\.name)?|observer)$/, (values) => values.speaker.name],
   [/(^\.nodeId|identity\.nodeId|body\.node\.id)$/, (values) => values.speaker.tags.id!],
+  [/match\.node$/, (values) => values.random.pick([values.speaker.name, values.speaker.name, '*', 'a?', ''])],
+  [/match\.(service|check|tag)$/, oneOf('', '', '', '*')],
+  [/match\.labels\.(?!key$)/, oneOf('', '*')],
   [/target$/, oneOf(targetName)],
   [/results\.check$/, oneOf('port')],
   [/kinds$/, oneOf('node.failed', 'problem.opened')],
@@ -72,6 +75,7 @@ const numberRules: readonly Rule<number>[] = [
     /(wallMs|\.At)$/i,
     ({ known, random }) => known.wallMs() + random.pick([-1, 1]) * random.pick(durationsMs),
   ],
+  [/silence\.durationMs$/, oneOf(70_000, 3_600_000, 3_600_000, 30_000_000_000)],
   [/(Ms|Ns)$/, oneOf(...durationsMs)],
   [/index$/i, (values) => values.near(Number(values.known.raft().commit_index))],
   [/(offset|after|before)$/i, (values) => values.near(Number(values.known.raft().last_offset))],
@@ -138,6 +142,11 @@ export class Values {
   number(field: string): number {
     if (this.#isOdd()) return this.random.pick([0, 1, 2 ** 31, 2 ** 32 - 1, Number.MAX_SAFE_INTEGER]);
     return numberRules.find(([pattern]) => pattern.test(field))![1](this);
+  }
+
+  /** How often a field that may be null is null. The servers refuse the silence of a host if it has a start or a schedule. */
+  nullShare(field: string): number {
+    return field.startsWith('.silence.') ? 0.9 : 0.3;
   }
 
   near(real: number): number {

@@ -7,8 +7,13 @@ test('maint turns maintenance mode on and off and lists it', async () => {
     'PUT /v1/agent/service/maintenance/web%3A1': {},
     'GET /v1/agent/checks': {
       body: {
-        _node_maintenance: { CheckID: '_node_maintenance', Node: 'n1', Notes: 'new kernel' },
-        '_service_maintenance:web:1': { CheckID: '_service_maintenance:web:1', Node: 'n1', Notes: 'deploy' },
+        _node_maintenance: { CheckID: '_node_maintenance', Node: 'n1', Notes: 'new kernel', Definition: {} },
+        '_service_maintenance:web:1': {
+          CheckID: '_service_maintenance:web:1',
+          Node: 'n1',
+          Notes: 'deploy',
+          Definition: { TimeLimit: { UntilMs: Date.UTC(2026, 11, 24, 22) } },
+        },
         disk: { CheckID: 'disk', Node: 'n1', Notes: '' },
       },
     },
@@ -23,6 +28,6 @@ test('maint turns maintenance mode on and off and lists it', async () => {
   expect(disabled.out).toBe('Maintenance mode of the service web:1 is off.\n');
   expect(Object.fromEntries(disabled.requests.at(-1)!.query)).toEqual({ enable: 'false' });
   expect((await ask(answers, ['maint'])).out).toBe(
-    'Node  Service  Reason\nn1             new kernel\nn1    web:1    deploy\n',
+    'Node  Service  Ends                  Reason\nn1             never                 new kernel\nn1    web:1    2026-12-24 22:00:00Z  deploy\n',
   );
 });

@@ -51,3 +51,15 @@ test('silence add needs a length and a reason', async () => {
     'duration',
   );
 });
+
+test('silence add uses every value of a repeated option, or refuses the option', async () => {
+  const answers = { 'PUT /v1/silences': { body: { ...silence, Nodes: 0, Checks: 12 } } };
+  const add = (words: string) => ask(answers, `silence add --for 2h --reason work ${words}`.split(' '));
+  const { requests } = await add('--node a* --node b* --tag red');
+  expect(requests.map(({ body }) => JSON.parse(body))).toMatchObject([
+    { Node: 'a*', Tag: 'red' },
+    { Node: 'b*', Tag: 'red' },
+  ]);
+  expect((await add('--label team=a --label team=b')).error).toContain('one pattern for each label');
+  expect((await add('--tag red --tag=')).error).toContain('--tag is empty');
+});

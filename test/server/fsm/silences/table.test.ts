@@ -3,7 +3,7 @@ import { type SilenceDraft, silencesMax } from '../../../../proto/schema/rpc/sil
 import { encodeState, StateBuilder, viewState } from '../../../../server/fsm/snapshot.ts';
 import { FsmHarness, startMs } from '../../fsm-harness.ts';
 
-function put(harness: FsmHarness, id: string, fields: Partial<SilenceDraft> = {}) {
+function put(harness: FsmHarness, id: string, fields: Partial<SilenceDraft> = {}, host?: string) {
   const match = { node: 'web-*', service: '', check: '', tag: '', labels: {} };
   const silence = {
     id,
@@ -14,7 +14,12 @@ function put(harness: FsmHarness, id: string, fields: Partial<SilenceDraft> = {}
     durationMs: 5_000,
     recurring: null,
   };
-  return harness.commit({ kind: 'silence.put', v: 1, silence: { ...silence, ...fields } });
+  return harness.commit({
+    kind: 'silence.put',
+    v: 1,
+    silence: { ...silence, ...fields },
+    ...(host && { host }),
+  });
 }
 
 test('a silence without a start begins at the time of its command, and is part of a snapshot', () => {
@@ -39,4 +44,11 @@ test('a silence that is over makes room for a new one, but a recurring one does 
   expect(harness.fsm.state.silences.has('weekly')).toBe(true);
   expect(put(harness, 'one more').error).toMatchObject({ code: 'BUSY' });
   expect(put(harness, 'new', { reason: 'changed' }).error).toBeNull();
+});
+
+test('hosts that have filled their part of the table leave room for operators', () => {
+  const harness = new FsmHarness();
+  for (let i = 0; i < silencesMax; i++) put(harness, `${i}`, { durationMs: 1e7 }, `web-${i}`);
+  expect(put(harness, 'host', {}, 'db-1').error?.message).toContain('hosts already have 1000');
+  expect(put(harness, 'operator').error).toBeNull();
 });

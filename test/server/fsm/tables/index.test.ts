@@ -136,6 +136,14 @@ function filled(): FsmHarness {
   });
   harness.define({ targets: [{ name: 'blog', checks: [{ id: 'port', tcp: 'blog:80', interval: '5s' }] }] });
   harness.define({ cron_jobs: [{ name: 'backup', every: '24h' }] });
+  harness.commit({
+    kind: 'fleet.maintenance',
+    v: 1,
+    node: 'backup',
+    enable: true,
+    reason: '',
+    durationMs: 60_000,
+  });
   harness.commit({ kind: 'targets.assign', v: 1, moves: [['blog', ['db-1']]] });
   harness.fsm.state.failingDependents.set('blog', { nodes: ['internet'], services: [], recoveryMs: 20_000 });
   // The session would end in a restore while its node is away.

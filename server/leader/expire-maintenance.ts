@@ -1,0 +1,16 @@
+/** Ends maintenance whose time limit is over, so that a host that has not returned is reported. */
+import { every } from '../../proto/tasks.ts';
+import { dueLimits } from '../fsm/catalog/maintenance-limits.ts';
+import type { LeaderContext } from './context.ts';
+
+/** Delay before the first run, so that a new leader first learns of maintenance that was extended while there was no leader. */
+const firstMs = 5_000;
+
+export function expireMaintenance(
+  { clock, state, propose }: LeaderContext,
+  signal: AbortSignal,
+): Promise<void> {
+  return every({ clock, signal, firstMs, intervalMs: 1_000 }, async () => {
+    if (dueLimits(state(), clock.wallMs()).length > 0) await propose({ kind: 'maintenance.expire', v: 1 });
+  });
+}
