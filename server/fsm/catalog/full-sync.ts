@@ -26,6 +26,7 @@ import { comparedRowsMax } from '../../../proto/schema/limits.ts';
 import type { Change } from '../change.ts';
 import type { FleetSelectors } from '../fleet-selection.ts';
 import type { ApplyResult } from '../outcome.ts';
+import type { ProblemsState } from '../problems/state.ts';
 import { commandList, count } from '../table.ts';
 import type { AllowedServices } from './allowed-services.ts';
 import type { EventMeta } from './checks.ts';
@@ -35,7 +36,6 @@ import type { RevokedNames } from './nodes.ts';
 import { upsertAgentNode } from './nodes.ts';
 import { removeService } from './services.ts';
 import { LimitedRows, setWarning, sizeLimit, warnOfServices, warnOfSize } from './size-limit.ts';
-import { type ProblemsState } from '../problems/state.ts';
 
 export const syncBody = z.object({
   identity: agentIdentity,

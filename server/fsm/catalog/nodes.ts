@@ -10,11 +10,11 @@ import type { Change } from '../change.ts';
 import type { CommandError } from '../outcome.ts';
 import { reject } from '../outcome.ts';
 import { isSameData } from '../plain-data.ts';
+import type { ProblemsState } from '../problems/state.ts';
 import { writeCheck } from './checks.ts';
+import { maintenanceOfAbsent } from './maintenance-limits.ts';
 import { returnFields } from './node-event-fields.ts';
 import { putConsulService } from './servers.ts';
-import { maintenanceOfAbsent } from './maintenance-limits.ts';
-import { type ProblemsState } from '../problems/state.ts';
 
 /** The part of the enrollment table that keeps revoked hosts out of the catalog. */
 export type RevokedNames = { readonly revokedNames: { has(node: string): boolean } };
@@ -110,7 +110,11 @@ export function fleetNodeError({ name, appliedAs }: NodeRow): { error: CommandEr
 }
 
 /** Marks a failed or left node as alive again, and increments its `life` counter. */
-export function rejoinNode(change: Change<ProblemsState>, row: NodeRow, evidence: HealthEvent['Evidence'] = null): NodeRow {
+export function rejoinNode(
+  change: Change<ProblemsState>,
+  row: NodeRow,
+  evidence: HealthEvent['Evidence'] = null,
+): NodeRow {
   return comeAlive(
     change,
     row,

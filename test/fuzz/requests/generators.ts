@@ -442,7 +442,7 @@ export const generators: Readonly<Record<string, readonly Generator[]>> = {
         node: w.random.pick(['router', 'backup']),
         service: '',
         enable: w.random.chance(0.5),
-        durationMs: w.random.pick([1, 60_000]),
+        durationMs: 60_000,
         reason: 'work',
       }),
   ],

@@ -127,7 +127,7 @@ test('maintenance ends on time although the server boots with a clock that is ah
   const { system, clock, devices, maintain, told } = await started();
   const server = system.servers[0]!;
   await apply(system, { targets: [targetOf(system, 'printer')] });
-  for (const node of ['printer', 'a1']) await maintain(node, '', 1.5 * minuteMs);
+  for (const node of ['printer', 'a1']) await maintain(node, '', 3 * minuteMs);
   for (const name of ['printer', 'db']) devices.set(name, false);
   await clock.settleFor(15_000);
   server.end('power');
@@ -135,8 +135,8 @@ test('maintenance ends on time although the server boots with a clock that is ah
   server.start();
   await clock.settleFor(30_000);
   server.host.shiftWallClock(-hourMs);
-  await clock.settleFor(55_000);
-  expect(told()).toMatchObject({ 'printer port': about(1.5 * minuteMs), 'a1 db': about(1.5 * minuteMs) });
+  await clock.settleFor(145_000);
+  expect(told()).toMatchObject({ 'printer port': about(3 * minuteMs), 'a1 db': about(3 * minuteMs) });
 });
 
 function silenceOf(id: string, match: Partial<SilenceMatch> = {}, more: Partial<SilenceDraft> = {}) {
