@@ -103,7 +103,8 @@ describeWithPeers('guides to notifications, events and uptime', ['curl'], () => 
       /\[.*\]/s.exec(await client.host.run('silence', 'list', '--format', 'json'))![0],
     );
     expect(await client.host.run('silence', 'remove', ID)).toMatch(/^0 Removed/);
-    expect(await client.host.run('ack', 'db-1')).toContain('token create --on-call');
+    const silenceAll = ['silence', 'add', '--node=*', '--for=1h', '--reason=work'];
+    expect(await client.host.run(...silenceAll)).toContain('token create --on-call');
     await client.follow(guide, 'Put a host into maintenance mode');
     await server.follow(guide, 'Let the people on call do this');
   });

@@ -365,7 +365,8 @@ export const generators: Readonly<Record<string, readonly Generator[]>> = {
   'joinToken.create': [
     (w) =>
       request('joinToken.create', {
-        secretHash: hashSecret(uuid(w)),
+        // Hosts enroll with the secret `join`, whose first token may be revoked early in a sequence.
+        secretHash: hashSecret(w.random.pick(['join', uuid(w)])),
         role: 'client',
         description: '',
         usesMax: 1,
