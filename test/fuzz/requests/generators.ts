@@ -358,7 +358,7 @@ export const generators: Readonly<Record<string, readonly Generator[]>> = {
   'enrollment.enroll': [
     (w) =>
       request('enrollment.enroll', {
-        ...applicant(`new-${w.random.int(0, 3)}`, 'join', 'client', uuid(w)),
+        ...applicant(`new-${w.random.int(0, 15)}`, 'join', 'client', uuid(w)),
         clusterId: '',
       }),
   ],
@@ -370,7 +370,7 @@ export const generators: Readonly<Record<string, readonly Generator[]>> = {
         role: 'client',
         description: '',
         usesMax: 1,
-        ttlMs: 60_000,
+        ttlMs: w.random.pick([60_000, 86_400_000]),
       }),
   ],
   'enrollment.services': [
