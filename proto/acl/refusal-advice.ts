@@ -26,7 +26,8 @@ export function tokenOptionsFor(message: string): string {
   if (permission === 'cron_job:write') return `--cron-job ${shellWord(name)}`;
   if (permission === 'cursor:write') return `--subscriber ${shellWord(name)}`;
   if (permission === 'service:write') return `--service-identity ${shellWord(name)}`;
-  // The commands of an operator also read, for example to find the check that a silence is for.
+  if (permission === 'oncall:write') return '--on-call';
+  // The commands of an operator also read, for example to check the name of a node.
   if (permission === 'operator:write') return `--viewer ${allowOption(permission)}`;
   return allowOption(permission as Permission, unnamedResources.has(resource) ? undefined : name);
 }

@@ -59,7 +59,11 @@ function textsIn(value: unknown, key: string): Array<readonly [string, string]> 
   if (Array.isArray(value))
     return value.flatMap((item, at) => textsIn(item, key === 'args' && at === 0 ? 'args[0]' : key));
   if (!isRecord(value)) return [];
-  return Object.entries(value).flatMap(([name, inner]) => textsIn(inner, key === 'env' ? 'args' : name));
+  // Users choose the keys of these maps without needing a right, so a key such as `ca_file` there must not name a file.
+  const isUserMap = ['body', 'headers', 'labels'].includes(key);
+  return Object.entries(value).flatMap(([name, inner]) =>
+    textsIn(inner, key === 'env' ? 'args' : isUserMap ? key : name),
+  );
 }
 
 async function usesOfText(key: string, text: string, env: Io['env']): Promise<Found[]> {

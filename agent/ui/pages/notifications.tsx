@@ -4,6 +4,7 @@ import type { ApiNotification, NotifyStatus } from '../../../proto/schema/api/no
 import type { ApiSilence } from '../../http/notify/silences-schemas.ts';
 import { request } from '../data/api.ts';
 import { usePolled } from '../data/polled.ts';
+import { mayOperate } from '../data/rights.ts';
 import { silences } from '../data/silences.ts';
 import { ChangeButton } from '../parts/actions.tsx';
 import { EndSilence } from '../parts/silence-note.tsx';
@@ -69,7 +70,9 @@ function ReceiverList({ status, reload }: { status: NotifyStatus; reload: () => 
           </li>
         ))}
       </ul>
-      {failed > 0 && <ChangeButton change={retry}>Send the failed ones again</ChangeButton>}
+      {failed > 0 && mayOperate.value && (
+        <ChangeButton change={retry}>Send the failed ones again</ChangeButton>
+      )}
     </>
   );
 }

@@ -43,6 +43,7 @@ export const leaderCommands = [
   ...['outage.begin', 'outage.end', 'warning.begin', 'warning.end', 'warning.sent', 'session.expire'],
   ...['node.rateWarning', 'problems.expire', 'targets.assign', 'targets.status', 'cron.deadlines'],
   'cursor.waits',
+  'maintenance.expire',
 ];
 
 export const agents = ['web-1', 'web-2'];
@@ -368,18 +369,19 @@ export const generators: Readonly<Record<string, readonly Generator[]>> = {
   'enrollment.enroll': [
     (w) =>
       request('enrollment.enroll', {
-        ...applicant(`new-${w.random.int(0, 3)}`, 'join', 'client', uuid(w)),
+        ...applicant(`new-${w.random.int(0, 15)}`, 'join', 'client', uuid(w)),
         clusterId: '',
       }),
   ],
   'joinToken.create': [
     (w) =>
       request('joinToken.create', {
-        secretHash: hashSecret(uuid(w)),
+        // Hosts enroll with the secret `join`, whose first token may be revoked early in a sequence.
+        secretHash: hashSecret(w.random.pick(['join', uuid(w)])),
         role: 'client',
         description: '',
         usesMax: 1,
-        ttlMs: 60_000,
+        ttlMs: w.random.pick([60_000, 86_400_000]),
       }),
   ],
   'enrollment.services': [
@@ -452,6 +454,7 @@ export const generators: Readonly<Record<string, readonly Generator[]>> = {
         node: w.random.pick(['router', 'backup']),
         service: '',
         enable: w.random.chance(0.5),
+        durationMs: 60_000,
         reason: 'work',
       }),
   ],

@@ -18,7 +18,9 @@ test('a backup takes a file of an applied receiver only if the server allows it 
   }
   const urlIn = (name: string) => ({ url: `\${file:${join(home, name)}}` });
   const receivers = ['url', 'shadow', '.'].map((name) => ({ name, type: 'slack', ...urlIn(name) }));
-  const applied = JSON.stringify({ receivers, heartbeat: urlIn('beat') });
+  const keys = { ca_file: `${home}/unrelated` };
+  const webhook = { name: 'hook', type: 'webhook', url: 'https://example.com', headers: keys, body: [keys] };
+  const applied = JSON.stringify({ receivers: [...receivers, webhook], heartbeat: urlIn('beat') });
   const collectWith = (allow: string[]) => {
     const configuration = { settings: { applied_checks: { allow } }, errors: [], references: [] };
     return collectFiles(host, withAppliedFiles(configuration, applied), new Terminal());

@@ -146,6 +146,14 @@ function filled(): FsmHarness {
     notify: JSON.stringify({ heartbeat: { url: 'https://example.com' } }),
     event: { Output: '', Evidence: null },
   });
+  harness.commit({
+    kind: 'fleet.maintenance',
+    v: 1,
+    node: 'backup',
+    enable: true,
+    reason: '',
+    durationMs: 60_000,
+  });
   harness.commit({ kind: 'targets.assign', v: 1, moves: [['blog', ['db-1']]] });
   harness.fsm.state.failingDependents.set('blog', { nodes: ['internet'], services: [], recoveryMs: 20_000 });
   // The session would end in a restore while its node is away.
