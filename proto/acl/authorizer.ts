@@ -13,7 +13,7 @@ const ignoresCase: ReadonlySet<Resource> = new Set(['agent', 'node', 'service', 
 
 /**
  * The resources that the default policy `allow` does not cover. As in Consul, only an explicit rule grants `acl`. Rules for
- * `check` and `oncall` override other rules, so granting them by default would bypass those rules.
+ * `check`, `cron_job` and `oncall` override other rules, so granting them by default would bypass those rules.
  */
 const needsRule: ReadonlySet<Resource> = new Set(['acl', 'check', 'cron_job', 'oncall']);
 
