@@ -31,6 +31,6 @@ export function compareVersions(a: string, b: string): number {
   );
 }
 
-/** What to do with a data directory, snapshot or backup that has the format of a build before 1.0.0-rc.2. */
+/** What to do with a data directory, snapshot or backup that has the format of a build before release 1.0.0. */
 export const earlyFormatAdvice =
   'an early development version wrote it, and only that version can read it. To keep your definitions and keys, run that version with this data, and save them with `rollcall export > definitions.yaml` and `rollcall kv export > keys.json`. Then set up a new cluster with empty data directories, and run `rollcall apply definitions.yaml` and `rollcall kv import @keys.json`';

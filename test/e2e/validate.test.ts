@@ -62,7 +62,7 @@ test.each([
 
 function meta(): string {
   return JSON.stringify({
-    format: 6,
+    format: 7,
     nodeId: '11111111-1111-4111-8111-111111111111',
     clusterId: null,
     createdAt: '',

@@ -30,7 +30,7 @@ async function put(disk: SimDisk, name: string, text = ''): Promise<void> {
 test('the node id and the cluster id are kept in the directory', async () => {
   const disk = newDisk();
   const folder = await open(disk);
-  expect(folder.meta).toMatchObject({ format: 6, clusterId: null, createdAt: '2026-01-01T00:00:00.000Z' });
+  expect(folder.meta).toMatchObject({ format: 7, clusterId: null, createdAt: '2026-01-01T00:00:00.000Z' });
   await folder.update({ clusterId });
   disk.crash('all');
   const again = await open(disk);
