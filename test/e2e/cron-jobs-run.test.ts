@@ -64,10 +64,22 @@ test.each([
   ['$run -- no-such-program', 127, '127', 'not found'],
   ['$run -- /etc/passwd', 126, '126', 'Permission denied'],
   ['$run -- yes | head -1; exit $PIPESTATUS', 141, '141', 'killed by SIGPIPE'],
-  ['$run -- echo dump >/dev/full', 1, 'fail', 'could not be written (ENOSPC)'],
+  ['$run -- echo dump >/dev/full', 1, '1', 'No space left on device'],
+  [`$run -- sh -c 'kill -40 $$'; exit $?`, 168, '168', 'killed by signal 40'],
 ])('%s is a failure', async (script, status, report, text) => {
   const reported = expect.stringContaining(text);
   expect(await finished(script)).toMatchObject({ status, reports: ['start', report], reported });
+});
+
+test('a job that ignores a full disk succeeds', async () => {
+  const result = await finished(`$run -- sh -c 'echo log; true' >/dev/full`);
+  expect(result).toMatchObject({ status: 0, reports: ['start', '0'] });
+});
+
+test('the job writes to a log file itself, and the report has only the new lines', async () => {
+  const job = `sh -c 'test -f /dev/stdout && echo 1; echo 2 >&2'`;
+  const result = await finished(`echo old >log; $run -- ${job} >>log 2>&1; cat log`);
+  expect(result).toMatchObject({ stdout: 'old\n1\n2\n', reported: '1\n2\n' });
 });
 
 test('a signal for the command or for its group reaches the job once, and the command dies as the job did', async () => {

@@ -8,7 +8,7 @@ import { endLike, runJob } from '../cron-jobs/job-process.ts';
 import { JobReports, type ReportOptions } from '../cron-jobs/job-reports.ts';
 import { invocationOf, readInheritance } from '../lock/inheritance.ts';
 import { adviceFor } from '../output/advice.ts';
-import { Exit, exitFailed, exitUsage, type Io } from '../terminal.ts';
+import { Exit, exitUsage, type Io } from '../terminal.ts';
 
 interface Options extends ReportOptions {
   /** In milliseconds. */
@@ -81,12 +81,12 @@ async function run(name: string, argv: string[], options: Options, io: Io): Prom
   const passedOn = output.finish();
   await Promise.race([passedOn, pause(slowReaderMs), stopSignal.then(() => pause(stopMs / 4))]);
 
-  // The job has not seen the write error, and so may claim a success although its result is incomplete.
   const errorText = () =>
     end.error ?? (output.writeError && `the output of the job could not be written (${output.writeError})`);
-  const note = errorText() ?? (end.signal && `the job was killed by ${end.signal}`);
+  const signal = typeof end.signal === 'number' ? `signal ${end.signal}` : end.signal;
+  const note = signal ? `the job was killed by ${signal}` : errorText();
   const failure = await reports.end(
-    end.status === 0 && output.writeError ? 'fail' : end.status,
+    end.status,
     Buffer.concat([output.last, Buffer.from(note ? `\nrollcall: ${note}` : '')]),
     Promise.race([pause(Math.min(options.reportTimeout, 2 ** 31 - 1)), stopped]),
   );
@@ -96,8 +96,8 @@ async function run(name: string, argv: string[], options: Options, io: Io): Prom
   if (blockedSignal) endLike({ signal: blockedSignal, ...end });
   if (errorText()) await io.printError(`rollcall: ${errorText()}\n`);
   if (failure !== null) {
-    const text = `rollcall: warning: the report for the job ${name} was not confirmed: ${failure}\n${adviceFor(failure)}`;
+    const text = `rollcall: warning: the job ${name} ended with status ${end.status}, but its report was not confirmed: ${failure}\nThe report is not sent again. If it was lost, the job can become critical when its grace time has passed.\n${adviceFor(failure)}`;
     await io.printError(`${hideUrlPasswords(hideOwnSecrets(text)).trim()}\n`);
   }
-  endLike({ ...end, status: end.status || (output.writeError ? exitFailed : 0) });
+  endLike(end);
 }

@@ -1,10 +1,16 @@
-/** Passes the output of a cron job on unchanged, and keeps the end of that output for the report. */
+/**
+ * Passes the output of a cron job on unchanged, and keeps the end of that output for the report.
+ *
+ * The job writes directly to a file or a device, because only the job knows whether a full disk is a failure. It is one for a database
+ * dump, and often none for a log. Other outputs go through a pipe.
+ */
 import { execFileSync, spawn } from 'node:child_process';
-import { closeSync, constants, fstatSync, mkdtempSync, openSync, rmSync } from 'node:fs';
+import { closeSync, constants, fstatSync, mkdtempSync, openSync, readSync, rmSync, statSync } from 'node:fs';
 import { Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setImmediate as nextTurn, setTimeout as pause } from 'node:timers/promises';
+import { isatty } from 'node:tty';
 import { restoreBlockingOutput, writeAll } from '../output/write-all.ts';
 import { helperEnv } from './job-process.ts';
 
@@ -23,22 +29,32 @@ interface Pipe {
 export class JobOutput {
   /** The file descriptors for the job's standard output and standard error. */
   readonly descriptors: readonly [number, number];
-  /** The last 16 KiB of both outputs. */
-  last = Buffer.alloc(0);
-  /** The code of the first error that has lost output, such as ENOSPC. A reader that has closed its pipe is no error. */
+  /** The code of the first error that has lost output, such as EIO of a closed terminal. A reader that has closed its pipe is no error. */
   writeError: string | undefined;
-  readonly #finishers: Array<() => Promise<void>>;
+  /** For each output, the function that returns its end. */
+  readonly #ends: Array<() => Buffer> = [];
+  readonly #finishers: Array<() => Promise<void>> = [];
 
-  /** If no pipe can be created, the job writes directly to the outputs of this process, and `last` says so. */
   constructor() {
     restoreBlockingOutput();
-    // With `2>&1`, and under cron, a single pipe keeps the lines of both outputs in their order.
     const [out, error] = [fstatSync(1), fstatSync(2)];
-    const pipes = createPipes(out.dev === error.dev && out.ino === error.ino ? 1 : 2);
-    this.descriptors = [pipes[0]?.writer ?? 1, pipes.at(-1)?.writer ?? 2];
-    this.#finishers = pipes.map((pipe, at) => this.#copy(pipe, at + 1));
-    if (pipes.length === 0)
-      this.last = Buffer.from('rollcall: the output is unknown, because mkfifo could not create a pipe');
+    const first = this.#connect(1);
+    // With `2>&1`, and under cron, a single pipe keeps the lines of both outputs in their order.
+    if (out.dev === error.dev && out.ino === error.ino) this.descriptors = [first, first === 1 ? 2 : first];
+    else this.descriptors = [first, this.#connect(2)];
+  }
+
+  /** The last 16 KiB of output. If the two outputs go to different places, standard error comes last. */
+  get last(): Buffer {
+    return Buffer.concat(this.#ends.map((end) => end())).subarray(-keptBytesMax);
+  }
+
+  /** Returns the file descriptor that the job gets in place of `target`. */
+  #connect(target: number): number {
+    const pipe = isStorage(target) ? null : createPipe();
+    if (pipe === null) this.#ends.push(watchEnd(target));
+    else this.#finishers.push(this.#copy(pipe, target));
+    return pipe?.writer ?? target;
   }
 
   /** Call this method when the job has ended. Resolves when all that the job has written is passed on. */
@@ -49,12 +65,14 @@ export class JobOutput {
   /** Starts to copy a pipe to the file descriptor `target`, and returns the function that finishes the copy. */
   #copy({ reader, writer }: Pipe, target: number): () => Promise<void> {
     const buffer = Buffer.alloc(64 * 1024);
+    let last = Buffer.alloc(0);
+    this.#ends.push(() => last);
     let readBytes = 0;
     let written: Promise<unknown> = Promise.resolve();
     const callback = (length: number) => {
       const chunk = buffer.subarray(0, length);
       readBytes += length;
-      this.last = Buffer.concat([this.last, chunk.subarray(-keptBytesMax)]).subarray(-keptBytesMax);
+      last = Buffer.concat([last, chunk.subarray(-keptBytesMax)]).subarray(-keptBytesMax);
       written = writeAll(target, chunk)
         .catch(({ code }: NodeJS.ErrnoException) => {
           // The job then gets SIGPIPE, as it would without rollcall.
@@ -93,26 +111,57 @@ export class JobOutput {
   }
 }
 
+/** Whether an output is a file or a device such as a tape. Some versions of cron collect output in a deleted file, which only root can read. */
+function isStorage(descriptor: number): boolean {
+  const facts = fstatSync(descriptor);
+  if (facts.isCharacterDevice()) return !isatty(descriptor) && facts.rdev !== statSync('/dev/null').rdev;
+  return facts.isBlockDevice() || (facts.isFile() && facts.nlink > 0);
+}
+
+/** Returns a function that reads the end of what is added to a file from now on. If that is not possible, its result says so. */
+function watchEnd(descriptor: number): () => Buffer {
+  const before = fstatSync(descriptor);
+  const unknown = Buffer.from(
+    `rollcall: cannot read the standard ${descriptor === 1 ? 'output' : 'error'} of the job\n`,
+  );
+  return () => {
+    if (!before.isFile()) return unknown;
+    let reader: number | undefined;
+    try {
+      const { size } = fstatSync(descriptor);
+      // A smaller file was truncated, for example by logrotate.
+      const bytes = Buffer.alloc(Math.min(keptBytesMax, size < before.size ? size : size - before.size));
+      // The descriptor itself is open only for writing.
+      reader = openSync(`/dev/fd/${descriptor}`, 'r');
+      return bytes.subarray(0, readSync(reader, bytes, 0, bytes.length, size - bytes.length));
+    } catch {
+      return unknown;
+    } finally {
+      if (reader !== undefined) closeSync(reader);
+    }
+  };
+}
+
 /**
- * Returns real pipes, or none if they cannot be created. The pipes of `node:child_process` are sockets, with which
+ * Returns a real pipe, or null if it cannot be created. The pipes of `node:child_process` are sockets, with which
  * `echo failed >/dev/stderr` fails on Linux.
  */
-function createPipes(count: number): Pipe[] {
+function createPipe(): Pipe | null {
   for (const parent of ['/dev/shm', tmpdir()]) {
     let folder = '';
     try {
       folder = mkdtempSync(join(parent, 'rollcall-'));
-      const paths = Array.from({ length: count }, (_, at) => join(folder, `${at}`));
-      execFileSync('mkfifo', ['-m', '666', ...paths], { env: helperEnv, stdio: 'ignore' });
-      return paths.map((path) => ({
+      const path = join(folder, 'pipe');
+      execFileSync('mkfifo', ['-m', '666', path], { env: helperEnv, stdio: 'ignore' });
+      return {
         reader: openSync(path, constants.O_RDONLY | constants.O_NONBLOCK),
         writer: openSync(path, constants.O_WRONLY),
-      }));
+      };
     } catch {
       // The folder is missing, full or read-only.
     } finally {
       if (folder !== '') rmSync(folder, { recursive: true, force: true });
     }
   }
-  return [];
+  return null;
 }

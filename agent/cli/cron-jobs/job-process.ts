@@ -6,9 +6,10 @@
  * forwards a signal only if the relay has not received that signal too.
  */
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
-import { startFailure, statusOfSignal } from '../lock/command-processes.ts';
+import { startFailure } from '../lock/command-processes.ts';
 import type { Invocation } from '../lock/inheritance.ts';
 import { hasOtherGroup } from '../lock/process-table.ts';
+import { type JobEnd, prepareJob } from './job-starter.ts';
 
 /** The environment for small programs of the system. The PATH of a crontab may lack their folders. */
 export const helperEnv = { PATH: `/usr/bin:/bin:${process.env.PATH ?? '/usr/local/bin'}` };
@@ -30,50 +31,48 @@ done
 kill -s KILL "$job"
 `;
 
-export interface JobEnd {
-  /** As in a shell: the exit code, 128 plus the number of `signal`, or 126 or 127 for a program that cannot be started. */
-  readonly status: number;
-  readonly signal?: NodeJS.Signals;
-  /** Why the program could not be started. */
-  readonly error?: string;
-}
-
 /** Runs the job, and calls `onStart` as soon as its process exists. Never rejects. The forwarded signals no longer end this process. */
 export async function runJob(invocation: Invocation, onStart: () => void): Promise<JobEnd> {
-  const [program = '', ...args] = invocation.argv;
   const relay = await startRelay();
-  let job: ChildProcess | undefined;
+  let pid: number | undefined;
+  try {
+    const start = await prepareJob(invocation);
+    forwardSignals(relay, () => pid);
+    const job = start();
+    pid = job.pid;
+    if (pid !== undefined) {
+      relay.stdin?.write(`${pid}\n`);
+      onStart();
+    }
+    return await job.ended;
+  } catch (error) {
+    const { code, message } = startFailure(invocation.argv[0]!, error as NodeJS.ErrnoException);
+    return { status: code, error: message };
+  } finally {
+    pid = undefined;
+    relay.kill('SIGKILL');
+  }
+}
+
+/** `runningPid` returns undefined while there is no job. */
+function forwardSignals(relay: ChildProcess, runningPid: () => number | undefined): void {
   for (const name of forwardedNames) {
     let isWaiting = false;
     const forward = () => {
       isWaiting = false;
-      if (job?.pid === undefined) return;
-      if (relay.stdin?.writable && !hasOtherGroup(job.pid)) relay.stdin.write(`${name}\n`);
-      else job.kill(`SIG${name}`);
+      const pid = runningPid();
+      if (pid === undefined) return;
+      try {
+        if (relay.stdin?.writable && !hasOtherGroup(pid)) relay.stdin.write(`${name}\n`);
+        else process.kill(pid, `SIG${name}`);
+      } catch {
+        // The job has just ended, or has become another user.
+      }
     };
     process.on(`SIG${name}`, () => {
       if (!isWaiting) setTimeout(forward, forwardAfterMs);
       isWaiting = true;
     });
-  }
-  try {
-    return await new Promise<JobEnd>((resolve, reject) => {
-      job = spawn(program, args, { env: invocation.env, stdio: invocation.stdio });
-      const { pid } = job;
-      // After the start, an error only means that a signal could not be sent.
-      job.on('error', (error) => pid === undefined && reject(error));
-      job.on('exit', (code, signal) =>
-        resolve(signal === null ? { status: code! } : { status: statusOfSignal(signal), signal }),
-      );
-      if (pid === undefined) return;
-      relay.stdin?.write(`${pid}\n`);
-      onStart();
-    });
-  } catch (error) {
-    const { code, message } = startFailure(program, error as NodeJS.ErrnoException);
-    return { status: code, error: message };
-  } finally {
-    relay.kill('SIGKILL');
   }
 }
 
@@ -97,7 +96,8 @@ export function endLike({ status, signal }: JobEnd): never {
     // A core dump of this process would replace that of the job.
     spawnSync('prlimit', [`--pid=${process.pid}`, '--core=0'], { env: helperEnv, stdio: 'ignore' });
     // Removing the last listener restores the default action, also for SIGPIPE, which Node.js ignores.
-    if (signal !== 'SIGKILL') process.on(signal, () => {}).removeAllListeners(signal);
+    if (typeof signal === 'string' && signal !== 'SIGKILL')
+      process.on(signal, () => {}).removeAllListeners(signal);
     process.kill(process.pid, signal);
   }
   process.exit(status);

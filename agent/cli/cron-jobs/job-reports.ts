@@ -48,7 +48,7 @@ export class JobReports {
    * Reports the end, after the start. Repeats the report after a temporary error, until `deadline` resolves. Resolves with null if an
    * agent has taken the report, and otherwise with the reason, which may contain secrets.
    */
-  async end(result: number | 'fail', output: Buffer, deadline: Promise<unknown>): Promise<string | null> {
+  async end(result: number, output: Buffer, deadline: Promise<unknown>): Promise<string | null> {
     let reason = 'no agent has answered in time';
     let isOver = false;
     const deliver = async () => {
@@ -70,7 +70,7 @@ export class JobReports {
     return outcome;
   }
 
-  async #send(what: number | 'start' | 'fail', body: Buffer): Promise<void> {
+  async #send(what: number | 'start', body: Buffer): Promise<void> {
     this.#destination ??= destinationOf(this.#name, this.#options, this.#io);
     const { api, url, headers, isJobUrl } = await this.#destination;
     const query = new URLSearchParams({ rid: this.#runId, ...(isJobUrl && { job: this.#name }) });

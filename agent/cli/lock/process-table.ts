@@ -67,6 +67,15 @@ export function hasOtherGroup(pid: number): boolean {
   return !Object.is(readStat(`${pid}`).groupId, readStat('self').groupId);
 }
 
+/**
+ * Returns the number of the signal that has ended a child whose status is not collected yet, or null if the child still runs. Returns 0
+ * after a normal exit, without `/proc`, and for a child that has become another user, unless this process is root.
+ */
+export function fatalSignalOf(pid: number): number | null {
+  const { state, waitStatus } = readStat(`${pid}`);
+  return state === 'Z' || state === '' ? waitStatus & 0x7f : null;
+}
+
 /** Reads /proc/PID/stat, see proc_pid_stat(5). If there is no such file, `state` is '' and the numbers are NaN. */
 function readStat(pid: string) {
   let text = '';
@@ -86,5 +95,6 @@ function readStat(pid: string) {
     terminal: Number(fields[4]),
     foregroundGroupId: Number(fields[5]),
     startTicks: Number(fields[19]),
+    waitStatus: Number(fields[49]),
   };
 }
