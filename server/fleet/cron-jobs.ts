@@ -265,7 +265,7 @@ function lateText({ started, expectedWallMs, lastEnd }: CronRun, { graceMs }: Cr
     start === undefined
       ? `The job was due at ${timeText(expectedWallMs!)}, and has reported no success within its grace time of ${formatDuration(graceMs)}.`
       : unfinished(start);
-  return `${what} ${lastEnd === null ? 'It has never reported the end of a run.' : `Its last run ended at ${timeText(lastEnd.atWallMs)}.`}`;
+  return `${what} ${lastEnd === null ? 'It has never reported the end of a run.' : `Its last reported run ended at ${timeText(lastEnd.atWallMs)}.`}`;
 }
 
 function timeText(wallMs: number): string {

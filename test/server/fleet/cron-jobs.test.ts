@@ -65,7 +65,7 @@ test('a success counts until the next grace time ends, also from a host whose cl
   const { at } = await started();
   await at('23 02:59:55', 0);
   expect(await at('24 03:59:59', 'log')).toMatch(/^passing/);
-  expect(await at('24 04:00:00')).toMatch(/^critical .* Its last run ended at 2026-11-23T02:59:55Z/);
+  expect(await at('24 04:00:00')).toMatch(/^critical .* Its last reported run ended at 2026-11-23T02:59:55Z/);
 });
 
 test('a failure is critical at once, with its exit code and text, and a new start does not end it', async () => {
