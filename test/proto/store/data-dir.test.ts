@@ -134,7 +134,7 @@ describe('an unusable directory is reported with advice', () => {
   });
 
   test.each([
-    [7, 'VERSION_TOO_OLD', 'newer version'],
+    [8, 'VERSION_TOO_OLD', 'newer version'],
     [5, 'DISK_FOREIGN', '`rollcall export > definitions.yaml` and `rollcall kv export'],
   ])('of the format %i', async (format, code, advice) => {
     const disk = newDisk();
@@ -143,7 +143,7 @@ describe('an unusable directory is reported with advice', () => {
     expect([error.code, error.message]).toEqual([code, expect.stringContaining(advice)]);
   });
 
-  test.each(['', '{', '[]', '{"format":6}', '{"format":6,"nodeId":"x","clusterId":null,"createdAt":""}'])(
+  test.each(['', '{', '[]', '{"format":7}', '{"format":7,"nodeId":"x","clusterId":null,"createdAt":""}'])(
     'with the meta.json %j',
     async (text) => {
       const disk = newDisk();
