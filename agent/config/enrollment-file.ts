@@ -73,7 +73,7 @@ export interface ProfileChange {
 
 export interface PlanRequest {
   readonly configDir: string;
-  /** The command's flags, which override those saved by an earlier run. Without `server`, the host keeps its role and its servers. */
+  /** The command's flags, which override those saved by an earlier run. Without `server`, the host must be enrolled, and keeps its role and its servers. */
   readonly flags: AgentFlags;
   /** Default: no change. */
   readonly profile?: ProfileChange;
@@ -93,6 +93,12 @@ export interface PlanRequest {
  */
 export async function planEnrollment(request: PlanRequest): Promise<EnrollmentPlan> {
   const { own, others, paths } = await readFolder(request.configDir);
+  if (own === undefined && request.flags.server === undefined) {
+    throw new ExpectedError(
+      'BAD_REQUEST',
+      `a join token is missing, and this host is not enrolled: ${request.configDir} has no ${enrollmentFileName}. If you have set up the agent by hand, set node_meta or applied_checks.allow in its configuration instead`,
+    );
+  }
   const before = own && (toPlain(own) as Settings);
   const flags = { server: before?.server === true, ...(own && flagsIn(own)), ...request.flags };
   const servers = request.flags.server === undefined ? listIn(before, 'retry_join') : request.servers;

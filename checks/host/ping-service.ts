@@ -1,30 +1,38 @@
 /** The client of `rollcall-ping.socket`, a systemd service of the packages that runs ping if the agent itself may not. */
 import { connect } from 'node:net';
+import type { Duplex } from 'node:stream';
 import type { PingService } from '../types/icmp.ts';
 
 export const pingSocket = '/run/rollcall-ping.sock';
+/** How long ping must have waited before a missing response counts, unless the timeout of the check is very short. */
+const waitMinMs = 1_000;
 
-export const pingService: PingService = (host, stopAtOutput, { timeoutMs, outputBytesMax, signal }) =>
-  new Promise((resolve) => {
-    let output = '';
-    let timedOut = false;
-    const socket = connect(pingSocket).setEncoding('utf8');
-    const stop = () => void socket.destroy();
-    const timer = setTimeout(() => {
-      // Without any output, the service may not have started, which says nothing about the other host.
-      timedOut = output !== '';
-      stop();
-    }, timeoutMs);
-    signal.addEventListener('abort', stop);
-    socket.on('data', (text: string) => {
-      output = (output + text).slice(-outputBytesMax);
-      if (stopAtOutput.test(output)) stop();
+/** `open` connects to the service. Closing that connection ends the ping. */
+export const pingServiceAt =
+  (open: () => Duplex = () => connect(pingSocket)): PingService =>
+  (host, stopAtOutput, { timeoutMs, outputBytesMax, signal }) =>
+    new Promise((resolve) => {
+      let output = '';
+      let timedOut = false;
+      let startedMs = Infinity;
+      const socket = open().setEncoding('utf8');
+      const stop = () => void socket.destroy();
+      const timer = setTimeout(() => {
+        // A ping that systemd did not start, or started at the last moment, says nothing about the other host.
+        timedOut = performance.now() - startedMs >= Math.min(waitMinMs, timeoutMs / 2);
+        stop();
+      }, timeoutMs);
+      signal.addEventListener('abort', stop);
+      socket.on('data', (text: string) => {
+        if (/^PING /m.test(output + text)) startedMs = Math.min(startedMs, performance.now());
+        output = (output + text).slice(-outputBytesMax);
+        if (stopAtOutput.test(output)) stop();
+      });
+      socket.on('error', () => resolve(null));
+      socket.on('close', () => {
+        clearTimeout(timer);
+        signal.removeEventListener('abort', stop);
+        resolve({ output, timedOut });
+      });
+      socket.write(`${host}\n`);
     });
-    socket.on('error', () => resolve(null));
-    socket.on('close', () => {
-      clearTimeout(timer);
-      signal.removeEventListener('abort', stop);
-      resolve({ output, timedOut });
-    });
-    socket.write(`${host}\n`);
-  });

@@ -15,7 +15,7 @@ import { hostDialer } from './network/dialer.ts';
 import { hostHttp } from './network/http.ts';
 import { type ProxyFor, proxyFromEnvironment } from './network/http-proxy.ts';
 import { hostHttp2 } from './network/http2.ts';
-import { pingService } from './ping-service.ts';
+import { pingServiceAt } from './ping-service.ts';
 import { hostControlGroup } from './process/cgroup.ts';
 import { hostProcesses } from './process/processes.ts';
 import { hostSpawner } from './process/spawner.ts';
@@ -55,7 +55,7 @@ export function realCheckHost(
     facts,
     ...networkClients(lookup, proxyFor),
     dockerSocket,
-    pingService,
+    pingService: pingServiceAt(),
     restrictedTo: (filter) => networkClients(filtered(lookup, filter), proxyFor),
   };
 }

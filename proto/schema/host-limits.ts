@@ -21,7 +21,14 @@ export function limitsAgainst(spec: CheckSpec): HostLimit[] {
   if (spec.type === 'icmp') return ['ping_program', 'ping_socket'];
   if (spec.type !== 'script') return [];
   return [
-    ...(/(^|\/)sudo$/.test(spec.args[0] ?? '') ? (['sudo'] as const) : []),
+    ...(usesSudo(spec.args) ? (['sudo'] as const) : []),
     ...(spec.user === '' || spec.user === 'rollcall' ? [] : (['other_user'] as const)),
   ];
+}
+
+function usesSudo([program = '', option, script = '']: readonly string[]): boolean {
+  const isShell = /(^|\/)(ba|da)?sh$/.test(program) && option === '-c';
+  // Stop at a quote, because the quoted command may be for another host.
+  const commands = isShell ? script.split(/['"]/)[0]!.split(/[;&|(\n]/) : [program];
+  return commands.some((command) => /^(\S*\/)?sudo(\s|$)/.test(command.trim()));
 }

@@ -12,12 +12,17 @@ import type { FleetRow } from '../fsm/fleet/state.ts';
 import { isSelected } from '../fsm/fleet-selection.ts';
 import type { State } from '../fsm/state.ts';
 import { requirementsKey } from '../targets/assign.ts';
-import { needsOf, obstacleFinder, ownAddressIn } from './obstacles.ts';
+import { needsOf, type Obstacle, obstacleFinder, ownAddressIn } from './obstacles.ts';
 import type { Plan } from './plan.ts';
 import { findUnknownNames } from './unknown-names.ts';
 
 const hostNamesMax = 20;
 const warningsMax = 100;
+const overridden: Obstacle = {
+  effect: 'will not run',
+  reason:
+    'a local check has the same id: give the fleet check another id, or remove the local check. The checks of the package count as local if their checks.yaml was changed',
+};
 
 /**
  * Returns the changes that a `rollcall apply` makes, and its warnings. The warnings cover all submitted definitions,
@@ -119,28 +124,42 @@ function fleetWarnings(state: Readonly<State>, check: FleetCheck, hosts: readonl
     const service = serviceId === '' ? '' : ` and has the service "${serviceId}"`;
     return [`${subject}: no host matches its selector${service}, so it runs nowhere until one does`];
   }
-  const refusing = new Map<string, string[]>();
+  const hindered = new Map<string, Obstacle & { names: string[] }>();
+  const withDefault: string[] = [];
   const withServiceCheck: string[] = [];
   const obstacleOn = obstacleFinder([check]);
   for (const row of hosts) {
     const local = localCheckOn(state, row, check);
     if (local && !isOverriding(local)) withServiceCheck.push(row.name);
-    const reason = isOverriding(local)
-      ? 'a local check has the same id: give the fleet check another id, or remove the local check. The checks of the package count as local if their checks.yaml was changed'
-      : obstacleOn(row);
-    if (reason === null) continue;
-    const names = refusing.get(reason) ?? [];
-    refusing.set(reason, names);
-    names.push(row.name);
+    const obstacle = isOverriding(local) ? overridden : obstacleOn(row);
+    if (obstacle !== null) {
+      const group = hindered.get(obstacle.reason) ?? { ...obstacle, names: [] };
+      hindered.set(obstacle.reason, group);
+      group.names.push(row.name);
+    } else if (state.catalog.check(row.name, check.name)?.definition.HasDefault) withDefault.push(row.name);
   }
-  const warnings = [...refusing].map(
-    ([reason, names]) => `${subject}: will not run on ${joinNames(names)}, because ${reason}`,
+  const warnings = [...hindered.values()].map(
+    ({ effect, reason, names }) => `${subject}: ${effect} on ${joinNames(names)}, because ${reason}`,
   );
+  const lost = lostCoverage(check);
+  if (lost !== null && withDefault.length > 0)
+    warnings.push(
+      `${subject}: replaces the default check of all ${lost.items} on ${joinNames(withDefault)}, but does not have ${lost.key}: "*". To keep watching all ${lost.items}, use that pattern or give the fleet check another id`,
+    );
   if (withServiceCheck.length === 0) return warnings;
   return [
     ...warnings,
     `${subject}: a service on ${joinNames(withServiceCheck)} has a check with the same id. If that check comes from a file or from a token with node:write, the fleet check will not run there. Otherwise the service loses its check`,
   ];
+}
+
+/** Returns what the default check with the same id watches in full, if this fleet check watches less. */
+function lostCoverage({ definition: { id, spec } }: FleetCheck): { items: string; key: string } | null {
+  if (id === 'host-disks' && !(spec.type === 'disk' && spec.path === '*'))
+    return { items: 'file systems', key: 'disk' };
+  if (id === 'host-units' && !(spec.type === 'os_service' && spec.unit === '*'))
+    return { items: 'units', key: 'os_service' };
+  return null;
 }
 
 function ownAddressWarnings({ name, select: { node }, checks }: Target): string[] {
@@ -159,7 +178,7 @@ function targetWarning({ select, checks, spread }: Target, agents: readonly Node
     return 'no agent matches the selector, so the status stays unknown until one does';
   const obstacleOn = obstacleFinder(checks);
   const able = selected.filter((row) => obstacleOn(row) === null);
-  if (able.length === 0) return `no agent will check, because ${obstacleOn(selected[0]!)}`;
+  if (able.length === 0) return `no agent will check, because ${obstacleOn(selected[0]!)!.reason}`;
   if (able.every((row) => row.state === 'failed'))
     return `all agents that could check have failed: ${joinNames(able.map(({ name }) => name))}`;
   if (spread !== '' && !able.some(({ meta }) => meta !== null && Object.hasOwn(meta, spread))) {

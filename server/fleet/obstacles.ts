@@ -28,16 +28,22 @@ export function needsOf(checks: readonly FleetCheckDefinition[]): Needs {
   };
 }
 
-/** Returns a function that says why a host cannot run one of the checks, as the end of a sentence, or returns null. */
-export function obstacleFinder(checks: readonly FleetCheckDefinition[]): (host: NodeRow) => string | null {
+export interface Obstacle {
+  /** What happens to the check. A host refuses a check that it does not allow, but runs a check that it is unable to perform. */
+  readonly effect: 'will not run' | 'will fail';
+  /** Worded as the end of a sentence. */
+  readonly reason: string;
+}
+
+/** Returns a function that says why one of the checks cannot work on a host, or returns null. */
+export function obstacleFinder(checks: readonly FleetCheckDefinition[]): (host: NodeRow) => Obstacle | null {
   const { addressRights, limits } = needsOf(checks);
   return (host) => {
+    const reason =
+      refusalOn(host, checks) ?? refusalOf(host.settings?.appliedChecks ?? defaultFleetPolicy, addressRights);
+    if (reason !== null) return { effect: 'will not run', reason };
     const limit = limits.find((each) => host.settings?.limits?.includes(each));
-    return (
-      refusalOn(host, checks) ??
-      refusalOf(host.settings?.appliedChecks ?? defaultFleetPolicy, addressRights) ??
-      (limit === undefined ? null : hostLimits[limit])
-    );
+    return limit === undefined ? null : { effect: 'will fail', reason: hostLimits[limit] };
   };
 }
 
@@ -47,6 +53,8 @@ export function ownAddressIn(spec: CheckSpec): string | undefined {
   // Finds `-H localhost`, `--host=localhost`, `localhost:80` and URLs.
   if (spec.type === 'script') {
     const words = spec.args.flatMap((arg) => arg.split(/[\s=]/));
+    // These programs pass their arguments to another host, where `localhost` is right.
+    if (words.some((word) => /(^|\/)(ssh|check_by_ssh)$/.test(word))) return undefined;
     return words
       .map((word) => endpointOfUrl(word)?.host ?? word.replace(/^([^:]+):\d+$/, '$1'))
       .find(isOwnHost);

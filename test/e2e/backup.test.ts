@@ -70,6 +70,7 @@ describeWithPeers('in a terminal', ['script'], () => {
     const secret = `${s1.home}/rack`;
     writeFileSync(secret, 'rack-7');
     writeFileSync(`${s1.home}/etc/meta.yaml`, `node_meta: {rack: "\${file:${secret}}"}`);
+    expect(await s1.run('enroll', '--config', `${s1.home}/etc`, '--allow', 'containers')).toMatch(/^0 /);
     await s1.runInProcess('backup', file);
     await s1.agent!.kill();
     rmSync(secret);
@@ -88,7 +89,8 @@ describeWithPeers('in a terminal', ['script'], () => {
       });
       await expect.poll(() => screen).toMatch(/create \S+rack .*Make these changes\? \[y\/N\]/s);
       terminal.stdin.write(`${text}\r`);
-      const [code] = await once(terminal, 'exit');
+      const [code] = await once(terminal, 'close');
+      expect(screen.includes('rollcall enroll --allow containers')).toBe(code === 0);
       return [code, existsSync(secret), existsSync(s9.home)];
     };
     expect(await answer('')).toEqual([1, false, false]);

@@ -34,6 +34,7 @@ import { folderLock, lockOwner } from '../../host/folder-lock.ts';
 import { printJson, type SharedOptions } from '../common-options.ts';
 import { HostFiles } from '../enrollment/host-files.ts';
 import { addressAdvice, startAdvice, tokenAdvice } from '../enrollment/host-options.ts';
+import { containerAccessNotes } from '../enrollment/host-profile.ts';
 import { shortDuration } from '../output/age.ts';
 import { Exit, exitFailed, type Io } from '../terminal.ts';
 import { hostForFiles } from '../validate/as-service.ts';
@@ -217,6 +218,7 @@ async function printResult(
 ): Promise<void> {
   const { files, plan, restored, summary } = result;
   const { config } = plan;
+  const notes = [...restored.notes, ...containerAccessNotes(config.appliedChecks.allow)];
   const tokens = await tokenAdvice(files, config, 'server', io);
   if (result.format === 'json') {
     return printJson(io, {
@@ -226,13 +228,13 @@ async function printResult(
       Address: config.advertise.host,
       OperatorTokenFile: files.adminTokenPath('server'),
       Files: restored.written,
-      Notes: restored.notes,
+      Notes: notes,
     });
   }
   const paragraphs = [
     `${config.nodeName} is now the only server of the cluster, restored from ${backupText(summary)}.\nThe old servers were removed: ${summary.LostServers.join(', ')}. Do not start them again with their old data.\n`,
     `Restored files:\n\n${restored.written.map((path) => `  ${path}\n`).join('')}`,
-    ...(restored.notes.length === 0 ? [] : [`${restored.notes.join('\n')}\n`]),
+    ...(notes.length === 0 ? [] : [`${notes.join('\n')}\n`]),
     addressAdvice(config, 'set advertise_addr in enrollment.yaml before you start the agent'),
     await startAdvice(files, true),
     `${remainingStepsText(summary)}The client agents (${summary.Clients} in the backup) then return by themselves. A host that does not is reported as failed after about a minute.\nFor more servers, run \`rollcall join-token create --role server\` here, and \`rollcall enroll TOKEN\` there.\n`,

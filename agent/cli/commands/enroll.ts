@@ -93,7 +93,11 @@ export function command(io: Io): Command {
       const text = await tokenText(given, tokenFile, io);
       if (text === undefined) {
         const isOnlyProfile = (meta ?? allow) !== undefined && Object.keys(hostFlags).length === 0;
-        if (!isOnlyProfile) throw missingToken();
+        if (!isOnlyProfile)
+          throw new Exit(
+            exitUsage,
+            'a join token is missing: give it as an argument, with --token-file, or in ROLLCALL_JOIN_TOKEN',
+          );
         return changeProfile(configDir, profile, io);
       }
       const token = parseJoinToken(text);
@@ -142,7 +146,6 @@ async function changeProfile(configDir: string, profile: ProfileChange, io: Io):
     flags: {},
     profile,
   });
-  if (!plan.exists) throw missingToken();
   const files = await HostFiles.open(configDir, plan.config.dataDir);
   await files.locked(() => files.writeConfiguration(plan.textWith(null)));
   const access = await finishProfile(configDir, plan, profile, io);
@@ -169,13 +172,6 @@ async function tokenText(
     });
   }
   return (given ?? env.ROLLCALL_JOIN_TOKEN) || undefined;
-}
-
-function missingToken(): Exit {
-  return new Exit(
-    exitUsage,
-    'a join token is missing: give it as an argument, with --token-file, or in ROLLCALL_JOIN_TOKEN',
-  );
 }
 
 function explainNoServer(error: unknown): never {

@@ -39,9 +39,13 @@ export async function setContainerAccess(
   }
   return (isWanted ? grant : withdraw)(service.unit.user).catch((error: unknown) => {
     const reason = messageOf(error).trim().replaceAll('\n', ': ');
+    // A repeated `--allow none` finds no earlier right in enrollment.yaml, and so would leave the access in place.
+    const advice = isWanted
+      ? 'Repeat this command'
+      : `Run \`gpasswd --delete ${service.unit.user} docker\` for Docker, or \`systemctl disable --now ${podmanUnit}.socket\` for Podman`;
     throw new Exit(
       exitFailed,
-      `this host is set up, but its access to containers could not be changed (${reason})`,
+      `this host is set up, but its access to containers could not be changed (${reason}). ${advice}`,
     );
   });
 }

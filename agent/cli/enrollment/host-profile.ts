@@ -28,6 +28,9 @@ const grants: Readonly<Record<FleetRight, string>> = {
   agent_api: 'connect to the HTTP API of this agent',
 };
 
+/** The rights that need the socket of Docker or Podman. */
+const socketRights: readonly FleetRight[] = ['containers', 'docker'];
+
 /** Answers to the words that users try in place of a right. */
 const guesses: ReadonlyArray<readonly [RegExp, string]> = [
   [/^(plugins?|scripts?|exec|nagios)$/, 'for scripts and plugins, use --allow programs'],
@@ -44,26 +47,16 @@ export function withProfileOptions(command: Command): Command {
     )
     .option(
       '--allow <what>',
-      `what checks from \`rollcall apply\` may use here: ${fleetRights.join(', ')}; none removes what was allowed before (repeatable)`,
+      `what checks and receivers from \`rollcall apply\` may use here: ${fleetRights.join(', ')}; none removes what was allowed before (repeatable)`,
       collect,
     );
 }
 
 /** Validates the options. Throws an `Exit` that names the wrong option. */
 export function profileOf({ meta = [], allow = [] }: ProfileOptions): ProfileChange {
-  const pairs = new Map<string, string>();
-  for (const text of meta) {
-    const [key, value] = parsePair(text);
-    if ((pairs.get(key) ?? value) !== value)
-      throw new Exit(
-        exitUsage,
-        `--meta ${key} is given twice, but a key has one value: use two keys, as in --meta web=yes --meta db=yes`,
-      );
-    pairs.set(key, value);
-  }
   const words = allow.flatMap((text) => text.split(',')).map((word) => word.trim());
   return {
-    meta: Object.fromEntries(pairs),
+    meta: Object.fromEntries(meta.map(parsePair)),
     allow: words.filter((word) => word !== 'none').map(parseRight),
     dropsAllowed: words.includes('none'),
   };
@@ -71,6 +64,7 @@ export function profileOf({ meta = [], allow = [] }: ProfileOptions): ProfileCha
 
 function parsePair(text: string): [key: string, value: string] {
   const wrong = (reason: string) => new Exit(exitUsage, `--meta ${JSON.stringify(text)}: ${reason}`);
+  if (/\p{Cc}/u.test(text)) throw wrong('line breaks and other control characters are not allowed');
   const [, key, value = ''] = /^([^=]*)=(.*)$/.exec(text) ?? [];
   if (key === undefined) throw wrong('write KEY=VALUE, such as role=web');
   if (/[, ][\w-]+=/.test(value)) throw wrong('give each key its own --meta');
@@ -106,9 +100,9 @@ export async function finishProfile(
     paragraphs.push(`Metadata of this host: ${pairs.join(', ') || 'none'}.\n`);
   }
   const { allow } = config.appliedChecks;
-  if (change.allow.length > 0) paragraphs.push(describeRights(allow));
+  if (change.allow.length > 0) paragraphs.push(describeRights(allow, config.server));
   else if (change.dropsAllowed)
-    paragraphs.push('Checks from `rollcall apply` have no additional rights on this host.\n');
+    paragraphs.push('Definitions from `rollcall apply` have no additional rights on this host.\n');
   const isWanted = needsSocket(change.allow);
   const isWithdrawn = needsSocket(allowedBefore) && !needsSocket(allow);
   if (!isWanted && !isWithdrawn) return { hasChanged: false, paragraphs };
@@ -116,17 +110,34 @@ export async function finishProfile(
   return { ...access, paragraphs: [...paragraphs, ...access.paragraphs] };
 }
 
-function needsSocket(allow: readonly string[]): boolean {
-  return allow.includes('containers') || allow.includes('docker');
+/**
+ * Returns what `rollcall restore` says about the access to containers. A restore does not grant that access, because
+ * the access amounts to root, and anybody may have written the backup.
+ */
+export function containerAccessNotes(allow: readonly string[]): string[] {
+  const right = socketRights.find((each) => allow.includes(each));
+  if (right === undefined) return [];
+  return [
+    `A backup does not contain the access to Docker or Podman. Before you start the agent, run \`sudo rollcall enroll --allow ${right}\`.`,
+  ];
 }
 
-function describeRights(allow: readonly string[]): string {
+function needsSocket(allow: readonly string[]): boolean {
+  return socketRights.some((right) => allow.includes(right));
+}
+
+function describeRights(allow: readonly string[], isServer: boolean): string {
   const lines = [
     'On this host, everybody who may run `rollcall apply` can:',
     ...fleetRights.filter((right) => allow.includes(right)).map((right) => `  - ${grants[right]} (${right})`),
   ];
   if (allow.includes('programs') && needsSocket(allow))
     lines.push('  - become root, because programs can use the socket of Docker or Podman too');
+  if (isServer && ['programs', 'file', 'docker'].some((right) => allow.includes(right)))
+    lines.push(
+      '  - take over the whole cluster, because this server has the key of the CA and all stored secrets',
+    );
+  if (isServer) lines.push('On a server, these rights apply to receivers as well as to checks.');
   if (allow.includes('docker') && !allow.includes('containers'))
     lines.push('For `container` checks, which only read the state of containers, use --allow containers.');
   return `${lines.join('\n')}\nTo take these rights back, run \`rollcall enroll --allow none\`.\n`;

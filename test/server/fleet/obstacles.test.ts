@@ -2,17 +2,19 @@
 import { expect, test } from 'vitest';
 import { effectsOf } from '../../../server/fleet/effects.ts';
 import { planApply } from '../../../server/fleet/plan.ts';
-import { FsmHarness, identityOf } from '../fsm-harness.ts';
+import { checkOf, FsmHarness, identityOf } from '../fsm-harness.ts';
 import { finish, sourcesOf } from './sources.ts';
 
-/** The warnings in a cluster with the hosts `able` and `limited`. */
-function warningsOf(definitions: Parameters<typeof sourcesOf>[0]): string[] {
+/** The warnings in a cluster with the hosts `able` and `limited`. Only `able` has a default check. */
+function warningsOf(definitions: Parameters<typeof sourcesOf>[0], failed: string[] = []): string[] {
   const harness = new FsmHarness();
   for (const [name, limits] of Object.entries({ able: [], limited: ['ping_socket', 'sudo', 'other_user'] })) {
     const settings = { limits, appliedChecks: { enabled: true, allow: ['programs', 'env'] } };
     const identity = { ...identityOf(name), settings };
-    harness.commit({ kind: 'sync', v: 1, identity, journalId: 'j', revision: 0, services: [], checks: [] });
+    const checks = name === 'able' ? [checkOf('host-disks', { definition: { HasDefault: true } })] : [];
+    harness.commit({ kind: 'sync', v: 1, identity, journalId: 'j', revision: 0, services: [], checks });
   }
+  for (const name of failed) harness.failed(name);
   const { state } = harness.fsm;
   return finish(effectsOf(state, finish(planApply(state, sourcesOf(definitions), false)))).warnings;
 }
@@ -52,13 +54,15 @@ test.each([
   { tcp: '${env:ADDRESS}' },
   { dns: 'example.com', dns_server: '127.0.0.53' },
   { icmp: '192.0.2.1' },
+  { args: ['/plugins/check_by_ssh', '-H', 'nas', '-C', 'check_http -H localhost'] },
 ])('a target with %j gets no warning', (keys) => {
   expect(warningsOf({ targets: [target(keys)] })).toEqual([]);
 });
 
 test.each([
-  [{ icmp: '192.0.2.1' }, /on limited, because ping may not/],
+  [{ icmp: '192.0.2.1' }, /will fail on limited, because ping may not/],
   [{ args: ['/usr/bin/sudo', 'id'] }, /on limited, because .* forbids sudo/],
+  [{ args: ['sh', '-c', 'cd /srv && sudo id'] }, /on limited, because .* forbids sudo/],
   [{ args: ['id'], user: 'nagios' }, /on limited, because .* as root/],
   [{ http: 'http://169.254.169.254/' }, /on able, limited, because .*--allow link_local/],
   [{ http: 'http://localhost:8500/' }, /on able, limited, because .*--allow agent_api/],
@@ -74,4 +78,23 @@ test('of two targets with the same agents, only the one that no agent can ping g
   expect(warningsOf({ targets })).toEqual([
     expect.stringMatching(/^targets nas: no agent will check, because ping/),
   ]);
+});
+
+test('a target gets a warning only if all agents that could check it have failed', () => {
+  expect(warningsOf({ targets: [target({ tcp: 'nas:22' })] }, ['able'])).toEqual([]);
+  expect(warningsOf({ targets: [target({ icmp: 'nas' })] }, ['able'])).toEqual([
+    'targets nas: all agents that could check have failed: able',
+  ]);
+});
+
+test.each([
+  [{ disk: '/' }, true],
+  [{ disk: '/srv/*' }, true],
+  [{ os_service: '*' }, true],
+  [{ disk: '*', exclude: ['/mnt'] }, false],
+  [{ disk: '/', id: 'root-disk' }, false],
+])('host-disks with %j leaves file systems unwatched: %s', (keys, isWarned) => {
+  expect(warningsOf({ fleet_checks: [check({ id: 'host-disks', ...keys })] })).toEqual(
+    isWarned ? [expect.stringContaining('replaces the default check of all file systems on able, but')] : [],
+  );
 });

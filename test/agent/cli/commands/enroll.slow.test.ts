@@ -165,6 +165,7 @@ test.each(['init', 'enroll'])(
       '--allow=containers',
     );
     expect(text).toMatch(/become root.*No access to a socket was granted/s);
+    expect(text.includes('take over the whole cluster')).toBe(name === 'init');
     expect((await setUp()).text).toContain('Nothing was changed');
     await setUp('--meta=db=yes', '--allow=env');
     expect(await profile()).toEqual([
@@ -182,7 +183,9 @@ test.each([
   ['--meta=web', 'write KEY=VALUE'],
   ['--meta=a.b=c', 'a key has 1 to 128'],
   ['--meta=a=1,b=2', 'its own --meta'],
-  ['--meta=a=1 --meta=a=2', 'given twice'],
+  ['--meta=a=1 --meta=a=2', 'only once for "a"'],
+  ['--meta=a=$\u007bfile:/etc/shadow}', 'cannot refer to a variable or file'],
+  ['--meta=a=1\nserver:', 'control characters'],
   ['--meta=role=web', 'node_meta.role contradicts --meta role=web'],
   ['--allow=plugins', 'use --allow programs'],
   ['--allow=container', 'did you mean "containers"'],
@@ -197,6 +200,25 @@ test.each([
   );
   expect((await host.enroll(token, ...options.split(' '))).text).toContain(advice);
   expect([leader.requests, existsSync(host.data)]).toEqual([[], false]);
+});
+
+test('--allow on a server that was set up by hand names the setting, and does not advise to remove any', async () => {
+  const host = newHost();
+  mkdirSync(host.etc);
+  writeFileSync(join(host.etc, 'own.yaml'), 'server: true\nbootstrap_expect: 1');
+  const { text } = await host.command(['enroll', '--config', host.etc, '--allow=programs']);
+  expect(text).toMatch(/not enrolled.*applied_checks.allow/);
+});
+
+test.each([
+  ['agent.yaml', /agent.yaml.*node_meta.role.*no effect.*enrollment.yaml/, 'a: "b" #c'],
+  ['role.yaml', /enrollment.yaml.*node_meta.role.*no effect.*role.yaml/, 'db'],
+])('a later %s that contradicts --meta causes a warning', async (file, warning, role) => {
+  const host = newHost();
+  await host.init('--meta=role=a: "b" #c', '--meta=zone=a');
+  writeFileSync(join(host.etc, file), 'node_meta: {role: db, zone: a}');
+  const { config } = await loadConfig({ paths: [host.etc], flags: {} });
+  expect(config).toMatchObject({ nodeMeta: { role }, warnings: [expect.stringMatching(warning)] });
 });
 
 test('init continues after an interruption, but creates no second cluster after its data directory was emptied', async () => {
