@@ -358,19 +358,18 @@ export const generators: Readonly<Record<string, readonly Generator[]>> = {
   'enrollment.enroll': [
     (w) =>
       request('enrollment.enroll', {
-        ...applicant(`new-${w.random.int(0, 15)}`, 'join', 'client', uuid(w)),
+        ...applicant(`new-${w.random.int(0, 3)}`, 'join', 'client', uuid(w)),
         clusterId: '',
       }),
   ],
   'joinToken.create': [
     (w) =>
       request('joinToken.create', {
-        // Hosts enroll with the secret `join`, whose first token may be revoked early in a sequence.
-        secretHash: hashSecret(w.random.pick(['join', uuid(w)])),
+        secretHash: hashSecret(uuid(w)),
         role: 'client',
         description: '',
         usesMax: 1,
-        ttlMs: w.random.pick([60_000, 86_400_000]),
+        ttlMs: 60_000,
       }),
   ],
   'enrollment.services': [
@@ -381,7 +380,11 @@ export const generators: Readonly<Record<string, readonly Generator[]>> = {
       ),
   ],
   'joinToken.revoke': [
-    (w) => request('DELETE /v1/join-tokens/{id}', forwarded('hosts', keyOf(w, w.state.joinTokens))),
+    (w) => {
+      // Hosts enroll with the first join token. If it were revoked at once, no host would ever enroll.
+      const tokens = new Map([...w.state.joinTokens].slice(w.random.chance(0.1) ? 0 : 1));
+      return request('DELETE /v1/join-tokens/{id}', forwarded('hosts', keyOf(w, tokens)));
+    },
   ],
   'silence.put': [
     (w) => request('silence.put', { silence: silence(w) }),
