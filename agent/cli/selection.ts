@@ -38,6 +38,11 @@ export function isSelected(row: CheckNames, { node, service, check }: Selection)
   );
 }
 
+/** Returns a filter expression for the items of a check, such as `disks:/var` for `disks`. */
+export function itemsFilter(field: 'Check' | 'CheckID', check: string): string {
+  return `${field} contains ${JSON.stringify(`${check}:`)}`;
+}
+
 /** Throws `Exit` for a misspelled name. Call it for an empty result, which would otherwise look healthy. */
 export async function requireSelected(api: Api, { node, service, check }: Selection): Promise<void> {
   if (node !== undefined) await requireNode(api, node);

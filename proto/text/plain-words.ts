@@ -41,9 +41,20 @@ export function plainMessage(text: string): string {
 
 /**
  * Prepares a route's or silence's pattern for checks, so that Consul's names and the shown names select the same. Only
- * whole names are replaced: a route with `!_agent_*` must still match failed hosts.
+ * whole names are replaced: a route with `!_agent_*` must still match failed hosts, and `Service '*' check` must not become `*`.
  */
 export function checkPattern(pattern: string): string {
+  if (/[*?]/.test(pattern)) return pattern;
   const sign = pattern.startsWith('!') ? '!' : '';
   return sign + storedCheckId(shownCheckName(pattern.slice(sign.length)));
+}
+
+/** Returns the names that a pattern can match: the check's id, its shown name, and Consul's name for an unnamed check. */
+export function namesForPatterns({
+  check,
+  checkName,
+  serviceName,
+}: Record<'check' | 'checkName' | 'serviceName', string>): string[] {
+  const shown = shownCheckName(checkName);
+  return shown !== '' && shown === serviceName ? [check, shown, `Service '${shown}' check`] : [check, shown];
 }

@@ -8,6 +8,7 @@ import type { NotifyFindings } from '../../proto/schema/rpc/notify.ts';
 import type { Problem } from '../../proto/schema/rpc/problems.ts';
 import type { Work } from '../../proto/slices/scheduler.ts';
 import { joinNames } from '../../proto/text/join-names.ts';
+import { shownCheckName } from '../../proto/text/plain-words.ts';
 import { spellingAdvice } from '../../proto/text/suggest.ts';
 import type { State } from '../fsm/state.ts';
 import { instanceSubjects } from '../notify/instance-subjects.ts';
@@ -61,7 +62,8 @@ export function* findUnknownRouteNames(
   for (const node of [...catalog.names()]) {
     known.node.add(node);
     for (const { id, name } of catalog.servicesOf(node)) known.service.add(id).add(name);
-    for (const { id, name } of catalog.checksOf(node)) known.check.add(id).add(name);
+    for (const { id, name } of catalog.checksOf(node))
+      known.check.add(id).add(name).add(shownCheckName(name));
     yield;
   }
   const warnings = new Set<string>();

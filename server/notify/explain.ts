@@ -14,6 +14,7 @@ import { forEachSliced } from '../../proto/slices/lists.ts';
 import type { Work } from '../../proto/slices/scheduler.ts';
 import { durationText } from '../../proto/text/duration.ts';
 import { joinNames } from '../../proto/text/join-names.ts';
+import { storedCheckId } from '../../proto/text/plain-words.ts';
 import { hasParent } from '../fsm/problems/dependencies.ts';
 import { missingInstances } from '../fsm/problems/missing-instances.ts';
 import { nodesOf } from '../fsm/problems/services.ts';
@@ -215,7 +216,7 @@ export function knownSubject(
   node: string,
   id: string,
 ): Subject {
-  const check = id === serfHealth ? '' : id;
+  const check = storedCheckId(id) === serfHealth ? '' : id;
   if (check === '' && catalog.node(node)?.appliedAs !== undefined) {
     const names = catalog.checksOf(node).map((row) => `${node}/${row.id}`);
     throw new ExpectedError(

@@ -2,7 +2,7 @@
 import { builtInChecks } from '../../proto/schema/built-in-checks.ts';
 import type { RouteMatch, Severity } from '../../proto/schema/notify/settings.ts';
 import { patternsMatcher } from '../../proto/text/glob.ts';
-import { checkPattern } from '../../proto/text/plain-words.ts';
+import { checkPattern, namesForPatterns } from '../../proto/text/plain-words.ts';
 
 /**
  * The properties by which a route can select a node, a check or a whole service. Properties that do not apply are '' or
@@ -56,7 +56,7 @@ function conditionsOf(match: RouteMatch): Condition[] {
 function checkNamesOf(subject: Subject): string[] {
   const { serfHealth } = builtInChecks;
   // Let a node match as the check `serfHealth`, because that is how Consul shows a failed node.
-  return kindOf(subject) === 'node' ? [serfHealth.id, serfHealth.name] : [subject.check, subject.checkName];
+  return kindOf(subject) === 'node' ? [serfHealth.id, serfHealth.name] : namesForPatterns(subject);
 }
 
 function kindOf({ check, service, serviceName }: Subject): 'check' | 'node' | 'service' {

@@ -13,7 +13,14 @@ import { anyEquals, requireNode, similarNames, unknownName, warnIfHidden } from 
 import { shortDuration, timeOrAge } from '../output/age.ts';
 import { firstLine, printTable } from '../output/table.ts';
 import { wrap } from '../output/width.ts';
-import { isSelected, requireSelected, type Selection, selectionOfPath, withSelection } from '../selection.ts';
+import {
+  isSelected,
+  itemsFilter,
+  requireSelected,
+  type Selection,
+  selectionOfPath,
+  withSelection,
+} from '../selection.ts';
 import { type Io, stripControlChars } from '../terminal.ts';
 import { type WatchOptions, watch, withWatch } from '../watch.ts';
 
@@ -56,7 +63,10 @@ async function show(name: string | undefined, options: Options, io: Io): Promise
   const path = options.local ? undefined : await selectionOfPath(api, name, options);
   if (path !== undefined) return show(undefined, { ...options, ...path }, io);
   const found = await read(name, options, api);
-  const named = name === undefined ? found : found.filter((check) => namesOf(check).includes(name));
+  const named =
+    name === undefined
+      ? found
+      : found.filter((check) => name === check.Node || isSelected(check, { check: name }));
   const isAboutHosts =
     !options.local && (options.status === undefined || (options.node ?? name) !== undefined);
   const away = isAboutHosts ? await readAwayHosts(api, options.node ?? name) : [];
@@ -72,7 +82,8 @@ async function show(name: string | undefined, options: Options, io: Io): Promise
     .filter((check) => isSelected(check, options))
     .filter((check) => options.status === undefined || statusOf(check) === options.status)
     .toSorted(byWorst);
-  if (checks.length === 0 && away.length === 0 && !options.local)
+  if (options.local) requireLocalNames(found, options);
+  else if (checks.length === 0 && away.length === 0)
     await requireSelected(api, { ...options, node: undefined });
   const notes = awaySentences(away).map((sentence) => `${sentence}\n`);
   if (options.format === 'json') {
@@ -123,6 +134,15 @@ async function printOutput(check: ApiCheck, io: Io): Promise<void> {
   await io.print(`\n${stripControlChars(`${check.Node}/${shownCheckId(check.CheckID)}`)}\n${lines.join('')}`);
 }
 
+/** Throws `Exit` if none of the agent's own checks matches an option, because an empty list would look healthy. */
+function requireLocalNames(own: readonly ApiCheck[], options: Selection): void {
+  for (const key of ['node', 'service', 'check'] as const) {
+    const name = options[key];
+    if (name !== undefined && !own.some((check) => isSelected(check, { [key]: name })))
+      throw unknownName(`local ${key}`, name, own.flatMap(namesOf));
+  }
+}
+
 function textOf(check: ApiCheck): string {
   return statusOf(check) === 'maintenance' ? check.Notes : check.Output;
 }
@@ -141,7 +161,9 @@ async function read(name: string | undefined, options: Options, api: Api): Promi
   const query = {
     output: 'live',
     stale: options.stale ? '' : undefined,
-    filter: name ? anyEquals(nameFields, name) : service && anyEquals(['ServiceID', 'ServiceName'], service),
+    filter: name
+      ? `${anyEquals(nameFields, name)} or ${itemsFilter('CheckID', name)}`
+      : service && anyEquals(['ServiceID', 'ServiceName'], service),
   };
   if (node) return api.json(`/v1/health/node/${encodeURIComponent(node)}`, query);
   return api.json(`/v1/health/state/${status === 'maintenance' ? 'critical' : status}`, query);

@@ -59,8 +59,6 @@ function usageProblem(command: Command, name: string, argv: string[], options: O
   if (rawArgs.indexOf('--') !== rawArgs.length - argv.length - 1 || name === '' || argv[0] === '')
     return 'write the name, then --, and then the command: rollcall cron-jobs run NAME -- COMMAND';
   if (name.includes('/')) return 'give the name of the job, and pass its URL with --url-file or --url';
-  if (command.parent!.getOptionValueSource('format') === 'cli')
-    return '--format has no effect, because the output is that of the job';
   const { url, urlFile, token, tokenFile, httpAddr } = options;
   if ([url, urlFile, token ?? tokenFile ?? httpAddr].filter((value) => value !== undefined).length > 1)
     return 'give the URL once, and without --token, --token-file and --http-addr, because the URL has the address and the secret';

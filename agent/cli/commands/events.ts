@@ -8,6 +8,7 @@ import type { LocalRecord } from '../../../proto/schema/local-event.ts';
 import { parseWarnAfter } from '../../../proto/schema/warn-after.ts';
 import { storedCheckId } from '../../../proto/text/plain-words.ts';
 import type { GapRecord, PositionRecord } from '../../client/index.ts';
+import { quoted } from '../../enrollment/advice.ts';
 import { apiOf, collect, durationMs, type SharedOptions, wholeNumber, withAgent } from '../common-options.ts';
 import {
   makeClient,
@@ -20,7 +21,7 @@ import {
 } from '../events/event-client.ts';
 import { EventCommand } from '../events/exec-retry.ts';
 import { followOpenProblems } from '../events/open-problems.ts';
-import { isInPeriod, offsetBefore, type Period, pointInTime } from '../events/period.ts';
+import { isInPeriod, offsetBefore, type Period, periodWarning, pointInTime } from '../events/period.ts';
 import type { Api } from '../http-api.ts';
 import {
   anyEquals,
@@ -35,8 +36,8 @@ import {
   warnIfHidden,
 } from '../names.ts';
 import { formatRecord } from '../output/format-event.ts';
-import { selectionOfPath } from '../selection.ts';
-import { Exit, exitFailed, exitUsage, type Io } from '../terminal.ts';
+import { itemsFilter, selectionOfPath } from '../selection.ts';
+import { Exit, exitFailed, exitUsage, type Io, stripControlChars } from '../terminal.ts';
 
 interface Options extends SharedOptions, SelectionOptions, Period {
   readonly follow?: boolean;
@@ -143,6 +144,9 @@ async function showEvents(name: string | undefined, given: Options, io: Io): Pro
   const signal = io.stopSignal();
   const command = commandOf(options, signal, io);
   if (follow) await warnOfUnknownNames(api, options, io);
+  const warning = await periodWarning(api, options);
+  if (warning !== '') await io.printError(`rollcall: ${warning}\n`);
+  await warnOfItems(api, options, io);
   let isEmpty = true;
   const records = options.local ? fromGossip(api, options, signal, io) : fromLog(api, options, signal, io);
   for await (const record of withExitErrors(api, records)) {
@@ -218,6 +222,19 @@ async function withChecksOfServices(api: Api, options: Options): Promise<Options
       ids.add(CheckID);
   }
   return { ...options, check: [...ids] };
+}
+
+/** A check such as `host-disks` keeps passing while its items fail. Says so if the recent events have such an item. */
+async function warnOfItems(api: Api, { check = [], node, local, cursor }: Options, io: Io): Promise<void> {
+  if (check.length === 0 || local || cursor !== undefined) return;
+  const filter = check.map((id) => itemsFilter('Check', id)).join(' or ');
+  const query = { node, filter, kind: 'check.added', limit: '1' };
+  // The request for the events themselves reports any error.
+  const found = await api.json('/v1/events/search', query).catch(() => undefined);
+  const item = found?.Events[0]?.Event.Check;
+  if (item === undefined || check.includes(item)) return;
+  const text = `items such as ${item} are checks of their own. For their events: rollcall events --filter ${quoted(filter)}`;
+  await io.printError(`rollcall: ${stripControlChars(text)}\n`);
 }
 
 async function explainNoEvents(api: Api, options: Options, io: Io): Promise<void> {

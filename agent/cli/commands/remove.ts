@@ -21,7 +21,7 @@ export function command(io: Io): Command {
     .option('--by <name>', 'the author, for the event (default: your user name)')
     .addHelpText(
       'after',
-      '\nTo remove a host, run `rollcall leave` on it, or `rollcall force-leave` if it is off.',
+      '\nTo remove a host, run `rollcall leave` on it, or `rollcall force-leave` if it is off.\nTo remove a receiver or route, delete it from your files and run `rollcall apply --prune`.',
     )
     .action(async (word: keyof typeof kinds, names: string[], options: Options) => {
       const api = apiOf(options, io);

@@ -12,8 +12,8 @@ export interface Period {
 
 const pageEvents = 500;
 /**
- * The times in the log are not sorted, because an event that an agent reports late has the time at which it happened.
- * So the search ends only after this many events in a row that are older than the period and were not reported late.
+ * The times in the log are not sorted, because the clock of the leader can be set back. So the search ends only after this
+ * many events in a row that are older than the period.
  */
 const olderEventsMin = 200;
 
@@ -46,10 +46,23 @@ export async function offsetBefore(
     for (const { Event: event } of Events) {
       if (isInPeriod(event.Time, options)) found += 1;
       if (Date.parse(event.Time) >= since) older = 0;
-      else if (event.Cause !== 'late') older += 1;
+      else older += 1;
       if (found > last || older === olderEventsMin) return event.Offset;
     }
     if (signal.aborted) break;
   }
   return 0;
+}
+
+/** Returns why the log cannot have all events of the period, or '' if it can. */
+export async function periodWarning(api: Api, { since, until }: Period): Promise<string> {
+  const start = since ?? until;
+  if (start === undefined) return '';
+  if (since !== undefined && since > Date.now())
+    return `--since is in the future: it means ${new Date(since).toISOString()}`;
+  // No event is before offset 1, so the answer only tells where the log begins.
+  const { Since } = await api.json('/v1/events/search', { before: '1', limit: '1' });
+  return Date.parse(Since) > start
+    ? `the event log begins at ${Since}, and no longer has earlier events`
+    : '';
 }

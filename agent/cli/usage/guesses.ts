@@ -39,6 +39,7 @@ const commandWords = {
 const host = '(?:(?:hosts?|nodes?|members?) )?';
 const removal = '(?:remove|rm|delete|del|deregister|unregister)';
 const addition = '(?:add|create|new|edit|register)';
+const notifyPart = '(?:receiver|route|contact|heartbeat|notify)s?';
 const name = '(?: (?<name>\\S+))?';
 const silence = '(?:silence(?! (?:list|remove|show|get)\\b)(?: add)?|mute|downtime|pause|snooze)';
 const removeHost =
@@ -69,7 +70,11 @@ const answers: ReadonlyArray<readonly [pattern: string, answer: string]> = [
   ],
   [`(?:${removal} (?:host|node|member)s?|(?:host|node|member)s? ${removal})${name}`, removeHost],
   [
-    `(?:${removal}|${addition}) (?:receiver|route|contact|notify).*`,
+    `(?:${removal} ${notifyPart}|${notifyPart} ${removal})\\b.*`,
+    'Delete it under `notify` in your files, and preview the change: rollcall apply --prune --dry-run FOLDER\nThen run that command without --dry-run. FOLDER must have all your files, because --prune removes what they lack.\nIf `notify` is in the configuration of the servers, change it on each server, and there run: rollcall reload',
+  ],
+  [
+    `(?:${addition} ${notifyPart}|${notifyPart} ${addition})\\b.*`,
     'Change `notify` in your file, and run: rollcall apply FILE',
   ],
   ['leave (?<name>\\S+)', removeHost],
@@ -99,6 +104,7 @@ const answers: ReadonlyArray<readonly [pattern: string, answer: string]> = [
     '(?:agent )?(?<verb>start|stop|restart|enable|disable|is-active)(?: agent| rollcall)?',
     'The agent is a service of systemd: sudo systemctl VERB rollcall\nTo run it in the foreground: rollcall agent',
   ],
+  ['(?:cron|job)\\S* (?:run|exec|wrap)\\b.*', 'Use: rollcall cron-jobs run NAME -- COMMAND'],
   [
     `(?:recheck|reschedule|run|checks run)${name}`,
     'To run a check of this host now: rollcall check run NAME',

@@ -88,7 +88,7 @@ function ValueChart({ value, period }: { value: ApiValue; period: number }) {
       <Plot
         chart={chart}
         unit={value.Unit}
-        label={`${name}: now ${format(value.Last)}, highest ${format(highest)}`}
+        label={`${name}: last ${format(value.Last)}, highest ${format(highest)}`}
       />
     </figure>
   );

@@ -35,7 +35,8 @@ function Panels({ checks }: { checks: readonly ListedCheck[] }) {
 
 function Panel({ check, status, output }: { check: ListedCheck; status: string; output: string }) {
   const found = useValues(check, output);
-  const readings = typeof found === 'object' ? readingsOf(found.Values) : [];
+  // The last values of a stale check can be hours old.
+  const readings = typeof found === 'object' && check.Status !== 'stale' ? readingsOf(found.Values) : [];
   const [highest] = readings;
   const title = resourceTitles[check.Type]!;
   return (

@@ -1,6 +1,7 @@
 /** `labels` and `depends_on` of checks and services, for notifications. */
 
 import { z } from 'zod';
+import { aliveCheck } from '../../text/plain-words.ts';
 import { boundedCheckId, boundedName } from '../bounded.ts';
 import type { Dependency } from '../check-labels.ts';
 import type { Refuse } from './fields.ts';
@@ -67,7 +68,10 @@ export function dependenciesOf(raw: z.output<typeof dependsOnKey>, refuse: Refus
       refuse(['depends_on', index], 'must name a service or a check, not both: write two items');
     } else if (node === '' && service === '' && check === '') {
       refuse(['depends_on', index], 'needs a node, a service or a check');
+    } else if (node === '' && check === aliveCheck.id) {
+      refuse(['depends_on', index], `needs a node for ${check}: a check already depends on its own host`);
     }
-    return { node, service, check };
+    // The catalog has no check with this id, which stands for the host itself.
+    return { node, service, check: check === aliveCheck.id ? '' : check };
   });
 }

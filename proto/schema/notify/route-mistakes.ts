@@ -5,7 +5,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { matchesGlob, matchesPatterns, splitPatterns } from '../../text/glob.ts';
 import type { Path } from '../../text/key-path.ts';
-import { aliveCheck, checkPattern } from '../../text/plain-words.ts';
+import { aliveCheck, checkPattern, shownCheckId } from '../../text/plain-words.ts';
 import { builtInChecks } from '../built-in-checks.ts';
 import type { NotifySettings, RouteConfig, RouteMatch } from './settings.ts';
 
@@ -89,7 +89,7 @@ function patternsError(field: string, patterns: readonly string[]): string | nul
       return `"${pattern}" is compared as a name: patterns have only *, ? and a leading !, and alternatives are a list such as [web, api]`;
   }
   const lost = included.find((pattern) => excluded.some((other) => covers(other, pattern)));
-  if (lost !== undefined) return `"${lost}" is also excluded`;
+  if (lost !== undefined) return `"${shownCheckId(lost)}" is also excluded`;
   if (field !== 'check') return null;
   const maintenance = included.find((pattern) => /^_(node|service)_maintenance/.test(pattern));
   if (maintenance !== undefined) return 'maintenance mode is not a problem';
@@ -160,7 +160,10 @@ function fieldsOf({
   ...fields
 }: RouteMatch): Array<{ path: string[]; patterns: readonly string[] }> {
   return [
-    ...Object.entries(fields).map(([name, patterns]) => ({ path: [name], patterns })),
+    ...Object.entries(fields).map(([name, patterns]) => ({
+      path: [name],
+      patterns: name === 'check' ? patterns.map(checkPattern) : patterns,
+    })),
     ...Object.entries(labels).map(([name, patterns]) => ({ path: ['labels', name], patterns })),
     ...Object.entries(meta).map(([name, patterns]) => ({ path: ['meta', name], patterns })),
   ];

@@ -4,7 +4,7 @@ import { clockSetMs, serfHealth } from '../../../proto/schema/constants.ts';
 import type { Silence, SilenceMatch, SilenceStatus } from '../../../proto/schema/rpc/silences.ts';
 import { type NextTime, parseCron } from '../../../proto/text/cron.ts';
 import { matchesGlob } from '../../../proto/text/glob.ts';
-import { checkPattern, shownCheckName } from '../../../proto/text/plain-words.ts';
+import { checkPattern, namesForPatterns } from '../../../proto/text/plain-words.ts';
 import { ownValue } from '../../../proto/type-guards.ts';
 
 /** The properties of a node or check against which a silence's patterns are matched. Names that do not apply are ''. */
@@ -37,7 +37,7 @@ function matchesCheck(given: string, { check, checkName, service, serviceName }:
   if (given === '') return true;
   const pattern = checkPattern(given);
   if (pattern === serfHealth && check === '') return service === '' && serviceName === '';
-  return matchesOne(pattern, [check, shownCheckName(checkName)]);
+  return matchesOne(pattern, namesForPatterns({ check, checkName, serviceName }));
 }
 
 /**

@@ -6,6 +6,7 @@
 import { ExpectedError } from '../../../proto/errors.ts';
 import { serfHealth } from '../../../proto/schema/constants.ts';
 import { acknowledgementRpc } from '../../../proto/schema/rpc/acknowledgements.ts';
+import { storedCheckId } from '../../../proto/text/plain-words.ts';
 import type { AckTarget } from '../../fsm/problems/acknowledgements.ts';
 import { findOpenProblems } from '../../fsm/problems/list.ts';
 import { rowWithKey } from '../../fsm/problems/state.ts';
@@ -26,7 +27,7 @@ export const acknowledgementMethods = defineMethods(acknowledgementRpc, {
     readBarrier: 'default',
     handle: async ({ signature, ...body }, { consensus }) => {
       const { raftNode, fsm } = consensus;
-      if (body.check === serfHealth) body.check = '';
+      if (storedCheckId(body.check) === serfHealth) body.check = '';
       if (signature !== null && !isSigned(fsm.state.linkKey, body.incident, signature)) {
         throw new ExpectedError('BAD_REQUEST', 'This link is not valid.', { status: 403 });
       }

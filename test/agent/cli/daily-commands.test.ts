@@ -53,8 +53,12 @@ test("Consul's endpoints keep Consul's names", async () => {
 });
 
 test('events leaves out what is not in the period, and --follow begins with what is', async () => {
-  for (const period of ['--until 1h', '--since 2999-01-01'])
-    expect(await run(`events ${period}`)).toEqual({ code: 0, out: '', error: '' });
+  expect(await run('events --until 1h')).toEqual({ code: 0, out: '', error: '' });
+  expect(await run('events --since 2999-01-01')).toEqual({
+    code: 0,
+    out: '',
+    error: expect.stringContaining('in the future'),
+  });
   expect((await run('events --follow --since 1h', 2)).out).toContain('node.joined');
 });
 
@@ -62,6 +66,8 @@ test.each([
   ['problems wbe-1', 'did you mean "web-1"?'],
   ['problems --service shpo', 'did you mean "shop"?'],
   ['checks --check dsik', 'did you mean "disk"?'],
+  ['checks --local --check dsik', 'did you mean "disk"?'],
+  ['checks --local --service shpo', 'did you mean "shop"?'],
   ['members wbe-1', 'did you mean "web-1"?'],
   ['targets list', 'Use: rollcall targets'],
   ['why shop', '`rollcall history shop`'],
@@ -81,9 +87,19 @@ test('remove deletes only the named definitions, and nothing if a name is wrong'
     file,
     `targets: [{name: blog, checks: [{id: a, interval: 1m, tcp: "127.0.0.1:1"}]}]
 fleet_checks: [{id: busy, load: true, interval: 1m}]
-cron_jobs: [{name: backup, every: 1d}, {name: cleanup, every: 1d}]`,
+cron_jobs: [{name: backup, every: 1d}, {name: cleanup, every: 1d}]
+notify:
+  receivers: [{name: ops, type: webhook, url: "http://127.0.0.1:1/"}]
+  routes:
+    - {match: {check: "_agent_*"}, receiver: ops}
+    - {match: {check: _agent_alive}, receiver: ops}
+    - {match: {check: [Agent liveness, shop]}, receiver: ops}`,
   );
-  await run(`apply ${file}`);
+  expect(await run(`apply ${file}`)).toMatchObject({
+    code: 0,
+    error: expect.not.stringContaining('there is no check'),
+    out: expect.not.stringContaining('there is no check'),
+  });
   const before = await run('export');
   expect((await run('force-leave blog')).error).toContain('`rollcall remove target blog`');
   expect((await run('remove cron-job backup claenup')).error).toContain('did you mean "cleanup"?');
@@ -96,6 +112,16 @@ cron_jobs: [{name: backup, every: 1d}, {name: cleanup, every: 1d}]`,
     fleet_checks: [],
     targets: [],
     cron_jobs: [{ name: 'cleanup' }],
+    notify: { receivers: [{ name: 'ops' }] },
   });
   expect((await run('events --kind definitions.applied')).out).toContain('ada removed target blog');
+});
+
+test('the name of a check does not hide the failures of its items', async () => {
+  await harness.request('PUT', '/v1/agent/check/register', { ID: 'disk:/var', Name: 'var', TTL: '10m' });
+  await expect.poll(async () => (await run('checks disk')).out).toContain('disk:/var');
+  const filter = /--filter '(.*)'/.exec((await run('events disk --since 1h')).error)![1]!;
+  expect((await rollcall(['events', '--http-addr', harness.url, '--filter', filter])).out).toContain(
+    'disk:/var',
+  );
 });

@@ -17,7 +17,7 @@ const subjects = {
   node,
   disk: { ...node, check: 'disk', labels: { team: 'ops' } },
   api: { ...node, check: 'http', service: 'task-1', serviceName: 'api', tags: ['v2', 'canary'] },
-  shop: { ...node, check: 'http', service: 'task-2', serviceName: 'shop', tags: ['v2'] },
+  shop: { ...node, check: 'http', checkName: 'shop', service: 'task-2', serviceName: 'shop', tags: ['v2'] },
   wholeShop: { ...node, node: '', serviceName: 'shop' },
 };
 
@@ -27,6 +27,9 @@ test.each<[RouteMatch, string]>([
   [{ check: ['_agent_alive'] }, 'node'],
   [{ check: ['!_agent_alive'] }, 'disk api shop wholeShop'],
   [{ check: ['!_agent_*'] }, 'node disk api shop wholeShop'],
+  [{ check: ["Service 'shop' check"] }, 'shop'],
+  [{ check: ["Service '*' check"] }, 'shop'],
+  [{ check: ['Service *'] }, 'shop'],
   [{ check: ['!serfHealth'] }, 'disk api shop wholeShop'],
   [{ service: ['!api'] }, 'node disk shop wholeShop'],
   [{ service: ['!api', '!shop'] }, 'node disk'],

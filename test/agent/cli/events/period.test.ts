@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest';
-import { offsetBefore } from '../../../../agent/cli/events/period.ts';
+import { offsetBefore, periodWarning } from '../../../../agent/cli/events/period.ts';
 import { Api } from '../../../../agent/cli/http-api.ts';
 import { fakeAgent } from '../harness.ts';
 
-test('the search for the start of a period continues past events that were reported late, and then stops', async () => {
+test('the search for the start of a period continues past events of a clock that was set back, and then stops', async () => {
   const newestFirst = Array.from({ length: 3_000 }, (_, at) => {
     const Offset = 3_000 - at;
-    const isLate = Offset > 2_300;
-    return { Event: { Offset, Cause: isLate ? 'late' : 'check', Time: new Date(isLate ? 0 : Offset) } };
+    const isSetBack = Offset > 2_450 && Offset < 2_600;
+    return { Event: { Offset, Time: new Date(isSetBack ? 0 : Offset) } };
   });
   const agent = await fakeAgent(({ query }) => {
     const before = Number(query.get('before')) || Infinity;
@@ -19,4 +19,11 @@ test('the search for the start of a period continues past events that were repor
   const [api, { signal }] = [new Api(agent.address), new AbortController()];
   expect(await offsetBefore(api, { since: 2_200 }, signal)).toBe(2_000);
   expect(await offsetBefore(api, { since: 2_200, until: 2_250, last: 2 }, signal)).toBe(2_247);
+});
+
+test('a period that begins before the oldest event of a trimmed log gets a warning', async () => {
+  const Since = '2020-01-02T00:00:00.000Z';
+  const api = new Api((await fakeAgent(() => ({ body: { Events: [], Before: 0, Since } }))).address);
+  expect(await periodWarning(api, { since: Date.parse('2020-01-01') })).toContain(`begins at ${Since}`);
+  expect(await periodWarning(api, { since: Date.parse('2020-01-03') })).toBe('');
 });

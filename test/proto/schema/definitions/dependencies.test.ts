@@ -39,7 +39,16 @@ test('the checks of a service have its dependencies', () => {
   expect(targets).toEqual([2, 1]);
 });
 
+test('a dependency on _agent_alive is one on the host', () => {
+  expect(
+    parseCheckDefinition({ ...ttl, depends_on: [{ node: 'db-1', check: '_agent_alive' }] }),
+  ).toMatchObject({
+    definition: { dependsOn: [{ node: 'db-1', service: '', check: '' }] },
+  });
+});
+
 test.each([
+  [{ depends_on: [{ check: '_agent_alive' }] }, /needs a node for _agent_alive/],
   [{ labels: { 'a-b': 'x' } }, /^labels.a-b: must be a name of letters, digits and _/],
   [{ labels: { datacenter: 'x' } }, /^labels.datacenter: is set by rollcall/],
   [{ labels: { a: 'x'.repeat(513) } }, /^labels.a: must have at most 512 characters/],
