@@ -22,6 +22,7 @@ import type { Attempt } from './outbox.ts';
 import type { ReceiverTraits } from './reconcile/types.ts';
 import { destinationOf } from './renamed-receivers.ts';
 import { notificationOf } from './text/render.ts';
+import { WrittenMembers } from './written-members.ts';
 
 export interface NotifyRunPorts {
   readonly clock: Clock;
@@ -72,6 +73,7 @@ export class NotifyRun {
   readonly #wake: Notifier;
   /** Earliest time at which the next failure may be logged, by receiver name. */
   readonly #nextWarningMs = new Map<string, number>();
+  readonly #written = new WrittenMembers();
   #core: NotifyCore | null = null;
   /**
    * The `notify` map of the server's state from which `#core` was loaded. Restoring a snapshot replaces that map with a
@@ -208,7 +210,13 @@ export class NotifyRun {
     }
     while (!signal.aborted) {
       try {
-        await this.#ports.propose({ kind: 'notify.save', v: 1, ...this.#onPresentClock(batch) });
+        await this.#ports.propose({
+          kind: 'notify.save',
+          v: 1,
+          ...batch,
+          put: this.#forPresentState(batch.put),
+        });
+        this.#written.note(batch.put, this.#ports.state().notify);
         return;
       } catch (error) {
         // Retry after BUSY, which occurs during an upgrade while some servers do not know this command yet.
@@ -218,11 +226,11 @@ export class NotifyRun {
     }
   }
 
-  #onPresentClock(batch: RecordBatch): RecordBatch {
+  #forPresentState(put: RecordBatch['put']): RecordBatch['put'] {
     const state = this.#ports.state();
     return state.notify === this.#records
-      ? batch
-      : { ...batch, put: withMovedRecords(batch.put, stepsAfter(state, this.#loadedIndex)) };
+      ? this.#written.withPositions(put, state.notify)
+      : withMovedRecords(put, stepsAfter(state, this.#loadedIndex));
   }
 
   #sendAll(core: NotifyCore): void {

@@ -7,7 +7,7 @@ import { z } from 'zod';
 import type { ShapeOf } from '../../proto/schema/bounded.ts';
 import type { Problem } from '../../proto/schema/rpc/problems.ts';
 import type { Announcement } from '../fsm/tables/announcements.ts';
-import { alertFields, incident, number, text, texts } from '../fsm/tables/notify.ts';
+import { alertFields, number, text, texts, writtenIncident } from '../fsm/tables/notify.ts';
 import { type Alert, notificationKinds } from './notification.ts';
 import type { Due, Progress } from './reconcile/types.ts';
 import type { FailedNotice, Notice, Position, ReceiverRecord, RecentNotification } from './records.ts';
@@ -139,7 +139,7 @@ const receiver = z.object({
 
 export const recordKey = text;
 
-const values = { position, incident, progress, flap, notice, failed, recent, receiver };
+const values = { position, incident: writtenIncident, progress, flap, notice, failed, recent, receiver };
 
 /**
  * Schema of one entry of the saved notification state: a `[key, value]` pair in which the key's prefix determines the

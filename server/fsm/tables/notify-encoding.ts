@@ -22,10 +22,10 @@ function mapMembers<From>(
   convert: (member: From) => unknown,
 ): RecordBatch['put'] {
   return records.map((record) => {
-    const [key, incident] = record as [string, Omit<Incident, 'members'> & { members: From[] }];
-    return key.startsWith('incident/')
-      ? [key, { ...incident, members: incident.members.map(convert) }]
-      : record;
+    const [key, incident] = record as [string, Omit<Incident, 'members'> & { members: Array<From | number> }];
+    if (!key.startsWith('incident/')) return record;
+    const members = incident.members.map((each) => (typeof each === 'number' ? each : convert(each)));
+    return [key, { ...incident, members }];
   });
 }
 

@@ -108,6 +108,10 @@ export const incident = z.object({
 });
 export type Incident = Readonly<z.infer<typeof incident>>;
 
+/** An incident in the command `notify.save`. A number stands for the member at that position in the stored incident. */
+export const writtenIncident = incident.extend({ members: z.array(z.union([count, member])).max(1_000_000) });
+type WrittenIncident = z.infer<typeof writtenIncident>;
+
 /**
  * Schema of one key-value pair of the notification state in a snapshot. It validates only incidents, because a restore
  * uses nothing else. The schemas of the other values are in `server/notify/record-schemas.ts`.
@@ -163,8 +167,21 @@ function applyNotifySave(
   const { state } = change;
   for (const announcement of announcements) announce(change, announcement);
   for (const key of remove) state.notify.delete(key);
-  for (const [key, value] of put) state.notify.set(key, value);
+  for (const [key, value] of put) {
+    const isIncident = key.startsWith('incident/');
+    state.notify.set(
+      key,
+      isIncident ? withStoredMembers(value as WrittenIncident, state.notify.get(key)) : value,
+    );
+  }
   return {};
+}
+
+/** A position lacks its member only if an operator has skipped an earlier Raft entry. That failure is then notified again. */
+function withStoredMembers(written: WrittenIncident, stored: unknown): Incident {
+  const before = (stored as Incident | undefined)?.members ?? [];
+  const members = written.members.map((each) => (typeof each === 'number' ? before[each] : each));
+  return { ...written, members: members.filter((each) => each !== undefined) };
 }
 
 /** Moves the times in these records by a step of the clock. A notification stays as it is, so that each attempt sends the same text. */

@@ -70,7 +70,7 @@ test('notify.save is read from the Raft log as it was written, with and without 
       v: 1,
       put: [
         ['position', { offset: 3, sequence: 1 }],
-        ['incident/chat/7', { id: '7', members: [member, fullMember] }],
+        ['incident/chat/7', { id: '7', members: [member, 0, fullMember] }],
       ],
       remove: ['notice/1'],
       announcements: [
