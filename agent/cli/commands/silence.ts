@@ -104,8 +104,6 @@ function combinationsOf(options: AddOptions): Array<Selection<string>> {
   let all: Array<Selection<string>> = [{}];
   for (const name of selectors) {
     const values = [...new Set(options[name])];
-    // An empty pattern matches everything, and usually comes from an unset variable in a script.
-    if (values.includes('')) throw new Exit(exitUsage, `--${name} is empty: give a name, or '*' for all`);
     if (values.length > 0) all = all.flatMap((each) => values.map((value) => ({ ...each, [name]: value })));
     if (all.length > addedMax)
       throw new Exit(
@@ -194,8 +192,6 @@ function collectLabel(
 ): Readonly<Record<string, string>> {
   const at = text.indexOf('=');
   if (at < 1) throw new InvalidArgumentError('It must be NAME=PATTERN.');
-  if (Object.hasOwn(before, text.slice(0, at)))
-    throw new InvalidArgumentError('A silence has one pattern for each label. Add a second silence.');
   return { ...before, [text.slice(0, at)]: text.slice(at + 1) };
 }
 

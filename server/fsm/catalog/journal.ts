@@ -266,9 +266,10 @@ function applyRecord(
     case 'check.put':
       if (checkRowError('agent', record.check) !== null) return;
       if (startsAnew(change, node, record.check)) startedAgo(record.check.id, 0);
+      // Store the time limit even if the node has left, because its later full sync does not tell how wrong its clock is.
       if (
-        keepsRows(change, node) &&
-        admitTimeLimit(change, node, record.check, observedWallMs - record.observedAtWallMs)
+        admitTimeLimit(change, node, record.check, observedWallMs - record.observedAtWallMs) &&
+        keepsRows(change, node)
       )
         rows.putCheck(checkInput(change, node, record.check), byAgent);
       return;

@@ -3,6 +3,7 @@ import type { AclPolicy } from '../../../proto/schema/acl.ts';
 import type { EnrolledNode, JoinTokenRow } from '../../../proto/schema/rpc/enrollment.ts';
 import { type AclState, managementPolicyId, putToken, removeToken } from '../acl/state.ts';
 import type { Change } from '../change.ts';
+import { removeSilencesOfHost, type SilencesState } from '../silences/table.ts';
 
 export interface EnrollmentState {
   /** Fingerprint of the cluster's CA; '' until the first server has stored what `rollcall init` prepared. */
@@ -25,7 +26,7 @@ export interface EnrollmentState {
   revokedNames: Map<string, string>;
 }
 
-export type EnrollmentChange = Change<EnrollmentState & { acl: AclState }>;
+export type EnrollmentChange = Change<EnrollmentState & SilencesState & { acl: AclState }>;
 
 /**
  * Maximum number of revoked keys, and of revoked names. Beyond that the oldest entry is forgotten, but the ACL tokens
@@ -93,13 +94,14 @@ export function putEnrolledNode(change: EnrollmentChange, row: EnrolledNode, dat
   markAclChanged(change);
 }
 
-/** Revokes the key of a node and deletes its tokens. Returns false if the node is not enrolled. */
+/** Revokes the key of a node, and deletes its tokens and its own silences. Returns false if the node is not enrolled. */
 export function revokeNode(change: EnrollmentChange, node: string): boolean {
   const { enrolledNodes, revokedKeys, revokedNames } = change.state;
   const row = enrolledNodes.get(node);
   if (row === undefined) return false;
   enrolledNodes.delete(node);
   removeTokens(change, row);
+  removeSilencesOfHost(change, node);
   revokedKeys.set(row.publicKey, node);
   revokedNames.set(node, row.joinTokenId);
   for (const revoked of [revokedKeys, revokedNames])

@@ -24,13 +24,16 @@ import { type ApplyResult, reject, unchanged } from '../outcome.ts';
 import { forgetInstances, hostsOfRemovedInstances } from '../problems/forget-instances.ts';
 import type { ProblemsState } from '../problems/state.ts';
 import { sharedLimits, tooMany } from '../shared-limits.ts';
+import type { SilencesState } from '../silences/table.ts';
 import { commandList, defineTable, type RestoreContext } from '../table.ts';
 import { applyServices, removeForbiddenServices, servicesBody } from './limit-services.ts';
 import { applyRetire, retireBody } from './retire-node.ts';
 import { isRepetition, joinTokenState, mayReadmit, refusalOf, servicesOfApplicant } from './rules.ts';
 import { type EnrollmentState, ensureReadPolicy, putEnrolledNode, revokeNode } from './state.ts';
 
-type TableChange = Change<EnrollmentState & ProblemsState & NodeExitsState & { acl: AclState }>;
+type TableChange = Change<
+  EnrollmentState & SilencesState & ProblemsState & NodeExitsState & { acl: AclState }
+>;
 
 /** The fields that the leader adds to an enrollment command, from which the host's ACL tokens are created. */
 const tokenFields = z.object({ accessorIds: enrolledNode.shape.accessorIds, datacenter: boundedName });

@@ -66,6 +66,14 @@ export function setBootStop(state: SilencesState, bootStop: BootStop | null): vo
   state.silences = new Map(Array.from(state.silences, ([id, row]) => [id, updated(row)]));
 }
 
+/** Removes the silences that a host has added, so that they do not apply to the next host with that name. */
+export function removeSilencesOfHost(change: Change<SilencesState>, host: string): void {
+  const kept = [...change.state.silences].filter(([, row]) => row.host !== host);
+  if (kept.length === change.state.silences.size) return;
+  change.state.silences = new Map(kept);
+  change.markChanged('silences');
+}
+
 type PutBody = z.infer<typeof silencePutBody>;
 
 /**

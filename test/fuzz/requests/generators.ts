@@ -457,7 +457,7 @@ export const generators: Readonly<Record<string, readonly Generator[]>> = {
         node: w.random.pick(['router', 'backup']),
         service: '',
         enable: w.random.chance(0.5),
-        durationMs: 60_000,
+        ...(w.state.index % 2 === 0 && { durationMs: 60_000 }),
         reason: 'work',
       }),
   ],

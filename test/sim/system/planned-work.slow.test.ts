@@ -208,3 +208,12 @@ test('the servers limit the silences of a host', async () => {
   for (let n = 0; n < 60; n++) await put('10');
   expect(`${await put('10')}${await put('10')}`).toContain('less often');
 });
+
+test('a revoked host leaves no silence for the next host with its name', async () => {
+  const { system, asRoot } = await started();
+  expect(await asRoot('silence.put', silenceOf('own'))).toBe('');
+  await callLeader(system, 'silence.put', silenceOf('operator'));
+  await callLeader(system, 'node.retire', { node: 'a1', evenIfAlive: true });
+  const { silences } = await callLeader(system, 'silence.list', {});
+  expect(silences.map(({ id }) => id)).toEqual(['operator']);
+});

@@ -60,6 +60,6 @@ test('silence add uses every value of a repeated option, or refuses the option',
     { Node: 'a*', Tag: 'red' },
     { Node: 'b*', Tag: 'red' },
   ]);
-  expect((await add('--label team=a --label team=b')).error).toContain('one pattern for each label');
-  expect((await add('--tag red --tag=')).error).toContain('--tag is empty');
+  expect((await add('--label team=a --label team=b')).error).toContain('only once for "team"');
+  expect((await add('--tag red --tag=')).error).toContain('--tag must not be empty');
 });

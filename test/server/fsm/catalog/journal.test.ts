@@ -238,3 +238,14 @@ test('a new output reaches the problem without an event, unless it is for anothe
   expect(catalog.check('web-1', 'serfHealth')!.output).not.toBe('forged');
   expect(harness.newEvents()).toEqual([]);
 });
+
+test('maintenance keeps its length if it begins before a host with a wrong clock has rejoined', () => {
+  const harness = new FsmHarness();
+  harness.journal('web-1', [put(1, checkOf('http'))]);
+  harness.commit({ kind: 'node.left', v: 1, node: 'web-1', life: 1, cause: 'leave' });
+  const TimeLimit = { ID: 1, DurationMs: 60_000, UntilMs: 60_000 };
+  const check = { ...checkOf('_node_maintenance'), type: 'maintenance', status: 'critical' } as const;
+  const record = put(2, { ...check, definition: { TimeLimit } });
+  harness.journal('web-1', [{ ...record, observedAtWallMs: 0, ageMs: 0 }]);
+  expect(harness.fsm.state.maintenanceLimits.get('web-1')?.get(check.id)?.durationMs).toBe(60_000);
+});
