@@ -65,6 +65,8 @@ const gapsMax = 32;
  * clock. Smaller differences are normal drift.
  */
 const stepMsMin = 1_000;
+/** How often the agent looks whether the wall clock was set. Node.js has no event for that. */
+const stepCheckMs = 250;
 
 export class RunHistory {
   readonly #options: RunHistoryOptions;
@@ -73,6 +75,10 @@ export class RunHistory {
   #gaps: Gap[] = [];
   /** `#gaps` has every gap since this time. */
   #recordedSinceMs: number;
+  /** The wall clock minus the monotonic clock at the last save. */
+  #savedOffsetMs = 0;
+  /** The same difference at the start of this run. */
+  readonly #startOffsetMs: number;
   #ending: Promise<void> | null = null;
   /**
    * The time between the previous run of the agent and this run, if it had to be measured with the wall
@@ -85,11 +91,13 @@ export class RunHistory {
   constructor(options: RunHistoryOptions) {
     const { clock, file, node, nodeId } = options;
     this.#options = options;
+    this.#startOffsetMs = clock.wallMs() - clock.nowMs();
     this.#recordedSinceMs = clock.nowMs();
     // With another name or id, the host was renamed or the data directory is a copy, so the saved runs are those of another node.
     if (file.found?.run.node === node && file.found.run.nodeId === nodeId) this.#continue(file.found);
     const { signal } = this.#stopping;
     void every({ clock, signal, intervalMs: saveIntervalMs, firstMs: 0 }, () => this.#save(null));
+    void every({ clock, signal, intervalMs: stepCheckMs }, () => this.#saveAfterClockStep());
   }
 
   /** Reports long gaps until the run ends. A gap stays in the file, and is sent again, until a leader has accepted it. */
@@ -165,11 +173,11 @@ export class RunHistory {
    * a battery for its clock boots with the time at which it went off, and a hardware clock in local time can be hours ahead.
    * The start of the gap before this run, and all earlier gaps, move by the size of the step.
    */
-  #followClockStep(): void {
+  #followClockStep(wallMs = this.#options.clock.wallMs()): void {
     if (this.#bootGap === null) return;
     const { clock } = this.#options;
     const { gap, fromWallMs, isOutdated } = this.#bootGap;
-    const stepMs = clock.wallMs() - fromWallMs - (clock.nowMs() - gap.fromMs);
+    const stepMs = wallMs - fromWallMs - (clock.nowMs() - gap.fromMs);
     if (clock.nowMs() - gap.untilMs > clockSetMs || Math.abs(stepMs) < stepMsMin) return;
     // A clock by which the host booted before it went off says nothing about the gap.
     if (gap.fromMs - stepMs > gap.untilMs) return;
@@ -203,9 +211,19 @@ export class RunHistory {
     };
   }
 
+  /**
+   * After a boot, the gap is measured from the saved wall time, which is wrong once the clock has been set. For example, a power cut
+   * of 2 s just after the clock was set forward by 60 s would be reported as 62 s.
+   */
+  #saveAfterClockStep(): void {
+    const { clock } = this.#options;
+    if (Math.abs(clock.wallMs() - clock.nowMs() - this.#savedOffsetMs) >= stepMsMin) void this.#save(null);
+  }
+
   #save(end: RunEnd | null): Promise<void> {
     const { clock, file, node, nodeId, bootId } = this.#options;
     this.#followClockStep();
+    this.#savedOffsetMs = clock.wallMs() - clock.nowMs();
     return file.save({
       node,
       nodeId,
@@ -225,8 +243,11 @@ export class RunHistory {
     );
     if (due.length === 0) return;
     // A call may wait for a leader for seconds, and the ages in the call would then be too small. So another call waits first.
-    await rpc.call('leader.time', {});
-    this.#followClockStep();
+    const { wallMs, isUnconfirmed } = await rpc.call('leader.time', {});
+    // If the servers agree with the clock that the host had at its boot, a later step of that clock is an error and not a correction.
+    const bootClockWallMs = clock.nowMs() + this.#startOffsetMs;
+    const wasClockRight = !isUnconfirmed && Math.abs(wallMs - bootClockWallMs) < stepMsMin;
+    this.#followClockStep(wasClockRight ? bootClockWallMs : clock.wallMs());
     await rpc.call('liveness.reportGaps', { node, nodeId, gaps: due.map((gap) => this.#withAges(gap)) });
     for (const gap of due) gap.isUnsent = false;
   }

@@ -143,7 +143,7 @@ export const clusterRpc = {
     nodeCount: number;
   }>(),
   'server.clock': call(noParams).returns<ClockReport>(),
-  /** The wall clock on which the servers agree, in Unix milliseconds. */
-  'leader.time': call(noParams).returns<{ wallMs: number }>(),
+  /** The wall clock on which the servers agree, in Unix milliseconds. `isUnconfirmed`: they have all just booted, and NTP may still set it. */
+  'leader.time': call(noParams).returns<{ wallMs: number; isUnconfirmed?: boolean }>(),
   'raft.messages': message(raftMessages),
 };

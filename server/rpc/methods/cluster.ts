@@ -5,6 +5,7 @@ import { unpackMessage } from '../../../proto/raft-encoding.ts';
 import type { RpcCalls } from '../../../proto/rpc.ts';
 import { clusterRpc } from '../../../proto/schema/rpc/cluster.ts';
 import type { State } from '../../fsm/state.ts';
+import { unconfirmedStop } from '../../fsm/unconfirmed-stop.ts';
 import { msUntilFinalized } from '../../leader/finalize-upgrade.ts';
 import { type Caller, requireAgent } from '../caller.ts';
 import { defineMethods } from '../method.ts';
@@ -98,7 +99,13 @@ export const clusterMethods = defineMethods(clusterRpc, {
     access: 'anyone',
     runsOn: 'leader',
     idempotency: 'read',
-    handle: (_, { context }) => ({ wallMs: context.clock.wallMs() }),
+    handle: (_, { context, consensus }) => {
+      const wallMs = context.clock.wallMs();
+      return {
+        wallMs,
+        ...(unconfirmedStop(consensus.fsm.state, wallMs) !== null && { isUnconfirmed: true }),
+      };
+    },
   },
   'raft.messages': {
     access: 'servers',

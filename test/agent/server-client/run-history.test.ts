@@ -40,6 +40,7 @@ async function start(options: Partial<RunHistoryOptions> = {}, wallAheadMs = 0):
   const call = async (_method: string, { gaps = [] }: { gaps?: RunGap[] }) => {
     if (!hasLeader) throw new ExpectedError('NO_LEADER');
     sent.push(...gaps);
+    return { wallMs: clock.wallMs() };
   };
   history.startReports({ call } as unknown as Rpc);
   await clock.settleFor(22_000);

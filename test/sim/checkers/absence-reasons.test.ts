@@ -73,3 +73,25 @@ test.each([
   ];
   expect(wrongReason(new NodeHistory('web'), events) === '').toBe(isRight);
 });
+
+test.each<[boolean, AbsenceEvidence, boolean]>([
+  [true, { AbsentMs: 62_000 }, true],
+  [true, { AbsentMs: 80_000 }, false],
+  [true, { Absence: 'agent_killed', AbsentMs: 62_000 }, false],
+  [false, { AbsentMs: 62_000 }, false],
+])(
+  'after a power cut of a host that was cut off (%s), the evidence %j is right: %s',
+  (isCutOff, evidence, isRight) => {
+    const history = new NodeHistory('web');
+    history.cutOff.set(isCutOff, 95_000);
+    history.left('kill', 100_000);
+    history.cutOff.set(false, 120_000);
+    history.booted();
+    history.returned(160_000);
+    const events = [
+      event(99_000, 'node.failed', 'failed'),
+      event(160_200, 'node.recovered', 'alive', evidence),
+    ];
+    expect(wrongReason(history, events) === '').toBe(isRight);
+  },
+);

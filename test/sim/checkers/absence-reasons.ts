@@ -46,7 +46,9 @@ export function wrongReason(history: NodeHistory, events: readonly HealthEvent[]
           absences.every((absence) => absence.untilMs < goneMs || isShortPause(absence))
         : AbsentMs === undefined
           ? Absence === undefined || absences.some((absence) => trueReason(absence) === Absence)
-          : absences.some((first, at) => absences.slice(at).some((last) => fits(evidence, first, last)));
+          : absences.some((first, at) =>
+              absences.slice(at).some((last) => fits(evidence, first, last, history)),
+            );
     if (!isTrue || (AbsentMs === undefined && isClear))
       return `event ${event.Offset} says ${JSON.stringify(evidence)} about ${history.name}, but its absences were ${JSON.stringify(absences)}`;
   }
@@ -65,11 +67,18 @@ function isShortPause({ cause, fromMs, untilMs }: Absence): boolean {
 }
 
 /** Whether the evidence describes the time from the start of `first` to the end of `last`. */
-function fits({ Absence, AbsentMs = 0 }: AbsenceEvidence, first: Absence, last: Absence): boolean {
+function fits(
+  { Absence, AbsentMs = 0 }: AbsenceEvidence,
+  first: Absence,
+  last: Absence,
+  { cutOff }: NodeHistory,
+): boolean {
   const excessMs = AbsentMs - (last.untilMs - first.fromMs);
   const earlyMs = first.cause === 'kill' ? saveIntervalMs : 0;
   // No single reason is true for several absences with different causes.
-  const isReasonRight = Absence === trueReason(first) || (Absence === undefined && first !== last);
+  // A host that was already cut off when its agent ended was also gone for two causes.
+  const hasSeveralCauses = first !== last || cutOff.covers(first.fromMs, first.fromMs);
+  const isReasonRight = Absence === trueReason(first) || (Absence === undefined && hasSeveralCauses);
   return isReasonRight && excessMs >= -timerMs && excessMs <= earlyMs + startMs;
 }
 

@@ -8,6 +8,10 @@ function event(atMs: number, Kind: string, [From, To]: [string, string], Check =
   return { Offset: atMs, Kind, Node: 'web', Check, From, To, Time } as HealthEvent;
 }
 
+const late = (atMs: number) => ({
+  Cause: 'late' as const,
+  ObservedAt: new Date(wallStartMs + atMs).toISOString(),
+});
 const joined = event(1_000, 'node.joined', ['', 'alive']);
 const queueAdded = event(2_000, 'check.added', ['', 'passing'], 'queue');
 const left = event(31_000, 'node.left', ['alive', 'left']);
@@ -107,11 +111,31 @@ test('a reboot that is logged after a later pause counts as the reboot, also if 
   history.returned(8_000);
   history.left('pause', 17_000);
   history.returned(18_000);
-  const late = (atMs: number) => ({
-    Cause: 'late' as const,
-    ObservedAt: new Date(wallStartMs + atMs).toISOString(),
-  });
   const failed = { ...event(24_000, 'node.failed', ['alive', 'failed']), ...late(5_000) };
   const recovered = { ...event(24_001, 'node.recovered', ['failed', 'alive']), ...late(10_000) };
   expect(history.compare([joined, queueAdded, failed, recovered], 40_000)).toBe('');
 });
+
+test.each([
+  ['unreachable', ''],
+  ['host_crashed', 'event 30000 says that web failed, but it did not'],
+])(
+  'a reboot just before a cut may be logged only once, if the cut ends with the reason %s',
+  (Absence, expected) => {
+    const history = startedHost();
+    history.left('kill', 10_000);
+    history.booted();
+    history.returned(10_000);
+    history.cutOff.set(true, 11_000);
+    history.cutOff.set(false, 18_000);
+    const events = [
+      joined,
+      queueAdded,
+      event(17_000, 'node.failed', ['alive', 'failed']),
+      { ...event(24_000, 'node.recovered', ['failed', 'alive']), Evidence: { Absence } },
+      { ...event(30_000, 'node.failed', ['alive', 'failed']), ...late(7_000) },
+      { ...event(30_001, 'node.recovered', ['failed', 'alive']), ...late(10_000) },
+    ];
+    expect(history.compare(events, 40_000)).toBe(expected);
+  },
+);

@@ -4,6 +4,7 @@
  *
  * Everything that may be missing is listed in README.md of this folder, and in docs/reference/event-log.md, "What the log may leave out".
  */
+import type { AbsenceEvidence } from '../../../proto/schema/absence.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import { wallStartMs } from '../machine/clock.ts';
 import { type Period, Periods } from './periods.ts';
@@ -140,7 +141,8 @@ export class NodeHistory {
       );
       const absence = absenceOf(event, begun, events);
       const isOfCut = To === 'failed' && this.cutOff.list.some((cut) => explains(cut, event));
-      if (isOfCut && (absence === undefined || !explains(absence, event))) continue;
+      if (isOfCut && (absence === undefined || !explains(absence, event) || blamesNetwork(event, events)))
+        continue;
       if (absence === undefined) return `event ${Offset} says that ${this.name} ${To}, but it did not`;
       missing.delete(absence);
     }
@@ -221,6 +223,12 @@ function absenceOf(
   if (exit.Cause !== 'late' || next?.Cause !== 'late' || next.To !== 'alive') return begun.at(-1);
   const distanceMs = ({ untilMs }: Absence) => Math.abs(timesOf(next)[1]! - untilMs);
   return begun.toSorted((a, b) => distanceMs(a) - distanceMs(b))[0];
+}
+
+/** Whether the return after this exit says that the agent ran all the time. `absence-reasons.ts` checks that statement. */
+function blamesNetwork(exit: HealthEvent, events: readonly HealthEvent[]): boolean {
+  const returned = events.find(({ Offset, To }) => Offset > exit.Offset && To === 'alive');
+  return (returned?.Evidence as AbsenceEvidence | null | undefined)?.Absence === 'unreachable';
 }
 
 /** Whether the whole absence lies in the 3 s after a logged recovery. The leader takes the agent's report for the absence before. */

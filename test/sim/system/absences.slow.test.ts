@@ -292,3 +292,35 @@ test('a host that boots with its clock a minute ahead gives no length that the s
   await clock.settleFor(5_000);
   expect(returnsOf(system)).toEqual({ a1: { Absence: 'host_crashed' } });
 });
+
+test.each([60_000, -60_000])(
+  'a power cut just after the correction of a clock that was wrong by %i ms is logged with its true length',
+  async (offsetMs) => {
+    const { system, clock } = await start();
+    const client = system.clients[0]!;
+    client.host.shiftWallClock(offsetMs);
+    await clock.settleFor(11_000);
+    client.host.shiftWallClock(-offsetMs);
+    await clock.settleFor(500);
+    client.end('power');
+    await clock.settleFor(2_000);
+    client.start();
+    await clock.settleFor(20_000);
+    expect(returnsOf(system)).toEqual({
+      a1: { Absence: 'host_crashed', AbsentMs: expect.closeTo(2_500, -3) },
+    });
+  },
+);
+
+test('a clock that is set to a wrong time after a boot does not make the power cut longer', async () => {
+  const { system, clock } = await start();
+  const client = system.clients[0]!;
+  await clock.settleFor(500);
+  client.end('power');
+  await clock.settleFor(2_000);
+  client.start();
+  await clock.settleFor(3_000);
+  client.host.shiftWallClock(60_000);
+  await clock.settleFor(20_000);
+  expect(returnsOf(system)).toEqual({ a1: { Absence: 'host_crashed', AbsentMs: expect.closeTo(2_500, -3) } });
+});
