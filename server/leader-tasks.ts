@@ -38,7 +38,7 @@ import { Liveness } from './liveness/liveness.ts';
 import { verify } from './liveness/verify.ts';
 import { NotifyTask } from './notify/notify-task.ts';
 import type { SoftState } from './raft/ready.ts';
-import { startLeaderMonitor } from './self-monitoring/leader-monitor.ts';
+import { type LeaderMonitor, startLeaderMonitor } from './self-monitoring/leader-monitor.ts';
 import { TargetMonitor } from './targets/monitor.ts';
 
 export interface LeaderTasksLimits {
@@ -122,6 +122,8 @@ export class LeaderTasks {
    */
   targets: TargetMonitor | null = null;
   sessions: SessionExpiry | null = null;
+  /** The self-monitoring of the last term in which this server has led. */
+  monitor: LeaderMonitor | null = null;
   readonly #options: LeaderTasksOptions;
   readonly #leader: LeaderContext;
   readonly #livenessContext: LivenessContext;
@@ -322,7 +324,8 @@ export class LeaderTasks {
       const { isAfterBoot } = wallClock;
       if (isAfterBoot) await this.#logElection(term, lostWallMs, signal);
       if (signal.aborted) return;
-      notify.start(signal, startLeaderMonitor(this.#leader, notify, cursors, signal));
+      this.monitor = startLeaderMonitor(this.#leader, notify, cursors, signal);
+      notify.start(signal, this.monitor.delivery);
       for (const task of tasks) void task(this.#leader, signal);
       void watchClock(this.#leader, this.#options.consensus, signal);
       if (!isAfterBoot) await this.#logElection(term, lostWallMs, signal);

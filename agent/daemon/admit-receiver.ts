@@ -1,11 +1,15 @@
 /** Decides whether this server uses a receiver or the heartbeat from `rollcall apply`, by the same policy as for applied checks. */
 
+import { access, constants, stat } from 'node:fs/promises';
 import { isIP } from 'node:net';
+import { basename, isAbsolute, join } from 'node:path';
 import { endpointOf } from '../../checks/host/network/http-connect.ts';
+import { defaultPath, interpreters } from '../../checks/script/verify-program.ts';
 import { type FleetPolicy, refusalOf } from '../../proto/schema/fleet-rights.ts';
 import { destinationRights, type NotifyDestination } from '../../proto/schema/notify/applied.ts';
 import { receiverConfig } from '../../proto/schema/notify/receivers.ts';
 import { notifySchema } from '../../proto/schema/notify/settings.ts';
+import { redactor } from '../../proto/text/redact.ts';
 import { secretsOf, type Destination as WithUrls } from '../../proto/text/secrets.ts';
 import type { Admitted } from '../../server/notify/rules.ts';
 import { rightsFor } from '../fleet/address-rules.ts';
@@ -39,5 +43,38 @@ export async function admitDestination<Destination extends NotifyDestination>(
   });
   const ofAddress = receiverRefusal(policy, [...new Set(needed)]);
   if (ofAddress !== null) return { reason: ofAddress };
+  const ofFile = await unusableFile(resolved);
+  if (ofFile !== null) return { reason: redactor(filled.secrets)(ofFile) };
   return { resolved, secrets: [...filled.secrets, ...secretsOf(resolved)] };
+}
+
+/** Returns why this server cannot run the program of a receiver or read one of its files, or null. */
+async function unusableFile(destination: NotifyDestination): Promise<string | null> {
+  const { args: [program, script = ''] = [], env }: WithUrls = destination;
+  const files = Object.entries(destination).filter(([key, path]) => key.endsWith('_file') && path !== '');
+  if (program !== undefined) {
+    const folders = program.includes('/') ? [''] : (env?.PATH ?? process.env.PATH ?? defaultPath).split(':');
+    const faults = await Promise.all(folders.map((folder) => faultOf(join(folder, program), 'run')));
+    if (!faults.includes(null))
+      return `its program ${program} ${faults.find((each) => each !== missing) ?? missing}`;
+    if (interpreters.test(basename(program)) && isAbsolute(script)) files.push(['script', script]);
+  }
+  for (const [key, path] of files) {
+    const fault = await faultOf(String(path), 'read');
+    // Leave out the path, because the arguments of a program count as secrets.
+    if (fault !== null) return `its ${key} ${fault}`;
+  }
+  return null;
+}
+
+const missing = 'does not exist';
+
+async function faultOf(path: string, use: 'read' | 'run'): Promise<string | null> {
+  try {
+    await access(path, use === 'run' ? constants.X_OK : constants.R_OK);
+    return (await stat(path)).isDirectory() ? 'is a directory' : null;
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException;
+    return code === 'ENOENT' ? missing : `cannot be ${use} by the agent's user (${code})`;
+  }
 }

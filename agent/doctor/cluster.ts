@@ -107,10 +107,19 @@ export async function examineVersions({ rpc, gossip }: RunningAgent): Promise<re
 
 export async function examineHeartbeat(
   { server, notify }: AgentConfig,
-  agent: Pick<RunningAgent, 'appliedNotify'> | null,
+  agent: Pick<RunningAgent, 'appliedNotify' | 'rpc'> | null,
 ): Promise<Result[]> {
   if (!server) return [skipped('Only servers send the heartbeat.')];
-  if ((agent?.appliedNotify ?? notify)?.heartbeat) return [passing('A heartbeat is configured.')];
+  if ((agent?.appliedNotify ?? notify)?.heartbeat) {
+    const status = await agent?.rpc
+      .call('GET /v1/notify/status', { param: '', query: '' }, { timeoutMs })
+      .catch(messageOf);
+    if (typeof status === 'string')
+      return [skipped(`A heartbeat is configured, but its last result is unknown: ${status}.`)];
+    return [
+      status?.HeartbeatError ? warning(status.HeartbeatError, '') : passing('A heartbeat is configured.'),
+    ];
+  }
   if (agent === null)
     return [skipped('The files have no heartbeat. Only a running agent knows whether one is applied.')];
   return [

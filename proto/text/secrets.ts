@@ -121,7 +121,7 @@ export function possibleSecretsOf({
 }
 
 /** Finds `"token": "VALUE"` and `token=VALUE` in the body of a webhook. A value with a placeholder is not a secret. */
-function credentialsInBody(body: unknown): string[] {
+export function credentialsInBody(body: unknown): string[] {
   const text = typeof body === 'string' ? body : JSON.stringify(body);
   const pairs = [...text.matchAll(/"([\w-]+)"\s*:\s*"([^"]*)"|(?:^|&)([\w-]+)=([^&]*)/g)];
   return credentialsIn(pairs.map((pair) => [pair[1] ?? pair[3]!, pair[2] ?? pair[4]])).filter(

@@ -1,5 +1,7 @@
 /** Tells the person who applies `notify` which open problems get other receivers, and what will not work as written. */
+
 import { ExpectedError } from '../../proto/errors.ts';
+import { isReservedCheckId } from '../../proto/schema/built-in-checks.ts';
 import { destinationName } from '../../proto/schema/notify/applied.ts';
 import { namesInRoutes } from '../../proto/schema/notify/route-mistakes.ts';
 import type { NotifyConfig, NotifySettings, RouteConfig } from '../../proto/schema/notify/settings.ts';
@@ -10,11 +12,14 @@ import type { Work } from '../../proto/slices/scheduler.ts';
 import { joinNames } from '../../proto/text/join-names.ts';
 import { shownCheckName } from '../../proto/text/plain-words.ts';
 import { spellingAdvice } from '../../proto/text/suggest.ts';
+import { cronCheckId } from '../fsm/fleet/state.ts';
+import { subjectOf } from '../fsm/problems/subject.ts';
 import type { State } from '../fsm/state.ts';
 import { instanceSubjects } from '../notify/instance-subjects.ts';
+import type { Subject } from '../notify/route-match.ts';
 import { recipientsOf, serviceRecipientsOf } from '../notify/routing.ts';
 import { allRules, findingTexts } from '../notify/rules.ts';
-import type { Plan } from './plan.ts';
+import { cronCheckName, type Plan } from './plan.ts';
 
 const listedMax = 100;
 
@@ -72,6 +77,62 @@ export function* findUnknownRouteNames(
     yield;
   }
   return [...warnings];
+}
+
+/**
+ * Warns about the nodes whose failure no route matches, among `nodes` and the targets and cron jobs of this `apply`. A node without an
+ * agent fails only through its checks, so these are compared instead.
+ */
+export function* findUnrouted(
+  { catalog }: Readonly<State>,
+  { given, removed }: Plan,
+  {
+    routes,
+    nodes,
+    datacenter,
+  }: { routes: readonly RouteConfig[]; nodes: Iterable<string>; datacenter: string },
+): Work<string[]> {
+  // `serverWarningsOf` reports rules without any route or receiver.
+  if (routes.every(({ receivers }) => receivers.length === 0)) return [];
+  const unrouted: string[] = [];
+  const compare = (node: string, subjects: readonly Subject[]) => {
+    const missed = subjects.filter((each) => recipientsOf(routes, each, 'critical').length === 0);
+    if (missed.length < subjects.length) unrouted.push(...missed.map(({ check }) => `${node}/${check}`));
+    else if (missed.length > 0) unrouted.push(node);
+  };
+  const others = new Set(nodes);
+  for (const { kind, name } of removed) if (kind !== 'fleet_checks') others.delete(name);
+  for (const { kind, definition } of given) {
+    if (kind === 'fleet_checks') continue;
+    const { name: node, meta } = definition;
+    const checks =
+      kind === 'targets'
+        ? definition.checks.map((each) => each.definition)
+        : [{ ...definition, id: cronCheckId, name: cronCheckName }];
+    const ofNode = { ...subjectOf(catalog, node), meta, datacenter };
+    compare(
+      node,
+      checks.map(({ id, name, labels = {} }) => ({ ...ofNode, check: id, checkName: name, labels })),
+    );
+    others.delete(node);
+    yield;
+  }
+  for (const node of others) {
+    const row = catalog.node(node);
+    if (row === undefined || row.state === 'left') continue;
+    const checks = row.external
+      ? catalog.checksOf(node).flatMap(({ id }) => (isReservedCheckId(id) ? [] : [id]))
+      : [''];
+    compare(
+      node,
+      checks.map((check) => subjectOf(catalog, node, check)),
+    );
+    yield;
+  }
+  if (unrouted.length === 0) return [];
+  return [
+    `no receiver is notified of a failure of ${joinNames(unrouted.sort())}, because no route matches: unless that is intended, add a route to notify.routes`,
+  ];
 }
 
 /**

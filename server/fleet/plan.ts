@@ -34,6 +34,7 @@ import type { NotifyPlan } from './notify-plan.ts';
 
 /** Maximum number of names that the event lists for each action (added, changed, removed). */
 const namesMax = 100;
+export const cronCheckName = 'Cron job';
 
 /** A definition from the request, together with the stored row that it replaces. */
 export type Given = {
@@ -209,7 +210,7 @@ function putOf({ kind, source, definition, before }: Given): PutDefinition {
   const labels = withLabels({ ...definition, startPeriodMs: 0, cron: definition.schedule });
   const check = {
     id: cronCheckId,
-    name: 'Cron job',
+    name: cronCheckName,
     notes: definition.notes,
     type: 'cron_job',
     definition: labels,

@@ -15,37 +15,51 @@ const rereadMs = 2_000;
  * checks whether it may send heartbeats again.
  */
 const heldMs = 1_000;
+const heldReportedMs = 30_000;
 
+/** Calls `report` with a sentence that says why the heartbeat does not arrive, or with '' when that reason has ended. */
 export async function sendHeartbeats(
   leader: LeaderContext,
   isWorking: () => boolean,
+  report: (error: string) => void,
   signal: AbortSignal,
 ): Promise<void> {
   const { clock, logger, notify } = leader;
   let hasFailed = false;
+  const isInUse = (url: string) => url === notify.config()?.heartbeat?.url;
   const send = async (url: string) => {
     if (!(await hasQuorum(leader))) return;
     try {
       await notify.ping(url);
       if (hasFailed) logger.info('the heartbeat URL accepts requests again');
       hasFailed = false;
+      if (isInUse(url)) report('');
     } catch (error) {
       if (!hasFailed) logger.warn(`the request to the heartbeat URL failed: ${messageOf(error)}`);
       hasFailed = true;
+      if (isInUse(url)) report(`The last request to the heartbeat URL failed: ${messageOf(error)}.`);
     }
   };
+  let dueMs = clock.nowMs();
   while (!signal.aborted) {
     const heartbeat = notify.config()?.heartbeat ?? null;
     if (heartbeat !== null && !isWorking()) {
+      // A new leader needs a few seconds to find out that the cluster works.
+      if (clock.nowMs() - dueMs > heldReportedMs)
+        report(
+          'The leader sends no heartbeat, because the servers cannot record or notify failures: see `rollcall problems`.',
+        );
       await sleep(clock, heldMs, signal);
       continue;
     }
     // Not awaited: a slow response must not delay the next heartbeat.
     if (heartbeat !== null) void send(heartbeat.url);
+    else report('');
     const nextMs = clock.nowMs() + (heartbeat?.intervalMs ?? rereadMs);
     const isCurrent = () => isDeepStrictEqual(notify.config()?.heartbeat ?? null, heartbeat);
     while (!signal.aborted && nextMs - clock.nowMs() >= 1 && isCurrent())
       await sleep(clock, Math.min(rereadMs, nextMs - clock.nowMs()), signal);
+    dueMs = clock.nowMs();
   }
 }
 

@@ -4,6 +4,7 @@
  * heartbeat stops.
  */
 
+import { destinationName } from '../../proto/schema/notify/applied.ts';
 import { runSliced } from '../../proto/slices/scheduler.ts';
 import { every } from '../../proto/tasks.ts';
 import {
@@ -32,16 +33,24 @@ const intervalMs = 2_500;
  */
 const forgetMs = 120_000;
 
+export interface LeaderMonitor {
+  readonly delivery: Delivery;
+  /** Returns a sentence that says why the heartbeat does not arrive, or ''. */
+  heartbeatError(): string;
+  /** Returns why none of the servers that answer can use this applied receiver, or ''. */
+  receiverError(name: string): string;
+}
+
 /**
  * Starts the leader's self-monitoring, which runs until `signal` aborts at the end of the term. All notifications must
- * be sent through the returned `Delivery`.
+ * be sent through the returned `delivery`.
  */
 export function startLeaderMonitor(
   leader: LeaderContext,
   notifyTask: NotifyTask,
   cursors: CursorLeases,
   signal: AbortSignal,
-): Delivery {
+): LeaderMonitor {
   const startMs = leader.clock.nowMs();
   const probes = new ProgressProbes(leader);
   const delivery = new Delivery(leader, probes);
@@ -53,7 +62,11 @@ export function startLeaderMonitor(
     if (kind === 'config') leader.logger.warn(output);
   }
   void probes.run(signal);
-  void sendHeartbeats(leader, () => probes.hasProgress && canNotify(context), signal);
+  let heartbeatError = '';
+  const report = (error: string) => {
+    heartbeatError = error;
+  };
+  void sendHeartbeats(leader, () => probes.hasProgress && canNotify(context), report, signal);
   void every({ clock: leader.clock, signal, intervalMs }, async () => {
     // Raise no warnings while the cluster cannot write to Raft. The alarm about a lost quorum covers that case, and
     // everything else would look broken too.
@@ -70,7 +83,13 @@ export function startLeaderMonitor(
     if (announcements.length > 0)
       await leader.propose({ kind: 'notify.save', v: 1, put: [], remove: [], announcements });
   });
-  return delivery;
+  const receiverError = (name: string) => {
+    const reasons = [...probes.results.values()]
+      .flatMap(({ appliedNotify }) => appliedNotify ?? [])
+      .map(({ refused }) => new Map(refused).get(destinationName({ name })) ?? '');
+    return reasons.includes('') ? '' : (reasons[0] ?? '');
+  };
+  return { delivery, heartbeatError: () => heartbeatError, receiverError };
 }
 
 async function recordWarnings(leader: LeaderContext, found: readonly WarningDraft[]): Promise<void> {

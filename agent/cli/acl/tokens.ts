@@ -1,11 +1,14 @@
 /** `rollcall acl token …` */
+
 import { Command } from 'commander';
 import { anonymousId } from '../../../proto/acl/access.ts';
 import { onCallPolicyName } from '../../../proto/acl/on-call.ts';
+import { spellingAdvice } from '../../../proto/text/suggest.ts';
 import type { Token } from '../../http/consul/acl-schemas.ts';
 import { apiOf, collect, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { type Api, pathSegment } from '../http-api.ts';
-import { Exit, exitFailed, exitUsage, type Io } from '../terminal.ts';
+import { unlessFailed } from '../names.ts';
+import { Exit, exitFailed, exitUsage, type Io, stripControlChars } from '../terminal.ts';
 import { ensurePolicies, type GeneratedPolicyOptions, generatePolicies } from './generated-policies.ts';
 import { formatToken, printToken } from './print.ts';
 import { createWithSecretFile } from './secret-file.ts';
@@ -98,6 +101,7 @@ export function addTokenCommands(tokens: Command, io: Io): void {
         ...(options.serviceIdentity && { ServiceIdentities: given.ServiceIdentities }),
         ...(options.nodeIdentity && { NodeIdentities: given.NodeIdentities }),
       };
+      await warnOfUnknownJobs(api, options, io);
       await ensurePolicies(api, generatePolicies(options));
       const answer = await api.put(`/v1/acl/token/${AccessorID}`, {}, JSON.stringify(merged));
       await printToken(JSON.parse(answer) as Token, options, io);
@@ -132,6 +136,7 @@ async function createToken(options: CreateOptions, io: Io): Promise<void> {
   const api = apiOf(options, io);
   const body = { ...bodyOf(options), AccessorID: accessor, SecretID: secret, ExpirationTTL: expiresTtl };
   const create = async () => {
+    await warnOfUnknownJobs(api, options, io);
     await ensurePolicies(api, generatePolicies(options));
     return JSON.parse(await api.put('/v1/acl/token', {}, JSON.stringify(body))) as Token;
   };
@@ -139,6 +144,18 @@ async function createToken(options: CreateOptions, io: Io): Promise<void> {
   if (secretFile === '-') return io.print(`${(await create()).SecretID}\n`);
   const token = await createWithSecretFile(secretFile, create);
   await printToken({ ...token, SecretID: `(in ${secretFile})` }, options, io);
+}
+
+/** Only warns, because a job may be applied after its token was created. */
+async function warnOfUnknownJobs(api: Api, { cronJob }: TokenOptions, io: Io): Promise<void> {
+  if (cronJob === undefined) return;
+  // Unlike `/v1/cron-jobs`, this request fails for a token with too few rights, instead of leaving jobs out.
+  const definitions = await unlessFailed(api.json('/v1/apply'));
+  const known = definitions?.cron_jobs?.map((job) => String(Object(job).name)) ?? cronJob;
+  for (const name of cronJob.filter((each) => !known.includes(each)))
+    await io.printError(
+      `warning: there is no cron job "${name}": ${stripControlChars(spellingAdvice(name, known))}\n`,
+    );
 }
 
 function bodyOf(options: TokenOptions) {

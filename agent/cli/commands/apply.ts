@@ -5,13 +5,12 @@
 
 import { Command } from 'commander';
 import { fleetKindNames } from '../../../proto/schema/constants.ts';
-import { redactor } from '../../../proto/text/redact.ts';
-import { credentialsIn } from '../../../proto/text/secrets.ts';
 import { isRecord } from '../../../proto/type-guards.ts';
 import { readFleetFiles } from '../../config/definitions/fleet-files.ts';
 import { formatProblem } from '../../config/problems.ts';
 import type { ApiApplyResult } from '../../http/fleet/apply-schemas.ts';
 import { apiOf, printJson, type SharedOptions, userName, withAgent } from '../common-options.ts';
+import { changeHider, withHiddenSecrets } from '../definition-secrets.ts';
 import { parseJson } from '../http-api.ts';
 import { Exit, exitFailed, type Io, stripControlChars } from '../terminal.ts';
 
@@ -22,6 +21,7 @@ interface Options extends SharedOptions {
 }
 
 type Change = ApiApplyResult['Changes'][number];
+type Hide = ReturnType<typeof changeHider>;
 
 export function command(io: Io): Command {
   return withAgent(new Command())
@@ -54,7 +54,7 @@ export function command(io: Io): Command {
         }),
         api.base,
       );
-      if (options.format === 'json') return printJson(io, answer);
+      if (options.format === 'json') return printJson(io, withHiddenSecrets(answer));
       const lines = [
         ...answer.Changes.flatMap(linesOf),
         ...reroutedLines(answer, options),
@@ -68,15 +68,11 @@ export function command(io: Io): Command {
 
 const signs = { add: '+', change: '~', remove: '-' };
 
-function linesOf({ Action, Kind, Name, Before, After, Hosts }: Change): string[] {
+function linesOf(change: Change): string[] {
+  const { Action, Kind, Name, Before, After, Hosts } = change;
   const title = `${signs[Action]} ${fleetKindNames[Kind]} ${Name}${Hosts === null ? '' : `, on ${hostsText(Hosts)}`}`;
   if (Action !== 'change') return [title];
-  // The servers have already hidden the secrets of `notify`.
-  if (Kind === 'receivers' || Kind === 'notify')
-    return [title, ...differences(Before, After, Kind === 'notify' ? Name : '')];
-  // Hide credentials, because this command's output often ends up in the log of a CI pipeline.
-  const redact = redactor(credentialsIn(namedValues([Before, After], '')));
-  return [title, ...differences(Before, After, '').map((line) => redact(line))];
+  return [title, ...differences(Before, After, Kind === 'notify' ? Name : '', changeHider(change))];
 }
 
 function reroutedLines(
@@ -98,14 +94,6 @@ function reroutedLines(
   ];
 }
 
-/** Lists every scalar in `value`, each paired with the nearest key above it. */
-function namedValues(value: unknown, key: string): Array<[string, unknown]> {
-  if (Array.isArray(value)) return value.flatMap((item) => namedValues(item, key));
-  return isRecord(value)
-    ? Object.entries(value).flatMap(([name, item]) => namedValues(item, name))
-    : [[key, value]];
-}
-
 function hostsText({ Count, Names }: NonNullable<Change['Hosts']>): string {
   if (Count === 0) return 'no host';
   const more = Count > Names.length ? ` and ${Count - Names.length} more` : '';
@@ -113,25 +101,27 @@ function hostsText({ Count, Names }: NonNullable<Change['Hosts']>): string {
 }
 
 /** One line for each value that differs: `    checks[0].interval: 30s → 1m`. */
-function differences(before: unknown, after: unknown, path: string): string[] {
+function differences(before: unknown, after: unknown, path: string, hide: Hide): string[] {
   if (Array.isArray(before) && Array.isArray(after)) {
     const length = Math.max(before.length, after.length);
-    return Array.from({ length }, (_, at) => differences(before[at], after[at], `${path}[${at}]`)).flat();
+    return Array.from({ length }, (_, at) =>
+      differences(before[at], after[at], `${path}[${at}]`, hide),
+    ).flat();
   }
   if (isRecord(before) && isRecord(after)) {
     const keys = new Set([...Object.keys(before), ...Object.keys(after)]);
     return [...keys].flatMap((key) =>
-      differences(before[key], after[key], path === '' ? key : `${path}.${key}`),
+      differences(before[key], after[key], path === '' ? key : `${path}.${key}`, hide),
     );
   }
   return JSON.stringify(before) === JSON.stringify(after)
     ? []
-    : [`    ${path}: ${shown(before)} → ${shown(after)}`];
+    : [`    ${path}: ${shown(before, hide)} → ${shown(after, hide)}`];
 }
 
-function shown(value: unknown): string {
+function shown(value: unknown, hide: Hide): string {
   if (value === undefined) return '(none)';
-  return typeof value === 'string' ? value : JSON.stringify(value);
+  return typeof value === 'string' ? String(hide(value)) : JSON.stringify(hide(value));
 }
 
 function summary({ Changes, Unchanged, Offset }: ApiApplyResult, { dryRun }: Options): string {

@@ -1,8 +1,10 @@
 /** `rollcall remove KIND NAME…`: removes single definitions that `rollcall apply` has stored. */
+
 import { Argument, Command } from 'commander';
 import { fleetKindNames } from '../../../proto/schema/constants.ts';
 import type { ApiApplyResult } from '../../http/fleet/apply-schemas.ts';
 import { apiOf, printJson, type SharedOptions, userName, withAgent } from '../common-options.ts';
+import { withHiddenSecrets } from '../definition-secrets.ts';
 import { parseJson } from '../http-api.ts';
 import { Exit, exitFailed, type Io, stripControlChars } from '../terminal.ts';
 
@@ -36,7 +38,7 @@ export function command(io: Io): Command {
       if (planned.Changes.length < new Set(names).size)
         throw new Exit(exitFailed, stripControlChars(`nothing was removed: ${planned.Warnings.join('; ')}`));
       const answer = options.dryRun ? planned : await remove(false);
-      if (options.format === 'json') return printJson(io, answer);
+      if (options.format === 'json') return printJson(io, withHiddenSecrets(answer));
       const verb = options.dryRun ? 'Would remove' : 'Removed';
       for (const { Name } of planned.Changes)
         await io.print(`${verb} ${fleetKindNames[query.kind]} ${stripControlChars(Name)}.\n`);

@@ -9,6 +9,10 @@ const advice: ReadonlyArray<readonly [RegExp, string]> = [
   ],
   [/^The token is unknown/, 'Use the secret of the token (SecretID), and not its ID.'],
   [/^it is the last voter/, 'The only server cannot leave. To stop it, run `sudo systemctl stop rollcall`.'],
+  [
+    /^Invalid Node: name a Node/,
+    "Use --node, --service, --check, --tag or --label. To silence everything, use --node '*'.",
+  ],
   [/^--token-file: EACCES/, 'Run the command with sudo, or as the owner of the file.'],
   [
     /^ExpirationTime cannot be more/,

@@ -37,6 +37,7 @@ const notifyStatus = z.object({
     .describe(
       'One for each server whose `notify` differs from that of the others, whose files are ignored, or that cannot use an applied receiver.',
     ),
+  HeartbeatError: text.describe("Why the leader's last heartbeat failed or was not sent, or ''."),
   Lag: count.describe('Number of events that were not looked at yet.'),
   Receivers: z.array(receiver),
   Recent: z.array(notification),

@@ -58,7 +58,7 @@ export function destinationsOf({ receivers = [], heartbeat }: NotifySettings): N
 }
 
 /** Returns `the receiver NAME` or `the heartbeat`. */
-export function destinationName(destination: NotifyDestination): string {
+export function destinationName(destination: NotifyDestination | { readonly name: string }): string {
   return 'name' in destination ? `the receiver ${destination.name}` : 'the heartbeat';
 }
 

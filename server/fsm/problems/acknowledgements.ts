@@ -38,6 +38,8 @@ const acknowledgeBody = z.object({
   node: boundedName,
   check: boundedCheckId,
   by: boundedName,
+  /** Accessor id of the caller's token. Absent for a signed link, and without access control. */
+  token: boundedName.exactOptional(),
 });
 
 export const acknowledgementsTable = defineTable({
@@ -78,7 +80,7 @@ function applyAcknowledge(
   body: z.infer<typeof acknowledgeBody>,
 ): ApplyResult {
   const { acknowledgements, events } = change.state;
-  const { incident, node, check, by } = body;
+  const { incident, node, check, by, token = '' } = body;
   const key = ackKey(body);
   const known = acknowledgements.get(key);
   // Ignore a retry: the same person has already acknowledged this, and no event was written since.
@@ -90,9 +92,9 @@ function applyAcknowledge(
     Service: row?.serviceId ?? '',
     ServiceName: row?.serviceName ?? '',
     Check: check,
-    Output: `taken by ${by}`,
+    Output: `taken by ${by}${token && ` (token ${token})`}`,
     Cause: 'operator',
-    Evidence: { Incident: incident, By: by },
+    Evidence: { Incident: incident, By: by, AccessorID: token },
   });
   // Also acknowledge the problem by its id, which stays the same when a scheduler registers the check again under a new
   // check id.

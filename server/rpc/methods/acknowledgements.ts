@@ -3,10 +3,13 @@
  * failures that are notified together).
  */
 
+import { canReadService } from '../../../proto/acl/event-access.ts';
 import { requireSilencing } from '../../../proto/acl/on-call.ts';
 import { ExpectedError } from '../../../proto/errors.ts';
 import { serfHealth } from '../../../proto/schema/constants.ts';
 import { acknowledgementRpc } from '../../../proto/schema/rpc/acknowledgements.ts';
+import type { Problem } from '../../../proto/schema/rpc/problems.ts';
+import { joinNames } from '../../../proto/text/join-names.ts';
 import { storedCheckId } from '../../../proto/text/plain-words.ts';
 import type { AckTarget } from '../../fsm/problems/acknowledgements.ts';
 import { findOpenProblems } from '../../fsm/problems/list.ts';
@@ -26,7 +29,9 @@ export const acknowledgementMethods = defineMethods(acknowledgementRpc, {
     runsOn: 'leader',
     idempotency: 'idempotent',
     readBarrier: 'default',
-    handle: async ({ signature, ...body }, { consensus }) => {
+    handle: async ({ signature, ...params }, { consensus, caller }) => {
+      const token = signature === null ? caller.access().accessorId : '';
+      const body = { ...params, ...(token !== '' && { token }) };
       const { raftNode, fsm } = consensus;
       if (storedCheckId(body.check) === serfHealth) body.check = '';
       if (signature !== null && !isSigned(fsm.state.linkKey, body.incident, signature)) {
@@ -61,7 +66,15 @@ export const acknowledgementMethods = defineMethods(acknowledgementRpc, {
             ? node !== '' && node === body.node && check === body.check
             : id === body.incident),
       );
-      if (problem === undefined && body.incident === '') throw noProblemError(fsm.state, body);
+      if (problem === undefined && body.incident === '') {
+        const readable = open.filter(
+          ({ node, service, serviceName, ended }) =>
+            ended === null &&
+            caller.access().allows('node:read', node) &&
+            canReadService(caller.access(), service, serviceName),
+        );
+        throw noProblemError(fsm.state, body, readable);
+      }
       const newestOffset = problem?.severityOffset ?? newestOffsetOf(fsm.state, body.incident);
       // A link needs no token, so it writes only if there is something new to acknowledge.
       const known = signature === null ? undefined : fsm.state.acknowledgements.get(body.incident);
@@ -76,12 +89,18 @@ export const acknowledgementMethods = defineMethods(acknowledgementRpc, {
 /**
  * Returns the error for acknowledging a node or check that has no problem, so that a typo does not look like success.
  */
-function noProblemError({ catalog }: Readonly<State>, { node, check }: AckTarget): ExpectedError {
+function noProblemError(
+  { catalog }: Readonly<State>,
+  { node, check }: AckTarget,
+  others: readonly Problem[],
+): ExpectedError {
   const row = catalog.node(node);
   const status = check === '' ? row?.state : catalog.check(node, check)?.status;
   const name = check === '' ? `node ${node}` : `check ${check} on ${node}`;
   if (row === undefined || status === undefined) return new ExpectedError('NOT_FOUND', `No ${name}`);
-  return new ExpectedError('BAD_REQUEST', `There is nothing to acknowledge: ${name} is ${status}`);
+  const names = others.map((each) => (each.check === '' ? node : `${node}/${each.check}`));
+  const advice = names.length === 0 ? '' : `. Name one of the open problems of ${node}: ${joinNames(names)}`;
+  return new ExpectedError('BAD_REQUEST', `There is nothing to acknowledge: ${name} is ${status}${advice}`);
 }
 
 /** Returns the offset of an incident's newest failure or notification. Throws NOT_FOUND unless the incident is open. */

@@ -7,7 +7,12 @@ import { type NotifySettings, notifyConfigOf } from '../../../proto/schema/notif
 import type { Rerouted } from '../../../proto/schema/rpc/fleet.ts';
 import { filterSliced } from '../../../proto/slices/lists.ts';
 import { runSliced } from '../../../proto/slices/scheduler.ts';
-import { findRerouted, findUnknownRouteNames, serverWarningsOf } from '../../fleet/notify-effects.ts';
+import {
+  findRerouted,
+  findUnknownRouteNames,
+  findUnrouted,
+  serverWarningsOf,
+} from '../../fleet/notify-effects.ts';
 import { type NotifyPlan, planNotify } from '../../fleet/notify-plan.ts';
 import type { Plan } from '../../fleet/plan.ts';
 import { listOpenProblemsInSteps } from '../../fsm/problems/list.ts';
@@ -27,6 +32,10 @@ export async function prepareNotify(
   if (source === undefined) {
     const kept = `the files have no notify, so --prune keeps the applied receivers and routes. To remove them, apply \`notify: ${useFiles}\``;
     const warnings = prune && state.appliedNotify !== '' ? [kept] : [];
+    const routes = notify.config()?.routes ?? [];
+    warnings.push(
+      ...(await runSliced(clock, findUnrouted(state, others, { routes, nodes: [], datacenter }))),
+    );
     return { block: null, changes: [], unchanged: 0, warnings, rerouted: { count: 0, problems: [] } };
   }
   const plan = planNotify(state, source, { prune, datacenter });
@@ -45,7 +54,12 @@ export async function prepareNotify(
     );
     const rerouted = yield* findRerouted(state, open, { before: current?.routes ?? [], after });
     const ofNames = yield* findUnknownRouteNames(state, others, after);
-    return { ...plan, rerouted, warnings: [...plan.warnings, ...ofNames, ...ofServers] };
+    const unrouted = yield* findUnrouted(state, others, {
+      routes: after,
+      nodes: state.catalog.names(),
+      datacenter,
+    });
+    return { ...plan, rerouted, warnings: [...plan.warnings, ...ofNames, ...unrouted, ...ofServers] };
   }
   return runSliced(clock, steps());
 }

@@ -72,6 +72,7 @@ export const notifyMethods = defineMethods(notifyRpc, {
     handle: (_, { context, consensus }) => {
       const { notify, events } = consensus.fsm.state;
       const recent = recordsOf<RecentNotification>(notify, 'recent').sort((a, b) => b.atWallMs - a.atWallMs);
+      const { monitor } = leaderTasksOf(context);
       const running = leaderTasksOf(context).notify.core;
       return {
         Configured: (context.notify.config()?.receivers.length ?? 0) > 0,
@@ -79,8 +80,10 @@ export const notifyMethods = defineMethods(notifyRpc, {
         Warnings: openWarnings(consensus.fsm.state)
           .filter(({ kind }) => kind === 'config')
           .map(({ output }) => output),
+        HeartbeatError: monitor?.heartbeatError() ?? '',
         Lag: running === null ? 0 : countEvents(events.gaps, running.offset + 1, events.last),
-        Receivers: running?.status().map(receiverJson) ?? [],
+        Receivers:
+          running?.status().map((each) => receiverJson(each, monitor?.receiverError(each.name))) ?? [],
         Recent: recent.map(resultJson),
       };
     },
@@ -116,16 +119,16 @@ export const notifyMethods = defineMethods(notifyRpc, {
   },
 });
 
-function receiverJson(receiver: ReceiverStatus): ApiReceiver {
+function receiverJson(receiver: ReceiverStatus, unusableReason = ''): ApiReceiver {
   return {
     Name: receiver.name,
-    Reachable: receiver.reachable,
+    Reachable: receiver.reachable && unusableReason === '',
     Waiting: receiver.waiting,
     OldestWaiting: receiver.oldestWallMs === null ? '' : isoTime(receiver.oldestWallMs),
     OpenIncidents: receiver.openIncidents,
     Delivered: receiver.delivered,
     Failed: receiver.failed,
-    LastError: receiver.lastError,
+    LastError: unusableReason || receiver.lastError,
   };
 }
 

@@ -1,14 +1,16 @@
 import { expect, test } from 'vitest';
 import type { AgentConfig } from '../../../agent/config/agent-config.ts';
 import { examineHeartbeat } from '../../../agent/doctor/cluster.ts';
+import type { Rpc } from '../../../proto/rpc.ts';
 import { notifyConfigOf } from '../../../proto/schema/notify/settings.ts';
 
 test('doctor warns on a server without a heartbeat, and nowhere else', async () => {
+  const rpc = { call: async () => ({ HeartbeatError: '' }) } as unknown as Rpc;
   const statusOf = async (
     server: boolean,
     notify: AgentConfig['notify'],
     appliedNotify: typeof notify = null,
-  ) => (await examineHeartbeat({ server, notify } as AgentConfig, { appliedNotify }))[0]!.Status;
+  ) => (await examineHeartbeat({ server, notify } as AgentConfig, { appliedNotify, rpc }))[0]!.Status;
   expect(await statusOf(true, null)).toBe('warning');
   expect(await statusOf(true, notifyConfigOf({}))).toBe('warning');
   expect(await statusOf(true, notifyConfigOf({ heartbeat: { url: 'https://example.com' } }))).toBe('passing');

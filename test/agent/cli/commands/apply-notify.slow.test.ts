@@ -38,7 +38,7 @@ beforeAll(async () => {
   await once(site.listen(0, '127.0.0.1'), 'listening');
   siteUrl = `http://127.0.0.1:${(site.address() as AddressInfo).port}`;
   harness.write(`
-applied_checks: {allow: [file]}
+applied_checks: {allow: [file, programs, key_files]}
 checks: [{id: gone, file_age: /nonexistent, critical: 1h, interval: 1s, start_period: 0s}]
 ${rules('old', `${siteUrl}/old`)}`);
   await harness.start();
@@ -107,6 +107,37 @@ test.each([
   expect(await resolveOnThisHost({ token: `\${${reference}}` })).toEqual({
     reason: expect.stringContaining(reason),
   });
+});
+
+test.each([
+  ['type: exec, args: [nosuch]', 'its program nosuch does not exist'],
+  ['type: exec, args: [/etc/passwd]', 'its program /etc/passwd cannot be run'],
+  ['type: exec, args: [sh, /SECRET.sh]', 'its script does not exist'],
+  ['type: webhook, url: "https://example.com", tls_ca_file: /etc', 'its tls_ca_file is a directory'],
+])('the dry run warns about the receiver {%s}', async (keys, reason) => {
+  expect(await apply(`notify: {receivers: [{name: more, ${keys}}]}`, '--dry-run')).toContain(reason);
+});
+
+test('a receiver is unreachable until its program is installed', async () => {
+  const program = join(harness.folder, 'page');
+  await apply(`notify: {receivers: [{name: more, type: exec, args: [${program}]}]}`);
+  await expect.poll(() => run('notify', 'status')).toMatch(/page does not exist.*^more +NO/ms);
+  expect(await run('doctor')).toContain('page does not exist');
+  writeFileSync(program, '#!/bin/sh\n', { mode: 0o755 });
+  await expect.poll(() => run('notify', 'status')).toMatch(/^more +yes/m);
+});
+
+test('apply names the present and new nodes that no route matches', async () => {
+  const routes = 'notify: {routes: [{receiver: [ops, more], match: {labels: {team: db}}}]}';
+  const check = 'tcp: "example.com:1", interval: 1m';
+  const target = `targets: [{name: db, checks: [{id: a, ${check}, labels: {team: db}}, {id: b, ${check}}]}]`;
+  expect(await apply(`${routes}\n${target}`, '--dry-run')).toMatch(
+    /failure of db\/b, job(,| and) web-1, because no route/,
+  );
+  expect(
+    await apply('notify: {routes: [{receiver: [ops, more], match: {node: [job, web-1]}}]}'),
+  ).not.toContain('no route');
+  expect(await apply(target, '--dry-run')).toContain('failure of db, because no route');
 });
 
 test('`notify: files` goes back to the files', async () => {

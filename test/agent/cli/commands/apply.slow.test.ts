@@ -90,6 +90,7 @@ fleet_checks:
   for (const id of ['direct', 'redirect', 'proxied'])
     await outputOf('checks', id).toMatch(/^warning .* not run: .*allow: \[agent_api\]/m);
   await outputOf('checks', 'down').toMatch(/^critical/m);
+  expect((await run('ack', 'web-1')).error).toMatch(/is alive\. Name one of .*web-1\/down/);
   const headers = { 'X-Consul-Token': secret };
   expect(
     (await harness.request('GET', '/v1/health/service/shop?passing', undefined, headers)).json(),
@@ -114,7 +115,7 @@ test('one agent checks a target, which has evidence, measured values and mainten
   });
   expect(values.json<{ Values: unknown[] }>().Values).toHaveLength(1);
   expect((await run('ack', 'blog')).code).toBe(0);
-  await outputOf('events', '--kind', 'incident.acknowledged').toContain('blog/home');
+  await outputOf('events', '--kind', 'incident.acknowledged').toMatch(/blog\/home.*\(token [\da-f-]{36}\)/);
   expect((await run('force-leave', 'blog')).error).toContain('`rollcall remove target blog`');
   await run('maint', '--enable', '--node', 'blog', '--reason', 'moving');
   await outputOf('events', '--node', 'blog').toMatch(/maintenance\.started .* moving/);
@@ -123,6 +124,9 @@ test('one agent checks a target, which has evidence, measured values and mainten
 
 test('the URL of a cron job needs no token, takes a log of any size, and ends with the job', async () => {
   await apply('cron_jobs: [{name: backup, cron: "0 3 * * *"}]', '--prune');
+  expect((await run('acl', 'token', 'create', '--cron-job', 'bakup', '--cron-job', 'backup')).error).toBe(
+    'warning: there is no cron job "bakup": did you mean "backup"?\n',
+  );
   const url = (await run('cron-jobs', 'backup')).out.trim();
   const status = async (end: string, init?: RequestInit) => (await fetch(url + end, init)).status;
   expect([await status('/start', { method: 'HEAD' }), await status('/256'), await status('x')]).toEqual([
@@ -150,4 +154,36 @@ test('the URL of a cron job needs no token, takes a log of any size, and ends wi
   await apply('cron_jobs: []', '--prune');
   expect((await run('report', '--kind', 'job')).out).toMatch(/^Cron job +Uptime .*\nbackup \(removed\) /m);
   expect(await status('')).toBe(404);
+});
+
+test.each([
+  'http: "http://u:VALUE@127.0.0.1:9/?token=VALUE"',
+  'http: "http://127.0.0.1:9/", method: POST, body: "password=VALUE"',
+  'args: [/bin/true, --password, "VALUE"]',
+  'snmp: "127.0.0.1:9", snmp_oid: 1.3.6.1.2.1.1.3.0, snmp_community: "VALUE"',
+])('only export shows the secret in {%s}, and warns', async (keys) => {
+  const file = (value: string) => `fleet_checks: [{id: a, interval: 1h, ${keys.replaceAll('VALUE', value)}}]`;
+  expect(await apply(file(`\${file:/secret}`))).toMatchObject({ code: 0 });
+  expect((await run('export')).error).toBe('');
+  const results = [await apply(file('SEKRET1'), '--format', 'json'), await apply(file('SEKRET2'))];
+  const { out, error } = await run('export');
+  expect(out).toContain('SEKRET2');
+  expect(error).toMatch(/secrets of fleet check a\..*\$\{file:/);
+  results.push(
+    await run('remove', 'check', 'a', '--format', 'json'),
+    await run('events', '--format', 'json'),
+  );
+  expect(JSON.stringify(results)).not.toContain('SEKRET');
+});
+
+test('doctor and notify status report a failed heartbeat until one succeeds', async () => {
+  await apply(`notify: {heartbeat: {url: "${siteUrl}/down"}}`);
+  await outputOf('notify', 'status').toContain('heartbeat URL failed: HTTP 503');
+  expect((await run('doctor')).out).toMatch(/^warning +heartbeat .*HTTP 503/m);
+  await apply(`notify: {heartbeat: {url: "${siteUrl}"}}`);
+  await outputOf('notify', 'status').not.toContain('heartbeat');
+});
+
+test('a silence without a pattern is answered with the options', async () => {
+  expect((await run('silence', 'add', '--for', '1h', '--reason', 'x')).error).toContain('--node, --service');
 });
