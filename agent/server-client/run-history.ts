@@ -65,8 +65,8 @@ const gapsMax = 32;
  * clock. Smaller differences are normal drift.
  */
 const stepMsMin = 1_000;
-/** How often the agent looks whether the wall clock was set. Node.js has no event for that. */
-const stepCheckMs = 250;
+/** How often the agent looks whether the wall clock was set. Node.js has no event for that, and each look wakes an idle agent. */
+const stepCheckMs = 1_000;
 
 export class RunHistory {
   readonly #options: RunHistoryOptions;

@@ -301,7 +301,7 @@ test.each([60_000, -60_000])(
     client.host.shiftWallClock(offsetMs);
     await clock.settleFor(11_000);
     client.host.shiftWallClock(-offsetMs);
-    await clock.settleFor(500);
+    await clock.settleFor(1_500);
     client.end('power');
     await clock.settleFor(2_000);
     client.start();

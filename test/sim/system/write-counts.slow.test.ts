@@ -96,8 +96,9 @@ test('under steady load, the commit index needs no message', async () => {
   const started = await start();
   await started.change(30);
   const counts = await countWrites(started, stepMs);
-  // About six changes share one more entry for their problem events, which shows after rounding only in the sum of the three Raft logs.
-  expect(counts).toEqual({ journal: 2, entries: 1, raftLogs: 4, eventLogs: 3, toFollowers: 2, toLeader: 2 });
+  // About six changes share one more entry for their problem events. That makes 3.5 writes to the three Raft logs, which rounds either way.
+  const raftLogs = expect.toBeOneOf([3, 4]);
+  expect(counts).toEqual({ journal: 2, entries: 1, raftLogs, eventLogs: 3, toFollowers: 2, toLeader: 2 });
 });
 
 test.each(Object.keys(readers))('%s on a follower does not wait for the next append', async (name) => {
