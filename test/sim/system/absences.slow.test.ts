@@ -306,8 +306,9 @@ test.each([60_000, -60_000])(
     await clock.settleFor(2_000);
     client.start();
     await clock.settleFor(20_000);
+    // The time counts from the save after the correction.
     expect(returnsOf(system)).toEqual({
-      a1: { Absence: 'host_crashed', AbsentMs: expect.closeTo(2_500, -3) },
+      a1: { Absence: 'host_crashed', AbsentMs: expect.closeTo(3_500, -3) },
     });
   },
 );
