@@ -8,7 +8,12 @@ import type { CommandModule } from './common-options.ts';
 import { refuseDashAsPath } from './file-arguments.ts';
 import { adviceFor } from './output/advice.ts';
 import { Exit, exitFailed, exitUsage, type Io, OutputClosedError, withPrintableOutput } from './terminal.ts';
-import { enforceArgumentRules, requireWholeProgram } from './usage/argument-rules.ts';
+import {
+  enforceArgumentRules,
+  notStartedText,
+  requireWholeProgram,
+  runsProgram,
+} from './usage/argument-rules.ts';
 
 const commands: Readonly<Record<string, readonly [summary: string, load: () => Promise<CommandModule>]>> = {
   agent: ['Run an agent.', () => import('./commands/agent.ts')],
@@ -126,10 +131,18 @@ async function runCommand(words: readonly string[], io: Io): Promise<void> {
   await requireCommand(argv);
   const program = await buildProgram(io, (name) => name === argv[0]);
   program.hook('preAction', (_, command) => requireWholeProgram(command, argv));
+  const outer = program.commands.find((command) => command.name() === argv[0]) ?? program;
+  const named = outer.commands.find((command) => command.name() === argv[1]) ?? outer;
+  let isAccepted = false;
+  named.hook('preAction', () => {
+    isAccepted = true;
+  });
   try {
     await program.parseAsync(argv, { from: 'user' });
   } catch (error) {
-    throw await withRightCommand(error, argv);
+    const explained = await withRightCommand(error, argv);
+    if (isAccepted || !runsProgram(named) || !(explained instanceof Exit)) throw explained;
+    throw new Exit(explained.code, `${explained.message}\n${notStartedText}`);
   }
 }
 

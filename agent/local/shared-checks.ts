@@ -12,8 +12,9 @@ export interface SharedCheck {
 }
 
 /**
- * Returns the checks to run, by id. A fleet check replaces the default check with its id. If the host refuses the fleet
- * check, the default check keeps running, and the warning about the refusal gets the id `ID:refused`.
+ * Returns the checks to run, by id. A fleet check replaces the default check with its id, or the one in `replacesDefault`.
+ * If the host refuses the fleet check, the default check keeps running. If both have the same id, the warning about the
+ * refusal gets the id `ID:refused`.
  */
 export function chooseSharedChecks(
   defaults: Iterable<CheckDefinition>,
@@ -22,6 +23,9 @@ export function chooseSharedChecks(
   const chosen = new Map<string, SharedCheck>();
   for (const definition of defaults) chosen.set(definition.id, { definition, source: 'default' });
   for (const definition of fleet) {
+    const { replacesDefault = '' } = definition;
+    if (definition.spec.type !== 'refused' && chosen.get(replacesDefault)?.source === 'default')
+      chosen.delete(replacesDefault);
     if (definition.spec.type === 'refused' && chosen.get(definition.id)?.source === 'default') {
       const id = `${definition.id}:refused`;
       chosen.set(id, { definition: { ...definition, id }, source: 'fleet', refusedId: definition.id });

@@ -6,6 +6,8 @@ import type { PingService } from '../types/icmp.ts';
 export const pingSocket = '/run/rollcall-ping.sock';
 /** How long ping must have waited before a missing response counts, unless the timeout of the check is very short. */
 const waitMinMs = 1_000;
+/** What the service writes before it starts ping. ping itself writes nothing to a socket until a response or an error arrives. */
+const startLine = 'started\n';
 
 /** `open` connects to the service. Closing that connection ends the ping. */
 export const pingServiceAt =
@@ -24,8 +26,12 @@ export const pingServiceAt =
       }, timeoutMs);
       signal.addEventListener('abort', stop);
       socket.on('data', (text: string) => {
-        if (/^PING /m.test(output + text)) startedMs = Math.min(startedMs, performance.now());
-        output = (output + text).slice(-outputBytesMax);
+        output += text;
+        if (startedMs === Infinity && output.includes(startLine)) {
+          startedMs = performance.now();
+          output = output.replace(startLine, '');
+        }
+        output = output.slice(-outputBytesMax);
         if (stopAtOutput.test(output)) stop();
       });
       socket.on('error', () => resolve(null));

@@ -2,7 +2,7 @@
 
 import type { CheckRow, NodeRow } from '../../proto/schema/catalog.ts';
 import type { FleetCheck, Target } from '../../proto/schema/definitions/fleet.ts';
-import type { FleetChange } from '../../proto/schema/rpc/fleet.ts';
+import type { FleetChange, HostList } from '../../proto/schema/rpc/fleet.ts';
 import type { Work } from '../../proto/slices/scheduler.ts';
 import { hasExtensions } from '../../proto/text/cron.ts';
 import { joinNames } from '../../proto/text/join-names.ts';
@@ -33,20 +33,15 @@ export function* effectsOf(
   plan: Plan,
 ): Work<{ changes: FleetChange[]; warnings: string[] }> {
   const agents = agentNodes(state).filter((row) => row.state !== 'left');
-  const hostsOf = ({ select, definition: { serviceId } }: FleetCheck) =>
-    agents.filter(
-      (row) =>
-        isSelected(select, row) &&
-        (serviceId === '' || state.catalog.service(row.name, serviceId) !== undefined),
-    );
-  const affected = (before: FleetRow | undefined, after: FleetCheck | null) => {
-    const checks = [before === undefined ? null : parsedOrNull('fleet_checks', before), after];
-    const runningOn = (check: FleetCheck) =>
-      hostsOf(check).filter((host) => !isOverriding(localCheckOn(state, host, check)));
-    const names = new Set(
-      checks.flatMap((check) => (check === null ? [] : runningOn(check).map(({ name }) => name))),
-    );
-    return { count: names.size, names: [...names].sort().slice(0, hostNamesMax) };
+  const hostsOf = (check: FleetCheck) => agents.filter((row) => appliesTo(state, check, row));
+  const runningOn = (check: FleetCheck | null) =>
+    new Set(check && hostsOf(check).filter((host) => !isOverriding(localCheckOn(state, host, check))));
+  const affected = (row: FleetRow | undefined, check: FleetCheck | null) => {
+    const before = runningOn(row === undefined ? null : parsedOrNull('fleet_checks', row));
+    const after = runningOn(check);
+    const gaining = [...after].filter((host) => !before.has(host));
+    const losing = [...before].filter((host) => !after.has(host));
+    return { ...hostList([...before, ...gaining]), gaining: hostList(gaining), losing: hostList(losing) };
   };
   const changes: FleetChange[] = [];
   for (const { kind, source, definition, before } of plan.changed) {
@@ -66,11 +61,16 @@ export function* effectsOf(
     yield;
   }
   const warnings: string[] = [];
+  const fleetChecks = yield* fleetChecksAfter(state, plan);
   // Group the targets (hosts or URLs to check) by what they require of the agents that check them. Thousands of targets
   // usually have the same requirements, and would otherwise each get the same warning.
   const targets = new Map<string, [first: Target, names: string[]]>();
   for (const { kind, definition } of plan.given) {
-    if (kind === 'fleet_checks') warnings.push(...fleetWarnings(state, definition, hostsOf(definition)));
+    if (kind === 'fleet_checks') {
+      const hosts = hostsOf(definition);
+      warnings.push(...fleetWarnings(state, definition, hosts));
+      warnings.push(...(yield* overlapWarnings(state, definition, hosts, fleetChecks)));
+    }
     if (kind === 'cron_jobs' && 'cron' in definition.schedule && hasExtensions(definition.schedule.cron)) {
       warnings.push(
         `cron_jobs ${definition.name}: cron does not know #, L, W, ? and +, so it may run "${definition.schedule.cron}" on other days than rollcall expects. For example, Debian's cron takes 1#2 as every Monday, not as the second Monday of the month`,
@@ -96,6 +96,34 @@ export function* effectsOf(
     changes,
     warnings: omitted > 0 ? [...warnings.slice(0, warningsMax), `${omitted} more warnings`] : warnings,
   };
+}
+
+function appliesTo(
+  { catalog }: Readonly<State>,
+  { select, definition: { serviceId } }: FleetCheck,
+  host: NodeRow,
+): boolean {
+  return (
+    isSelected(select, host) && (serviceId === '' || catalog.service(host.name, serviceId) !== undefined)
+  );
+}
+
+function hostList(hosts: readonly NodeRow[]): HostList {
+  const names = hosts.map(({ name }) => name).sort();
+  return { count: names.length, names: names.slice(0, hostNamesMax) };
+}
+
+/** Returns all fleet checks that are stored once the plan is carried out. */
+function* fleetChecksAfter({ fleet }: Readonly<State>, plan: Plan): Work<FleetCheck[]> {
+  const checks = new Map<string, FleetCheck | null>();
+  for (const row of [...fleet.fleet_checks.values()]) {
+    checks.set(row.name, parsedOrNull('fleet_checks', row));
+    yield;
+  }
+  for (const { kind, name } of plan.removed) if (kind === 'fleet_checks') checks.delete(name);
+  for (const { kind, definition } of plan.changed)
+    if (kind === 'fleet_checks') checks.set(definition.name, definition);
+  return [...checks.values()].filter((check) => check !== null);
 }
 
 /**
@@ -136,7 +164,8 @@ function fleetWarnings(state: Readonly<State>, check: FleetCheck, hosts: readonl
       const group = hindered.get(obstacle.reason) ?? { ...obstacle, names: [] };
       hindered.set(obstacle.reason, group);
       group.names.push(row.name);
-    } else if (state.catalog.check(row.name, check.name)?.definition.HasDefault) withDefault.push(row.name);
+    } else if (state.catalog.check(row.name, replacedId(check))?.definition.HasDefault)
+      withDefault.push(row.name);
   }
   const warnings = [...hindered.values()].map(
     ({ effect, reason, names }) => `${subject}: ${effect} on ${joinNames(names)}, because ${reason}`,
@@ -144,7 +173,7 @@ function fleetWarnings(state: Readonly<State>, check: FleetCheck, hosts: readonl
   const lost = lostCoverage(check);
   if (lost !== null && withDefault.length > 0)
     warnings.push(
-      `${subject}: replaces the default check of all ${lost.items} on ${joinNames(withDefault)}, but does not have ${lost.key}: "*". To keep watching all ${lost.items}, use that pattern or give the fleet check another id`,
+      `${subject}: replaces the default check of all ${lost.items} on ${joinNames(withDefault)}, but does not have ${lost.key}: "*". To keep watching all ${lost.items}, use that pattern or ${check.definition.replacesDefault ? 'remove replaces_default' : 'give the fleet check another id'}`,
     );
   if (withServiceCheck.length === 0) return warnings;
   return [
@@ -153,13 +182,64 @@ function fleetWarnings(state: Readonly<State>, check: FleetCheck, hosts: readonl
   ];
 }
 
-/** Returns what the default check with the same id watches in full, if this fleet check watches less. */
-function lostCoverage({ definition: { id, spec } }: FleetCheck): { items: string; key: string } | null {
-  if (id === 'host-disks' && !(spec.type === 'disk' && spec.path === '*'))
-    return { items: 'file systems', key: 'disk' };
-  if (id === 'host-units' && !(spec.type === 'os_service' && spec.unit === '*'))
-    return { items: 'units', key: 'os_service' };
-  return null;
+/** The id of the default check that this fleet check replaces, if the host has a default check with that id. */
+function replacedId({ definition }: FleetCheck): string {
+  return definition.replacesDefault ?? definition.id;
+}
+
+/** Returns the id of the default check that reports the same failures as this fleet check. `host-load` reports none. */
+function similarDefault({ definition: { spec } }: FleetCheck): string | null {
+  if (spec.type === 'disk' && spec.path === '*') return 'host-disks';
+  if (spec.type === 'os_service' && spec.unit === '*') return 'host-units';
+  return spec.type === 'memory' ? 'host-memory' : null;
+}
+
+/** Returns what the replaced default check watches in full, if this fleet check watches less. */
+function lostCoverage(check: FleetCheck): { items: string; key: string } | null {
+  const id = replacedId(check);
+  if (id === similarDefault(check)) return null;
+  if (id === 'host-disks') return { items: 'file systems', key: 'disk' };
+  return id === 'host-units' ? { items: 'units', key: 'os_service' } : null;
+}
+
+/** Warns if another check on the same hosts also watches all file systems, all units or the memory. */
+function* overlapWarnings(
+  state: Readonly<State>,
+  check: FleetCheck,
+  hosts: readonly NodeRow[],
+  fleetChecks: readonly FleetCheck[],
+): Work<string[]> {
+  const id = similarDefault(check);
+  if (id === null) return [];
+  const related = fleetChecks.filter((other) => similarDefault(other) === id || replacedId(other) === id);
+  const overlapOn = (host: NodeRow): string | null => {
+    const running = related.filter((other) => appliesTo(state, other, host));
+    const similar = running.find((other) => other.name !== check.name && similarDefault(other) === id);
+    if (similar)
+      return `the fleet check ${similar.name} watches the same. Use select to give each host only one of them`;
+    const existing = state.catalog.check(host.name, id)?.definition;
+    if (existing === undefined || check.name === id) return null;
+    if (!existing.HasDefault)
+      return existing.FleetCheck
+        ? null
+        : `the local check ${id} keeps running. The checks of the package count as local if their checks.yaml was changed`;
+    if (running.some((other) => replacedId(other) === id)) return null;
+    return `the default check ${id} watches the same. To replace the default, write "id: ${id}" or add "replaces_default: ${id}"`;
+  };
+  const namesByReason = new Map<string, string[]>();
+  for (const host of hosts) {
+    const reason = overlapOn(host);
+    if (reason !== null) {
+      const names = namesByReason.get(reason) ?? [];
+      namesByReason.set(reason, names);
+      names.push(host.name);
+    }
+    yield;
+  }
+  return [...namesByReason].map(
+    ([reason, names]) =>
+      `fleet_checks ${check.name}: a failure on ${joinNames(names)} can be reported twice, because ${reason}`,
+  );
 }
 
 function ownAddressWarnings({ name, select: { node }, checks }: Target): string[] {

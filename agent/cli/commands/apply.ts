@@ -69,7 +69,7 @@ export function command(io: Io): Command {
 const signs = { add: '+', change: '~', remove: '-' };
 
 function linesOf({ Action, Kind, Name, Before, After, Hosts }: Change): string[] {
-  const title = `${signs[Action]} ${fleetKindNames[Kind]} ${Name}${Hosts === null ? '' : `, on ${hostsText(Hosts)}`}`;
+  const title = `${signs[Action]} ${fleetKindNames[Kind]} ${Name}${Hosts === null ? '' : `, ${affectedText(Action, Hosts)}`}`;
   if (Action !== 'change') return [title];
   // The servers have already hidden the secrets of `notify`.
   if (Kind === 'receivers' || Kind === 'notify')
@@ -106,10 +106,27 @@ function namedValues(value: unknown, key: string): Array<[string, unknown]> {
     : [[key, value]];
 }
 
-function hostsText({ Count, Names }: NonNullable<Change['Hosts']>): string {
+type AffectedHosts = NonNullable<Change['Hosts']>;
+
+/** For example `on 1 host: web-1`, or `stays on 1 host; removed from 1 host: db-1` if a change selects other hosts. */
+function affectedText(action: Change['Action'], hosts: AffectedHosts): string {
+  const { Count, Gaining, Losing } = hosts;
+  const staying = Count - Gaining.Count - Losing.Count;
+  if (action !== 'change' || staying === Count) return `on ${hostsText(hosts)}`;
+  const parts = [
+    staying > 0 && `stays on ${hostCount(staying)}`,
+    Gaining.Count > 0 && `added to ${hostsText(Gaining)}`,
+    Losing.Count > 0 && `removed from ${hostsText(Losing)}`,
+  ];
+  return parts.filter(Boolean).join('; ');
+}
+
+const hostCount = (count: number) => `${count} ${count === 1 ? 'host' : 'hosts'}`;
+
+function hostsText({ Count, Names }: AffectedHosts['Gaining']): string {
   if (Count === 0) return 'no host';
   const more = Count > Names.length ? ` and ${Count - Names.length} more` : '';
-  return `${Count} ${Count === 1 ? 'host' : 'hosts'}: ${Names.join(', ')}${more}`;
+  return `${hostCount(Count)}: ${Names.join(', ')}${more}`;
 }
 
 /** One line for each value that differs: `    checks[0].interval: 30s → 1m`. */

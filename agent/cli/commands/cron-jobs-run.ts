@@ -9,6 +9,7 @@ import { JobReports, type ReportOptions } from '../cron-jobs/job-reports.ts';
 import { invocationOf, readInheritance } from '../lock/inheritance.ts';
 import { adviceFor } from '../output/advice.ts';
 import { Exit, exitUsage, type Io } from '../terminal.ts';
+import { notStartedText } from '../usage/argument-rules.ts';
 
 interface Options extends ReportOptions {
   /** In milliseconds. */
@@ -48,7 +49,7 @@ export function runCommand(io: Io): Command {
     // `cron-jobs` has the connection options too, and parses them first.
     const options = command.optsWithGlobals<Options>();
     const problem = usageProblem(command, name, argv, options);
-    if (problem !== null) throw new Exit(exitUsage, `${problem}. The job was not started.`);
+    if (problem !== null) throw new Exit(exitUsage, `${problem}. ${notStartedText}`);
     return run(name, argv, options, io);
   });
 }

@@ -91,13 +91,17 @@ function requireNeededOptions(command: Command): void {
  * For a command that runs a program: throws `Exit` if rollcall has taken a word from the program's arguments, as it
  * would take `--timeout 5s` in `lock KEY backup.sh --timeout 5s`. `argv` is the whole command line.
  */
-export function requireWholeProgram(
-  { registeredArguments, processedArgs }: Command,
-  argv: readonly string[],
-) {
-  const last = registeredArguments.at(-1);
-  if (last?.name() !== 'command' || !last.variadic) return;
-  const words: string[] = processedArgs.at(-1);
+export function requireWholeProgram(command: Command, argv: readonly string[]) {
+  if (!runsProgram(command)) return;
+  const words: string[] = command.processedArgs.at(-1);
   if (!isDeepStrictEqual(words, argv.slice(argv.length - words.length)))
     throw new Exit(exitUsage, `put the options of rollcall first, and write -- before ${words[0]}`);
+}
+
+export const notStartedText = 'The program was not started.';
+
+/** Whether the last arguments of the command are a program to run, as with `lock` and `cron-jobs run`. */
+export function runsProgram({ registeredArguments }: Command): boolean {
+  const last = registeredArguments.at(-1);
+  return last?.name() === 'command' && last.variadic;
 }

@@ -2,10 +2,12 @@
  * Names the right command after a wrong guess. The guesses are the habits of people who know Nagios, systemctl, Docker,
  * kubectl or Consul. A guess is only answered and never run, because it might mean something else.
  */
+
 import type { Command, CommanderError } from 'commander';
 import { suggest } from '../../../proto/text/suggest.ts';
 import { quoted } from '../../enrollment/advice.ts';
 import { connectionGroup } from '../common-options.ts';
+import { runsProgram } from './argument-rules.ts';
 
 /** Each command, with the words that people type in its place. */
 const commandWords = {
@@ -225,6 +227,13 @@ export function usageAdvice(
   argv: readonly string[],
 ): string {
   const usage = `Usage: ${command.createHelp().commandUsage(command)}`;
+  if (
+    runsProgram(command) &&
+    !argv.includes('--') &&
+    /^[^-]/.test(command.args[1] ?? '') &&
+    !command.args[0]!.startsWith('-')
+  )
+    return `Write -- before ${command.args[1]}, so that rollcall does not read the options of that program.\n${usage}`;
   if (code === 'commander.unknownOption') return optionAdvice(command, /'([^'=]*)/.exec(message)![1]!, usage);
   if (code === 'commander.unknownCommand') {
     const known = command.commands.map((inner) => inner.name());

@@ -1,5 +1,7 @@
 /** Reads the files of `rollcall apply`, with the templates, defaults and error messages of configuration files. */
+
 import { fleetKinds } from '../../../proto/schema/constants.ts';
+import { isDefaultCheckId } from '../../../proto/schema/default-checks.ts';
 import { type FleetKind, parseFleetDefinition, uniqueName } from '../../../proto/schema/definitions/fleet.ts';
 import { hiddenValue, useFiles } from '../../../proto/schema/notify/applied.ts';
 import { explainUnknownKey } from '../../../proto/text/unknown-key.ts';
@@ -163,10 +165,23 @@ function definitionsIn(tree: SourceObject, problems: Problems): FleetFiles['defi
       const { name } = parsed.definition;
       const first = places.get(uniqueName(kind, name));
       if (first === undefined) places.set(uniqueName(kind, name), item.at);
-      else problems.error(item.at, path, `"${name}" is already defined at ${formatPlace(first)}`);
+      else
+        problems.error(
+          item.at,
+          path,
+          `"${name}" is already defined at ${formatPlace(first)}. ${duplicateAdvice(kind, name)}`,
+        );
       return value;
     });
   }
   reportFleetCycle(valid, problems);
   return definitions;
+}
+
+function duplicateAdvice(kind: FleetKind, name: string): string {
+  if (kind !== 'fleet_checks') return 'Each target and cron job needs a name of its own';
+  const rule = 'Each fleet check needs an id of its own, even if it selects other hosts';
+  return isDefaultCheckId(name)
+    ? `${rule}. For other settings on some hosts, write for example "id: ${name}-db" and "replaces_default: ${name}"`
+    : rule;
 }

@@ -34,14 +34,19 @@ export function parseDefinitions(body: unknown): ApiDefinitions {
   throw new ExpectedError('BAD_REQUEST', `Invalid ${path.join('.') || 'body'}: ${message}`);
 }
 
+const hostList = z.object({ Count: count, Names: z.array(text).describe('The first 20.') });
+
 const change = z.object({
   Action: z.enum(['add', 'change', 'remove']),
   Kind: z.enum(appliedKinds),
   Name: text,
   Before: z.unknown().describe('The stored definition, or null.'),
   After: z.unknown(),
-  Hosts: z
-    .object({ Count: count, Names: z.array(text).describe('The first 20.') })
+  Hosts: hostList
+    .extend({
+      Gaining: hostList.describe('The hosts that get the check.'),
+      Losing: hostList.describe('The hosts that no longer run the check.'),
+    })
     .nullable()
     .describe('Of a fleet check: the hosts that it selects, before or after the change.'),
 });

@@ -6,7 +6,7 @@ import type { IncomingMessage } from 'node:http';
 import { ExpectedError } from '../../../proto/errors.ts';
 import { lazyImport } from '../../../proto/lazy-import.ts';
 import { fleetKinds } from '../../../proto/schema/constants.ts';
-import type { FleetChange } from '../../../proto/schema/rpc/fleet.ts';
+import type { FleetChange, HostList } from '../../../proto/schema/rpc/fleet.ts';
 import { decodeJsonBody, readBody } from '../body.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, json } from '../response.ts';
@@ -89,6 +89,8 @@ async function remove(request: ApiRequest, { rpc }: RouteContext): Promise<ApiRe
   });
 }
 
+const hostsJson = ({ count, names }: HostList) => ({ Count: count, Names: names });
+
 function changeJson({ kind, name, before, after, hosts }: FleetChange): ApiApplyResult['Changes'][number] {
   return {
     Action: before === null ? 'add' : after === null ? 'remove' : 'change',
@@ -96,7 +98,11 @@ function changeJson({ kind, name, before, after, hosts }: FleetChange): ApiApply
     Name: name,
     Before: JSON.parse(before ?? 'null'),
     After: JSON.parse(after ?? 'null'),
-    Hosts: hosts && { Count: hosts.count, Names: hosts.names },
+    Hosts: hosts && {
+      ...hostsJson(hosts),
+      Gaining: hostsJson(hosts.gaining),
+      Losing: hostsJson(hosts.losing),
+    },
   };
 }
 

@@ -5,6 +5,7 @@ import { parseCron } from '../../text/cron.ts';
 import { boundedCheckId, boundedName } from '../bounded.ts';
 import { isReservedCheckId, reservedIdText } from '../built-in-checks.ts';
 import type { Dependency } from '../check-labels.ts';
+import { isDefaultCheckId } from '../default-checks.ts';
 import { type CheckSpec, checkTypeSchemas } from './check-types.ts';
 import { type Decoded, type DecodeOptions, decode } from './decode.ts';
 import { dependenciesOf, dependsOnKey, labelsKey, labelsOf } from './dependencies.ts';
@@ -188,6 +189,8 @@ export interface CheckDefinition {
   readonly itemOf?: string;
   /** Set by the agent on a check from the unchanged `checks.yaml` of the package. A fleet check replaces such a check. */
   readonly isDefault?: boolean;
+  /** Of a fleet check: the id of a default check that does not run on the hosts that run this check. */
+  readonly replacesDefault?: string;
   readonly spec: CheckSpec;
 }
 
@@ -345,7 +348,11 @@ function chooseType(
   if (first === undefined) {
     const keys = checkTypeSchemas.flatMap((schema): readonly string[] => schema.chosenBy);
     if (keys.some(isFaulty)) return null;
-    here('', `needs one of ${keys.join(', ')}`, 'Invalid check: TTL must be > 0 for TTL checks');
+    const replaced = [raw.id, 'replaces_default' in raw && raw.replaces_default].find(isDefaultCheckId);
+    const message = replaced
+      ? `replaces the whole default check ${replaced}, so it needs all keys, not only the changed ones: copy the check from /usr/lib/rollcall/etc/checks.yaml, and change the copy`
+      : `needs one of ${keys.join(', ')}`;
+    here('', message, 'Invalid check: TTL must be > 0 for TTL checks');
     return null;
   }
   if (isGiven(raw.ttl) && isGiven(raw.interval)) {

@@ -9,6 +9,7 @@ import { parseCron } from '../../text/cron.ts';
 import { boundedName } from '../bounded.ts';
 import type { Labelled } from '../check-labels.ts';
 import type { fleetKinds } from '../constants.ts';
+import { defaultCheckIds, isDefaultCheckId } from '../default-checks.ts';
 import { type FleetRight, referencesIn, rightsNeeded } from '../fleet-rights.ts';
 import { nodeMeta, nodeNamePattern, nodeNameRule } from '../node-meta.ts';
 import { buildCheck, type CheckDefinition, type CheckInput, checkInput, type Finding } from './check.ts';
@@ -64,7 +65,13 @@ const nodeKeys = {
 
 export const fleetInputs = {
   fleet_checks: checkInput
-    .extend({ select: selectKey.describe('The hosts that run it; default: all.') })
+    .extend({
+      select: selectKey.describe('The hosts that run it; default: all.'),
+      replaces_default: z
+        .enum(defaultCheckIds)
+        .optional()
+        .describe('The default check of the package that stops on the hosts that run this check.'),
+    })
     .describe('A check for many hosts. Unlike a local check, it has affects_discovery: false by default.'),
   targets: z
     .strictObject({
@@ -213,7 +220,13 @@ function buildFleetCheck({ select, ...raw }: Raw<'fleet_checks'>, parsing: Parsi
     );
   }
   const selector = selectorOf(select, ['select'], parsing.refuse);
-  return check && { ...check, name: check.definition.id, select: selector };
+  if (check === null) return null;
+  const { id } = check.definition;
+  const replacesDefault = raw.replaces_default;
+  if (replacesDefault && isDefaultCheckId(id))
+    parsing.refuse('replaces_default', `needs a check with an id of its own, such as ${replacesDefault}-db`);
+  const definition = { ...check.definition, ...(replacesDefault && { replacesDefault }) };
+  return { ...check, definition, name: id, select: selector };
 }
 
 function buildTarget(raw: Raw<'targets'>, parsing: Parsing): Target {

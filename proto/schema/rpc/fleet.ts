@@ -87,10 +87,16 @@ export interface FleetChange {
   readonly before: string | null;
   readonly after: string | null;
   /**
-   * The hosts that run a fleet check before or after the change: their number, and the first few names. Null for other
-   * kinds of definitions.
+   * The hosts that run a fleet check before or after the change, and those of them that run it only afterwards (`gaining`)
+   * or only before (`losing`). Null for other kinds of definitions.
    */
-  readonly hosts: { readonly count: number; readonly names: readonly string[] } | null;
+  readonly hosts: (HostList & { readonly gaining: HostList; readonly losing: HostList }) | null;
+}
+
+/** A number of hosts, and the first few of their names. */
+export interface HostList {
+  readonly count: number;
+  readonly names: readonly string[];
 }
 
 /**

@@ -39,3 +39,19 @@ test('a changed file wins over a fleet check, which wins over a default, and no 
   const changes = records.map((record) => (record.kind === 'check.put' ? record.check.name : record.kind));
   expect(changes).toEqual(['fleet', 'file', 'fleet', 'default', 'check.remove']);
 });
+
+test('a default check stops only while the host runs the fleet check that names it in replaces_default', () => {
+  const { local, state } = localHost();
+  const ofRole = { ...fleetCheck, id: 'job-db', replacesDefault: 'job' };
+  local.start(settings({ ...localCheck, isDefault: true }));
+  const keepsJob = (...fleet: Array<typeof fleetCheck>) => {
+    local.setFleetChecks(fleet);
+    return state.check('job') !== undefined;
+  };
+  expect(keepsJob(ofRole)).toBe(false);
+  expect(keepsJob()).toBe(true);
+  expect(keepsJob(fleetCheck, ofRole)).toBe(true);
+  expect(keepsJob({ ...ofRole, intervalMs: 60_000, spec: { type: 'refused', reason: 'no right' } })).toBe(
+    true,
+  );
+});

@@ -2,11 +2,11 @@ import { PassThrough } from 'node:stream';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { pingServiceAt } from '../../../checks/host/ping-service.ts';
 
-const heading = 'PING 192.0.2.1 (192.0.2.1) 56(84) bytes of data.\n';
+const started = 'started\n';
 
 test.each([
-  [heading, 100, true],
-  [heading, 4_990, false],
+  [started, 100, true],
+  [started, 4_990, false],
   ['', 100, false],
   ['sh: 1: exec: ping: not found\n', 100, false],
 ])(
@@ -20,6 +20,6 @@ test.each([
     await vi.advanceTimersByTimeAsync(afterMs);
     socket.push(text);
     await vi.advanceTimersByTimeAsync(5_000 - afterMs);
-    expect(await outcome).toEqual({ output: text, timedOut });
+    expect(await outcome).toEqual({ output: text === started ? '' : text, timedOut });
   },
 );

@@ -22,6 +22,8 @@ checks:
   - {id: sudo, args: [sudo, -n, id], interval: 3s}
   - {id: capabilities, args: [grep, ^Cap, /proc/self/status], interval: 1h}
   - {id: lost-ping, icmp: 10.20.0.99, interval: 1h, timeout: 5s}
+  # The router drops packets to the office network, and sends no ICMP error.
+  - {id: dropped-ping, icmp: 192.168.1.99, interval: 1h, timeout: 5s}
   - {id: ping, icmp: 10.20.0.1, interval: 3s}
   - {id: crash-loop, os_service: crash-loop, interval: 3s}
 `;
@@ -64,7 +66,8 @@ step('a unit in a crash loop is critical', async () => {
 step('an ICMP check works as installed, and scripts have no capability', async () => {
   await expect.poll(() => resultOf('ping')).toMatch(/^passing: /);
   await expect.poll(() => resultOf('lost-ping')).toMatch(/^critical: .*no response/);
-  await expect.poll(() => host.run('ps -eo args')).not.toContain('10.20.0.99');
+  await expect.poll(() => resultOf('dropped-ping')).toMatch(/^critical: ICMP \S+ no response\s*$/);
+  await expect.poll(() => host.run('ps -eo args')).not.toMatch(/ping .*\.99/);
   await expect.poll(() => resultOf('capabilities')).toMatch(/^passing: (Cap\w+:\s+0+\s*){5}$/);
 });
 
@@ -73,13 +76,17 @@ step('a fleet check replaces a check of the package, and apply knows what the se
     '/root/fleet.yaml',
     `fleet_checks:
   - {id: host-memory, icmp: 10.20.0.1, interval: 1m}
+  - {id: role-disks, replaces_default: host-disks, disk: "*", interval: 1m}
   - {id: root, args: [sudo, id], interval: 1h}`,
   );
   const output = await host.run('rollcall apply /root/fleet.yaml 2>&1');
   expect(output.match(/^warning: .*/gm)).toEqual([expect.stringMatching(/root: .* forbids sudo/)]);
   await expect.poll(() => resultOf('host-memory')).toMatch(/^passing: ICMP/);
+  await expect.poll(() => resultOf('role-disks')).toContain('Watching');
+  expect(await get(host, '/v1/agent/checks')).not.toHaveProperty('host-disks');
   await host.run('echo "fleet_checks: []" >/root/fleet.yaml; rollcall apply --prune /root/fleet.yaml');
   await expect.poll(() => resultOf('host-memory')).toMatch(/memory/i);
+  await expect.poll(() => resultOf('host-disks')).toContain('Watching');
 });
 
 step('where sysctls are writable, as outside of containers, the agent pings by itself', async () => {
@@ -87,6 +94,7 @@ step('where sysctls are writable, as outside of containers, the agent pings by i
   await host.run('mount --bind /proc/sys/net /proc/sys/net; mount -o remount,bind,rw /proc/sys/net');
   await host.run('systemctl restart rollcall; systemctl stop rollcall-ping.socket');
   await expect.poll(() => host.run('rollcall check run ping')).toContain('ping: passing');
+  expect(await host.run('rollcall check run dropped-ping || true')).toMatch(/critical.*no response/s);
 });
 
 step('a script can use sudo only with the drop-in of the guide', async () => {

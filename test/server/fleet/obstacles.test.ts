@@ -98,3 +98,19 @@ test.each([
     isWarned ? [expect.stringContaining('replaces the default check of all file systems on able, but')] : [],
   );
 });
+
+const ofRole = { id: 'db', replaces_default: 'host-disks', select: { node: 'able' } };
+
+test.each([
+  [[{ id: 'host-disk' }], [/on able can be reported twice.*"id: host-disks"/]],
+  [[ofRole], []],
+  [[{ ...ofRole, disk: '/' }], [/remove replaces_default/]],
+  [[ofRole, { id: 'host-disks', select: { node: '!able' } }], []],
+  [
+    [ofRole, { id: 'host-disks' }],
+    [/on able can .* fleet check host-disks/, /on able can .* fleet check db/],
+  ],
+])('the checks of all disks %j get the warnings %s', (checks, warnings) => {
+  const fleet_checks = checks.map((keys) => check({ disk: '*', ...keys }));
+  expect(warningsOf({ fleet_checks })).toEqual(warnings.map((text) => expect.stringMatching(text)));
+});

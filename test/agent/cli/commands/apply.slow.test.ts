@@ -64,9 +64,13 @@ fleet_checks:
     /^\+ fleet check site, on 1 host: web-1\nApplied as event \d+: 1 added/,
   );
   const dry = await apply(file('2m', 'second-secret', 'wbe'), '--dry-run');
-  expect(dry.out).toContain('~ fleet check site, on 1 host: web-1\n    select.meta.role: web → wbe\n');
+  expect(dry.out).toContain(
+    '~ fleet check site, removed from 1 host: web-1\n    select.meta.role: web → wbe\n',
+  );
   expect(dry.out).toContain('header.X-Token[0]: (hidden) → (hidden)\n    interval: 1m → 2m\nDry run');
   expect(dry.error).toContain('warning: fleet_checks site: no host matches its selector');
+  const wider = await apply(file('1m', 'first-secret', '"*"'), '--dry-run');
+  expect(wider.out).toMatch(/^~ fleet check site, stays on 1 host; added to \d hosts?: (?!.*web-1)/);
   expect((await apply((await run('export')).out)).out).toBe('No differences (1 unchanged).\n');
   await outputOf('events', '--kind', 'definitions.applied').toMatch(
     /ann \(token [\da-f-]{36}\) added fleet check site/,

@@ -60,3 +60,17 @@ test('prune accepts the other files of a repository, and a subfolder that is nam
   symlinkSync('.', join(folder, 'loop'));
   expect(await problemsOf(true, 'jobs')).toEqual([]);
 });
+
+const disks = 'id: host-disks, disk: "*", interval: 1m';
+
+test.each([
+  [`{${disks}}, {${disks}}`, '"replaces_default: host-disks"'],
+  [`{${disks}, replaces_default: host-disks}`, 'an id of its own'],
+  ['{id: db, disk: "*", interval: 1m, replaces_default: host-disk}', 'host-disks'],
+  ['{id: host-disks, warning: 90%}', 'copy the check from /usr/lib/rollcall/etc/checks.yaml'],
+  ['{id: db, replaces_default: host-memory, warning: 90%}', 'the whole default check host-memory'],
+])('the error about %s says how to change a default check', async (checks, advice) => {
+  put('web.yaml', `fleet_checks: [${checks}]`);
+  const { problems } = await readFleetFiles([folder]);
+  expect(problems).toMatchObject([{ level: 'error', message: expect.stringContaining(advice) }]);
+});
