@@ -245,7 +245,8 @@ export function buildCheck(
   if (schema === null) return null;
 
   for (const key of Object.keys(raw)) {
-    const common = Object.hasOwn(commonKeys, key);
+    // Only the schema of fleet checks accepts `replaces_default`.
+    const common = Object.hasOwn(commonKeys, key) || key === 'replaces_default';
     if (common || Object.hasOwn(schema.keys, key)) continue;
     const problems = isOwnTypeKey(key) ? found.errors : found.warnings;
     problems.push(problem(place(key), whyUnused(key, raw, schema)));

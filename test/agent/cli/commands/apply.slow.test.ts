@@ -69,12 +69,12 @@ fleet_checks:
   );
   expect(dry.out).toContain('header.X-Token[0]: (hidden) → (hidden)\n    interval: 1m → 2m\nDry run');
   expect(dry.error).toContain('warning: fleet_checks site: no host matches its selector');
-  const wider = await apply(file('1m', 'first-secret', '"*"'), '--dry-run');
-  expect(wider.out).toMatch(/^~ fleet check site, stays on 1 host; added to \d hosts?: (?!.*web-1)/);
   expect((await apply((await run('export')).out)).out).toBe('No differences (1 unchanged).\n');
   await outputOf('events', '--kind', 'definitions.applied').toMatch(
     /ann \(token [\da-f-]{36}\) added fleet check site/,
   );
+  await apply(file('1m', 'first-secret', 'wbe'));
+  expect((await apply(file('1m', 'first-secret', 'web'))).out).toContain('site, added to 1 host: web-1\n');
 });
 
 test('script settings do not let applied checks run programs or reach the API, and a failing one leaves discovery alone', async () => {
