@@ -1,9 +1,10 @@
 /** Decides whether this server uses a receiver or the heartbeat from `rollcall apply`, by the same policy as for applied checks. */
 
-import { access, constants, stat } from 'node:fs/promises';
+import { constants, open, stat } from 'node:fs/promises';
 import { isIP } from 'node:net';
-import { basename, isAbsolute, join } from 'node:path';
+import { basename, extname, isAbsolute, resolve } from 'node:path';
 import { endpointOf } from '../../checks/host/network/http-connect.ts';
+import { isDirectlyAccessible } from '../../checks/host/path-access.ts';
 import { defaultPath, interpreters } from '../../checks/script/verify-program.ts';
 import { type FleetPolicy, refusalOf } from '../../proto/schema/fleet-rights.ts';
 import { destinationRights, type NotifyDestination } from '../../proto/schema/notify/applied.ts';
@@ -54,25 +55,35 @@ async function unusableFile(destination: NotifyDestination): Promise<string | nu
   const files = Object.entries(destination).filter(([key, path]) => key.endsWith('_file') && path !== '');
   if (program !== undefined) {
     const folders = program.includes('/') ? [''] : (env?.PATH ?? process.env.PATH ?? defaultPath).split(':');
-    const faults = await Promise.all(folders.map((folder) => faultOf(join(folder, program), 'run')));
+    const faults = await Promise.all(folders.map((folder) => faultOf(resolve(folder, program), 'run')));
     if (!faults.includes(null))
       return `its program ${program} ${faults.find((each) => each !== missing) ?? missing}`;
-    if (interpreters.test(basename(program)) && isAbsolute(script)) files.push(['script', script]);
+    // Without an extension, `node /opt/page` may run page.js, or the package in that directory.
+    if (interpreters.test(basename(program)) && isAbsolute(script) && extname(script) !== '')
+      files.push(['script', script]);
   }
   for (const [key, path] of files) {
-    const fault = await faultOf(String(path), 'read');
+    const fault = await faultOf(resolve(String(path)), 'read');
     // Leave out the path, because the arguments of a program count as secrets.
-    if (fault !== null) return `its ${key} ${fault}`;
+    if (fault !== null && !(key === 'script' && fault === directory)) return `its ${key} ${fault}`;
   }
   return null;
 }
 
 const missing = 'does not exist';
+const directory = 'is a directory';
 
+/** Reports only certain faults, because a fault takes the receiver out of use. */
 async function faultOf(path: string, use: 'read' | 'run'): Promise<string | null> {
   try {
-    await access(path, use === 'run' ? constants.X_OK : constants.R_OK);
-    return (await stat(path)).isDirectory() ? 'is a directory' : null;
+    // A network file system may hang, and would then keep a thread that the Raft log needs.
+    if (!(await isDirectlyAccessible(path))) return null;
+    const facts = await stat(path);
+    if (facts.isDirectory()) return directory;
+    if (use === 'run') return (facts.mode & 0o111) === 0 ? 'cannot be run: it is not executable' : null;
+    // `access` would ignore the capabilities of the agent.
+    await (await open(path, constants.O_RDONLY | constants.O_NONBLOCK)).close();
+    return null;
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
     return code === 'ENOENT' ? missing : `cannot be ${use} by the agent's user (${code})`;

@@ -2,7 +2,7 @@
  * Searches `/proc` for the processes that belong to the command of `rollcall lock`. On systems without
  * `/proc`, the search finds nothing.
  */
-import { readFileSync } from 'node:fs';
+import { readFileSync, readlinkSync } from 'node:fs';
 import { readdir, readFile } from 'node:fs/promises';
 
 export interface FoundProcess {
@@ -72,8 +72,10 @@ export function hasOtherGroup(pid: number): boolean {
  * after a normal exit, without `/proc`, and for a child that has become another user, unless this process is root.
  */
 export function fatalSignalOf(pid: number): number | null {
-  const { state, waitStatus } = readStat(`${pid}`);
-  return state === 'Z' || state === '' ? waitStatus & 0x7f : null;
+  const { state, parentPid, waitStatus } = readStat(`${pid}`);
+  // If /proc belongs to another PID namespace, the file is missing or describes an unrelated process.
+  if (parentPid !== process.pid || readlinkSync('/proc/self') !== String(process.pid)) return 0;
+  return state === 'Z' ? waitStatus & 0x7f : null;
 }
 
 /** Reads /proc/PID/stat, see proc_pid_stat(5). If there is no such file, `state` is '' and the numbers are NaN. */

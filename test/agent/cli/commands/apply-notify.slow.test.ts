@@ -118,6 +118,15 @@ test.each([
   expect(await apply(`notify: {receivers: [{name: more, ${keys}}]}`, '--dry-run')).toContain(reason);
 });
 
+test.each(['[node, /opt/page]', '[python3, /etc]'])(
+  'the receiver with the args %s may work, and is not refused',
+  async (args) => {
+    const output = await apply(`notify: {receivers: [{name: more, type: exec, args: ${args}}]}`, '--dry-run');
+    expect(output).toContain('receiver more');
+    expect(output).not.toContain('its script');
+  },
+);
+
 test('a receiver is unreachable until its program is installed', async () => {
   const program = join(harness.folder, 'page');
   await apply(`notify: {receivers: [{name: more, type: exec, args: [${program}]}]}`);
