@@ -40,7 +40,8 @@ test('a fleet check runs on the selected hosts, also on one that joins later, un
   const { changes } = await apply(system, {
     fleet_checks: [{ ...gateway, select: { meta: { role: 'web' } } }],
   });
-  expect(changes[0]!.hosts).toEqual({ count: 1, names: ['a1'] });
+  const selected = { count: 1, names: ['a1'] };
+  expect(changes[0]!.hosts).toEqual({ ...selected, gaining: selected, losing: { count: 0, names: [] } });
   await system.clock.settleFor(3_000);
   expect(await rowsOf(system, 'gateway')).toEqual(['a1 passing']);
   withRole(system.addHost('a3', false), 'web').start();
