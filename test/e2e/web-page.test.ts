@@ -143,7 +143,7 @@ describeWithPeers('the web page', ['chromium'], () => {
     ['nodes', '/ui/nodes', 'Nodes', 'server-1'],
     ['locks', '/ui/locks', 'Locks', 'jobs/backup/.lock'],
     ['events', '/ui/events?status=critical', 'Events', 'shop answers'],
-    ['notifications', '/ui/notifications', 'Notifications', 'has no notify'],
+    ['notifications', '/ui/notifications', 'Notifications', 'there are no receivers'],
     ['cluster', '/ui/cluster', 'Cluster', 'Members, as web sees them'],
   ])('%s: fits on a phone, and people with a screen reader can use it', async (name, path, heading, text) => {
     await open(path, heading);
