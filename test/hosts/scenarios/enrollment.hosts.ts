@@ -114,7 +114,8 @@ step('on a client, a script can do what ordinary scripts do, and gets no secret 
     test ! -r /etc/rollcall.d/admin.token
     logger "finished as $(whoami) with the keys [$PAGER_KEY] [$AGENT_KEY]"`;
   await web.write('/etc/rollcall/subscribers/tools', script, '755');
-  await web.run('systemctl start rollcall-subscriber@tools');
+  // A unit that is not enabled would count as lost in the reboot below, unless `host-units` happens to run after its stop.
+  await web.run('systemctl enable --now rollcall-subscriber@tools');
   await expect.poll(() => get(server, '/v1/events/cursors')).toMatchObject([{ Name: 'tools', Taken: true }]);
 
   await report('fail');
@@ -134,7 +135,7 @@ step(
       '/etc/systemd/system/rollcall-subscriber@repair.service.d/override.conf',
       documentedBlock('docs/how-to/run-a-script-for-every-failure.md', 'Change the service', 'ini'),
     );
-    await web.run('systemctl daemon-reload; systemctl start rollcall-subscriber@repair');
+    await web.run('systemctl daemon-reload; systemctl enable --now rollcall-subscriber@repair');
     await expect.poll(() => web.run('cat /etc/repaired || true')).toContain('alert.opened');
 
     await web.run('rm /var/lib/rollcall-subscribers/problems');
@@ -143,7 +144,8 @@ step(
     await expect
       .poll(() => web.run('cat /var/lib/rollcall-subscribers/problems || true'))
       .toContain('hosts alive');
-    await web.run('systemctl stop rollcall-subscriber@tools rollcall-subscriber@repair');
+    const units = 'rollcall-subscriber@tools rollcall-subscriber@repair';
+    await web.run(`systemctl stop ${units}; systemctl disable ${units}`);
   },
 );
 
