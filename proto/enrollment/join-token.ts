@@ -6,6 +6,7 @@
 import { createHash, X509Certificate } from 'node:crypto';
 import { ExpectedError } from '../errors.ts';
 import type { Random } from '../host.ts';
+import { programVersion } from '../version.ts';
 
 export const roles = ['client', 'server'] as const;
 export type Role = (typeof roles)[number];
@@ -58,7 +59,7 @@ export function parseJoinToken(given: string): JoinToken {
       'this is not a join token: one begins with "rollcall1-", and is printed by `rollcall init` or `rollcall join-token create`';
     throw new ExpectedError('BAD_REQUEST', message);
   }
-  const [, role = '', encoded = ''] = /^rollcall1-(client|server)-([\w-]+)$/.exec(text) ?? [];
+  const [, role = '', encoded = ''] = /^rollcall1-([a-z]+)-([\w-]+)$/.exec(text) ?? [];
   const bytes = Buffer.from(encoded, 'base64url');
   const data = bytes.subarray(0, -checksumBytes);
   const serversAt = fingerprintBytes + secretBytes;
@@ -67,6 +68,10 @@ export function parseJoinToken(given: string): JoinToken {
       'BAD_REQUEST',
       'the join token is incomplete or was changed: copy all of it again',
     );
+  }
+  if (!roles.includes(role as Role)) {
+    const message = `the join token has the role "${role}", which rollcall ${programVersion} does not know: install the version of the servers on this host`;
+    throw new ExpectedError('BAD_REQUEST', message);
   }
   return {
     role: role as Role,

@@ -21,7 +21,12 @@ import { loadConfig } from '../../../../agent/config/load.ts';
 import { publicKeyOf } from '../../../../agent/daemon/own-certificate.ts';
 import { createCa, issueNodeCertificate } from '../../../../agent/enrollment/x509.ts';
 import { enrollmentByte, type Refusal } from '../../../../proto/enrollment/exchange.ts';
-import { fingerprintOf, formatJoinToken, type Role } from '../../../../proto/enrollment/join-token.ts';
+import {
+  fingerprintOf,
+  formatJoinToken,
+  parseJoinToken,
+  type Role,
+} from '../../../../proto/enrollment/join-token.ts';
 import { ExpectedError } from '../../../../proto/errors.ts';
 import { dialTcp } from '../../../../proto/rpc/tcp.ts';
 import { type TlsMaterial, tlsNetwork } from '../../../../proto/rpc/tls.ts';
@@ -333,6 +338,12 @@ test('a token that is cut anywhere, or has another role, is recognized as damage
   const cut = [12, 17, 60, token.length - 8, token.length - 1].map((length) => token.slice(0, length));
   for (const text of [...cut, token.replace('client', 'server')])
     expect((await host.enroll(text)).text).toContain('incomplete or was changed');
+});
+
+test('a token with a role of a later release asks for an upgrade', async () => {
+  const { token } = await startServer();
+  const later = formatJoinToken({ ...parseJoinToken(token), role: 'future' as never });
+  expect((await newHost().enroll(later)).text).toMatch(/role "future".*install the version of the servers/);
 });
 
 test('a refusal leaves nothing behind', async () => {
