@@ -22,6 +22,7 @@ import { needsConfirmation } from '../suppression/lost-history.ts';
 import {
   acknowledgedBy,
   hidesOtherHosts,
+  parentMaintenanceMsMax,
   type Suppression,
   suppressionOf,
 } from '../suppression/suppression.ts';
@@ -203,6 +204,9 @@ export class Pass {
     // A failing check updates its problem when its `depends_on` changes, so the other checks of the node do not matter.
     const isFailing = problem.ended === null && problem.paused === '';
     read[isFailing ? 'nodeSettings' : 'nodes'].add(problem.node);
+    // No input changes when the maintenance of a parent stops holding the problem back.
+    if (isFailing && found?.kind === 'parent')
+      this.hasReached(this.now.clusterMs + parentMaintenanceMsMax - problem.failingMs);
     for (const kind of inputKinds) {
       if (read[kind].size === 0) continue;
       for (const name of read[kind]) if (name !== '') this.inputs.add(inputOf(kind, name));

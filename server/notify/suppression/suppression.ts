@@ -5,11 +5,13 @@
 
 import { type Dependency, labelsOf } from '../../../proto/schema/check-labels.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
+import { hostSilenceLimits } from '../../../proto/schema/rpc/silences.ts';
 import { ackKey } from '../../fsm/problems/acknowledgements.ts';
 import type { Inputs } from '../../fsm/problems/change-feed.ts';
 import { causeOf, type Failure } from '../../fsm/problems/dependencies.ts';
 import {
   isSilencedByHost,
+  maintenanceOf,
   type Named,
   namedOf,
   plannedOf,
@@ -39,6 +41,12 @@ export interface Suppression {
   readonly dependency?: Dependency;
 }
 
+/**
+ * The maintenance of a host holds back a problem of another node only until that problem has been failing for this long. The age of the
+ * maintenance would be no limit, because root on the host can start maintenance again at any time.
+ */
+export const parentMaintenanceMsMax = hostSilenceLimits.durationMs;
+
 const starting: Suppression = { kind: 'start_period', reason: 'it is new and has not passed yet' };
 
 /**
@@ -55,7 +63,7 @@ export function suppressionOf(
   const found =
     problem.kind === 'service'
       ? silenceOfService(state, problem, nowWallMs, inputs)
-      : suppressedBy(state, namedOf(problem), nowWallMs, inputs);
+      : suppressedBy(state, namedOf(problem), nowWallMs, inputs, problem.failingMs);
   return found ?? (problem.isStarting ? starting : null);
 }
 
@@ -96,15 +104,16 @@ export function hidesOtherHosts(
 
 /**
  * Returns the silence, maintenance or failed dependency that would suppress notifications about a node or check, or
- * null. The node or check need not be failing.
+ * null. The node or check need not be failing. If it is, `failingMs` says for how long.
  */
 export function suppressedBy(
   state: Readonly<State>,
   subject: Named,
   nowWallMs: number,
   inputs?: Inputs,
+  failingMs = 0,
 ): Suppression | null {
-  return plannedOf(state, subject, nowWallMs) ?? dependencyOf(state, subject, nowWallMs, inputs);
+  return plannedOf(state, subject, nowWallMs) ?? dependencyOf(state, subject, nowWallMs, failingMs, inputs);
 }
 
 /**
@@ -151,13 +160,20 @@ function dependencyOf(
   state: Readonly<State>,
   subject: Named,
   nowWallMs: number,
+  failingMs: number,
   inputs?: Inputs,
 ): Suppression | null {
   // Nobody is told about a failure that its host has silenced. As a cause, that failure would hide the failures of other hosts too.
-  const isIgnored = (failure: Failure) =>
+  const hasHostSilence = (failure: Failure) =>
     silencedHosts(state).has(failure.node) &&
     !failure.isMaintenance &&
     isSilencedByHost(state, namedFailure(state, failure), nowWallMs);
+  const isPastMaintenanceLimit = (failure: Failure) =>
+    failingMs >= parentMaintenanceMsMax &&
+    failure.node !== subject.node &&
+    state.catalog.node(failure.node)?.external !== true &&
+    (failure.isMaintenance || maintenanceOf(state, namedFailure(state, failure)) !== null);
+  const isIgnored = (failure: Failure) => hasHostSilence(failure) || isPastMaintenanceLimit(failure);
   const cause = causeOf(state, subject, inputs, { isIgnored });
   if (cause === null) return null;
   const { node, check, isMaintenance = false } = cause;

@@ -191,3 +191,36 @@ test.each([
     { context: `Depends on ${name}, which was reported as shut down (unconfirmed)` },
   ]);
 });
+
+const hourSeconds = 3_600;
+
+test('a parent that stays shut down for maintenance holds a problem back for 24 hours', () => {
+  const run = withStoppedParent({ node: 'db' }, true);
+  run.seconds(23 * hourSeconds);
+  expect(run.titles()).toEqual([]);
+  run.seconds(hourSeconds);
+  expect(run.titles()).toEqual(['ops web: app is critical']);
+});
+
+test.each([
+  [{ Node: 'db' }, ''],
+  [{ Node: 'db', Check: 'check-a' }, ''],
+  [{ Node: 'db', Check: 'check-a' }, 'a'],
+  [{ Service: 'shop' }, 'a'],
+])('renewed maintenance of the parent %j %s holds other hosts back for 24 hours', (parent, serviceId) => {
+  const run = new Scenario();
+  const id = serviceId === '' ? '_node_maintenance' : `_service_maintenance:${serviceId}`;
+  const maintain = () => run.check(id, { status: 'critical', type: 'maintenance', serviceId }, 'db');
+  run.instance('a', 'passing', 'db');
+  maintain();
+  run.instance('a', 'critical', 'db');
+  const definition = { DependsOn: [parent], StartPeriodMs: 0 };
+  for (const node of ['web', 'db']) run.check('app', { definition, status: 'critical' }, node);
+  run.seconds(12 * hourSeconds);
+  run.record({ kind: 'check.remove', check: id }, 'db');
+  maintain();
+  run.seconds(12 * hourSeconds);
+  expect(run.titles()).toEqual([]);
+  run.seconds(60);
+  expect(run.titles()).toEqual(['ops web: app is critical']);
+});
