@@ -120,3 +120,10 @@ test.each<[string, Reply, string]>([
   expect(result).toMatchObject({ status: 0, stdout: 'done\n', stderr: expect.stringContaining(reason) });
   expect(result.stderr).not.toContain(secret);
 });
+
+test('by default, the report outlasts a slow restart of the agent', async () => {
+  // There are two attempts a second.
+  let refusals = 34;
+  const result = await finished('$run -- true', () => (refusals-- > 0 ? { status: 503 } : { body: 'OK' }));
+  expect(result).toMatchObject({ status: 0, stderr: '' });
+}, 60_000);

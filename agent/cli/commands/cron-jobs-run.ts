@@ -42,7 +42,8 @@ export function runCommand(io: Io): Command {
     .addOption(
       new Option('--report-timeout <time>', 'how long to try to report after the job has ended')
         .argParser(durationMs)
-        .default(15_000, '15s'),
+        // Long enough for a slow restart of the agent. Less than a minute, because the next run of the job may wait for this command.
+        .default(45_000, '45s'),
     )
     .addHelpText('after', help);
   return withConnection(command).action((name: string, argv: string[]) => {
