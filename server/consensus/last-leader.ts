@@ -70,6 +70,8 @@ export class LastLeader {
       ranMs = clock.nowMs();
       const moment = now();
       if (moment === null) return;
+      // Without the offset, the next start would look like a boot, after which absences are logged up to two minutes late.
+      if (moment.bootOffset?.bootId !== this.#moment.bootOffset?.bootId) savedMs = Number.NEGATIVE_INFINITY;
       this.#moment = moment;
       // Start no new write while one is pending, so that writes do not pile up on a hanging disk.
       if (saving !== null || clock.nowMs() - savedMs < saveEveryMs) return;
