@@ -74,7 +74,7 @@ function fits(
   { cutOff }: NodeHistory,
 ): boolean {
   const excessMs = AbsentMs - (last.untilMs - first.fromMs);
-  const earlyMs = first.cause === 'kill' ? saveIntervalMs : 0;
+  const earlyMs = first.cause === 'kill' ? saveIntervalMs + first.saveMs : 0;
   // No single reason is true for several absences with different causes.
   // A host that was already cut off when its agent ended was also gone for two causes.
   const hasSeveralCauses = first !== last || cutOff.covers(first.fromMs, first.fromMs);

@@ -139,3 +139,12 @@ test.each([
     expect(history.compare(events, 40_000)).toBe(expected);
   },
 );
+
+test.each([
+  [31_001.5, true],
+  [31_100, false],
+])('a stop at %d ms matches an event of 31,000 ms: %s', (atMs, isMatch) => {
+  const history = startedHost();
+  history.left('stop', atMs);
+  expect(history.compare([joined, queueAdded, left], 60_000) === '').toBe(isMatch);
+});

@@ -15,6 +15,8 @@ export interface Absence extends Period {
   readonly cause: 'stop' | 'kill' | 'pause' | 'error';
   /** The host booted before the agent ran again. */
   hasBooted: boolean;
+  /** How long a slow disk needed to replace a file at the time of a kill. The kill loses a save that is not complete. */
+  readonly saveMs: number;
 }
 
 /** A failure may be logged this long after its end: the last attempts to reach the host must time out first. */
@@ -26,6 +28,8 @@ const detectedMs = { failed: 20_000, left: 5_000 } as const;
 const killedMs = 8_000;
 /** A crash is dated by the agent's last save, which can be this long before the crash. */
 export const saveIntervalMs = 5_100;
+/** A leader whose host has a wrong clock uses the time that it got over the network, which is not exact to the millisecond. */
+const clockErrorMs = 10;
 
 interface Result {
   readonly status: string;
@@ -62,10 +66,17 @@ export class NodeHistory {
     this.name = name;
   }
 
-  left(cause: Absence['cause'], nowMs: number): void {
+  left(cause: Absence['cause'], nowMs: number, saveMs = 0): void {
     if (this.absences.at(-1)?.untilMs === Number.POSITIVE_INFINITY) return;
     const kind = cause === 'stop' ? 'left' : 'failed';
-    this.absences.push({ kind, cause, hasBooted: false, fromMs: nowMs, untilMs: Number.POSITIVE_INFINITY });
+    this.absences.push({
+      kind,
+      cause,
+      saveMs,
+      hasBooted: false,
+      fromMs: nowMs,
+      untilMs: Number.POSITIVE_INFINITY,
+    });
   }
 
   /** The host has booted while the agent was absent. */
@@ -137,7 +148,7 @@ export class NodeHistory {
       const begun = [...missing].filter(
         ({ kind, fromMs }) =>
           (kind === To || (To === 'failed' && this.unheard.covers(fromMs, fromMs))) &&
-          fromMs <= timeOf(event) + 1,
+          fromMs <= timeOf(event) + clockErrorMs,
       );
       const absence = absenceOf(event, begun, events);
       const isOfCut = To === 'failed' && this.cutOff.list.some((cut) => explains(cut, event));
@@ -252,8 +263,8 @@ function isAbsentDuring(events: readonly HealthEvent[], { fromMs, untilMs }: Per
 export function explains(period: Period | Absence, event: HealthEvent): boolean {
   const { untilMs } = period;
   const isCrash = 'cause' in period && period.cause === 'kill' && event.Cause === 'late';
-  const fromMs = period.fromMs - (isCrash ? saveIntervalMs : 0);
-  return timesOf(event).some((atMs) => fromMs <= atMs + 1 && atMs <= untilMs + verdictMs);
+  const fromMs = period.fromMs - (isCrash ? saveIntervalMs + period.saveMs : 0);
+  return timesOf(event).some((atMs) => fromMs <= atMs + clockErrorMs && atMs <= untilMs + verdictMs);
 }
 
 /** When the event was logged and when it was observed, in virtual milliseconds. */

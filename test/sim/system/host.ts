@@ -161,7 +161,9 @@ export class SystemHost {
     this.history.unsentRecords = this.api?.journalLength() ?? 0;
     if (how === 'kill') this.host.kill();
     else this.host.crash('all');
-    if (!this.#stopping) this.history.left('kill', this.#ports.clock.nowMs());
+    // A save flushes the file and its folder.
+    const saveMs = 2 * this.host.disk.slowFlushMs;
+    if (!this.#stopping) this.history.left('kill', this.#ports.clock.nowMs(), saveMs);
   }
 
   /** Returns a copy of the disk, as a snapshot of the virtual machine makes it. */
