@@ -4,11 +4,12 @@
  * each long gap, because the event log lacks an absence that happened while the servers had no leader.
  */
 import type { Clock } from '../../proto/host.ts';
+import { sleep } from '../../proto/notifier.ts';
 import type { Rpc } from '../../proto/rpc.ts';
 import type { AbsenceReason, ProcessKill } from '../../proto/schema/absence.ts';
 import { clockSetMs } from '../../proto/schema/constants.ts';
 import type { RunGap, RunReport } from '../../proto/schema/rpc/liveness.ts';
-import { every } from '../../proto/tasks.ts';
+import { Backoff, every } from '../../proto/tasks.ts';
 import type { RunFile } from './run-file.ts';
 
 /** How a run ended: the agent left the cluster, stopped in order without leaving, or exited because of an error. */
@@ -22,6 +23,8 @@ export interface SavedRun {
   /** The last moment at which the agent is known to have run, on both clocks. The monotonic clock restarts at a boot. */
   readonly savedMs: number;
   readonly savedWallMs: number;
+  /** The same moment on the clock of the servers. Not set if no leader has told this run the time. */
+  readonly savedServersWallMs?: number;
   /** Null while the agent runs, and therefore also after a crash. */
   readonly end: RunEnd | null;
   readonly recordedForMs: number;
@@ -48,7 +51,7 @@ interface Gap extends Omit<RunGap, 'fromAgoMs' | 'untilAgoMs' | 'ranForMs' | 'is
   isUnsent: boolean;
 }
 
-/** How often the agent saves that it still runs. A crash is dated by the last save, so up to 5 s too early. */
+/** How often the agent saves that it still runs. A crash is dated by the last save, so too early by up to 5 s and the time of one save. */
 const saveIntervalMs = 5_000;
 /**
  * The shortest gaps that are reported if the host has not booted. A killed agent that systemd restarts after 2 s has a gap of up to 7 s,
@@ -67,6 +70,8 @@ const gapsMax = 32;
 const stepMsMin = 1_000;
 /** How often the agent looks whether the wall clock was set. Node.js has no event for that, and each look wakes an idle agent. */
 const stepCheckMs = 1_000;
+/** The longest time between two questions for the time of the servers. A clock without NTP drifts by less than `stepMsMin` in this time. */
+const askTimeMsMax = 3_600_000;
 
 export class RunHistory {
   readonly #options: RunHistoryOptions;
@@ -79,13 +84,18 @@ export class RunHistory {
   #savedOffsetMs = 0;
   /** The same difference at the start of this run. */
   readonly #startOffsetMs: number;
+  /** The clock of the servers minus the monotonic clock; null until a leader has told the time. */
+  #serversOffsetMs: number | null = null;
+  /** When to ask the leader for the time again. */
+  #askTimeMs = Number.NEGATIVE_INFINITY;
+  readonly #askTimeBackoff = new Backoff({ firstMs: saveIntervalMs, maxMs: askTimeMsMax });
   #ending: Promise<void> | null = null;
   /**
    * The time between the previous run of the agent and this run, if it had to be measured with the wall
-   * clock; otherwise null. `fromWallMs` is the last save of the previous run. Kept so that the gap can be
-   * corrected if NTP sets the clock soon after the boot.
+   * clock; otherwise null. `run` is the last save of the previous run. Kept until the gap has been
+   * measured on the clock of the servers.
    */
-  #bootGap: { readonly gap: Gap; readonly fromWallMs: number; readonly isOutdated: boolean } | null = null;
+  #bootGap: { readonly gap: Gap; readonly run: SavedRun; readonly isOutdated: boolean } | null = null;
 
   /** Begins a run. Create the history when gossip has started, because other members can reach the agent from then on. */
   constructor(options: RunHistoryOptions) {
@@ -96,7 +106,7 @@ export class RunHistory {
     // With another name or id, the host was renamed or the data directory is a copy, so the saved runs are those of another node.
     if (file.found?.run.node === node && file.found.run.nodeId === nodeId) this.#continue(file.found);
     const { signal } = this.#stopping;
-    void every({ clock, signal, intervalMs: saveIntervalMs, firstMs: 0 }, () => this.#save(null));
+    void this.#keepSaving();
     void every({ clock, signal, intervalMs: stepCheckMs }, () => this.#saveAfterClockStep());
   }
 
@@ -165,20 +175,41 @@ export class RunHistory {
       isUnsent: hasBooted === true || elapsedMs >= reportedMsMin[state],
     };
     this.#add(gap);
-    if (hasBooted === true) this.#bootGap = { gap, fromWallMs: run.savedWallMs, isOutdated };
+    if (hasBooted === true) this.#bootGap = { gap, run, isOutdated };
   }
 
   /**
    * Corrects how long the host was off when NTP sets the wall clock soon after the boot. For example, a host without
    * a battery for its clock boots with the time at which it went off, and a hardware clock in local time can be hours ahead.
-   * The start of the gap before this run, and all earlier gaps, move by the size of the step.
    */
-  #followClockStep(wallMs = this.#options.clock.wallMs()): void {
-    if (this.#bootGap === null) return;
+  #followClockStep(): void {
     const { clock } = this.#options;
-    const { gap, fromWallMs, isOutdated } = this.#bootGap;
-    const stepMs = wallMs - fromWallMs - (clock.nowMs() - gap.fromMs);
-    if (clock.nowMs() - gap.untilMs > clockSetMs || Math.abs(stepMs) < stepMsMin) return;
+    if (this.#bootGap !== null && clock.nowMs() - this.#bootGap.gap.untilMs <= clockSetMs)
+      this.#dateBootGap(clock.wallMs() - this.#bootGap.run.savedWallMs);
+  }
+
+  /**
+   * Takes the time of the servers, and measures the gap before this run on their clock, because the clock of the host may have been
+   * wrong at either end of the gap. If the host has never agreed with the servers since its boot, their clock may be the wrong one.
+   */
+  #takeServersTime(wallMs: number): void {
+    const { clock } = this.#options;
+    const nowMs = clock.nowMs();
+    const agrees = (ownWallMs: number) => Math.abs(wallMs - ownWallMs) < stepMsMin;
+    this.#serversOffsetMs = wallMs - nowMs;
+    // While the clocks differ, that of the servers may be about to be corrected.
+    this.#askTimeMs = nowMs + (agrees(clock.wallMs()) ? askTimeMsMax : this.#askTimeBackoff.nextMs());
+    if (this.#bootGap === null || ![clock.wallMs(), nowMs + this.#startOffsetMs].some(agrees)) return;
+    const { savedWallMs, savedServersWallMs = savedWallMs } = this.#bootGap.run;
+    this.#dateBootGap(wallMs - savedServersWallMs);
+    this.#bootGap = null;
+  }
+
+  /** Moves the start of the gap before this run to `fromAgoMs` before now, and all earlier gaps by as much. */
+  #dateBootGap(fromAgoMs: number): void {
+    const { gap, isOutdated } = this.#bootGap!;
+    const stepMs = fromAgoMs - (this.#options.clock.nowMs() - gap.fromMs);
+    if (Math.abs(stepMs) < stepMsMin) return;
     // A clock by which the host booted before it went off says nothing about the gap.
     if (gap.fromMs - stepMs > gap.untilMs) return;
     for (const earlier of this.#gaps.slice(0, Math.max(0, this.#gaps.indexOf(gap)))) {
@@ -216,13 +247,29 @@ export class RunHistory {
    * of 2 s just after the clock was set forward by 60 s would be reported as 62 s.
    */
   #saveAfterClockStep(): void {
+    if (this.#wasClockSet()) void this.#save(null);
+  }
+
+  #wasClockSet(): boolean {
     const { clock } = this.#options;
-    if (Math.abs(clock.wallMs() - clock.nowMs() - this.#savedOffsetMs) >= stepMsMin) void this.#save(null);
+    return Math.abs(clock.wallMs() - clock.nowMs() - this.#savedOffsetMs) >= stepMsMin;
+  }
+
+  /** The interval counts from the start of a save, because that is the time in the file. */
+  async #keepSaving(): Promise<void> {
+    const { signal } = this.#stopping;
+    while (!signal.aborted)
+      await Promise.all([this.#save(null), sleep(this.#options.clock, saveIntervalMs, signal)]);
   }
 
   #save(end: RunEnd | null): Promise<void> {
     const { clock, file, node, nodeId, bootId } = this.#options;
     this.#followClockStep();
+    if (this.#wasClockSet()) {
+      // The clock of the servers may have been set too.
+      this.#askTimeMs = clock.nowMs();
+      this.#askTimeBackoff.reset();
+    }
     this.#savedOffsetMs = clock.wallMs() - clock.nowMs();
     return file.save({
       node,
@@ -230,6 +277,9 @@ export class RunHistory {
       bootId,
       savedMs: clock.nowMs(),
       savedWallMs: clock.wallMs(),
+      ...(this.#serversOffsetMs !== null && {
+        savedServersWallMs: Math.round(clock.nowMs() + this.#serversOffsetMs),
+      }),
       end,
       recordedForMs: clock.nowMs() - this.#recordedSinceMs,
       gaps: this.#gaps.map((gap) => ({ ...this.#withAges(gap), isUnsent: gap.isUnsent })),
@@ -241,13 +291,15 @@ export class RunHistory {
     const due = this.#gaps.filter(
       ({ isUnsent, untilMs }) => isUnsent && clock.nowMs() - untilMs >= reportDelayMs,
     );
-    if (due.length === 0) return;
+    if (due.length === 0 && clock.nowMs() < this.#askTimeMs) return;
     // A call may wait for a leader for seconds, and the ages in the call would then be too small. So another call waits first.
     const { wallMs, isUnconfirmed } = await rpc.call('leader.time', {});
-    // If the servers agree with the clock that the host had at its boot, a later step of that clock is an error and not a correction.
-    const bootClockWallMs = clock.nowMs() + this.#startOffsetMs;
-    const wasClockRight = !isUnconfirmed && Math.abs(wallMs - bootClockWallMs) < stepMsMin;
-    this.#followClockStep(wasClockRight ? bootClockWallMs : clock.wallMs());
+    if (isUnconfirmed) {
+      this.#serversOffsetMs = null;
+      this.#askTimeMs = clock.nowMs() + clockSetMs;
+    } else this.#takeServersTime(wallMs);
+    if (due.length === 0) return;
+    this.#followClockStep();
     await rpc.call('liveness.reportGaps', { node, nodeId, gaps: due.map((gap) => this.#withAges(gap)) });
     for (const gap of due) gap.isUnsent = false;
   }

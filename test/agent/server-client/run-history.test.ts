@@ -17,12 +17,14 @@ let clock: VirtualClock;
 let disk: SimDisk;
 let process: VirtualProcess;
 let hasLeader: boolean;
+let leaderAheadMs: number;
 let sent: RunGap[];
 
 beforeEach(() => {
   clock = new VirtualClock();
   disk = new SimDisk({ random: new SeededRandom(1) });
   hasLeader = true;
+  leaderAheadMs = 0;
   sent = [];
 });
 
@@ -40,7 +42,7 @@ async function start(options: Partial<RunHistoryOptions> = {}, wallAheadMs = 0):
   const call = async (_method: string, { gaps = [] }: { gaps?: RunGap[] }) => {
     if (!hasLeader) throw new ExpectedError('NO_LEADER');
     sent.push(...gaps);
-    return { wallMs: clock.wallMs() };
+    return { wallMs: clock.wallMs() + leaderAheadMs };
   };
   history.startReports({ call } as unknown as Rpc);
   await clock.settleFor(22_000);
@@ -134,4 +136,49 @@ test('a host that boots with an old time reports its whole absence once NTP has 
   hasLeader = true;
   await clock.settleFor(10_000);
   expect(sent.map(summaryOf)).toEqual([`failed host_crashed ${offMs + 2_000}`]);
+});
+
+test('a slow save does not delay the next save', async () => {
+  const savedMs: number[] = [];
+  const save = (run: SavedRun) => {
+    savedMs.push(run.savedMs);
+    return new Promise<void>((resolve) => clock.after(1_400, resolve));
+  };
+  await start({ file: { found: null, save } });
+  expect(savedMs).toEqual([0, 5_000, 10_000, 15_000, 20_000]);
+});
+
+test.each([
+  ['is set back, and is right after the boot', [0, -60_000, 0, 0]],
+  ['is set forward, and is right after the boot', [0, 60_000, 0, 0]],
+  ['is wrong until the boot', [-60_000, -60_000, 0, 0]],
+  ['is wrong until NTP sets it after the boot', [-60_000, -60_000, -60_000, 0]],
+  ['is set back, and stays wrong', [0, -60_000, -60_000, -60_000]],
+  ['is corrected before the power cut', [-60_000, 0, 0, 0]],
+  ['is set forward after the boot', [0, 0, 0, 60_000]],
+] as const)(
+  'a power cut has its real length if the clock %s',
+  async (_, [atStart, atCut, atBoot, atReport]) => {
+    await start({}, atStart);
+    hasLeader = false;
+    process.wallAheadMs = atCut;
+    await clock.settleFor(4_000);
+    await stayDown(30_000);
+    await start({ bootId: 'second' }, atBoot);
+    process.wallAheadMs = atReport;
+    hasLeader = true;
+    await clock.settleFor(10_000);
+    expect(sent).toMatchObject([{ isStartKnown: true }]);
+    expect(sent.map(summaryOf)).toEqual(['failed host_crashed 31000']);
+  },
+);
+
+test('a power cut has its real length if the clock of the servers was corrected before', async () => {
+  leaderAheadMs = -60_000;
+  await start();
+  leaderAheadMs = 0;
+  await clock.settleFor(30_000);
+  await stayDown(30_000);
+  await start({ bootId: 'second' });
+  expect(sent.map(summaryOf)).toEqual(['failed host_crashed 32000']);
 });

@@ -385,3 +385,18 @@ test('a failure soon after a recovery has its own length for subscribers and rec
   await run(true, 15_000);
   expect(lengthsOfWeb(system)).toEqual([20, 30]);
 });
+
+test('a power cut without a quorum has its real length if the clock of the host was wrong until the boot', async () => {
+  const { system, clock } = await started('wrong until the boot', 3);
+  const leader = system.leader!;
+  const follower = system.servers.find((each) => each !== leader)!;
+  follower.host.shiftWallClock(-minuteMs);
+  await clock.settleFor(3_000);
+  follower.end('power');
+  leader.end('kill');
+  await clock.settleFor(3_000);
+  follower.host.shiftWallClock(minuteMs);
+  for (const server of [follower, leader]) server.start();
+  await clock.settleFor(30_000);
+  expect(statements(system)).toMatch(/Gone for [3-8](\.\d)? s: the host lost power/);
+});
