@@ -78,8 +78,13 @@ export function needsOwnAgent({
   row,
   hasAccessControl,
 }: Pick<RowFacts, 'row' | 'hasAccessControl'>): boolean {
+  return hasAccessControl && hasRollcallAgent(row);
+}
+
+/** Whether the node's agent has called the servers, which agents of Consul and Serf never do. */
+export function hasRollcallAgent(row: NodeRow): boolean {
   // A row from a restored snapshot has no journal id.
-  return hasAccessControl && (row.journalId !== '' || isEnrolledAgent(row));
+  return row.journalId !== '' || isEnrolledAgent(row);
 }
 
 /** How long an agent may still answer pings after it has announced its exit. */

@@ -20,7 +20,14 @@ import {
   leaveCommand,
   returnCommand,
 } from './commands.ts';
-import { bestEvidence, currentExits, type Facts, needsOwnAgent, type RowFacts } from './facts.ts';
+import {
+  bestEvidence,
+  currentExits,
+  type Facts,
+  hasRollcallAgent,
+  needsOwnAgent,
+  type RowFacts,
+} from './facts.ts';
 import { saysGone, saysUp } from './observation.ts';
 
 export type Decision =
@@ -50,7 +57,7 @@ const evidenceWaitMs = 300;
  */
 const suspicionMs = 4_000;
 /**
- * How long a node must answer no server to be logged as failed if no member of gossip knows the node. After a power cut of the whole
+ * How long a node must answer no server to be logged as failed if gossip does not report a failure. After a power cut of the whole
  * cluster, the hosts therefore have a minute to boot.
  */
 const unknownMs = 60_000;
@@ -118,7 +125,7 @@ const aliveRules: ReadonlyArray<Rule<RowFacts>> = [
   ],
   [
     'gossip does not know it, or keeps calling it alive although no server reaches it',
-    (facts) => (facts.member?.id !== facts.row.id || needsOwnAgent(facts)) && facts.silentMs >= unknownMs,
+    ({ row, member, silentMs }) => (member?.id !== row.id || hasRollcallAgent(row)) && silentMs >= unknownMs,
     writeExit,
   ],
   [
@@ -198,11 +205,7 @@ function mayJoin(facts: Facts, member: GossipMember): boolean {
   if (facts.needsCallToJoin) return callerId === member.id;
   // After a rename, gossip can still list the old name as alive for some seconds. If the host stops or fails in that time, the old name
   // must not take the node id back. So an absent node gets another name only when its agent calls the leader under that name.
-  if (
-    idOwner !== undefined &&
-    idOwner.state !== 'alive' &&
-    (idOwner.journalId !== '' || isEnrolledAgent(idOwner))
-  )
+  if (idOwner !== undefined && idOwner.state !== 'alive' && hasRollcallAgent(idOwner))
     return callerId === member.id;
   const takesOver = row !== undefined || idOwner !== undefined || isExpectedBack;
   return !takesOver || !hasAccessControl || callerId === member.id;
@@ -226,15 +229,15 @@ function isAliveAgent(row: Facts['row']): boolean {
 function isInDoubt(facts: RowFacts): boolean {
   const { row, member, observations, verification } = facts;
   if (member?.id !== row.id || member.state === 'suspect' || !isUp(member)) return true;
-  if (needsOwnAgent(facts) && awaitsOwnAnswer(facts, member)) return true;
+  if (hasRollcallAgent(row) && awaitsOwnAnswer(facts, member)) return true;
   return (
     currentExits(facts).length > 0 || (observations.some(saysGone) && verification?.outcome !== 'reached')
   );
 }
 
 /**
- * Whether the leader still waits for the node to answer a server. Any member can refute a suspicion or announce another address in the
- * name of a node, so only the node's own answer ends a doubt.
+ * Whether the leader still waits for the node to answer a server. Only that answer ends a doubt: a node that is cut off from all servers
+ * can refute a suspicion through other members, and any member can refute one or announce another address in the name of a node.
  */
 function awaitsOwnAnswer({ row, verification, isVerifying }: RowFacts, member: GossipMember): boolean {
   if (verification === null) return isVerifying || member.host !== row.address;

@@ -93,3 +93,19 @@ test('each killed server is found by its closed connections, whichever side has 
     await eventsAfter(15_000);
   }
 });
+
+test('a host that no server reaches fails once, although it refutes each suspicion through other members', async () => {
+  const { system, eventsAfter, a1 } = await start();
+  const repair = system.cut([a1], system.servers);
+  const repairClients = system.cut([a1], system.clients.slice(1));
+  const gossipState = () => system.leader!.api!.membership.members().find(({ name }) => name === 'a1')!.state;
+  while (gossipState() === 'alive') await system.clock.settleFor(100);
+  repairClients();
+  expect(await eventsAfter(50_000)).not.toContain('node.failed a1');
+  expect(gossipState()).toBe('alive');
+  const states = async (ms: number) => (await eventsAfter(ms)).filter((event) => event.startsWith('node.'));
+  expect(await states(20_000)).toEqual(['node.failed a1']);
+  expect(await states(70_000)).toEqual(['node.failed a1']);
+  repair();
+  expect(await states(20_000)).toEqual(['node.failed a1', 'node.recovered a1']);
+});
