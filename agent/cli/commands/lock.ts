@@ -10,8 +10,9 @@ import { formatDuration } from '../../../proto/text/duration.ts';
 import { joinNames } from '../../../proto/text/join-names.ts';
 import { type AgentOptions, apiOf, durationMs, withConnection } from '../common-options.ts';
 import type { Api } from '../http-api.ts';
-import { CommandProcesses, statusOfSignal } from '../lock/command-processes.ts';
+import { CommandProcesses } from '../lock/command-processes.ts';
 import { invocationOf, readInheritance } from '../lock/inheritance.ts';
+import { statusOfSignal } from '../lock/job-starter.ts';
 import { Lock } from '../lock/lock.ts';
 import { terminalState } from '../lock/process-table.ts';
 import { lockDelayExtraMsMin, supervise } from '../lock/supervise.ts';
@@ -143,9 +144,11 @@ async function runWithLock(key: string, argv: string[], options: LockOptions, io
     if (token === null)
       throw new Exit(exitTimeout, `${key} was not acquired within ${formatDuration(timeout)}`);
     const env = { ...inheritance.env, ROLLCALL_LOCK_TOKEN: `${token}`, CONSUL_LOCK_HELD: 'true' };
+    const invocation = invocationOf(argv, { ...inheritance, env });
+    const startCommand = await CommandProcesses.prepare(invocation, stopTimeoutMs);
     const start = () => {
       interrupted.signal.throwIfAborted();
-      running = new CommandProcesses(invocationOf(argv, { ...inheritance, env }), stopTimeoutMs);
+      running = startCommand();
       return running;
     };
     const onLost = (reason: string) =>

@@ -8,8 +8,8 @@
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { startFailure } from '../lock/command-processes.ts';
 import type { Invocation } from '../lock/inheritance.ts';
+import { type JobEnd, prepareJob } from '../lock/job-starter.ts';
 import { hasOtherGroup } from '../lock/process-table.ts';
-import { type JobEnd, prepareJob } from './job-starter.ts';
 
 /** The environment for small programs of the system. The PATH of a crontab may lack their folders. */
 export const helperEnv = { PATH: `/usr/bin:/bin:${process.env.PATH ?? '/usr/local/bin'}` };

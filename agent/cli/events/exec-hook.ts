@@ -12,6 +12,12 @@ import { escapeControlChars } from '../../../proto/text/control-chars.ts';
  */
 const loadExeca = lazyImport(() => import('execa'));
 
+/**
+ * Node.js reports death by a real-time signal as exit code 0. So the command is the child of another shell, which exits
+ * with 128 plus the signal's number. Without `exit`, that shell could replace itself with the command.
+ */
+const parentScript = '/bin/sh -c "$1"; exit $?';
+
 export type ExecResult =
   | { readonly kind: 'ok' }
   /** The command failed. `message` completes the sentence "the command …". */
@@ -33,7 +39,7 @@ export async function runEventCommand(
   const loaded = await Promise.resolve(loadExeca()).catch((error: Error) => error);
   if (loaded instanceof Error) return notStarted(loaded);
   const { child, error } = await startProcess(() =>
-    loaded.execa('/bin/sh', ['-c', command], {
+    loaded.execa('/bin/sh', ['-c', parentScript, 'sh', command], {
       // Escape control characters, because the command may print its input to a terminal.
       input: `${escapeControlChars(JSON.stringify(event))}\n`,
       stdout: 'inherit',

@@ -8,9 +8,9 @@
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { constants } from 'node:os';
 import { Exit, exitFailed } from '../terminal.ts';
 import type { Invocation } from './inheritance.ts';
+import { prepareJob, type StartJob } from './job-starter.ts';
 import { type FoundProcess, findProcesses, terminalState } from './process-table.ts';
 import type { RunningCommand } from './supervise.ts';
 
@@ -62,11 +62,6 @@ kill -KILL 0
 /** Signals that a terminal sends to all processes of its foreground group: Ctrl-C, Ctrl-\ and a change of its size. */
 const terminalSignals: readonly NodeJS.Signals[] = ['SIGINT', 'SIGQUIT', 'SIGWINCH'];
 
-/** Returns the exit status for a process ended by a signal: 128 plus the signal's number, as in shells. */
-export function statusOfSignal(name: NodeJS.Signals): number {
-  return 128 + constants.signals[name];
-}
-
 /** Returns the message for a program that cannot be started, with the exit status 127 or 126, as in shells. */
 export function startFailure(program: string, { code }: NodeJS.ErrnoException): Exit {
   const [status, reason] = code === 'ENOENT' ? [127, 'not found'] : [126, `cannot be started (${code})`];
@@ -76,10 +71,11 @@ export function startFailure(program: string, { code }: NodeJS.ErrnoException): 
 export class CommandProcesses implements RunningCommand {
   /** Resolves with the command's exit status. Rejects with `Exit` if the program cannot be started. */
   readonly exited: Promise<number>;
-  readonly #marker = `ROLLCALL_LOCK_RUN_${randomBytes(8).toString('hex')}`;
-  readonly #hasOwnGroup = terminalState() === 'none';
+  readonly #marker: string;
   readonly #watchdog: ChildProcess;
-  readonly #child: ChildProcess;
+  readonly #pid: number | undefined;
+  /** Whether the command's main process is still running. After its end, its pid may belong to another process. */
+  #isRunning = true;
   /**
    * The processes of the command that the last search in /proc has found. They are remembered so that they
    * are still recognized after their parent has ended.
@@ -93,8 +89,19 @@ export class CommandProcesses implements RunningCommand {
   #groupId: number | undefined;
   #isKilled = false;
 
-  /** Starts the watchdog and then the command. Throws `Exit` if the watchdog cannot be started. */
-  constructor({ argv: [program = '', ...args], env, stdio }: Invocation, stopTimeoutMs: number) {
+  /**
+   * Resolves with a function that starts the watchdog and then the command. That function throws `Exit` if the watchdog
+   * cannot be started.
+   */
+  static async prepare(invocation: Invocation, stopTimeoutMs: number): Promise<() => CommandProcesses> {
+    const marker = `ROLLCALL_LOCK_RUN_${randomBytes(8).toString('hex')}`;
+    const env = { ...invocation.env, [marker]: '1' };
+    const start = await prepareJob({ ...invocation, env, detached: terminalState() === 'none' });
+    return () => new CommandProcesses(invocation.argv[0]!, marker, start, stopTimeoutMs);
+  }
+
+  private constructor(program: string, marker: string, start: StartJob, stopTimeoutMs: number) {
+    this.#marker = marker;
     const words = ['-c', watchdogScript, 'lock-watchdog', this.#marker, seconds(stopTimeoutMs)];
     this.#watchdog = spawn('/bin/sh', words, {
       detached: true,
@@ -103,17 +110,18 @@ export class CommandProcesses implements RunningCommand {
     }).on('error', () => {});
     if (this.#watchdog.pid === undefined) throw new Exit(exitFailed, 'cannot start /bin/sh as a watchdog');
     this.#watchdog.stdin!.on('error', () => {});
-    this.#child = spawn(program, args, {
-      detached: this.#hasOwnGroup,
-      stdio,
-      env: { ...env, [this.#marker]: '1' },
-    });
-    this.#groupId = this.#child.pid;
-    if (this.#child.pid !== undefined) this.#watchdog.stdin!.write(`${this.#child.pid}\n`);
-    this.exited = new Promise((resolve, reject) => {
-      this.#child.on('exit', (code, signal) => resolve(code ?? statusOfSignal(signal!)));
-      this.#child.on('error', (error) => reject(startFailure(program, error)));
-    });
+    const { pid, ended } = start();
+    this.#pid = pid;
+    this.#groupId = pid;
+    if (pid !== undefined) this.#watchdog.stdin!.write(`${pid}\n`);
+    this.exited = ended
+      .finally(() => {
+        this.#isRunning = false;
+      })
+      .then(
+        ({ status }) => status,
+        (error) => Promise.reject(startFailure(program, error)),
+      );
   }
 
   async processes(): Promise<string[]> {
@@ -124,7 +132,7 @@ export class CommandProcesses implements RunningCommand {
     if (this.#isKilled) for (const { pid } of found) send(pid, 'SIGKILL');
     // Systems other than Linux have no /proc, so there we can only test whether the process group still
     // exists.
-    if (process.platform !== 'linux' && this.#signalGroup(0)) return [`process group ${this.#child.pid}`];
+    if (process.platform !== 'linux' && this.#signalGroup(0)) return [`process group ${this.#pid}`];
     return found.map(({ pid, name }) => `${name} (pid ${pid})`);
   }
 
@@ -135,7 +143,7 @@ export class CommandProcesses implements RunningCommand {
     // traced.
     const hasGroup = this.#signalGroup(name);
     void this.#search().then((found) => {
-      for (const { pid, groupId } of found) if (!hasGroup || groupId !== this.#child.pid) send(pid, name);
+      for (const { pid, groupId } of found) if (!hasGroup || groupId !== this.#pid) send(pid, name);
     });
   }
 
@@ -145,19 +153,14 @@ export class CommandProcesses implements RunningCommand {
   }
 
   killAfter(delayMs: number): void {
-    if (this.#child.pid === undefined) return;
-    const pids = this.#isRunning ? [this.#child.pid] : this.#found.map(({ pid }) => pid);
+    if (this.#pid === undefined) return;
+    const pids = this.#isRunning ? [this.#pid] : this.#found.map(({ pid }) => pid);
     this.#watchdog.stdin!.write(`${seconds(delayMs)} ${this.#groupId ?? 'none'} ${pids.join(' ')}\n`);
   }
 
   /** Ends the watchdog. */
   close(): void {
     send(-this.#watchdog.pid!, 'SIGKILL');
-  }
-
-  /** Whether the command's main process is still running. After its end, its pid may belong to another process. */
-  get #isRunning(): boolean {
-    return this.#child.exitCode === null && this.#child.signalCode === null;
   }
 
   #signalGroup(name: NodeJS.Signals | 0): boolean {
@@ -168,7 +171,7 @@ export class CommandProcesses implements RunningCommand {
   #search(): Promise<readonly FoundProcess[]> {
     const isKnown = ({ pid, groupId, startTicks }: FoundProcess) =>
       groupId === this.#groupId ||
-      (pid === this.#child.pid && this.#isRunning) ||
+      (pid === this.#pid && this.#isRunning) ||
       this.#found.some((before) => before.pid === pid && before.startTicks === startTicks);
     const search = this.#lastSearch.then(async () => {
       this.#found = await findProcesses(this.#marker, isKnown);

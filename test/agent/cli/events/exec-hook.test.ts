@@ -37,11 +37,18 @@ test('a non-zero exit code or a signal is a failure; not reading the input is no
     kind: 'failed',
     message: 'exited with code 3',
   });
-  expect(await runEventCommand('kill -TERM $$', event, 10_000)).toEqual({
+  expect(await runEventCommand('kill -TERM 0', event, 10_000)).toEqual({
     kind: 'failed',
     message: 'was killed by SIGTERM',
   });
   expect(await runEventCommand('exec true', event, 10_000)).toEqual({ kind: 'ok' });
+});
+
+test('a real-time signal is a failure', async () => {
+  expect(await runEventCommand('kill -34 $$', event, 10_000)).toEqual({
+    kind: 'failed',
+    message: 'exited with code 162',
+  });
 });
 
 /** True for a zombie too. */
