@@ -82,23 +82,25 @@ export function apiOf(options: AgentOptions, io: Io, localToken: LocalToken = 'a
   const address = options.httpAddr ?? (variable(io, 'HTTP_ADDR') || defaultHttpAddress);
   const usesTls = !['', ...falseWords].includes(variable(io, 'HTTP_SSL').toLowerCase());
   const url = usesTls ? address.replace(/^(http:\/\/)?(?!https:)/i, 'https://') : address;
-  const tlsOption = options.caFile || options.clientCert || options.clientKey || options.tlsServerName;
-  if (tlsOption && !baseUrl(url).startsWith('https:')) {
-    const text =
-      '--ca-file, --client-cert, --client-key and --tls-server-name need an --http-addr with https://';
-    throw new Exit(exitUsage, text);
-  }
   const token = tokenOf(options, io);
   return new Api(url, {
-    tls: tlsOf(options, io),
+    tls: tlsOf(options, io, url, 'an --http-addr'),
     signal: io.signal,
     progress: io.progress,
     ...(token === '' ? findLocalToken(localToken, baseUrl(url), io) : { token }),
   });
 }
 
-/** Returns the settings for HTTPS from the options or the environment. */
-export function tlsOf(options: AgentOptions, io: Io) {
+/**
+ * Returns the settings for HTTPS from the options or the environment. Throws `Exit` if such an option is given although
+ * `url` has no TLS. The message calls the URL `urlName`.
+ */
+export function tlsOf(options: AgentOptions, io: Io, url: string, urlName: string) {
+  const tlsOption = options.caFile || options.clientCert || options.clientKey || options.tlsServerName;
+  if (tlsOption && !baseUrl(url).startsWith('https:')) {
+    const text = `--ca-file, --client-cert, --client-key and --tls-server-name need ${urlName} with https://`;
+    throw new Exit(exitUsage, text);
+  }
   return {
     caFile: options.caFile ?? variable(io, 'CACERT'),
     certFile: options.clientCert ?? variable(io, 'CLIENT_CERT'),

@@ -35,7 +35,9 @@ export function listChecks(hosts: Iterable<Host>, query: ListQuery): Work<ListPa
     (service === '' || check.serviceName === service) &&
     (id === '' || check.id === id) &&
     (types.length === 0 || types.includes(check.type)) &&
-    (named === '' || [check.id, check.serviceId, check.serviceName].includes(named));
+    (named === '' ||
+      [check.id, check.serviceId, check.serviceName].includes(named) ||
+      check.id.startsWith(`${named}:`));
   function* items() {
     for (const host of hosts) for (const check of host.checks) if (isListed(check)) yield { host, check };
   }

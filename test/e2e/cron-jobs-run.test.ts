@@ -114,6 +114,7 @@ test('the report of the end is repeated after a temporary error', async () => {
 test.each<[string, Reply, string]>([
   ['--report-timeout 100ms', { stream: () => {} }, 'no agent has answered'],
   ['', { body: '<h1>Log in</h1>' }, 'does not confirm the report'],
+  ['--ca-file ca.pem', { body: 'OK' }, 'need a job URL with https://'],
   ['--url-file $ROLLCALL_JOB_URL', {}, '--url-file: ENOENT'],
 ])('a report that fails is a warning without the secret: %s', async (options, reply, reason) => {
   const result = await finished(`$run ${options} -- echo done`, () => reply);

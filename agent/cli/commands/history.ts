@@ -121,7 +121,8 @@ function readHistory(api: Api, { node, check }: Subject, { since }: Options): Pr
 
 /**
  * Resolves `name` to the nodes and checks whose history is shown. `name` may be a node (shown with its checks), a
- * service (all its checks), a check id, or NODE/CHECK. `count` is the number of matches in the catalog. If there are
+ * service (all its checks), a check id (with its items, such as `disks:/var`), or NODE/CHECK.
+ * `count` is the number of matches in the catalog. If there are
  * too many, `subjects` contains only those with the worst status. A name that is not in the catalog is still returned,
  * because a removed node or check may be in the event log.
  */
@@ -142,7 +143,9 @@ async function find(
   if (named.count > 0) return named;
   const [node, check] = splitPath(name);
   if (storedCheckId(check) === serfHealth) return { subjects: [{ node, check: '' }], count: 0 };
-  const onNode = check === '' ? [] : checksNamed(await checksWithEvents(api, node), check);
+  const checks = check === '' ? [] : await checksWithEvents(api, node);
+  const items = checks.filter(({ CheckID }) => CheckID.startsWith(`${check}:`));
+  const onNode = [...new Set([...checksNamed(checks, check), ...items])];
   const subjects = onNode.map(({ CheckID }) => ({ node, check: CheckID }));
   return { subjects: subjects.length > 0 ? subjects : [{ node, check }], count: subjects.length };
 }

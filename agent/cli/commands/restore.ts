@@ -59,7 +59,9 @@ export function command(io: Io): Command {
       const saved = await loadArchive(file, snapshot);
       const namesConfig = restore.getOptionValueSource('config') === 'cli';
       if (await isForRunningCluster(options, namesConfig, io)) {
-        const [unused] = Object.keys(hostFlagsOf(options));
+        const [unused] = options.allowOutsideWrites
+          ? ['allowOutsideWrites']
+          : Object.keys(hostFlagsOf(options));
         if (unused !== undefined) {
           const { long } = restore.options.find((option) => option.attributeName() === unused)!;
           throw new Exit(

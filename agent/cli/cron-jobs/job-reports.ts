@@ -124,7 +124,7 @@ async function destinationOf(name: string, options: ReportOptions, io: Io): Prom
   const address = `${protocol}//${hostname}:${port || (protocol === 'https:' ? 443 : 80)}`;
   const login = Buffer.from(decodeURIComponent(`${username}:${password}`)).toString('base64');
   return {
-    api: new Api(address, { tls: tlsOf(options, io) }),
+    api: new Api(address, { tls: tlsOf(options, io, address, 'a job URL') }),
     url: origin + pathname.replace(/\/+$/, ''),
     headers: username === '' ? {} : { Authorization: `Basic ${login}` },
     isJobUrl: true,

@@ -65,7 +65,7 @@ const listQuery = {
   withChoices: flagParameter('choices', 'Also return all tags and labels by which the list can be filtered.'),
   named: textParameter(
     'named',
-    'Only the checks that this text names. The text may be the id of a check, or the id or name of a service, which selects all checks of that service.',
+    'Only the checks that this text names. The text may be the id of a check, which also selects its items, or the id or name of a service, which selects all checks of that service.',
   ),
   types: validated(z.array(queryText).max(16))(
     'type',

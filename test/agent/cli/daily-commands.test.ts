@@ -120,6 +120,8 @@ notify:
 test('the name of a check does not hide the failures of its items', async () => {
   await harness.request('PUT', '/v1/agent/check/register', { ID: 'disk:/var', Name: 'var', TTL: '10m' });
   await expect.poll(async () => (await run('checks disk')).out).toContain('disk:/var');
+  for (const name of ['disk', 'web-1/disk'])
+    expect((await run(`history ${name}`)).out).toContain('disk:/var');
   const filter = /--filter '(.*)'/.exec((await run('events disk --since 1h')).error)![1]!;
   expect((await rollcall(['events', '--http-addr', harness.url, '--filter', filter])).out).toContain(
     'disk:/var',

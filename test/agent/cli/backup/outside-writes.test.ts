@@ -169,3 +169,12 @@ test.each([
   const tar = await packTar([...entries, { header: { ...header, size: 0 } }]);
   await expect(unpackBackup(gzipSync(tar))).rejects.toThrow(/unexpected file|neither a regular file/);
 });
+
+test('--allow-outside-writes is refused for a running cluster', async () => {
+  writeFileSync(`${home}/backup`, fixture);
+  const flags = ['--http-addr', '127.0.0.1:1', '--allow-outside-writes'];
+  expect(await rollcall(['restore', `${home}/backup`, ...flags])).toMatchObject({
+    code: 2,
+    error: expect.stringContaining('--allow-outside-writes is for a restore on a new server'),
+  });
+});
