@@ -25,6 +25,8 @@ class Block {
   /** Distance in offsets to the previous event of the same node; 0 if there is none. */
   readonly previous = new Uint32Array(blockEvents);
   readonly timesWallMs = new Float64Array(blockEvents);
+  /** The latest `Time` of the events, in Unix milliseconds. */
+  writtenWallMsMax = -Infinity;
 }
 
 /** Assigns a numeric id, starting at 1, to each value that many events share. */
@@ -106,6 +108,13 @@ export class IndexColumns {
     block.subjects[at] = this.#subjects.use(subjectKey, { Service, ServiceName, Check }, Offset);
     block.changes[at] = this.#changes.use(JSON.stringify([Kind, From, To]), { Kind, From, To }, Offset);
     block.timesWallMs[at] = Date.parse(ObservedAt || Time);
+    block.writtenWallMsMax = Math.max(block.writtenWallMsMax, Date.parse(Time));
+  }
+
+  /** Returns false if the event at `offset` was certainly written before `wallMs`, in Unix milliseconds, or is trimmed. */
+  mayBeWrittenSince(offset: number, wallMs: number): boolean {
+    const block = this.#blocks.get(Math.floor(offset / blockEvents));
+    return block !== undefined && block.writtenWallMsMax >= wallMs;
   }
 
   /** Frees the blocks that end before `first`, and further old blocks until at most `eventsMax` events are left. */

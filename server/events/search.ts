@@ -48,12 +48,12 @@ export async function searchEvents(
   access: Access,
   owner = '',
 ): Promise<Omit<FoundEvents, 'logId' | 'gaps'>> {
-  const { filter, text, limit } = search;
+  const { filter, text, limit, sinceWallMs } = search;
   const hasExpression = compileEventFilter({ ...everyEvent, expression: filter.expression }, () => undefined);
   const hasWords = compileSearch(text);
   await index.catchUp();
   const { columns, last: offset } = index;
-  const countMax = filter.expression === '' && text === '' ? limit : examinedMax;
+  const countMax = filter.expression === '' && text === '' && sinceWallMs === undefined ? limit : examinedMax;
   const bounded = { ...search, before: Math.min(search.before ?? offset + 1, offset + 1) };
   const offsets = await runSliced(
     clock,
@@ -66,6 +66,7 @@ export async function searchEvents(
   for await (const event of readAll(index, offsets.slice(0, countMax))) {
     examined += 1;
     if (event === undefined || !canReadEvent(access, event)) continue;
+    if (sinceWallMs !== undefined && Date.parse(event.Time) < sinceWallMs) continue;
     const checkName = checkNameOf(catalog(), event, access);
     const { Node, Service, ServiceName, Check, Output, Kind } = event;
     const texts = [Node, Service, ServiceName, Check, checkName, Output, Kind];
@@ -88,7 +89,7 @@ export async function searchEvents(
 /** Returns the offsets of the readable events that match the filter apart from its expression, newest first. */
 function* candidates(
   columns: IndexColumns,
-  { filter, after, before }: EventSearch & { readonly before: number },
+  { filter, after, before, sinceWallMs }: EventSearch & { readonly before: number },
   catalog: Catalog,
   access: Access,
   countMax: number,
@@ -102,7 +103,9 @@ function* candidates(
   let count = 0;
   for (const event of filter.nodes.length === 1 ? columns.ofNode(filter.nodes[0]!) : columns.upTo(before)) {
     if (event.Offset <= after || offsets.length === countMax) break;
-    if (event.Offset < before && matches(event) && canReadEvent(access, event)) offsets.push(event.Offset);
+    const mayBeRecent = sinceWallMs === undefined || columns.mayBeWrittenSince(event.Offset, sinceWallMs);
+    if (event.Offset < before && mayBeRecent && matches(event) && canReadEvent(access, event))
+      offsets.push(event.Offset);
     if (++count % eventsPerStep === 0) yield;
   }
   return offsets;

@@ -80,9 +80,10 @@ export async function* searchLog(
   api: Api,
   { kind, node, service, check, status, tag, label, filter }: SelectionOptions,
   limit: number,
+  { before = 0, sinceWallMs }: { before?: number; sinceWallMs?: number | undefined } = {},
 ): AsyncGenerator<ApiFoundEvents> {
-  const query = { kind, node, service, check, status, tag, label, filter, limit: String(limit) };
-  let before = 0;
+  const since = sinceWallMs === undefined ? undefined : new Date(Math.max(0, sinceWallMs)).toISOString();
+  const query = { kind, node, service, check, status, tag, label, filter, since, limit: String(limit) };
   do {
     const found = await api.json('/v1/events/search', { ...query, before: String(before) });
     yield found;

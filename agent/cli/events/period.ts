@@ -11,11 +11,6 @@ export interface Period {
 }
 
 const pageEvents = 500;
-/**
- * The times in the log are not sorted, because the clock of the leader can be set back. So the search ends only after this
- * many events in a row that are older than the period.
- */
-const olderEventsMin = 200;
 
 /** Parser of an option that is a point in time; returns Unix milliseconds. */
 export function pointInTime(text: string): number {
@@ -39,18 +34,22 @@ export async function offsetBefore(
   options: SelectionOptions & Period & { readonly last?: number },
   signal: AbortSignal,
 ): Promise<number> {
-  const { since = -Infinity, last = Infinity } = options;
+  const { since, last = Infinity } = options;
   let found = 0;
-  let older = 0;
-  for await (const { Events } of searchLog(api, options, pageEvents)) {
+  let before = 0;
+  // The servers select by time. The search cannot end at an older event, because the leader's clock can be set back.
+  for await (const { Events, Offset } of searchLog(api, options, pageEvents, { sinceWallMs: since })) {
+    before ||= Offset + 1;
     for (const { Event: event } of Events) {
       if (isInPeriod(event.Time, options)) found += 1;
-      if (Date.parse(event.Time) >= since) older = 0;
-      else older += 1;
-      if (found > last || older === olderEventsMin) return event.Offset;
+      if (found > last) return event.Offset;
+      before = event.Offset;
     }
-    if (signal.aborted) break;
+    if (signal.aborted) return 0;
   }
+  // Start at the previous event, so that a gap at the start of the period is reported.
+  for await (const { Events } of searchLog(api, {}, 1, { before }))
+    if (Events[0] !== undefined) return Events[0].Event.Offset;
   return 0;
 }
 

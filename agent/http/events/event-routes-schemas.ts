@@ -66,6 +66,7 @@ export const operations = {
     query: {
       ...eventFilter,
       q: 'Only events that contain all of these words, in their names, their kind or their output.',
+      since: 'Only events that were written at this time or later, such as `2026-11-01T03:00:00Z`.',
       before: 'Only events before this offset.',
       after: 'Only events after this offset.',
       limit: 'Maximum number: at most 1,000; default 100.',

@@ -4,6 +4,7 @@ import { shapeCatalogService, shapeCheck, shapeNode } from '../../../proto/schem
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import { filterSliced, mapSliced } from '../../../proto/slices/lists.ts';
 import { runSliced, type Work } from '../../../proto/slices/scheduler.ts';
+import { Calendar } from '../../../proto/text/period.ts';
 import { readHeaders, readOptions } from '../consul/blocking-query.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, json } from '../response.ts';
@@ -13,6 +14,7 @@ import { parseEventFilter, parseOffset } from './event-request.ts';
 import type { ApiFoundEvents, ApiSnapshot } from './event-routes-schemas.ts';
 import { streamEvents } from './event-stream.ts';
 import { indexTimeoutMs } from './history.ts';
+import { timeOf } from './periods.ts';
 
 const schemas = () => import('./event-routes-schemas.ts');
 
@@ -26,13 +28,18 @@ export const eventRoutes = defineRoutes(schemas, {
 
 const searchLimitDefault = 100;
 
-async function search(request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse<ApiFoundEvents>> {
+async function search(
+  request: ApiRequest,
+  { rpc, clock }: RouteContext,
+): Promise<ApiResponse<ApiFoundEvents>> {
   const offsetOf = (name: string) => parseOffset(request.single(name) || '0', name);
+  const sinceWallMs = timeOf(request, 'since', new Calendar('UTC'), clock.wallMs());
   const params = {
     filter: parseEventFilter(request),
     text: request.get('q'),
     after: offsetOf('after'),
     before: offsetOf('before') || null,
+    ...(sinceWallMs !== null && { sinceWallMs }),
     limit: Math.min(pageEventsMax, request.count('limit', 1) ?? searchLimitDefault),
   };
   const found = await rpc.call('events.search', params, { timeoutMs: indexTimeoutMs });

@@ -57,6 +57,8 @@ const eventSearch = z.object({
    */
   after: z.int().nonnegative(),
   before: z.int().positive().nullable(),
+  /** Only events whose `Time` is not earlier, in Unix milliseconds. Default: all. */
+  sinceWallMs: z.number().optional(),
   limit: z.int().min(1).max(1_000),
 });
 export type EventSearch = Readonly<z.infer<typeof eventSearch>>;

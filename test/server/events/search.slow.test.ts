@@ -51,6 +51,17 @@ test('a failure is found behind 120,000 newer events, without reading them', asy
   });
 });
 
+test('a search by time finds events from before the clock was set back, without reading all events', async () => {
+  const { log, search } = await indexed(30_000, (offset) => ({
+    Time: timeOf([7, 29_999].includes(offset) ? 100 : 1),
+  }));
+  expect(await search({}, { sinceWallMs: Date.parse(timeOf(100)) })).toMatchObject({
+    offsets: [29_999, 7],
+    before: 0,
+  });
+  expect(log.eventsRead).toBeLessThan(10_000);
+});
+
 test('a search that computes for too long ends, and says where to continue', async () => {
   const index = new EventIndex(
     syntheticLog(100, () => ({})),
