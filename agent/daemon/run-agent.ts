@@ -15,8 +15,9 @@ import { applyReloadable } from '../config/reload/config-diff.ts';
 import { signatureOf } from '../config/sources/files.ts';
 import { nameConflictAdvice } from '../enrollment/advice.ts';
 import type { OwnCertificate } from '../enrollment/renewal.ts';
+import { startWithPortLock } from '../host/port-lock.ts';
 import { type AgentLogger, makeLogger } from '../logger.ts';
-import type { AgentHost } from '../start/context.ts';
+import type { AgentHost, AgentOptions } from '../start/context.ts';
 import { isUserError, oneLine } from '../startup-errors.ts';
 import { exitCodeAfterLeave, exitCodeOf, exitFailed, exitProcess } from './exit.ts';
 import { followAddress, withAddress } from './own-address.ts';
@@ -150,7 +151,7 @@ async function runOnce({
     end = resolve;
   });
   try {
-    const agent = await startAgent({
+    const options: AgentOptions = {
       config,
       host,
       folder,
@@ -174,7 +175,8 @@ async function runOnce({
         if (failure === null) normalExitCode = exitCodeAfterLeave();
         end(failure);
       },
-    });
+    };
+    const agent = await startWithPortLock(config, logger, () => startAgent(options));
     logger.info(`agent ${config.nodeName} started`, { nodeId: folder.meta.nodeId, server: config.server });
     const removeSignalHandlers = handleSignals({ signals, logger, manager }, agent, () => {
       newAddress = null;

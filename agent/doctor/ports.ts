@@ -6,10 +6,16 @@ import type { Endpoint } from '../../proto/host.ts';
 import { formatAddress } from '../../proto/text/address.ts';
 import type { AgentConfig } from '../config/agent-config.ts';
 import { lockOwner } from '../host/folder-lock.ts';
+import { testWithPortLock } from '../host/port-lock.ts';
 import { listenAdvice } from '../startup-errors.ts';
 import { codeOf, critical, orPassing, type Result, skipped } from './finding.ts';
 
 export async function examinePorts(config: AgentConfig, mayUseLowPorts = false): Promise<readonly Result[]> {
+  const results = await testWithPortLock(config, () => examineLockedPorts(config, mayUseLowPorts));
+  return results ?? [skipped('An agent is starting, or another command is testing its ports.')];
+}
+
+async function examineLockedPorts(config: AgentConfig, mayUseLowPorts: boolean): Promise<readonly Result[]> {
   const { dataDir } = config;
   if (dataDir !== null && (await lockOwner(dataDir)) !== null) {
     return [
@@ -23,7 +29,10 @@ export async function examinePorts(config: AgentConfig, mayUseLowPorts = false):
   );
 }
 
-/** Opens and closes each port. Errors with one of the `ignored` codes, such as EADDRINUSE, are left out. */
+/**
+ * Opens and closes each port, so call it inside `testWithPortLock`. Errors with one of the `ignored` codes, such as
+ * EADDRINUSE, are left out.
+ */
 export async function listenProblems(config: AgentConfig, ignored: readonly string[]): Promise<Result[]> {
   const problems: Result[] = [];
   for (const [key, port, hosts, protocols] of listenersOf(config)) {

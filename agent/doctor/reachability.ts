@@ -17,6 +17,7 @@ import { readTlsMaterial } from '../config/sources/certificate-files.ts';
 import type { ReadText } from '../config/sources/files.ts';
 import { thisHost } from '../config/sources/host-addresses.ts';
 import { readGreeting } from '../enrollment/connect.ts';
+import { testWithPortLock } from '../host/port-lock.ts';
 import { codeOf, critical, passing, type Result, skipped } from './finding.ts';
 import { whileAnsweringPings } from './ping-responder.ts';
 
@@ -50,7 +51,10 @@ export async function examineReachability(test: ReachabilityTest): Promise<Resul
   const options = { keys, label: labelOf(config.gossipLabel), localHost: config.bind.host, name };
   try {
     const ask = () => askServers(test, name);
-    return await judge(test, await (isAgentRunning ? ask() : whileAnsweringPings(config, options, ask)));
+    const answers = await (isAgentRunning
+      ? ask()
+      : testWithPortLock(config, () => whileAnsweringPings(config, options, ask)));
+    return answers === null ? notTested('its ports are in use') : await judge(test, answers);
   } catch (error) {
     return notTested(codeOf(error) === 'EADDRINUSE' ? 'its ports are in use' : messageOf(error));
   }

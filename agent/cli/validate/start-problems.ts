@@ -19,6 +19,7 @@ import { listenProblems } from '../../doctor/ports.ts';
 import { existingFolder } from '../../doctor/rights.ts';
 import { RealDisk } from '../../host/disk.ts';
 import { lockOwner } from '../../host/folder-lock.ts';
+import { testWithPortLock } from '../../host/port-lock.ts';
 import { hostOfService } from './as-service.ts';
 import type { ServiceUnit } from './service-unit.ts';
 
@@ -47,10 +48,19 @@ export async function startProblemsOf(given: AgentConfig, unit?: ServiceUnit): P
       problems[config.server ? 'error' : 'warning'](at, [], text);
     }
   }
-  // Ignore ports in use if the agent may be running, because it would hold those ports itself.
-  const mayBeRunning = dataDir === null || (await lockOwner(dataDir)) !== null;
-  const ignored = [...(mayBeRunning ? ['EADDRINUSE'] : []), ...(mayUseLowPorts ? ['EACCES'] : [])];
-  for (const { Message } of await listenProblems(config, ignored)) problems.error(at, [], Message);
+  const ofPorts = await testWithPortLock(config, async () => {
+    // Ignore ports in use if the agent may be running, because it would hold those ports itself.
+    const mayBeRunning = dataDir === null || (await lockOwner(dataDir)) !== null;
+    const ignored = [...(mayBeRunning ? ['EADDRINUSE'] : []), ...(mayUseLowPorts ? ['EACCES'] : [])];
+    return listenProblems(config, ignored);
+  });
+  if (ofPorts === null)
+    problems.warning(
+      at,
+      [],
+      'the ports were not tested: an agent is starting, or another command is testing them',
+    );
+  for (const { Message } of ofPorts ?? []) problems.error(at, [], Message);
   return problems.sorted([]);
 }
 

@@ -1,0 +1,46 @@
+import { once } from 'node:events';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { type AddressInfo, createServer } from 'node:net';
+import { tmpdir } from 'node:os';
+import { execa } from 'execa';
+import { expect, onTestFinished, test } from 'vitest';
+import { loadConfig } from '../../agent/config/load.ts';
+import { examineReachability } from '../../agent/doctor/reachability.ts';
+import { freePort } from '../ports.ts';
+import { program } from './agents.ts';
+
+test('an agent that starts while doctor listens on its ports waits for them', async () => {
+  const folder = mkdtempSync(`${tmpdir()}/port-lock-`);
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const file = `${folder}/agent.json`;
+  const ports = { serf_lan: await freePort(), http: await freePort(), dns: -1 };
+  writeFileSync(
+    file,
+    JSON.stringify({ node_name: 'web', data_dir: `${folder}/data`, bind_addr: '127.0.0.1', ports }),
+  );
+  const { config } = await loadConfig({ paths: [file], flags: {} });
+
+  // The ports stay open while doctor waits for this server, which never answers.
+  const server = createServer().listen(0, '127.0.0.1');
+  onTestFinished(() => void server.close());
+  await once(server, 'listening');
+  const servers = [`127.0.0.1:${(server.address() as AddressInfo).port}`];
+  const examined = examineReachability({
+    config: config!,
+    keys: [],
+    token: undefined,
+    servers,
+    isAgentRunning: false,
+  });
+  const [connection] = await once(server, 'connection');
+
+  const agent = execa(process.execPath, [program, 'agent', '--config', file], { all: true, reject: false });
+  onTestFinished(() => void agent.kill('SIGKILL'));
+  for await (const line of agent.iterable({ from: 'all' })) {
+    if (line.includes('waiting for another process')) connection.destroy();
+    if (line.includes('agent web started')) agent.kill('SIGKILL');
+  }
+  connection.destroy();
+  await examined;
+  expect((await agent).all).toContain('agent web started');
+});
