@@ -3,6 +3,7 @@
 import { existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
+import type { Command } from 'commander';
 import { afterAll, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { buildProgram } from '../../agent/cli/program.ts';
@@ -136,20 +137,32 @@ test('the right column of translation tables has valid keys and values', () =>
 
 test('commands and their options exist', async () => {
   const program = await buildProgram(new Terminal(), () => true);
-  await expectAll(100, commandsOf, (line) => {
-    let command = program;
-    for (const word of line.split(/\s+/).slice(1)) {
-      if (!/^[a-z][a-z-]*$/.test(word) || command.commands.length === 0) break;
-      const inner = command.commands.find((candidate) => candidate.name() === word);
-      // In `cron-jobs backup`, the word is the argument of a command that also has subcommands.
-      if (inner === undefined && command.registeredArguments.length > 0) break;
-      if (inner === undefined) return false;
-      command = inner;
-    }
-    const known = ['--help', ...command.options.map(({ long }) => long)];
-    return (line.match(/--[a-z][a-z-]*/g) ?? []).every((option) => known.includes(option));
-  });
+  await expectAll(100, commandsOf, (line) => isCommand(program, line));
 });
+
+test.each(['rnu', 'list', 'rnu backup -- true'])(
+  'cron-jobs %s is noticed as a wrong command',
+  async (words) => {
+    const program = await buildProgram(new Terminal(), () => true);
+    expect(isCommand(program, `rollcall cron-jobs ${words}`)).toBe(false);
+  },
+);
+
+/** The jobs that documents name in `rollcall cron-jobs NAME`. Any other word there is a misspelled subcommand. */
+const exampleJobs = ['backup'];
+
+function isCommand(program: Command, line: string): boolean {
+  let command = program;
+  for (const word of line.split(/\s+/).slice(1)) {
+    if (!/^[a-z][a-z-]*$/.test(word) || command.commands.length === 0) break;
+    const inner = command.commands.find((candidate) => candidate.name() === word);
+    if (command.name() === 'cron-jobs' && exampleJobs.includes(word)) break;
+    if (inner === undefined) return false;
+    command = inner;
+  }
+  const known = ['--help', ...command.options.map(({ long }) => long)];
+  return (line.match(/--[a-z][a-z-]*/g) ?? []).every((option) => known.includes(option));
+}
 
 test('paths of the HTTP API exist', () => {
   const routes = [...Object.keys(allRoutes).map((key) => key.split(' ')[1]!), '/v1/openapi.json'];
