@@ -18,6 +18,7 @@ import { storedCheckId } from '../../proto/text/plain-words.ts';
 import { hasParent } from '../fsm/problems/dependencies.ts';
 import { missingInstances } from '../fsm/problems/missing-instances.ts';
 import { nodesOf } from '../fsm/problems/services.ts';
+import { durationsOf, isFailing } from '../fsm/problems/state.ts';
 import { serviceSubject, subjectOf } from '../fsm/problems/subject.ts';
 import type { State } from '../fsm/state.ts';
 import { recordsOf } from '../fsm/tables/notify.ts';
@@ -195,7 +196,10 @@ export function explain(
       };
     });
   });
-  const suppression = suppressedBy(state, { ...subject, name: subject.checkName }, wallMs);
+  const problem = state.problems.get(node)?.get(subject.check);
+  const failingMs = problem && isFailing(problem) ? durationsOf(problem, state.clusterMs).failingMs : 0;
+  const named = { ...subject, name: subject.checkName };
+  const suppression = suppressedBy(state, named, wallMs, undefined, failingMs);
   return {
     Node: node,
     Check: check,

@@ -196,10 +196,13 @@ const hourSeconds = 3_600;
 
 test('a parent that stays shut down for maintenance holds a problem back for 24 hours', () => {
   const run = withStoppedParent({ node: 'db' }, true);
+  const suppressed = () => explain(run.fsm.fsm.state, null, { node: 'web', check: 'app' }, 0).Suppressed;
   run.seconds(23 * hourSeconds);
   expect(run.titles()).toEqual([]);
+  expect(suppressed()).toContain('maintenance');
   run.seconds(hourSeconds);
   expect(run.titles()).toEqual(['ops web: app is critical']);
+  expect(suppressed()).toBe('');
 });
 
 test.each([
