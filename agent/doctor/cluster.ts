@@ -78,9 +78,16 @@ async function examineConnection({
     return [critical(`No server responds: ${reason}.`, advice)];
   }
   if (!status.leaderName) {
+    // The other servers may have a leader that this one has not heard from yet.
     const advice =
-      restart || 'Start a majority of the servers. A new cluster needs bootstrap_expect of them.';
-    return [critical('The servers have no leader: nothing is recorded.', advice)];
+      restart ||
+      'A server that has just started needs a few seconds to find the leader. Otherwise start a majority of the servers. A new cluster needs bootstrap_expect of them.';
+    return [
+      critical(
+        'The server that answers knows no leader, so changes of this host are not recorded now.',
+        advice,
+      ),
+    ];
   }
   if (syncError !== '') {
     const advice = /ACL|denied/.test(syncError)
@@ -122,6 +129,9 @@ export async function examineHeartbeat(
   }
   if (agent === null)
     return [skipped('The files have no heartbeat. Only a running agent knows whether one is applied.')];
+  const status = await agent.rpc.call('status', {}, { timeoutMs }).catch(() => null);
+  if (!status?.leaderName)
+    return [skipped('This server knows no heartbeat, but without a leader it may lack the applied rules.')];
   return [
     warning(
       'No heartbeat is configured: nobody is told when all servers are down or cannot reach any receiver.',

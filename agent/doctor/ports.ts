@@ -19,7 +19,9 @@ async function examineLockedPorts(config: AgentConfig, mayUseLowPorts: boolean):
   const { dataDir } = config;
   if (dataDir !== null && (await lockOwner(dataDir)) !== null) {
     return [
-      skipped('An agent with this data_dir is running. `rollcall doctor` without options examines it.'),
+      skipped(
+        'An agent with this data_dir is running or starting. Once it answers, `rollcall doctor` without options examines it.',
+      ),
     ];
   }
   const ports = listenersOf(config).map(([, port]) => port);

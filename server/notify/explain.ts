@@ -87,6 +87,9 @@ export function* notificationsOf(
     }
     const warning = problem.kind === 'server' ? state.serverWarnings.get(problem.offset) : undefined;
     for (const { name, sent } of warning?.receivers ?? []) (sent > 0 ? notified : waiting).add(name);
+    // A receiver that was removed from the rules will get nothing.
+    for (const name of waiting)
+      if (!config?.receivers.some((each) => each.name === name)) waiting.delete(name);
     const withheld = withheldOf(pass, problem, notified, waiting, namesParents);
     return {
       notified: [...notified].sort(),

@@ -5,7 +5,8 @@ import type { Rpc } from '../../../proto/rpc.ts';
 import { notifyConfigOf } from '../../../proto/schema/notify/settings.ts';
 
 test('doctor warns on a server without a heartbeat, and nowhere else', async () => {
-  const rpc = { call: async () => ({ HeartbeatError: '' }) } as unknown as Rpc;
+  let leaderName = 'server-1';
+  const rpc = { call: async () => ({ HeartbeatError: '', leaderName }) } as unknown as Rpc;
   const statusOf = async (
     server: boolean,
     notify: AgentConfig['notify'],
@@ -18,4 +19,6 @@ test('doctor warns on a server without a heartbeat, and nowhere else', async () 
   expect(await statusOf(true, null, withHeartbeat)).toBe('passing');
   expect(await statusOf(true, withHeartbeat, notifyConfigOf({}))).toBe('warning');
   expect(await statusOf(false, null)).toBe('skipped');
+  leaderName = '';
+  expect(await statusOf(true, null)).toBe('skipped');
 });

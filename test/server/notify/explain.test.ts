@@ -18,10 +18,10 @@ const disk = { node: 'web', check: 'disk' };
 test('a problem says who has got it, or why not', () => {
   const run = new Scenario(route);
   const { state } = run.fsm.fsm;
-  const why = (id = 'disk') => {
+  const why = (id = 'disk', rules = config) => {
     const now = { clusterMs: run.fsm.clusterMs, wallMs: run.fsm.wallMs };
     const problems = listProblems(state, now);
-    const { notified, withheld } = runAtOnce(notificationsOf(state, problems, config, now))(
+    const { notified, withheld } = runAtOnce(notificationsOf(state, problems, rules, now))(
       problems.find(({ check }) => check === id)!,
     );
     return `[${notified}] ${withheld?.text}`;
@@ -33,6 +33,7 @@ test('a problem says who has got it, or why not', () => {
   run.answer = () => ({ kind: 'retry', reason: 'HTTP 503' });
   run.seconds(3);
   expect(why()).toBe('[] not yet delivered to ops');
+  expect(why('disk', notifyConfigOf({}))).toBe('[] no receivers are configured');
   run.answer = () => ({ kind: 'delivered', detail: '' });
   run.seconds(10);
   expect(why()).toBe('[ops] delay: boss in 14 min');
