@@ -92,7 +92,7 @@ export class CronReports {
     const { clock, random, stored } = ports;
     const { reports = [], confirmed = [] } = stored.read() ?? {};
     this.#ports = ports;
-    this.#sender = makeUuid(random).slice(-12);
+    this.#sender = makeSenderId(random);
     this.#kept = reports;
     this.#confirmed = new Set(confirmed);
     for (const report of reports) {
@@ -112,25 +112,28 @@ export class CronReports {
    * Passes a cron job's report to the leader. Resolves with 'recorded' if the leader has the report or does
    * not need it, and with 'kept' if this agent has stored the report to send it later. Rejects with the
    * leader's refusal, such as NOT_FOUND or RATE_LIMITED, or with BUSY if no more reports can be stored.
+   * `delayMs` is the time for which the job has tried to reach an agent with this report.
    */
-  async submit(given: CronReport): Promise<'recorded' | 'kept'> {
-    const { clock, stored, bootId } = this.#ports;
+  async submit(given: CronReport, delayMs = 0): Promise<'recorded' | 'kept'> {
+    const { clock, random, stored, bootId } = this.#ports;
     if (given.token === undefined && !hasSecretForm(given.secret))
       throw new ExpectedError('NOT_FOUND', 'no cron job has this URL');
     this.#sequence += 1;
+    const receivedMs = clock.nowMs() - delayMs;
     const report = {
       ...given,
-      sender: this.#sender,
+      // The leader orders the reports of one sender by their numbers, and others by their times. Delayed reports arrive in any order.
+      sender: delayMs > 0 ? makeSenderId(random) : this.#sender,
       sequence: this.#sequence,
-      receivedWallMs: clock.wallMs(),
-      ...(bootId && { received: { ms: clock.nowMs(), bootId } }),
+      receivedWallMs: Math.max(0, clock.wallMs() - delayMs),
+      ...(bootId && { received: { ms: receivedMs, bootId } }),
     };
-    this.#receivedMs.set(report, clock.nowMs());
+    this.#receivedMs.set(report, receivedMs);
     // If earlier reports of this job are still waiting, queue this report behind them, so that the leader
     // gets the reports in order.
     const credential = credentialOf(report);
     const mustQueue = this.#kept.some((other) => credentialOf(other) === credential);
-    if (!mustQueue && (await this.#sendInTime(report))) return 'recorded';
+    if (!mustQueue && (await this.#sendInTime(report, delayMs > 0))) return 'recorded';
     // Do not store a report to `/log`. It does not change the status of the job, and could use up the room
     // that the report of the run's end needs.
     if (report.signal === 'log') return 'recorded';
@@ -150,11 +153,11 @@ export class CronReports {
    * Sends a new report to the leader. Returns false if no leader has answered within `answerMs`; the leader
    * may have applied the report all the same.
    */
-  async #sendInTime(report: KeptReport): Promise<boolean> {
+  async #sendInTime(report: KeptReport, wasKept: boolean): Promise<boolean> {
     const answered = new AbortController();
     try {
       const timeout = sleep(this.#ports.clock, answerMs, answered.signal).then(() => false);
-      return await Promise.race([this.#send(report, false).then(() => true), timeout]);
+      return await Promise.race([this.#send(report, wasKept).then(() => true), timeout]);
     } catch (error) {
       if (!isExpected(error) || error.code === 'RATE_LIMITED' || refusals.includes(error.code)) throw error;
       return false;
@@ -243,6 +246,10 @@ export class CronReports {
   #save(): void {
     this.#ports.stored.write({ reports: this.#kept, confirmed: [...this.#confirmed] });
   }
+}
+
+function makeSenderId(random: Random): string {
+  return makeUuid(random).slice(-12);
 }
 
 function hashOf(credential: string): string {

@@ -122,9 +122,14 @@ test.each<[string, Reply, string]>([
   expect(result.stderr).not.toContain(secret);
 });
 
-test('by default, the report outlasts a slow restart of the agent', async () => {
+test('by default, the report outlasts a slow restart of the agent, and says how late it is', async () => {
   // There are two attempts a second.
   let refusals = 34;
-  const result = await finished('$run -- true', () => (refusals-- > 0 ? { status: 503 } : { body: 'OK' }));
+  let delayMs = 0;
+  const result = await finished('$run -- true', ({ query }) => {
+    delayMs = Number(query.get('delay_ms'));
+    return refusals-- > 0 ? { status: 503 } : { body: 'OK' };
+  });
   expect(result).toMatchObject({ status: 0, stderr: '' });
+  expect(delayMs).toBeGreaterThan(15_000);
 }, 60_000);

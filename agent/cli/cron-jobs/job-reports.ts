@@ -51,17 +51,21 @@ export class JobReports {
   async end(result: number, output: Buffer, deadline: Promise<unknown>): Promise<string | null> {
     let reason = 'no agent has answered in time';
     let isOver = false;
+    const endedMs = performance.now();
     const deliver = async () => {
       await this.#started;
+      // A repeated report says how late it is, so that it cannot replace the result of a later run.
+      let delayMs = 0;
       while (!isOver) {
         try {
-          await this.#send(result, output);
+          await this.#send(result, output, delayMs);
           return null;
         } catch (error) {
           reason = messageOf(error);
           if (!isTemporary(error)) break;
         }
         await pause(retryMs);
+        delayMs = Math.round(performance.now() - endedMs);
       }
       return reason;
     };
@@ -70,10 +74,11 @@ export class JobReports {
     return outcome;
   }
 
-  async #send(what: number | 'start', body: Buffer): Promise<void> {
+  async #send(what: number | 'start', body: Buffer, delayMs = 0): Promise<void> {
     this.#destination ??= destinationOf(this.#name, this.#options, this.#io);
     const { api, url, headers, isJobUrl } = await this.#destination;
     const query = new URLSearchParams({ rid: this.#runId, ...(isJobUrl && { job: this.#name }) });
+    if (delayMs > 0) query.set('delay_ms', `${delayMs}`);
     const limits = { signal: AbortSignal.timeout(answerMs), headersTimeoutMs: 0, bodyTimeoutMs: 0 };
     const response = await api
       .send(`${url}/${what}?${query}`, { method: 'POST', headers, body, ...limits })

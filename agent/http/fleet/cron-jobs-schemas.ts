@@ -5,7 +5,7 @@ import type { Operations } from '../openapi/operation.ts';
 
 const ping = {
   summary:
-    'Reports a successful run of the cron job to which this secret belongs. To report something else, add to the path: `/start` for the start of a run, `/fail` for a failure, or an exit code such as `/3`. The optional parameter `rid` is an id of the run. With the optional parameter `job`, the report is refused unless the job has that name. Status 202 means that the servers have not stored the report yet, and that the agent will forward it to them later.',
+    'Reports a successful run of the cron job to which this secret belongs. To report something else, add to the path: `/start` for the start of a run, `/fail` for a failure, or an exit code such as `/3`. The optional parameter `rid` is an id of the run. With the optional parameter `job`, the report is refused unless the job has that name. A repeated report can say with `delay_ms` how many milliseconds ago it was due. Status 202 means that the servers have not stored the report yet, and that the agent will forward it to them later.',
   answer: 'text/plain',
 };
 

@@ -126,9 +126,10 @@ async function submit(
 ): Promise<ApiResponse> {
   const signal = signalOf(last);
   const runId = runIdOf(request.query);
+  const delayMs = request.count('delay_ms', 0) ?? 0;
   // Hide secrets in the body: the log of a script run with `set -x` contains the job's URL, and maybe other secrets.
   const body = await endOf(request.stream!, redactor([report.secret, report.token ?? '', ...secrets()]));
-  const outcome = await cronReports.submit({ ...report, signal, body, runId });
+  const outcome = await cronReports.submit({ ...report, signal, body, runId }, delayMs);
   return outcome === 'recorded'
     ? text(200, 'OK')
     : text(202, 'Accepted: this agent keeps the report until the leader takes it');
@@ -136,11 +137,11 @@ async function submit(
 
 /**
  * Returns the run id (the query parameter `rid`) of a cron job's report, or ''. Throws BAD_REQUEST for any
- * other parameter but `job`. Other tools report a failure with a parameter, such as `success=false` in Gatus and
+ * other parameter but `job` and `delay_ms`. Other tools report a failure with a parameter, such as `success=false` in Gatus and
  * `status=down` in Uptime Kuma, and ignoring that parameter would record the failure as a success.
  */
 function runIdOf(query: URLSearchParams): string {
-  const unknown = [...query.keys()].find((key) => key !== 'rid' && key !== 'job');
+  const unknown = [...query.keys()].find((key) => !['rid', 'job', 'delay_ms'].includes(key));
   if (unknown !== undefined) {
     const message = `the URL of a cron job has no parameter ${JSON.stringify(unknown.slice(0, 64))}, so the report was not recorded: add /fail to the URL to report a failure, and send text as the body`;
     throw new ExpectedError('BAD_REQUEST', message);

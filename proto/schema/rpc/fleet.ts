@@ -206,7 +206,7 @@ export const fleetRpc = {
       ageMs: count,
       /**
        * True if the agent had to store the report and is sending it late, because no leader answered at
-       * first.
+       * first. Also true if the job has reached the agent late; `ageMs` then includes that delay.
        */
       wasKept: z.boolean(),
     }),

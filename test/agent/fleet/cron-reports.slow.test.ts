@@ -43,9 +43,9 @@ async function start() {
   const startAgent = () => new CronReports({ clock: cluster.clock, random, logger, rpc: { call }, stored });
   let agent = startAgent();
   onTestFinished(() => agent.stop());
-  const submit = (more: Partial<CronReport> = {}) =>
+  const submit = (more: Partial<CronReport> = {}, delayMs = 0) =>
     agent
-      .submit({ secret, signal: 'success', body: '', runId: '', isPost: true, ...more })
+      .submit({ secret, signal: 'success', body: '', runId: '', isPost: true, ...more }, delayMs)
       .catch((error: unknown) => (isExpected(error) ? error.code : Promise.reject(error)));
   return {
     cluster,
@@ -54,7 +54,7 @@ async function start() {
     random,
     submit,
     others: cluster.servers.filter((server) => server !== leader),
-    report: (more?: Partial<CronReport>) => until(cluster, submit(more)),
+    report: (more?: Partial<CronReport>, delayMs = 0) => until(cluster, submit(more, delayMs)),
     keptCount: () => file?.reports.length,
     restartAgent() {
       agent.stop();
@@ -98,6 +98,20 @@ test('kept reports arrive once and in their order, also if answers are lost and 
   await cluster.settle(5_000);
   expect(statuses('backup')).toEqual(['critical', 'passing', 'critical', 'passing', 'critical']);
   expect(await report()).toBe('recorded');
+});
+
+test.each([false, true])('delayed reports count in the order of their runs (kept: %s)', async (isDown) => {
+  const { cluster, network, report, statuses } = await start();
+  const statusAfter = async (...reports: Array<[exitCode: number, delayMs: number]>) => {
+    network.isDown = isDown;
+    for (const [signal, delayMs] of reports) await report({ signal }, delayMs);
+    network.isDown = false;
+    await cluster.settle(10_000);
+    return statuses('backup').at(-1);
+  };
+  expect(await statusAfter([1, 2_000], [0, 7_000])).toBe('critical');
+  expect(await statusAfter([0, 0], [1, 7_000])).toBe('passing');
+  expect(await statusAfter([0, 7_000], [1, 2_000])).toBe('critical');
 });
 
 test('made-up secrets are limited, leave room for a known job, and are dropped when the leader refuses them', async () => {

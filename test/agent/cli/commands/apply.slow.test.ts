@@ -143,7 +143,13 @@ test('the URL of a cron job needs no token, takes a log of any size, and ends wi
       Output: expect.stringMatching(/^The job failed with exit code 2 after .*disk full$/s),
     },
   ]);
-  for (const query of ['?success=false&error=disk+full', '?status=down', '?rid=a&rid=b', '?rid='])
+  for (const query of [
+    '?success=false&error=disk+full',
+    '?status=down',
+    '?rid=a&rid=b',
+    '?rid=',
+    '?delay_ms=-1',
+  ])
     expect(await status(query, { method: 'POST' })).toBe(400);
   await apply('cron_jobs: [{name: backup, cron: "0 3 * * *", post_only: true}]');
   expect([await status(''), await status('', { method: 'HEAD' })]).toEqual([403, 403]);
@@ -154,6 +160,8 @@ test('the URL of a cron job needs no token, takes a log of any size, and ends wi
     { Result: 'succeeded', Seconds: null },
     { Result: 'failed', ExitCode: 2, Seconds: expect.any(Number) },
   ]);
+  expect(await status('/fail?delay_ms=60000', { method: 'POST' })).toBe(200);
+  expect((await run('cron-jobs')).out).toMatch(/^backup +passing/m);
   expect((await run('checks')).out).toMatch(/^passing +backup +cron job +run /m);
   await apply('cron_jobs: []', '--prune');
   expect((await run('report', '--kind', 'job')).out).toMatch(/^Cron job +Uptime .*\nbackup \(removed\) /m);
