@@ -137,6 +137,8 @@ export const fleetKindNames = {
  * check of a target (a node without an agent).
  */
 export const reportedLengthMax = 2_000;
+/** The largest `delay_ms` of a cron job's report. A timestamp that is sent by mistake must not make a new failure look old. */
+export const reportDelayMsMax = 86_400_000;
 
 /**
  * Returns the ID under which an agent runs a check of a target (a node without an agent): `TARGET/CHECK`. The ID is

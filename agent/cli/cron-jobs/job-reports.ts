@@ -3,6 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { setTimeout as pause } from 'node:timers/promises';
 import { messageOf } from '../../../proto/errors.ts';
+import { reportDelayMsMax } from '../../../proto/schema/constants.ts';
 import { type AgentOptions, apiOf, tlsOf } from '../common-options.ts';
 import { Api, HttpError, pathSegment, problemOf, unreachable } from '../http-api.ts';
 import { Exit, exitUsage, type Io } from '../terminal.ts';
@@ -31,7 +32,8 @@ export class JobReports {
   readonly #io: Io;
   readonly #runId = randomBytes(6).toString('hex');
   #destination: Promise<Destination> | undefined;
-  #started: Promise<void> | undefined;
+  /** Resolves with whether an agent has taken the report of the start. */
+  #started: Promise<boolean> | undefined;
 
   constructor(name: string, options: ReportOptions, io: Io) {
     this.#name = name;
@@ -41,7 +43,10 @@ export class JobReports {
 
   /** Reports the start in the background. There is only one attempt, because a late report would give the run a wrong length. */
   start(): void {
-    this.#started = this.#send('start', Buffer.alloc(0)).catch(() => {});
+    this.#started = this.#send('start', Buffer.alloc(0)).then(
+      () => true,
+      () => false,
+    );
   }
 
   /**
@@ -53,10 +58,10 @@ export class JobReports {
     let isOver = false;
     const endedMs = performance.now();
     const deliver = async () => {
-      await this.#started;
-      // A repeated report says how late it is, so that it cannot replace the result of a later run.
-      let delayMs = 0;
+      // After a failed request, the report says how late it is, so that it does not replace the result of a later run.
+      let isLate = (await this.#started) === false;
       while (!isOver) {
+        const delayMs = isLate ? Math.min(reportDelayMsMax, Math.round(performance.now() - endedMs)) : 0;
         try {
           await this.#send(result, output, delayMs);
           return null;
@@ -65,7 +70,7 @@ export class JobReports {
           if (!isTemporary(error)) break;
         }
         await pause(retryMs);
-        delayMs = Math.round(performance.now() - endedMs);
+        isLate = true;
       }
       return reason;
     };

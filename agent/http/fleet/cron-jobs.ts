@@ -8,7 +8,7 @@ import { finished } from 'node:stream/promises';
 import { ExpectedError } from '../../../proto/errors.ts';
 import { freeBuffer } from '../../../proto/listeners/free-buffer.ts';
 import type { ParamsOf } from '../../../proto/rpc.ts';
-import { reportedLengthMax } from '../../../proto/schema/constants.ts';
+import { reportDelayMsMax, reportedLengthMax } from '../../../proto/schema/constants.ts';
 import { hasSecretForm } from '../../../proto/text/own-secrets.ts';
 import { type Redact, redactor } from '../../../proto/text/redact.ts';
 import type { CronReport } from '../../fleet/cron-reports.ts';
@@ -127,6 +127,8 @@ async function submit(
   const signal = signalOf(last);
   const runId = runIdOf(request.query);
   const delayMs = request.count('delay_ms', 0) ?? 0;
+  if (delayMs > reportDelayMsMax)
+    throw new ExpectedError('BAD_REQUEST', `delay_ms must be at most ${reportDelayMsMax}, which is one day`);
   // Hide secrets in the body: the log of a script run with `set -x` contains the job's URL, and maybe other secrets.
   const body = await endOf(request.stream!, redactor([report.secret, report.token ?? '', ...secrets()]));
   const outcome = await cronReports.submit({ ...report, signal, body, runId }, delayMs);

@@ -126,8 +126,8 @@ export function startsEndedBy(
   const hasOwn = runId !== '' || started.some((start) => start.runId === '');
   const endedId = hasOwn ? runId : started.find(({ isLate }) => !isLate)?.runId;
   // A report that an agent had stored arrives late, and must not end a run that started after the job sent
-  // that report.
-  const untilWallMs = wasKept ? atWallMs + jitterMs : Number.POSITIVE_INFINITY;
+  // that report. A start with the same id belongs to this run, even if it was delayed and so has a later time.
+  const untilWallMs = wasKept && runId === '' ? atWallMs + jitterMs : Number.POSITIVE_INFINITY;
   return started.filter((start) => start.runId === endedId && start.atWallMs <= untilWallMs);
 }
 

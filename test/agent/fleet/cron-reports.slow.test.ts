@@ -114,6 +114,14 @@ test.each([false, true])('delayed reports count in the order of their runs (kept
   expect(await statusAfter([0, 7_000], [1, 2_000])).toBe('critical');
 });
 
+test('a delayed report ends its run, even if the start of that run has arrived late', async () => {
+  const { cluster, report, statuses } = await start();
+  await report({ signal: 'start', runId: 'a' });
+  await report({ runId: 'a' }, 15_000);
+  await cluster.settle(45_000);
+  expect(statuses('backup')).toEqual(['passing']);
+});
+
 test('made-up secrets are limited, leave room for a known job, and are dropped when the leader refuses them', async () => {
   const { cluster, network, random, report, submit, restartAgent, statuses, keptCount, warnings } =
     await start();

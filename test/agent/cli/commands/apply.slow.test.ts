@@ -149,6 +149,7 @@ test('the URL of a cron job needs no token, takes a log of any size, and ends wi
     '?rid=a&rid=b',
     '?rid=',
     '?delay_ms=-1',
+    '?delay_ms=1800000000',
   ])
     expect(await status(query, { method: 'POST' })).toBe(400);
   await apply('cron_jobs: [{name: backup, cron: "0 3 * * *", post_only: true}]');
