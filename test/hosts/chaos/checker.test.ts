@@ -155,6 +155,15 @@ describe('reports are compared with the faults', () => {
     expect(rulesOf(runWith(faults, servers))).toEqual(inEachChannel('lost'));
   });
 
+  test('after a power cut of all hosts, only a host that is back may be told two minutes later', () => {
+    const hosts = ['s1', 's2', 's3', 'web-1'];
+    const late = hosts.map((host): Told => [host, 350, 350]);
+    const cut = fault('power cut', hosts, 100, 220);
+    expect(rulesOf(runWith([cut], late))).toEqual([]);
+    const killed = runWith([cut, fault('kill', ['web-1'], 230, 500)], [...late, ['web-1', 360, 501]]);
+    expect(rulesOf(killed)).toEqual(['lost', 'lost']);
+  });
+
   test('a cron job has failed only if its own reports have paused', () => {
     const reportsAt = (...times: number[]) =>
       times.map((at) => ({

@@ -19,6 +19,8 @@ const waits = {
   startPeriodMs: 60_000,
   /** For the webhook, after a power cut of all hosts: the hosts that return are collected in one message. */
   afterPowerCutOfAllMs: 120_000,
+  /** For a host that is back already, after a power cut of all hosts: the election, and the time in which NTP may still set the clocks. */
+  unconfirmedClockMs: 15_000 + 120_000,
 };
 
 /** A server sends `quorum_lost` after a minute without progress. Its last sign of progress can be 10 s older than the fault. */
@@ -77,6 +79,7 @@ export function realFailures(run: SavedRun, channel: Channel): Failure[] {
     ...noQuorum,
     ...(channel === 'webhook' ? during(hostFaults.filter(isOfAll), waits.afterPowerCutOfAllMs) : []),
   ];
+  const unconfirmedClock = during(hostFaults.filter(isOfAll), waits.unconfirmedClockMs);
   const failures: Failure[] = [];
 
   /** In `unseen`, nobody observes the subject. In `delayed`, the subject is observed, but the result cannot be told yet. */
@@ -108,7 +111,14 @@ export function realFailures(run: SavedRun, channel: Channel): Failure[] {
 
   for (const fault of hostFaults) {
     for (const host of fault.names) {
-      add(subjects.host(host), fault.kind, fault, [], delays);
+      const isStillGone = after(fault.doneMs, toldWithinMs, delays) <= fault.repairBeganMs;
+      add(
+        subjects.host(host),
+        fault.kind,
+        fault,
+        [],
+        isStillGone ? delays : [...delays, ...unconfirmedClock],
+      );
       if (clients.includes(host))
         add(subjects.service(`shop-${host}`), fault.kind, fault, 'optional', waitsOfChecks(host).delayed);
       else add(subjects.check(host, '_server_voter'), fault.kind, fault, 'optional', delays);
