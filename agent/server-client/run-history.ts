@@ -5,7 +5,7 @@
  */
 import type { Clock } from '../../proto/host.ts';
 import { sleep } from '../../proto/notifier.ts';
-import type { Rpc } from '../../proto/rpc.ts';
+import type { ResultOf, Rpc } from '../../proto/rpc.ts';
 import type { AbsenceReason, ProcessKill } from '../../proto/schema/absence.ts';
 import { clockSetMs } from '../../proto/schema/constants.ts';
 import type { RunGap, RunReport } from '../../proto/schema/rpc/liveness.ts';
@@ -23,8 +23,8 @@ export interface SavedRun {
   /** The last moment at which the agent is known to have run, on both clocks. The monotonic clock restarts at a boot. */
   readonly savedMs: number;
   readonly savedWallMs: number;
-  /** The same moment on the clock of the servers. Not set if no leader has told this run the time. */
-  readonly savedServersWallMs?: number;
+  /** The same moment on the clock of the servers, and how often that clock had been set. Not set if this run does not know their time. */
+  readonly serversTime?: { readonly wallMs: number; readonly steps: number };
   /** Null while the agent runs, and therefore also after a crash. */
   readonly end: RunEnd | null;
   readonly recordedForMs: number;
@@ -84,8 +84,8 @@ export class RunHistory {
   #savedOffsetMs = 0;
   /** The same difference at the start of this run. */
   readonly #startOffsetMs: number;
-  /** The clock of the servers minus the monotonic clock; null until a leader has told the time. */
-  #serversOffsetMs: number | null = null;
+  /** The clock of the servers minus the monotonic clock, and how often that clock had been set; null while their time is unknown. */
+  #serversClock: { readonly offsetMs: number; readonly steps: number } | null = null;
   /** When to ask the leader for the time again. */
   #askTimeMs = Number.NEGATIVE_INFINITY;
   readonly #askTimeBackoff = new Backoff({ firstMs: saveIntervalMs, maxMs: askTimeMsMax });
@@ -93,9 +93,11 @@ export class RunHistory {
   /**
    * The time between the previous run of the agent and this run, if it had to be measured with the wall
    * clock; otherwise null. `run` is the last save of the previous run. Kept until the gap has been
-   * measured on the clock of the servers.
+   * measured on a clock of the servers that NTP will no longer correct.
    */
   #bootGap: { readonly gap: Gap; readonly run: SavedRun; readonly isOutdated: boolean } | null = null;
+  /** True once the clock of the servers has dated `#bootGap`. The clock of the host then no longer matters. */
+  #isDatedByServers = false;
 
   /** Begins a run. Create the history when gossip has started, because other members can reach the agent from then on. */
   constructor(options: RunHistoryOptions) {
@@ -113,7 +115,8 @@ export class RunHistory {
   /** Reports long gaps until the run ends. A gap stays in the file, and is sent again, until a leader has accepted it. */
   startReports(rpc: Pick<Rpc, 'call'>): void {
     const { clock } = this.#options;
-    void every({ clock, signal: this.#stopping.signal, intervalMs: saveIntervalMs }, () => this.#send(rpc));
+    const { signal } = this.#stopping;
+    void every({ clock, signal, intervalMs: saveIntervalMs, firstMs: 0 }, () => this.#send(rpc));
   }
 
   /** Records a pause that has just ended. Only the gossip thread can measure a pause: a blocked main thread is not an absence. */
@@ -184,25 +187,33 @@ export class RunHistory {
    */
   #followClockStep(): void {
     const { clock } = this.#options;
-    if (this.#bootGap !== null && clock.nowMs() - this.#bootGap.gap.untilMs <= clockSetMs)
+    if (this.#bootGap === null || this.#isDatedByServers) return;
+    if (clock.nowMs() - this.#bootGap.gap.untilMs <= clockSetMs)
       this.#dateBootGap(clock.wallMs() - this.#bootGap.run.savedWallMs);
   }
 
   /**
    * Takes the time of the servers, and measures the gap before this run on their clock, because the clock of the host may have been
-   * wrong at either end of the gap. If the host has never agreed with the servers since its boot, their clock may be the wrong one.
+   * wrong at either end of the gap. The leader recognizes a logged gap by its time, so a wrong time would log earlier gaps twice.
+   *
+   * The clock of the servers can be wrong too. So it counts only if the host has agreed with it since the boot, or if it is confirmed
+   * and was not set since the previous run.
    */
-  #takeServersTime(wallMs: number): void {
+  #takeServersTime({ wallMs, steps, isUnconfirmed = false }: ResultOf<'leader.time'>): void {
     const { clock } = this.#options;
     const nowMs = clock.nowMs();
     const agrees = (ownWallMs: number) => Math.abs(wallMs - ownWallMs) < stepMsMin;
-    this.#serversOffsetMs = wallMs - nowMs;
+    const hasAgreed = agrees(clock.wallMs()) || agrees(nowMs + this.#startOffsetMs);
+    this.#serversClock = hasAgreed || !isUnconfirmed ? { offsetMs: wallMs - nowMs, steps } : null;
     // While the clocks differ, that of the servers may be about to be corrected.
-    this.#askTimeMs = nowMs + (agrees(clock.wallMs()) ? askTimeMsMax : this.#askTimeBackoff.nextMs());
-    if (this.#bootGap === null || ![clock.wallMs(), nowMs + this.#startOffsetMs].some(agrees)) return;
-    const { savedWallMs, savedServersWallMs = savedWallMs } = this.#bootGap.run;
-    this.#dateBootGap(wallMs - savedServersWallMs);
-    this.#bootGap = null;
+    const isSettled = agrees(clock.wallMs()) && !isUnconfirmed;
+    this.#askTimeMs = nowMs + (isSettled ? askTimeMsMax : this.#askTimeBackoff.nextMs());
+    if (this.#bootGap === null) return;
+    const { savedWallMs, serversTime } = this.#bootGap.run;
+    if (!hasAgreed && (isUnconfirmed || serversTime?.steps !== steps)) return;
+    this.#dateBootGap(wallMs - (serversTime?.wallMs ?? savedWallMs));
+    this.#isDatedByServers = true;
+    if (!isUnconfirmed) this.#bootGap = null;
   }
 
   /** Moves the start of the gap before this run to `fromAgoMs` before now, and all earlier gaps by as much. */
@@ -271,14 +282,15 @@ export class RunHistory {
       this.#askTimeBackoff.reset();
     }
     this.#savedOffsetMs = clock.wallMs() - clock.nowMs();
+    const servers = this.#serversClock;
     return file.save({
       node,
       nodeId,
       bootId,
       savedMs: clock.nowMs(),
       savedWallMs: clock.wallMs(),
-      ...(this.#serversOffsetMs !== null && {
-        savedServersWallMs: Math.round(clock.nowMs() + this.#serversOffsetMs),
+      ...(servers !== null && {
+        serversTime: { wallMs: Math.round(clock.nowMs() + servers.offsetMs), steps: servers.steps },
       }),
       end,
       recordedForMs: clock.nowMs() - this.#recordedSinceMs,
@@ -293,12 +305,13 @@ export class RunHistory {
     );
     if (due.length === 0 && clock.nowMs() < this.#askTimeMs) return;
     // A call may wait for a leader for seconds, and the ages in the call would then be too small. So another call waits first.
-    const { wallMs, isUnconfirmed } = await rpc.call('leader.time', {});
-    if (isUnconfirmed) {
-      this.#serversOffsetMs = null;
-      this.#askTimeMs = clock.nowMs() + clockSetMs;
-    } else this.#takeServersTime(wallMs);
-    if (due.length === 0) return;
+    const time = await rpc.call('leader.time', {});
+    const isFirstTime = this.#serversClock === null;
+    this.#takeServersTime(time);
+    // Without the time of the servers in the file, a run that ends before its next save could not be dated on their clock.
+    if (isFirstTime && this.#serversClock !== null && this.#ending === null) void this.#save(null);
+    // If the host and the servers have all just booted and disagree, nobody knows yet which clock is right.
+    if (due.length === 0 || (this.#bootGap !== null && this.#serversClock === null)) return;
     this.#followClockStep();
     await rpc.call('liveness.reportGaps', { node, nodeId, gaps: due.map((gap) => this.#withAges(gap)) });
     for (const gap of due) gap.isUnsent = false;

@@ -143,7 +143,10 @@ export const clusterRpc = {
     nodeCount: number;
   }>(),
   'server.clock': call(noParams).returns<ClockReport>(),
-  /** The wall clock on which the servers agree, in Unix milliseconds. `isUnconfirmed`: they have all just booted, and NTP may still set it. */
-  'leader.time': call(noParams).returns<{ wallMs: number; isUnconfirmed?: boolean }>(),
+  /**
+   * The wall clock on which the servers agree, in Unix milliseconds. `steps`: how often that clock has been set. `isUnconfirmed`: the
+   * servers have all just booted, and NTP may still set the clock.
+   */
+  'leader.time': call(noParams).returns<{ wallMs: number; steps: number; isUnconfirmed?: boolean }>(),
   'raft.messages': message(raftMessages),
 };

@@ -101,10 +101,11 @@ export const clusterMethods = defineMethods(clusterRpc, {
     idempotency: 'read',
     handle: (_, { context, consensus }) => {
       const wallMs = context.clock.wallMs();
-      return {
-        wallMs,
-        ...(unconfirmedStop(consensus.fsm.state, wallMs) !== null && { isUnconfirmed: true }),
-      };
+      const { state } = consensus.fsm;
+      // The state has the stop only once the first command after the boot is applied.
+      const isUnconfirmed =
+        consensus.raftNode.wallClock.isAfterBoot || unconfirmedStop(state, wallMs) !== null;
+      return { wallMs, steps: state.clock.steps, ...(isUnconfirmed && { isUnconfirmed }) };
     },
   },
   'raft.messages': {

@@ -18,6 +18,7 @@ let disk: SimDisk;
 let process: VirtualProcess;
 let hasLeader: boolean;
 let leaderAheadMs: number;
+let leaderSteps: number;
 let sent: RunGap[];
 
 beforeEach(() => {
@@ -25,6 +26,7 @@ beforeEach(() => {
   disk = new SimDisk({ random: new SeededRandom(1) });
   hasLeader = true;
   leaderAheadMs = 0;
+  leaderSteps = 0;
   sent = [];
 });
 
@@ -42,7 +44,7 @@ async function start(options: Partial<RunHistoryOptions> = {}, wallAheadMs = 0):
   const call = async (_method: string, { gaps = [] }: { gaps?: RunGap[] }) => {
     if (!hasLeader) throw new ExpectedError('NO_LEADER');
     sent.push(...gaps);
-    return { wallMs: clock.wallMs() + leaderAheadMs };
+    return { wallMs: clock.wallMs() + leaderAheadMs, steps: leaderSteps };
   };
   history.startReports({ call } as unknown as Rpc);
   await clock.settleFor(22_000);
@@ -82,11 +84,15 @@ test('a quick restart is recorded with its signal, but not reported, even if the
   expect(sent).toEqual([]);
 });
 
-test('a clock that is behind after a boot makes the start of the gap unknown', async () => {
+test.each([
+  ['makes the start of the gap unknown if the clock of the servers was set too', 1, false],
+  ['does not matter while the clock of the servers has run on', 0, true],
+])('a clock that is behind after a boot %s', async (_, steps, isStartKnown) => {
   await start();
   await stayDown(60_000);
+  leaderSteps = steps;
   await start({ bootId: 'second' }, -3_600_000);
-  expect(sent).toMatchObject([{ isStartKnown: false }]);
+  expect(sent).toMatchObject([{ isStartKnown }]);
 });
 
 test('a stop that could not be saved is not taken for a kill, and the next stop has a reason again', async () => {
@@ -144,6 +150,7 @@ test('a slow save does not delay the next save', async () => {
     savedMs.push(run.savedMs);
     return new Promise<void>((resolve) => clock.after(1_400, resolve));
   };
+  hasLeader = false;
   await start({ file: { found: null, save } });
   expect(savedMs).toEqual([0, 5_000, 10_000, 15_000, 20_000]);
 });

@@ -325,3 +325,46 @@ test('a clock that is set to a wrong time after a boot does not make the power c
   await clock.settleFor(20_000);
   expect(returnsOf(system)).toEqual({ a1: { Absence: 'host_crashed', AbsentMs: expect.closeTo(2_500, -3) } });
 });
+
+test.each(['after the boot', 'while the host is off'])(
+  'a clock that is set %s does not log an earlier absence again',
+  async (when) => {
+    const stepMs = 600_000;
+    const { system, clock } = await start();
+    const client = system.clients[0]!;
+    for (const host of system.hosts) host.end('power');
+    await clock.settleFor(20_000);
+    for (const host of system.hosts) host.start();
+    // For the next two minutes, the clock of the servers is unconfirmed.
+    await clock.settleFor(25_000);
+    client.end('power');
+    await clock.settleFor(15_000);
+    client.start();
+    // The leader has logged this absence, and the host goes off again before its agent reports the absence.
+    await clock.settleFor(7_000);
+    client.end('power');
+    await clock.settleFor(15_000);
+    if (when === 'while the host is off') client.host.shiftWallClock(stepMs);
+    client.start();
+    await clock.settleFor(3_000);
+    if (when === 'after the boot') client.host.shiftWallClock(stepMs);
+    await clock.settleFor(150_000);
+    const failures = system.referenceLog.events.filter(
+      ({ Kind, Node }) => Kind === 'node.failed' && Node === 'a1',
+    );
+    expect(failures.map(({ Cause }) => Cause)).toEqual(['late', 'probe', 'probe']);
+  },
+);
+
+test.each([600_000, -60_000])(
+  'after a power cut of all hosts, a host whose clock is wrong by %i ms reports the true length',
+  async (offsetMs) => {
+    const { system, clock } = await start();
+    for (const host of system.hosts) host.end('power');
+    await clock.settleFor(40_000);
+    system.clients[0]!.host.shiftWallClock(offsetMs);
+    for (const host of system.hosts) host.start();
+    await clock.settleFor(150_000);
+    expect(returnsOf(system).a1).toEqual({ Absence: 'host_crashed', AbsentMs: expect.closeTo(42_500, -4) });
+  },
+);
