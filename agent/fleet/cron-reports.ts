@@ -153,11 +153,11 @@ export class CronReports {
    * Sends a new report to the leader. Returns false if no leader has answered within `answerMs`; the leader
    * may have applied the report all the same.
    */
-  async #sendInTime(report: KeptReport, wasKept: boolean): Promise<boolean> {
+  async #sendInTime(report: KeptReport, isDelayed: boolean): Promise<boolean> {
     const answered = new AbortController();
     try {
       const timeout = sleep(this.#ports.clock, answerMs, answered.signal).then(() => false);
-      return await Promise.race([this.#send(report, wasKept).then(() => true), timeout]);
+      return await Promise.race([this.#send(report, isDelayed).then(() => true), timeout]);
     } catch (error) {
       if (!isExpected(error) || error.code === 'RATE_LIMITED' || refusals.includes(error.code)) throw error;
       return false;
@@ -166,11 +166,11 @@ export class CronReports {
     }
   }
 
-  async #send(report: KeptReport, wasKept: boolean): Promise<void> {
+  async #send(report: KeptReport, isDelayed: boolean): Promise<void> {
     const { clock, rpc } = this.#ports;
     const { receivedWallMs: _, received: __, token, ...params } = report;
     const ageMs = Math.round(clock.nowMs() - this.#receivedMs.get(report)!);
-    await rpc.call('cron.ping', { ...params, ageMs, wasKept }, token === undefined ? {} : { token });
+    await rpc.call('cron.ping', { ...params, ageMs, isDelayed }, token === undefined ? {} : { token });
     const hash = hashOf(credentialOf(report));
     if (this.#confirmed.has(hash)) return;
     this.#confirmed.add(hash);

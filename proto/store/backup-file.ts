@@ -19,7 +19,7 @@ import { isRecord } from '../type-guards.ts';
 import { earlyFormatAdvice } from '../version.ts';
 
 /** Version of the backup file. Increase it when an older rollcall would misread a newer file. */
-export const backupFormat = 3;
+export const backupFormat = 4;
 /** Limit for a decompressed backup, which is held in memory: a snapshot of 1 GiB, and the files. */
 const backupBytesMax = 1.25 * 1024 ** 3;
 

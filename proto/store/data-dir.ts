@@ -23,7 +23,7 @@ import { verifiedContent, withChecksum, wrongChecksumText } from './json-checksu
  * Version of the data directory's layout. Increase it when older versions of rollcall cannot read the directory any
  * more, and when the stored Raft entries would now write other events than those in the stored event log.
  */
-export const layoutFormat = 7;
+export const layoutFormat = 8;
 
 /** The content of `meta.json`. Unknown keys, which a newer version may have added, are preserved. */
 export interface Meta {

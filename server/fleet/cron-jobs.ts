@@ -163,7 +163,7 @@ export function pingCommand(
     throw new ExpectedError('PERMISSION_DENIED', 'this cron job has post_only: send the report with POST');
   // Ignore reports to `/log`, and duplicates. A duplicate that the agent had stored is still passed on,
   // because it may correct the time that was recorded for the first copy.
-  if (signal === 'log' || (isRepeated(run, report) && !report.wasKept)) return null;
+  if (signal === 'log' || (isRepeated(run, report) && !report.isDelayed)) return null;
   const atWallMs = Math.max(0, nowWallMs - ageMs);
   if (signal === 'start') return { ...report, atWallMs, status: 'started' };
   const isSuccess = signal === 'success' || signal === 0;
@@ -173,7 +173,7 @@ export function pingCommand(
     start === undefined || !mayStateDurations(state, nowWallMs)
       ? ''
       : ` after ${wholeSeconds(atWallMs - start.atWallMs)}`;
-  const delay = report.wasKept ? ` It reported this at ${timeText(atWallMs)}.` : '';
+  const delay = report.isDelayed ? ` It reported this at ${timeText(atWallMs)}.` : '';
   // A job that is late by the time from before a step of the clock has shown that it does not run by that time.
   const shiftMs = atWallMs <= (run.expectedWallMs ?? 0) + job.graceMs ? (run.clockShiftMs ?? 0) : 0;
   return {

@@ -15,7 +15,7 @@ import { removeMapPrototypes } from './plain-data.ts';
 import { emptyState, type State, tables } from './state.ts';
 
 /** Version of the snapshot format. Servers reject snapshots of any other version. */
-const stateFormat = 7;
+const stateFormat = 8;
 
 /** An unchanging view of the replicated state at one Raft index. Later commands do not affect the view. */
 export interface StateView {

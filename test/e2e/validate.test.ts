@@ -62,7 +62,7 @@ test.each([
 
 function meta(): string {
   return JSON.stringify({
-    format: 7,
+    format: 8,
     nodeId: '11111111-1111-4111-8111-111111111111',
     clusterId: null,
     createdAt: '',

@@ -208,7 +208,7 @@ export const fleetRpc = {
        * True if the agent had to store the report and is sending it late, because no leader answered at
        * first. Also true if the job has reached the agent late; `ageMs` then includes that delay.
        */
-      wasKept: z.boolean(),
+      isDelayed: z.boolean(),
     }),
   ).returns<Nothing>(),
 };

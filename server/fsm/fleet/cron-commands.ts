@@ -81,10 +81,10 @@ const report = z.object({
   /** When the job sent the report to an agent, by the leader's clock. */
   atWallMs: z.number(),
   /**
-   * True if an agent had stored the report because no leader was reachable. That agent may have more reports
-   * of this job.
+   * True if the report arrives late, because the job could not reach an agent, or the agent could not reach a leader. More reports
+   * of this job may then follow.
    */
-  wasKept: z.boolean(),
+  isDelayed: z.boolean(),
 });
 export const cronPingBody = z.union([
   report.extend({ status: z.literal('started') }),
@@ -121,13 +121,13 @@ export function isRepeated(run: CronRun, report: ReportId): boolean {
  */
 export function startsEndedBy(
   { started }: CronRun,
-  { runId, atWallMs, wasKept }: Pick<CronPing, 'runId' | 'atWallMs' | 'wasKept'>,
+  { runId, atWallMs, isDelayed }: Pick<CronPing, 'runId' | 'atWallMs' | 'isDelayed'>,
 ): StartedRun[] {
   const hasOwn = runId !== '' || started.some((start) => start.runId === '');
   const endedId = hasOwn ? runId : started.find(({ isLate }) => !isLate)?.runId;
   // A report that an agent had stored arrives late, and must not end a run that started after the job sent
   // that report. A start with the same id belongs to this run, even if it was delayed and so has a later time.
-  const untilWallMs = wasKept && runId === '' ? atWallMs + jitterMs : Number.POSITIVE_INFINITY;
+  const untilWallMs = isDelayed && runId === '' ? atWallMs + jitterMs : Number.POSITIVE_INFINITY;
   return started.filter((start) => start.runId === endedId && start.atWallMs <= untilWallMs);
 }
 
@@ -165,7 +165,7 @@ export function applyCronPing(change: FleetChange, ping: CronPing): ApplyResult 
   const run: CronRun = {
     ...before,
     recent: [...before.recent, { sender, sequence, endedRunId }].slice(-recentMax),
-    catchingUpWallMs: ping.wasKept ? wallMs : null,
+    catchingUpWallMs: ping.isDelayed ? wallMs : null,
   };
   if (ping.status === 'started') {
     const started = startedAfter(before, ping, wallMs);
@@ -176,7 +176,7 @@ export function applyCronPing(change: FleetChange, ping: CronPing): ApplyResult 
   // The event of a report that waited in an agent shows when the job sent the report.
   const sentAt = (sentWallMs: number): EventMeta => ({
     Cause: 'check',
-    ...(ping.wasKept && { ObservedAt: new Date(Math.max(0, Math.min(sentWallMs, wallMs))).toISOString() }),
+    ...(ping.isDelayed && { ObservedAt: new Date(Math.max(0, Math.min(sentWallMs, wallMs))).toISOString() }),
   });
   const ended = startsEndedBy(run, ping);
   const started = run.started.filter((start) => !start.isLate && !ended.includes(start));
@@ -256,7 +256,7 @@ function hasLaterEnd({ lastEnd }: CronRun, ping: CronPing, wallMs: number): bool
   if (lastEnd.sender === ping.sender) return lastEnd.sequence > ping.sequence;
   // If the last end lies in the future, the leader's clock was set back, and the two times cannot be
   // compared.
-  return ping.wasKept && ping.atWallMs < lastEnd.atWallMs && lastEnd.atWallMs <= wallMs;
+  return ping.isDelayed && ping.atWallMs < lastEnd.atWallMs && lastEnd.atWallMs <= wallMs;
 }
 
 /**

@@ -472,7 +472,7 @@ export const generators: Readonly<Record<string, readonly Generator[]>> = {
         sender: w.random.pick(['one', 'other']),
         sequence: w.random.pick([1, 2, 3, 4, 5, 6, 7, 8]),
         ageMs: w.random.pick([0, 100_000]),
-        wasKept: w.random.pick([false, true]),
+        isDelayed: w.random.pick([false, true]),
       }),
   ],
   'restore.begin': [restore('begin', () => ({}))],

@@ -30,7 +30,7 @@ async function put(disk: SimDisk, name: string, text = ''): Promise<void> {
 test('the node id and the cluster id are kept in the directory', async () => {
   const disk = newDisk();
   const folder = await open(disk);
-  expect(folder.meta).toMatchObject({ format: 7, clusterId: null, createdAt: '2026-01-01T00:00:00.000Z' });
+  expect(folder.meta).toMatchObject({ format: 8, clusterId: null, createdAt: '2026-01-01T00:00:00.000Z' });
   await folder.update({ clusterId });
   disk.crash('all');
   const again = await open(disk);
@@ -134,7 +134,7 @@ describe('an unusable directory is reported with advice', () => {
   });
 
   test.each([
-    [8, 'VERSION_TOO_OLD', 'newer version'],
+    [9, 'VERSION_TOO_OLD', 'newer version'],
     [5, 'DISK_FOREIGN', '`rollcall export > definitions.yaml` and `rollcall kv export'],
   ])('of the format %i', async (format, code, advice) => {
     const disk = newDisk();
@@ -143,7 +143,7 @@ describe('an unusable directory is reported with advice', () => {
     expect([error.code, error.message]).toEqual([code, expect.stringContaining(advice)]);
   });
 
-  test.each(['', '{', '[]', '{"format":7}', '{"format":7,"nodeId":"x","clusterId":null,"createdAt":""}'])(
+  test.each(['', '{', '[]', '{"format":8}', '{"format":8,"nodeId":"x","clusterId":null,"createdAt":""}'])(
     'with the meta.json %j',
     async (text) => {
       const disk = newDisk();

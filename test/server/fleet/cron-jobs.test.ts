@@ -159,13 +159,13 @@ test('a report that is sent again is applied once', async () => {
   const { at, changes } = await started();
   await at('23 03:00:00', 'fail', { sequence: 1e6 });
   await at('23 03:01:00', 'success', { sender: 'agent-2' });
-  await at('23 03:02:00', 'fail', { sequence: 1e6, ageMs: 120_000, wasKept: true });
+  await at('23 03:02:00', 'fail', { sequence: 1e6, ageMs: 120_000, isDelayed: true });
   expect(changes()).toEqual(['check.changed pending>critical', 'check.changed critical>passing']);
 });
 
 test('kept reports that arrive after a newer one are logged, but do not decide the status', async () => {
   const { at, changes } = await started();
-  const kept = { sender: 'agent-2', ageMs: 600_000, wasKept: true };
+  const kept = { sender: 'agent-2', ageMs: 600_000, isDelayed: true };
   await at('23 03:05:00', 'success');
   changes();
   await at('23 03:10:00', 'start', kept);
@@ -179,7 +179,7 @@ test('kept reports that arrive after a newer one are logged, but do not decide t
 
 test('a kept report counts for the run at its own time, not for a later run that was missed', async () => {
   const { at } = await started();
-  expect(await at('24 05:00:00', 'success', { ageMs: 26 * 3_600_000, wasKept: true })).toBe(
+  expect(await at('24 05:00:00', 'success', { ageMs: 26 * 3_600_000, isDelayed: true })).toBe(
     'passing The job succeeded. It reported this at 2026-11-23T03:00:00Z.',
   );
   expect(await at('24 05:00:10')).toMatch(/^critical The job was due at 2026-11-24T03:00:00Z/);
@@ -187,7 +187,7 @@ test('a kept report counts for the run at its own time, not for a later run that
 
 test('the event of a kept report and the last run have the time at which the job sent the report', async () => {
   const { at, harness } = await started();
-  const kept = { sender: 'agent-2', ageMs: 600_000, wasKept: true };
+  const kept = { sender: 'agent-2', ageMs: 600_000, isDelayed: true };
   await at('23 03:10:00', 'fail', kept);
   expect(harness.fsm.state.cronRuns.get('backup')?.lastEnd?.atWallMs).toBe(
     Date.parse('2026-11-23T03:00:00Z'),
@@ -206,15 +206,15 @@ test('the event of a kept report and the last run have the time at which the job
 test('a start that a paused server reads late is still ended by the kept end of its run', async () => {
   const { at } = await started();
   await at('23 03:10:00', 'start', { sequence: 1e6 });
-  await at('23 03:10:01', 'start', { sequence: 1e6, ageMs: 601_000, wasKept: true });
-  await at('23 03:10:02', 'success', { sequence: 1e6 + 1, ageMs: 542_000, wasKept: true });
+  await at('23 03:10:01', 'start', { sequence: 1e6, ageMs: 601_000, isDelayed: true });
+  await at('23 03:10:02', 'success', { sequence: 1e6 + 1, ageMs: 542_000, isDelayed: true });
   expect(await at('23 12:00:00')).toMatch(/^passing The job succeeded after 1m0s/);
 });
 
 test('a success that a paused server reads late does not count for a run that was missed meanwhile', async () => {
   const { at } = await started({ cron: '0 * * * *', grace: '5m' });
   await at('22 14:10:00', 'success', { sequence: 1e6 });
-  await at('22 14:10:01', 'success', { sequence: 1e6, ageMs: 70 * 60_000, wasKept: true });
+  await at('22 14:10:01', 'success', { sequence: 1e6, ageMs: 70 * 60_000, isDelayed: true });
   expect(await at('22 14:10:20')).toMatch(/^critical The job was due at 2026-11-22T14:00:00Z/);
 });
 

@@ -6,5 +6,5 @@ let sequence = 0;
 export function cronReport(secret: string, more: Partial<ParamsOf<'cron.ping'>> = {}): ParamsOf<'cron.ping'> {
   sequence += 1;
   const report = { secret, signal: 'success', body: '', runId: '', isPost: true } as const;
-  return { ...report, sender: 'agent-1', sequence, ageMs: 0, wasKept: false, ...more };
+  return { ...report, sender: 'agent-1', sequence, ageMs: 0, isDelayed: false, ...more };
 }

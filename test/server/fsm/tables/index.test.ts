@@ -297,7 +297,7 @@ test('a token has the same time left in the cluster that restores it', () => {
 test.each([
   [{ format: 1, level: 3 }, /format 1.*early development version/],
   [{ format: 5 }, /format 5.*early development version.*rollcall export/],
-  [{ format: 8 }, /format 8.*Upgrade this server/],
+  [{ format: 9 }, /format 9.*Upgrade this server/],
   [{ level: 99 }, /needs command level 99.*upgrade/],
 ])('a snapshot with %j is not loaded and does not enter the Raft log', (fields, message) => {
   const [, head] = viewState(emptyState('log')).records[0]!;
