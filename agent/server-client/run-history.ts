@@ -72,6 +72,8 @@ const stepMsMin = 1_000;
 const stepCheckMs = 1_000;
 /** The longest time between two questions for the time of the servers. A clock without NTP drifts by less than `stepMsMin` in this time. */
 const askTimeMsMax = 3_600_000;
+/** The time of the servers is not used if the answer took longer, because the answer may have been on its way for that long. */
+const answerMsMax = 2_000;
 
 export class RunHistory {
   readonly #options: RunHistoryOptions;
@@ -305,7 +307,9 @@ export class RunHistory {
     );
     if (due.length === 0 && clock.nowMs() < this.#askTimeMs) return;
     // A call may wait for a leader for seconds, and the ages in the call would then be too small. So another call waits first.
+    const askedMs = clock.nowMs();
     const time = await rpc.call('leader.time', {});
+    if (clock.nowMs() - askedMs > answerMsMax) return;
     const isFirstTime = this.#serversClock === null;
     this.#takeServersTime(time);
     // Without the time of the servers in the file, a run that ends before its next save could not be dated on their clock.
@@ -313,7 +317,8 @@ export class RunHistory {
     // If the host and the servers have all just booted and disagree, nobody knows yet which clock is right.
     if (due.length === 0 || (this.#bootGap !== null && this.#serversClock === null)) return;
     this.#followClockStep();
-    await rpc.call('liveness.reportGaps', { node, nodeId, gaps: due.map((gap) => this.#withAges(gap)) });
+    const gaps = due.map((gap) => this.#withAges(gap));
+    await rpc.call('liveness.reportGaps', { node, nodeId, gaps, leaderWallMs: time.wallMs });
     for (const gap of due) gap.isUnsent = false;
   }
 }

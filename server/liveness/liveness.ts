@@ -16,6 +16,7 @@ import { runSliced, type Work } from '../../proto/slices/scheduler.ts';
 import { every, onAbort } from '../../proto/tasks.ts';
 import { withKeys } from '../../proto/with-keys.ts';
 import { isEnrolledAgent } from '../enrollment/verified-address.ts';
+import { reportTransitMs } from '../fsm/catalog/node-exits.ts';
 import type { Body, CommandBody } from '../fsm/command.ts';
 import { lastChangeWallMs } from '../fsm/tables/clock.ts';
 import { mayStateDurations } from '../fsm/unconfirmed-stop.ts';
@@ -105,13 +106,16 @@ export class Liveness {
    * Takes the times in which an agent did not run, and returns the commands that log those that the event log lacks. Throws BUSY if the
    * leader cannot compare them yet. The agent then repeats its report.
    */
-  missingAbsences({ node, nodeId, gaps }: ParamsOf<'liveness.reportGaps'>): CommandBody[] {
+  missingAbsences({ node, nodeId, gaps, leaderWallMs }: ParamsOf<'liveness.reportGaps'>): CommandBody[] {
     const { clock, state, isElectionLogged } = this.#context;
     const row = state().catalog.node(node);
     if (row?.id !== nodeId || row.state !== 'alive' || !isElectionLogged())
       throw new ExpectedError('BUSY', `the leader has not yet seen that ${node} is alive`);
     if (!mayStateDurations(state(), clock.wallMs()))
       throw new ExpectedError('BUSY', 'the servers have just booted, and their clock may still be corrected');
+    // The gaps are dated by their ages. After a delay or a step of the clock, a logged gap would not be recognized, and be logged again.
+    if (leaderWallMs !== undefined && Math.abs(clock.wallMs() - leaderWallMs) > reportTransitMs)
+      throw new ExpectedError('BUSY', 'the report of the agent has taken too long to reach the leader');
     return gaps.flatMap((gap) => absenceCommand(state(), row, gap, clock.wallMs()) ?? []);
   }
 

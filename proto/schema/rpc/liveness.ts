@@ -134,7 +134,15 @@ export const livenessRpc = {
    * An agent reports times in which it did not run. Resolves when the event log has these absences. Rejects with BUSY while the
    * catalog does not have the node as alive.
    */
-  'liveness.reportGaps': call(z.object({ node: name, nodeId, gaps: runGaps })).returns<Nothing>(),
+  'liveness.reportGaps': call(
+    z.object({
+      node: name,
+      nodeId,
+      gaps: runGaps,
+      /** What `leader.time` has returned just before. The leader rejects a report that was delayed since then with BUSY. */
+      leaderWallMs: z.number().optional(),
+    }),
+  ).returns<Nothing>(),
   /** An enrolled client agent tells its server that it leaves. This needs no leader: the server keeps the fact for the next leader. */
   'liveness.confirmLeave': call(z.object({ node: name, nodeId })).returns<Nothing>(),
   /** The leader asks a server to ping a node. Rejects with BUSY while too many pings are waiting for an answer. */

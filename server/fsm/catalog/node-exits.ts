@@ -86,7 +86,7 @@ export const nodeExitsTable = defineTable({
 });
 
 /** The time that an agent reports for its return can be too late by this much, because the report takes time to reach the leader. */
-const transitMs = 3_000;
+export const reportTransitMs = 3_000;
 /** Number of ended absences that are remembered for each node. An agent remembers as many of its own gaps. */
 const pastMax = 32;
 
@@ -109,7 +109,7 @@ export function isReturnRecorded(
   if (past.length >= pastMax && past.every(({ goneWallMs }) => wallMs < goneWallMs)) return true;
   return past.some(
     ({ goneWallMs, returnedWallMs }) =>
-      goneWallMs - slackMs <= wallMs && wallMs <= returnedWallMs + transitMs,
+      goneWallMs - slackMs <= wallMs && wallMs <= returnedWallMs + reportTransitMs,
   );
 }
 

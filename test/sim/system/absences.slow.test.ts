@@ -1,5 +1,6 @@
 /** What the event log says about hosts that were gone. Most scenarios are the causes of seeds that once failed. */
 import { expect, test } from 'vitest';
+import { ExpectedError } from '../../../proto/errors.ts';
 import type { AbsenceEvidence } from '../../../proto/schema/absence.ts';
 import { wallStartMs } from '../machine/clock.ts';
 import { WholeSystem } from './cluster.ts';
@@ -368,3 +369,24 @@ test.each([600_000, -60_000])(
     expect(returnsOf(system).a1).toEqual({ Absence: 'host_crashed', AbsentMs: expect.closeTo(42_500, -4) });
   },
 );
+
+test('a report that the network has delayed does not log its absence a second time', async () => {
+  const { system, clock, exitsOfClients } = await start();
+  const client = system.clients[0]!;
+  client.end('power');
+  await clock.settleFor(1_000);
+  client.start();
+  await clock.settleFor(2_000);
+  const { rpc } = client.api!;
+  const call = rpc.call.bind(rpc);
+  // The first report times out for the agent, which repeats it, and reaches the leader 12 s late.
+  rpc.call = (method, params, options) => {
+    if (method !== 'liveness.reportGaps') return call(method, params, options);
+    rpc.call = call;
+    clock.after(12_000, () => void call(method, params).catch(() => {}));
+    return Promise.reject(new ExpectedError('TIMEOUT'));
+  };
+  await clock.settleFor(40_000);
+  expect(rpc.call).toBe(call);
+  expect(exitsOfClients()).toEqual(['a1 failed']);
+});
