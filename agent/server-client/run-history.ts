@@ -15,6 +15,8 @@ import type { RunFile } from './run-file.ts';
 /** How a run ended: the agent left the cluster, stopped in order without leaving, or exited because of an error. */
 export type RunEnd = 'left' | 'stopped' | 'error';
 
+type ServersTime = Omit<ResultOf<'leader.time'>, 'isUnconfirmed'>;
+
 /** The content of the file. All ages count from the moment of `savedMs`. */
 export interface SavedRun {
   readonly node: string;
@@ -23,8 +25,8 @@ export interface SavedRun {
   /** The last moment at which the agent is known to have run, on both clocks. The monotonic clock restarts at a boot. */
   readonly savedMs: number;
   readonly savedWallMs: number;
-  /** The same moment on the clock of the servers, and how often that clock had been set. Not set if this run does not know their time. */
-  readonly serversTime?: { readonly wallMs: number; readonly steps: number };
+  /** The same moment on the clock of the servers, as `leader.time` describes it. Not set if this run does not know their time. */
+  readonly serversTime?: ServersTime;
   /** Null while the agent runs, and therefore also after a crash. */
   readonly end: RunEnd | null;
   readonly recordedForMs: number;
@@ -86,8 +88,8 @@ export class RunHistory {
   #savedOffsetMs = 0;
   /** The same difference at the start of this run. */
   readonly #startOffsetMs: number;
-  /** The clock of the servers minus the monotonic clock, and how often that clock had been set; null while their time is unknown. */
-  #serversClock: { readonly offsetMs: number; readonly steps: number } | null = null;
+  /** The clock of the servers minus the monotonic clock, and the answer that has told it; null while their time is unknown. */
+  #serversClock: { readonly offsetMs: number; readonly time: ServersTime } | null = null;
   /** When to ask the leader for the time again. */
   #askTimeMs = Number.NEGATIVE_INFINITY;
   readonly #askTimeBackoff = new Backoff({ firstMs: saveIntervalMs, maxMs: askTimeMsMax });
@@ -198,22 +200,26 @@ export class RunHistory {
    * Takes the time of the servers, and measures the gap before this run on their clock, because the clock of the host may have been
    * wrong at either end of the gap. The leader recognizes a logged gap by its time, so a wrong time would log earlier gaps twice.
    *
-   * The clock of the servers can be wrong too. So it counts only if the host has agreed with it since the boot, or if it is confirmed
-   * and was not set since the previous run.
+   * The clock of the servers can be wrong too. While it is unconfirmed, it counts only if the host agrees with it. After that, it counts
+   * if the host has agreed with it since the boot, or if it was not set since the previous run.
    */
-  #takeServersTime({ wallMs, steps, isUnconfirmed = false }: ResultOf<'leader.time'>): void {
+  #takeServersTime({ isUnconfirmed = false, ...time }: ResultOf<'leader.time'>): void {
     const { clock } = this.#options;
     const nowMs = clock.nowMs();
-    const agrees = (ownWallMs: number) => Math.abs(wallMs - ownWallMs) < stepMsMin;
-    const hasAgreed = agrees(clock.wallMs()) || agrees(nowMs + this.#startOffsetMs);
-    this.#serversClock = hasAgreed || !isUnconfirmed ? { offsetMs: wallMs - nowMs, steps } : null;
+    const agrees = (ownWallMs: number) => Math.abs(time.wallMs - ownWallMs) < stepMsMin;
+    const agreesNow = agrees(clock.wallMs());
+    this.#serversClock = agreesNow || !isUnconfirmed ? { offsetMs: time.wallMs - nowMs, time } : null;
     // While the clocks differ, that of the servers may be about to be corrected.
-    const isSettled = agrees(clock.wallMs()) && !isUnconfirmed;
-    this.#askTimeMs = nowMs + (isSettled ? askTimeMsMax : this.#askTimeBackoff.nextMs());
-    if (this.#bootGap === null) return;
-    const { savedWallMs, serversTime } = this.#bootGap.run;
-    if (!hasAgreed && (isUnconfirmed || serversTime?.steps !== steps)) return;
-    this.#dateBootGap(wallMs - (serversTime?.wallMs ?? savedWallMs));
+    this.#askTimeMs = nowMs + (agreesNow && !isUnconfirmed ? askTimeMsMax : this.#askTimeBackoff.nextMs());
+    if (this.#bootGap === null || this.#serversClock === null) return;
+    const { gap, run } = this.#bootGap;
+    const hasAgreed = agreesNow || agrees(nowMs + this.#startOffsetMs);
+    if (!hasAgreed && run.serversTime?.steps !== time.steps) return;
+    const fromAgoMs = time.wallMs - (run.serversTime?.wallMs ?? run.savedWallMs);
+    this.#dateBootGap(fromAgoMs);
+    // If the servers have booted too, their measure of the gap is no better than that of the host.
+    const differs = !hasAgreed && Math.abs(clock.wallMs() - run.savedWallMs - fromAgoMs) >= stepMsMin;
+    if (differs && run.serversTime?.bootedWallMs !== time.bootedWallMs) gap.isStartKnown = false;
     this.#isDatedByServers = true;
     if (!isUnconfirmed) this.#bootGap = null;
   }
@@ -292,7 +298,7 @@ export class RunHistory {
       savedMs: clock.nowMs(),
       savedWallMs: clock.wallMs(),
       ...(servers !== null && {
-        serversTime: { wallMs: Math.round(clock.nowMs() + servers.offsetMs), steps: servers.steps },
+        serversTime: { ...servers.time, wallMs: Math.round(clock.nowMs() + servers.offsetMs) },
       }),
       end,
       recordedForMs: clock.nowMs() - this.#recordedSinceMs,

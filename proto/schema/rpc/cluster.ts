@@ -144,9 +144,14 @@ export const clusterRpc = {
   }>(),
   'server.clock': call(noParams).returns<ClockReport>(),
   /**
-   * The wall clock on which the servers agree, in Unix milliseconds. `steps`: how often that clock has been set. `isUnconfirmed`: the
-   * servers have all just booted, and NTP may still set the clock.
+   * The wall clock on which the servers agree, in Unix milliseconds. `steps`: how often that clock has been set. `bootedWallMs`: when
+   * the servers last started after all had booted, or 0. `isUnconfirmed`: that was just now, and NTP may still set the clock.
    */
-  'leader.time': call(noParams).returns<{ wallMs: number; steps: number; isUnconfirmed?: boolean }>(),
+  'leader.time': call(noParams).returns<{
+    wallMs: number;
+    steps: number;
+    bootedWallMs: number;
+    isUnconfirmed?: boolean;
+  }>(),
   'raft.messages': message(raftMessages),
 };

@@ -105,7 +105,13 @@ export const clusterMethods = defineMethods(clusterRpc, {
       // The state has the stop only once the first command after the boot is applied.
       const isUnconfirmed =
         consensus.raftNode.wallClock.isAfterBoot || unconfirmedStop(state, wallMs) !== null;
-      return { wallMs, steps: state.clock.steps, ...(isUnconfirmed && { isUnconfirmed }) };
+      const { steps, bootStop } = state.clock;
+      return {
+        wallMs,
+        steps,
+        bootedWallMs: bootStop?.untilWallMs ?? 0,
+        ...(isUnconfirmed && { isUnconfirmed }),
+      };
     },
   },
   'raft.messages': {

@@ -111,14 +111,10 @@ export function realFailures(run: SavedRun, channel: Channel): Failure[] {
 
   for (const fault of hostFaults) {
     for (const host of fault.names) {
-      const isStillGone = after(fault.doneMs, toldWithinMs, delays) <= fault.repairBeganMs;
-      add(
-        subjects.host(host),
-        fault.kind,
-        fault,
-        [],
-        isStillGone ? delays : [...delays, ...unconfirmedClock],
-      );
+      // An agent that was only cut off has run, and so reports no absence.
+      const isSeen =
+        fault.kind === 'split' || after(fault.doneMs, toldWithinMs, delays) <= fault.repairBeganMs;
+      add(subjects.host(host), fault.kind, fault, [], isSeen ? delays : [...delays, ...unconfirmedClock]);
       if (clients.includes(host))
         add(subjects.service(`shop-${host}`), fault.kind, fault, 'optional', waitsOfChecks(host).delayed);
       else add(subjects.check(host, '_server_voter'), fault.kind, fault, 'optional', delays);

@@ -358,7 +358,7 @@ test.each(['after the boot', 'while the host is off'])(
 );
 
 test.each([600_000, -60_000])(
-  'after a power cut of all hosts, a host whose clock is wrong by %i ms reports the true length',
+  'after a power cut of all hosts, a host whose clock stays wrong by %i ms states no length',
   async (offsetMs) => {
     const { system, clock } = await start();
     for (const host of system.hosts) host.end('power');
@@ -366,9 +366,28 @@ test.each([600_000, -60_000])(
     system.clients[0]!.host.shiftWallClock(offsetMs);
     for (const host of system.hosts) host.start();
     await clock.settleFor(150_000);
-    expect(returnsOf(system).a1).toEqual({ Absence: 'host_crashed', AbsentMs: expect.closeTo(42_500, -4) });
+    const returns = system.referenceLog.events.filter(
+      ({ Kind, Node }) => Kind === 'node.recovered' && Node === 'a1',
+    );
+    expect(returns.map(({ Evidence }) => Evidence)).toEqual([null]);
   },
 );
+
+test('a power cut of all hosts has its true length if NTP corrects a host before the servers', async () => {
+  const { system, clock } = await start();
+  for (const host of system.hosts) host.end('power');
+  await clock.settleFor(40_000);
+  for (const host of system.hosts) {
+    host.host.shiftWallClock(60_000);
+    host.start();
+  }
+  await clock.settleFor(4_000);
+  system.clients[0]!.host.shiftWallClock(-60_000);
+  await clock.settleFor(26_000);
+  for (const { host } of system.servers) host.shiftWallClock(-60_000);
+  await clock.settleFor(30_000);
+  expect(returnsOf(system).a1).toEqual({ Absence: 'host_crashed', AbsentMs: expect.closeTo(42_500, -4) });
+});
 
 test('a report that the network has delayed does not log its absence a second time', async () => {
   const { system, clock, exitsOfClients } = await start();
