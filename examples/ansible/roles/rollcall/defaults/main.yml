@@ -1,5 +1,5 @@
 # You must set these two:
-#   rollcall_version          the version that every host should have, such as 1.0.0-rc.2
+#   rollcall_version          the version that every host should have, such as 1.0.0
 #   rollcall_package_folder   the absolute path of the folder with the packages, on the machine that runs Ansible
 
 # deb or rpm.
