@@ -1,7 +1,7 @@
 /** Version of the program and of its Raft commands. */
 
 /** The version of rollcall. It must equal the version in package.json, which a test checks. */
-export const programVersion = '1.0.0';
+export const programVersion = '1.1.0-dev';
 
 /**
  * The Consul version that rollcall reports, and whose API and gossip it implements. Tools check this version: for
@@ -19,7 +19,7 @@ export const consulRevision = `rollcall-${programVersion}`;
  * rises when an upgrade is finalized, so until then servers can go back to the previous release. See
  * docs/internals/formats.md.
  */
-export const commandLevels: { readonly supported: number } = { supported: 1 };
+export const commandLevels: { readonly supported: number } = { supported: 2 };
 
 /** Compares two versions for sorting, oldest first. A prerelease such as `1.0.0-rc.2` is older than `1.0.0`. */
 export function compareVersions(a: string, b: string): number {
