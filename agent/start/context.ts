@@ -3,6 +3,7 @@
 import type { CheckHost } from '../../checks/types/index.ts';
 import { messageOf } from '../../proto/errors.ts';
 import type { Clock, Disk, Random } from '../../proto/host.ts';
+import type { RemoteNetwork } from '../../proto/remote/network.ts';
 import type { StreamNetwork } from '../../proto/rpc/client.ts';
 import type { ProcessKill } from '../../proto/schema/absence.ts';
 import type { HostLimit } from '../../proto/schema/host-limits.ts';
@@ -40,6 +41,8 @@ export interface AgentHost {
   /** What checks need from the host, such as running programs and opening connections. */
   readonly checkHost: Omit<CheckHost, 'aliases' | 'leaderClock'>;
   readonly network: StreamNetwork;
+  /** The connections between remote agents and servers. Only a remote agent and a server with `ports.remote` need it. */
+  readonly remoteNetwork?: RemoteNetwork;
   readonly startGossip: typeof startGossip;
   readonly startHttp: typeof startHttp;
   /** Certificates of the HTTP API; null without an HTTPS listener. */

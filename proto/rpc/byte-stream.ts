@@ -21,6 +21,11 @@ export interface PeerCertificate {
   readonly isP256: boolean;
   /** Whether our CA has signed the certificate, and the certificate is valid at this time. */
   readonly isVerified: boolean;
+  /**
+   * When the certificate expires or has expired, in Unix milliseconds. Only the remote port sets this field, and only
+   * if our CA has signed the certificate.
+   */
+  readonly validUntilWallMs?: number;
   /** Whether the certificate is verified and was issued for a server, not for a client agent. */
   readonly isServer: boolean;
   /** The node name, if the certificate was issued when a host enrolled. Null for any other certificate. */
@@ -34,6 +39,11 @@ export interface PeerCertificate {
 
 export interface ByteStream {
   readonly remote: Endpoint;
+  /**
+   * True for a connection to the remote port, on both of its ends. `remote` may then be the address of a proxy or of a
+   * NAT. Default: false.
+   */
+  readonly isRemote?: boolean;
   /**
    * The stream's entry in the listener's `ConnectionBudget`, which limits unauthenticated connections. The stream
    * counts against that limit until the caller has authenticated. Only incoming streams have this entry.

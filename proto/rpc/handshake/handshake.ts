@@ -9,7 +9,8 @@
  *
  * A proof is an HMAC-SHA256 over the sender's role (caller or listener) and both hellos. Each hello has a new nonce, so
  * a proof cannot be replayed. Because the role is included, an attacker cannot send the caller's own proof back to it.
- * The proof protects only the handshake; the traffic after it needs TLS.
+ * The proof protects only the handshake; the traffic after it needs TLS. A remote agent has no gossip key, so on the
+ * remote port the proofs are empty, and only the certificates count.
  *
  * The byte after "ROLL" is the version of the handshake itself. The versions in the hello apply to everything after the
  * handshake.
@@ -34,6 +35,8 @@ const magic = Buffer.from([0x52, 0x4f, 0x4c, 0x4c, 1]);
 const nonceBytes = 32;
 /** Timeout for the whole handshake. */
 export const handshakeTimeoutMs = 5_000;
+/** The same on the remote port, where a round trip may take a second, and packets get lost. */
+export const remoteHandshakeTimeoutMs = 20_000;
 const textMax = 512;
 
 /** Identity of this process. It is read for each connection, because the cluster id can become known later. */
@@ -82,10 +85,12 @@ export interface HandshakeHost {
    */
   admit?(serverId: string, nonce: string): Promise<void>;
   /**
-   * Throws a `HandshakeError` if `node` may not use this certificate. It is also called repeatedly on open connections.
-   * By default, every certificate is accepted.
+   * Throws a `HandshakeError` if `node` may not use this certificate, or not on this port. It is also called repeatedly
+   * on open connections. By default, every certificate is accepted.
    */
-  readonly checkCertificate?: ((node: string, certificate: PeerCertificate) => void) | undefined;
+  readonly checkCertificate?:
+    | ((node: string, certificate: PeerCertificate, isRemote: boolean) => void)
+    | undefined;
 }
 
 export interface HandshakeResult {
@@ -121,13 +126,13 @@ export type Side = 'caller' | 'listener';
 export async function handshake(
   stream: ByteStream,
   side: Side,
-  host: HandshakeHost,
+  given: HandshakeHost,
 ): Promise<HandshakeResult> {
+  const host = stream.isRemote ? { ...given, keys: () => [] } : given;
+  const timeoutMs = stream.isRemote ? remoteHandshakeTimeoutMs : handshakeTimeoutMs;
   const reader = new HandshakeReader(stream, magic);
-  const timer = host.clock.after(handshakeTimeoutMs, () => {
-    reader.fail(
-      new HandshakeError('timeout', 'TIMEOUT', `no handshake within ${handshakeTimeoutMs / 1000} s`),
-    );
+  const timer = host.clock.after(timeoutMs, () => {
+    reader.fail(new HandshakeError('timeout', 'TIMEOUT', `no handshake within ${timeoutMs / 1000} s`));
   });
   try {
     const result = await (side === 'caller' ? call(stream, reader, host) : answer(stream, reader, host));
@@ -169,17 +174,19 @@ async function call(stream: ByteStream, reader: HandshakeReader, host: Handshake
 }
 
 async function answer(stream: ByteStream, reader: HandshakeReader, host: HandshakeHost) {
-  let helloSent = false;
+  let isRpc = false;
   let peerNonce = '';
   try {
     const theirs = await reader.next('hello');
     const hello = readHello(theirs);
     peerNonce = rememberNonce(hello, host);
     stream.write(magic);
-    // Our hello is sent first, so that a rejected caller can also log our identity.
+    isRpc = true;
+    // Our hello is sent first, so that a rejected caller can also log our identity. The remote port is open to the
+    // internet, so there only a caller with an accepted certificate gets the hello.
+    if (stream.isRemote) checkRole(hello, stream, host);
     const own = sendHello(stream, host);
     const transcript = Buffer.concat([theirs.body, own.body]);
-    helloSent = true;
     reportServer(hello, stream, host);
     const protocol = checkHello(hello, host);
     checkRole(hello, stream, host);
@@ -188,7 +195,7 @@ async function answer(stream: ByteStream, reader: HandshakeReader, host: Handsha
     stream.write(encodeFrame('proof', 0, makeProof('listener', transcript, host)));
     return describe(hello, protocol);
   } catch (error) {
-    if (helloSent && error instanceof HandshakeError) {
+    if (isRpc && error instanceof HandshakeError) {
       stream.write(encodeFrame('rejection', 0, encodeHandshakeError(error)));
       stream.end();
     } else {
@@ -312,7 +319,7 @@ export function checkRole(
   { checkCertificate }: Pick<HandshakeHost, 'checkCertificate'>,
 ): void {
   const certificate = checkCertificate && stream.certificate?.();
-  if (certificate) checkCertificate(node, certificate);
+  if (certificate) checkCertificate(node, certificate, stream.isRemote === true);
   if (kind !== 'server' || stream.mayBeServer?.() !== false) return;
   const text = `${JSON.stringify(node)} says that it is a server, but showed no server certificate (see \`rollcall tls cert create --server\`)`;
   throw new HandshakeError('tls', 'PROTOCOL', text);
