@@ -34,8 +34,8 @@ import { SessionExpiry } from './leader/session-expiry.ts';
 import { catchUpMs } from './liveness/commands.ts';
 import { ConfirmedLeaves } from './liveness/confirmed-leaves.ts';
 import type { LivenessContext, LivenessLimits } from './liveness/context.ts';
+import { gossipPresence } from './liveness/gossip-presence.ts';
 import { Liveness } from './liveness/liveness.ts';
-import { verify } from './liveness/verify.ts';
 import { NotifyTask } from './notify/notify-task.ts';
 import type { SoftState } from './raft/ready.ts';
 import { type LeaderMonitor, startLeaderMonitor } from './self-monitoring/leader-monitor.ts';
@@ -189,10 +189,8 @@ export class LeaderTasks {
     this.confirmedLeaves = leader.enrollment
       ? new ConfirmedLeaves({ ...options, ...leader, hasLeader })
       : null;
-    this.agentWatch = new AgentWatch(
-      leader,
-      async (row) => (await verify(this.#livenessContext, row, () => {})).outcome === 'reached',
-    );
+    const inGossip = gossipPresence(this.#livenessContext);
+    this.agentWatch = new AgentWatch(leader, () => inGossip);
     this.autopilot = new Autopilot(
       {
         ...leader,

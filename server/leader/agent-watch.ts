@@ -1,5 +1,5 @@
 /**
- * Finds agents that are alive in gossip but no longer report their checks, which would then keep their last status
+ * Finds agents that run but no longer report their checks, which would then keep their last status
  * forever. Adds one of these checks to such an agent's node:
  * - `_agent_sync`: the agent does not sync, because port 8300 is blocked or its certificate or token is rejected. This
  *   check is added sooner if gossip shows a status change that the catalog lacks and the agent does not answer a call.
@@ -14,14 +14,13 @@ import { isExpected, messageOf } from '../../proto/errors.ts';
 import { RunningClock } from '../../proto/running-time.ts';
 import { builtInChecks, builtInRow } from '../../proto/schema/built-in-checks.ts';
 import type { NodeRow, OwnCheck } from '../../proto/schema/catalog.ts';
-import { isReachable } from '../../proto/schema/member-report.ts';
 import { forEachSliced } from '../../proto/slices/lists.ts';
 import { runSliced, type Work } from '../../proto/slices/scheduler.ts';
 import { compareIntervalMs, scaleFactor } from '../../proto/sync-interval.ts';
 import { every, onAbort } from '../../proto/tasks.ts';
-import { isEnrolledAgent } from '../enrollment/verified-address.ts';
 import type { CheckHint, GossipMember } from '../gossip-view.ts';
 import type { LeaderContext } from './context.ts';
+import type { PresenceOf } from './presence.ts';
 
 const tickMs = 10_000;
 /**
@@ -40,7 +39,7 @@ const serverTimeoutMs = 1_500;
 
 export class AgentWatch {
   readonly #leader: LeaderContext;
-  readonly #answersPing: (row: NodeRow) => Promise<boolean>;
+  readonly #presenceOf: PresenceOf;
   /** Agents cannot sync while this server is paused, so that time does not count against them. */
   readonly #running: RunningClock;
   /** Time that each agent has left to sync before it is overdue, by node name. */
@@ -61,9 +60,8 @@ export class AgentWatch {
   readonly #queued = new Set<string>();
   #lastPing = Promise.resolve(false);
 
-  /** `answersPing` resolves with whether the agent of a node answers the ping of any server. */
-  constructor(leader: LeaderContext, answersPing: (row: NodeRow) => Promise<boolean>) {
-    this.#answersPing = answersPing;
+  constructor(leader: LeaderContext, presenceOf: PresenceOf) {
+    this.#presenceOf = presenceOf;
     this.#leader = leader;
     this.#running = new RunningClock(leader.clock, tickMs);
   }
@@ -117,15 +115,15 @@ export class AgentWatch {
     const { gossip, state, enrollment } = this.#leader;
     const members = new Map<string, GossipMember>();
     yield* forEachSliced(gossip.members(), (member) => members.set(member.name, member));
-    const names = enrollment ? state().catalog.names() : [...members.keys()];
+    const names = state().catalog.names();
     // Agents sync less often in larger clusters. Compute the timeout for twice the cluster size, because an agent may
     // know more gossip members than this server does.
-    const timeoutMs = 2 * compareIntervalMs * scaleFactor(2 * names.length);
+    const timeoutMs = 2 * compareIntervalMs * scaleFactor(2 * (enrollment ? names.length : members.size));
     const passedMs = this.#running.lapMs();
     const watched = new Set<string>();
     yield* forEachSliced(names, (name) => {
       const member = members.get(name);
-      const row = this.#aliveRow(name, member);
+      const row = this.#aliveRow(name);
       if (row === undefined || signal.aborted) return;
       const remainingMs = (this.#remainingMs.get(row.name) ?? timeoutMs) - passedMs;
       this.#remainingMs.set(row.name, remainingMs);
@@ -166,21 +164,13 @@ export class AgentWatch {
     }
   }
 
-  /**
-   * Whether the leader may say that an agent is alive. Forged gossip can keep a dead enrolled host alive in the catalog for two minutes,
-   * so that host must answer a ping.
-   */
-  async #isRunning(row: NodeRow): Promise<boolean> {
-    return !isEnrolledAgent(row) || (await this.#answersPing(row));
-  }
-
   /** Counts this tick against an overdue agent if the agent is running, and adds `_agent_sync` after enough ticks. */
   async #countOverdue(row: NodeRow): Promise<void> {
     if (this.#leader.state().catalog.check(row.name, builtInChecks.sync.id)?.status === 'warning') return;
     if (this.#queued.has(row.name)) return;
     this.#queued.add(row.name);
     this.#lastPing = this.#lastPing.then(
-      () => this.#aliveRow(row.name) !== undefined && this.#isRunning(row),
+      () => this.#aliveRow(row.name) !== undefined && this.#presenceOf(row).isRunning(row),
     );
     const isRunning = await this.#lastPing;
     // `synced` removes an agent that has synced in the meantime.
@@ -223,16 +213,15 @@ export class AgentWatch {
       const [ofAgent, ...ofServers] = await Promise.all([pingAgent(node.name), ...serverPings].map(timesOut));
       if (!ofAgent || ofServers.includes(true)) return false;
       // A ping after each call shows that the host was running both before and after the last call.
-      if (!(await this.#isRunning(node))) return false;
+      if (!(await this.#presenceOf(node).isRunning(node))) return false;
     }
     return true;
   }
 
-  /** Returns the node's row if it is a rollcall agent that is alive in the catalog and, unless it is enrolled, in gossip. */
-  #aliveRow(node: string, member = this.#leader.gossip.member(node)): NodeRow | undefined {
+  /** Returns the node's row if it is alive in the catalog, and its rollcall agent seems to run. */
+  #aliveRow(node: string): NodeRow | undefined {
     const row = this.#leader.state().catalog.node(node);
-    if (!isEnrolledAgent(row) && !(member?.isRollcall && isReachable(member))) return undefined;
-    return row?.state === 'alive' && !row.external ? row : undefined;
+    return row?.state === 'alive' && !row.external && this.#presenceOf(row).isSeen(row) ? row : undefined;
   }
 
   async #write(row: NodeRow, check: OwnCheck, problem: string): Promise<void> {

@@ -6,6 +6,7 @@ import type { CommandBody } from '../../../server/fsm/command.ts';
 import { AgentWatch } from '../../../server/leader/agent-watch.ts';
 import type { LeaderContext } from '../../../server/leader/context.ts';
 import { SessionExpiry } from '../../../server/leader/session-expiry.ts';
+import { gossipPresence } from '../../../server/liveness/gossip-presence.ts';
 import { Liveness } from '../../../server/liveness/liveness.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
 import { FakeGossip } from '../fakes.ts';
@@ -73,7 +74,7 @@ test('a new leader compares the catalog with gossip in slices', async () => {
 
 test('the leader looks for agents that do not sync in slices', async () => {
   const { context, signal, readsPerTurn } = slowLeader();
-  new AgentWatch(context, async () => true).start(signal);
+  new AgentWatch(context, () => gossipPresence(context)).start(signal);
   expectSlices(await readsPerTurn(10_000));
 });
 
